@@ -13,6 +13,9 @@ const LINES_MAX = 600;
 const LAYERS = 'lib < net < logfmt < raft < client < node < inspect < operate < testing < cli < commands';
 const FOLDERS = LAYERS.split(' < ');
 
+/** Rule 4. Folders of one layer do not import each other. */
+const INSPECT_LAYERS = [['model'], ['log'], ['etcd', 'hashicorp'], ['open'], ['tools']];
+
 /** Rules 3 to 5: what a part must not reach, directly or through other files. */
 const OUT_OF_REACH: Readonly<Record<string, RegExp>> = {
   'index.ts': /^(inspect|operate|testing|cli|commands)\//,
@@ -23,7 +26,8 @@ const OUT_OF_REACH: Readonly<Record<string, RegExp>> = {
 };
 
 /** Rule 6. */
-const PURE = /^(lib(?!\/sys)|raft\/(model|core)|logfmt|inspect\/systems|operate\/health|testing\/check)\//;
+const PURE =
+  /^(lib(?!\/sys)|raft\/(model|core)|logfmt|inspect\/(model|etcd\/(format|store|kubernetes)|hashicorp(?!\/startup))|operate\/health|testing\/check)\//;
 const IMPURE_GLOBALS = new Set([
   'performance',
   'process',
@@ -47,9 +51,9 @@ const PURE_BUILT_INS: Readonly<Record<string, string>> = {
 /** Rule 7. */
 const MAY_PRINT = /^(cli|commands)\//;
 
-/** Rule 9. `inspect/systems` is pure, so its paths can only be in the commands that it suggests for Linux servers. */
+/** Rule 9. The startup advice consists of commands for Linux servers. */
 const PLATFORM_FOLDER = 'lib/sys/platform/';
-const MAY_NAME_LINUX_PATHS = /^inspect\/systems\//;
+const MAY_NAME_LINUX_PATHS = /^inspect\/\w+\/startup\//;
 
 /** The text of each source file, by path. */
 type Tree = ReadonlyMap<string, string>;
@@ -76,20 +80,30 @@ function listImports(path: string, text: string): string[] {
 
 function checkImports(path: string, imports: readonly string[]): string[] {
   if (path === 'index.ts') return [];
-  if (getLayer(path) < 0) return [`${path} is outside the layers`];
+  if (getLayer(path) < 0 || findInspectPlace(path)?.layer === -1) return [`${path} is outside the layers`];
   const isUpward = (target: string) =>
     (getLayer(target) > getLayer(path) || target === 'index.ts') &&
     !(path.startsWith('logfmt/') && target.startsWith('raft/model/'));
   const isImpure = (target: string) =>
     target.startsWith('node:') ? PURE_BUILT_INS[path] !== target : target.startsWith('lib/sys/');
   return imports.flatMap((target) => {
-    if (isUpward(target)) return `${path} imports ${target}, which is above it`;
+    if (isUpward(target) || isUpwardInInspect(path, target)) return `${path} imports ${target}, which is above it`;
     return PURE.test(path) && isImpure(target) ? `${path} must be pure, and imports ${target}` : [];
   });
 }
 
 function getLayer(path: string): number {
   return FOLDERS.findIndex((folder) => path.startsWith(`${folder}/`));
+}
+
+function findInspectPlace(path: string): { readonly folder: string; readonly layer: number } | undefined {
+  const [top, folder = ''] = path.split('/');
+  return top === 'inspect' ? { folder, layer: INSPECT_LAYERS.findIndex((each) => each.includes(folder)) } : undefined;
+}
+
+function isUpwardInInspect(path: string, target: string): boolean {
+  const [from, to] = [path, target].map(findInspectPlace);
+  return from !== undefined && to !== undefined && from.folder !== to.folder && from.layer <= to.layer;
 }
 
 function checkReach(graph: Graph, part: string, forbidden: RegExp): string[] {
@@ -174,11 +188,13 @@ describe('the layering check', () => {
     ['an upward re-export', { 'logfmt/x.ts': "export { a } from '../raft/ports.ts';" }],
     ['an upward dynamic import', { 'node/x.ts': "export const a = () => import('../operate/y.ts');" }],
     ['an upward inline type import', { 'net/x.ts': "export type A = import('../client/y.ts').A;" }],
+    ['a log reader that knows a system', { 'inspect/log/x.ts': "import '../etcd/y.ts';" }],
+    ['a system that knows another', { 'inspect/etcd/x.ts': "import '../hashicorp/y.ts';" }],
     ['a file outside the layers', { 'utils/x.ts': 'export const a = 1;' }],
     ['an operation in the library', { 'index.ts': "export { a } from './operate/y.ts';" }],
     [
       'a log tool that reaches the network through another file',
-      { 'inspect/x.ts': "import '../raft/y.ts';", 'raft/y.ts': "import '../net/z.ts';" },
+      { 'inspect/log/x.ts': "import '../../raft/y.ts';", 'raft/y.ts': "import '../net/z.ts';" },
     ],
     ['storage in the core', { 'raft/core/x.ts': "import { a } from '../storage/y.ts';" }],
     ['the file system in the runtime', { 'raft/runtime/x.ts': "import { a } from 'node:fs/promises';" }],
@@ -190,7 +206,7 @@ describe('the layering check', () => {
     ['a timer in pure code', { 'operate/health/x.ts': 'setTimeout(() => {}, 1);' }],
     ['the process in pure code', { 'logfmt/x.ts': 'export const a = process.env.A;' }],
     ['a built-in module in pure code', { 'logfmt/x.ts': "import { a } from 'node:zlib';" }],
-    ['lib/sys in pure code', { 'inspect/systems/x.ts': "import { a } from '../../lib/sys/y.ts';" }],
+    ['lib/sys in pure code', { 'inspect/model/x.ts': "import { a } from '../../lib/sys/y.ts';" }],
     ['printing', { 'client/x.ts': "console.log('a');" }],
     ['a cycle', { 'cli/x.ts': "import './y.ts';", 'cli/y.ts': "import type { A } from './x.ts';" }],
     ['a platform check', { 'cli/x.ts': "export const a = process.platform === 'linux';" }],

@@ -1,6 +1,6 @@
 // Lets `raft status` and `raft log` work without arguments on a host with etcd, Consul, Nomad or Vault.
 
-import { findInstalledServers, type InstalledServer } from '../inspect/source/foreign/installed-servers.ts';
+import { findInstalledServers, type InstalledServer } from '../inspect/open/installed-servers.ts';
 import { RaftError } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
 

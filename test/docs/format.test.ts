@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { dumpLog } from '../../src/inspect/entry/output-rows.ts';
-import { locateLog } from '../../src/inspect/source/locate.ts';
+import { dumpLog } from '../../src/inspect/log/entry/output-rows.ts';
+import { locateLog } from '../../src/inspect/log/locate.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { decodeEntries, encodeFrames } from '../../src/logfmt/frame.ts';
 import { decodeIdentity, encodeIdentity } from '../../src/logfmt/identity.ts';

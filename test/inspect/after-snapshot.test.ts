@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
-import { replayLog, startReplay } from '../../src/inspect/replay/replay.ts';
-import { StateTimeline } from '../../src/inspect/replay/state-timeline.ts';
-import { createLogSource } from '../../src/inspect/source/create-source.ts';
-import { type LogLocation, locateLog } from '../../src/inspect/source/locate.ts';
-import { verifySnapshots } from '../../src/inspect/source/snapshot-file.ts';
-import { verifyLog } from '../../src/inspect/source/verify.ts';
+import { createLogSource } from '../../src/inspect/log/create-source.ts';
+import { type LogLocation, locateLog } from '../../src/inspect/log/locate.ts';
+import { replayLog, startReplay } from '../../src/inspect/log/replay/replay.ts';
+import { verifySnapshots } from '../../src/inspect/log/snapshot-file.ts';
+import { verifyLog } from '../../src/inspect/log/verify.ts';
+import { readKeyHistory } from '../../src/inspect/tools/history/blame.ts';
+import { StateTimeline } from '../../src/inspect/tools/history/state-timeline.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';

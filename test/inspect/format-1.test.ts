@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { dumpLog } from '../../src/inspect/entry/output-rows.ts';
-import { readKeyHistory } from '../../src/inspect/replay/blame.ts';
-import { replayLog, startReplay } from '../../src/inspect/replay/replay.ts';
-import { createLogSource } from '../../src/inspect/source/create-source.ts';
-import { locateLog } from '../../src/inspect/source/locate.ts';
+import { createLogSource } from '../../src/inspect/log/create-source.ts';
+import { dumpLog } from '../../src/inspect/log/entry/output-rows.ts';
+import { locateLog } from '../../src/inspect/log/locate.ts';
+import { replayLog, startReplay } from '../../src/inspect/log/replay/replay.ts';
+import { readKeyHistory } from '../../src/inspect/tools/history/blame.ts';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodePayload } from '../../src/raft/model/entry.ts';

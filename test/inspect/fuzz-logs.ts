@@ -1,4 +1,4 @@
-import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
+import type { LogEntry } from '../../src/inspect/model/foreign-entry.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../src/lib/limits.ts';
 import { crc32 } from '../../src/logfmt/crc.ts';

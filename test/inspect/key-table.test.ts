@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { KeyTable } from '../../src/inspect/report/key-table.ts';
+import { KeyTable } from '../../src/inspect/model/key-table.ts';
 
 it('a key table keeps the numbers of each key while it grows', () => {
   const table = new KeyTable();

@@ -1,7 +1,7 @@
-import type { RepairPlan } from '../../src/inspect/repair/plan.ts';
-import type { LogLocation } from '../../src/inspect/source/locate.ts';
-import { readLog } from '../../src/inspect/source/read-log.ts';
-import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
+import type { LogLocation } from '../../src/inspect/log/locate.ts';
+import { readLog } from '../../src/inspect/log/read-log.ts';
+import type { LogEntry } from '../../src/inspect/model/foreign-entry.ts';
+import type { RepairPlan } from '../../src/inspect/tools/repair/plan.ts';
 import { assert } from '../../src/lib/assert.ts';
 
 /** The good frames of a log, in the order in which they stand. */

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { runFileParser } from '../../src/inspect/source/foreign/server-files.ts';
-import { checkEtcdDatabase } from '../../src/inspect/systems/etcd/replay/database.ts';
+import { checkEtcdDatabase } from '../../src/inspect/etcd/format/database.ts';
+import { runFileParser } from '../../src/inspect/log/foreign/server-files.ts';
 import { computeFnv1a, PAGE_HEADER_BYTES, readBoltMeta } from '../../src/logfmt/containers/bbolt-pages.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { fixturePath } from './logs.ts';

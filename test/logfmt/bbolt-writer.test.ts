@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { runFileParser } from '../../src/inspect/source/foreign/server-files.ts';
+import { runFileParser } from '../../src/inspect/log/foreign/server-files.ts';
 import { scanBoltPages } from '../../src/logfmt/containers/bbolt-scan.ts';
 import { encodeBoltFile } from '../../src/logfmt/containers/bbolt-writer.ts';
 import { readBoltFile } from '../support/salvage-judge.ts';

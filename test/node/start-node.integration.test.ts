@@ -14,7 +14,7 @@ import {
   type StartNodeOptions,
   startNode,
 } from '../../src/index.ts';
-import { loadSnapshot } from '../../src/inspect/source/snapshot-file.ts';
+import { loadSnapshot } from '../../src/inspect/log/snapshot-file.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { decodeDefinedSnapshot } from '../../src/raft/defined/defined-snapshot.ts';

@@ -1,7 +1,7 @@
 import { createClient } from '../../src/client/client.ts';
 import type { RaftClient } from '../../src/client/client-types.ts';
-import { dumpLog } from '../../src/inspect/entry/output-rows.ts';
-import { locateLog } from '../../src/inspect/source/locate.ts';
+import { dumpLog } from '../../src/inspect/log/entry/output-rows.ts';
+import { locateLog } from '../../src/inspect/log/locate.ts';
 import { eventually } from './eventually.ts';
 
 /** Ends a test that would otherwise hang, in milliseconds. */

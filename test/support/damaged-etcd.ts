@@ -1,7 +1,7 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { LogLocation } from '../../src/inspect/source/locate.ts';
-import { locateAnyLog } from '../../src/inspect/source/locate-any.ts';
+import type { LogLocation } from '../../src/inspect/log/locate.ts';
+import { locateAnyLog } from '../../src/inspect/open/locate-any.ts';
 import { fixturePath } from '../logfmt/logs.ts';
 import { temporaryDirectory } from './temporary-directory.ts';
 

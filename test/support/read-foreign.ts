@@ -1,5 +1,5 @@
-import type { LogEntry } from '../../src/inspect/systems/foreign-entry.ts';
-import type { ForeignFormat } from '../../src/inspect/systems/log-format.ts';
+import type { LogEntry } from '../../src/inspect/model/foreign-entry.ts';
+import type { ForeignFormat } from '../../src/inspect/model/log-format.ts';
 import type { Problem } from '../../src/logfmt/damage.ts';
 
 /** Reads a single file of another system's log from memory. */

@@ -1,6 +1,6 @@
 // Text output of the `raft backup` commands.
 
-import { formatTextPreview } from '../../inspect/entry/preview.ts';
+import { formatTextPreview } from '../../inspect/log/entry/preview.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { formatBytes, formatDuration } from '../../lib/text/format.ts';

@@ -1,7 +1,7 @@
 // Loads the state that a command's FILE argument names: a snapshot, or a backup at a point in time.
 
 import { stat } from 'node:fs/promises';
-import { loadSnapshot } from '../../inspect/source/snapshot-file.ts';
+import { loadSnapshot } from '../../inspect/log/snapshot-file.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';

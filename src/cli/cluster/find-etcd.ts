@@ -3,8 +3,8 @@
 import { resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { parseNodeUrls } from '../../client/addresses.ts';
-import type { InstalledServer } from '../../inspect/source/foreign/installed-servers.ts';
-import { findInstallationByCertificate, type InstallationKind } from '../../inspect/systems/etcd/installation.ts';
+import { findInstallationByCertificate, type InstallationKind } from '../../inspect/etcd/startup/installation.ts';
+import type { InstalledServer } from '../../inspect/open/installed-servers.ts';
 import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';

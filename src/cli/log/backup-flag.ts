@@ -1,6 +1,6 @@
 import { access } from 'node:fs/promises';
 import * as Flags from '@oclif/core/flags';
-import { type LogLocation, openHistory } from '../../inspect/source/locate.ts';
+import { type LogLocation, openHistory } from '../../inspect/log/locate.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -20,7 +20,7 @@ export const backupFlag = {
 export async function addBackups(location: LogLocation, names: readonly string[] = []): Promise<LogLocation> {
   if (names.length === 0) return location;
   if (openHistory(location) === undefined) throw createUsageError('--backup works only with etcd.');
-  const { detectStateFormat, throwIfUnrecognizable } = await import('../../inspect/source/foreign/state-file.ts');
+  const { detectStateFormat, throwIfUnrecognizable } = await import('../../inspect/open/state-file.ts');
   const backups = [];
   for (const name of names) {
     const path = await getReadablePath(name);

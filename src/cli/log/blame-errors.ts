@@ -1,11 +1,11 @@
 // The errors of `raft log blame` that suggest what the user may have meant.
 
+import { readDeletions } from '../../inspect/etcd/undelete/deletions.ts';
+import { hasKubectlName, isContainerKey, parseObjectKey } from '../../inspect/etcd/undelete/object-key.ts';
+import { createLogSource } from '../../inspect/log/create-source.ts';
+import { type LogLocation, openHistory } from '../../inspect/log/locate.ts';
 import { readStateAt } from '../../inspect/log/replay/read-state.ts';
-import { createLogSource } from '../../inspect/source/create-source.ts';
-import { type LogLocation, openHistory } from '../../inspect/source/locate.ts';
-import { throwIfNotALog } from '../../inspect/source/require-log.ts';
-import { readDeletions } from '../../inspect/undelete/deletions.ts';
-import { hasKubectlName, isContainerKey, parseObjectKey } from '../../inspect/undelete/object-key.ts';
+import { throwIfNotALog } from '../../inspect/open/require-log.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';

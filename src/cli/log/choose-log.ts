@@ -1,8 +1,8 @@
 // Chooses the logs for a `raft log` command whose LOG argument is missing or names a cluster directory.
 
 import { fstatSync } from 'node:fs';
-import type { InstalledServer } from '../../inspect/source/foreign/installed-servers.ts';
-import { locateAnyLog } from '../../inspect/source/locate-any.ts';
+import type { InstalledServer } from '../../inspect/open/installed-servers.ts';
+import { locateAnyLog } from '../../inspect/open/locate-any.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { isPipe } from '../../lib/sys/platform/descriptors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';

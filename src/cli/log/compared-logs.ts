@@ -1,10 +1,10 @@
 // Resolves the arguments of `raft log diff` to the logs of one cluster.
 
 import { existsSync, statSync } from 'node:fs';
-import type { Note } from '../../inspect/report/key-comparison.ts';
-import { findPlannerWithoutLog } from '../../inspect/report/recovery-source.ts';
-import { throwIfDifferentClusters, throwIfDifferentPrograms } from '../../inspect/source/cluster-id.ts';
-import type { NamedLog } from '../../inspect/source/log-cursor.ts';
+import { throwIfDifferentClusters, throwIfDifferentPrograms } from '../../inspect/log/cluster-id.ts';
+import type { NamedLog } from '../../inspect/log/log-cursor.ts';
+import type { Note } from '../../inspect/tools/report/key-comparison.ts';
+import { findPlannerWithoutLog } from '../../inspect/tools/report/recovery-source.ts';
 import { createUsageError, type RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';

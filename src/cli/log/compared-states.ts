@@ -2,7 +2,13 @@
 
 import { existsSync } from 'node:fs';
 import type { KeySource } from '../../inspect/model/history.ts';
-import { type FindLog, type Moment, type Note, openKeySources, openSide } from '../../inspect/report/key-comparison.ts';
+import {
+  type FindLog,
+  type Moment,
+  type Note,
+  openKeySources,
+  openSide,
+} from '../../inspect/tools/report/key-comparison.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { parseTime } from '../flags/time-flag.ts';
 import { isDirectory } from './compared-logs.ts';

@@ -1,10 +1,10 @@
 // Text output of `raft log diff`. Indexes are decimal strings, as in the JSON output. A log's `standing` is how it
 // compares with the newest log.
 
-import type { DiffEntry, DiffLogSummary, DiffRange, DiffSummary } from '../../inspect/report/diff.ts';
-import type { DeposedEntries } from '../../inspect/report/log-standing.ts';
-import type { NamedLog } from '../../inspect/source/log-cursor.ts';
-import { readLogIdentity } from '../../inspect/source/node-identity.ts';
+import type { NamedLog } from '../../inspect/log/log-cursor.ts';
+import { readLogIdentity } from '../../inspect/log/node-identity.ts';
+import type { DiffEntry, DiffLogSummary, DiffRange, DiffSummary } from '../../inspect/tools/report/diff.ts';
+import type { DeposedEntries } from '../../inspect/tools/report/log-standing.ts';
 import { maxBigInt } from '../../lib/math.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 

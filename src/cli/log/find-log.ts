@@ -3,13 +3,13 @@
 import { createReadStream, existsSync, lstatSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { throwIfLogLost } from '../../inspect/source/commit-hint.ts';
-import { createLogSource } from '../../inspect/source/create-source.ts';
-import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
-import { isClearlyNative, locateAnyLog } from '../../inspect/source/locate-any.ts';
-import type { WriterStatus } from '../../inspect/source/read-log.ts';
-import { suggestReadingKeys } from '../../inspect/source/require-log.ts';
-import { type UnpackedFile, unpackFile } from '../../inspect/source/unpack.ts';
+import { throwIfLogLost } from '../../inspect/log/commit-hint.ts';
+import { createLogSource } from '../../inspect/log/create-source.ts';
+import { getDataDirectory, type LogLocation } from '../../inspect/log/locate.ts';
+import type { WriterStatus } from '../../inspect/log/read-log.ts';
+import { isClearlyNative, locateAnyLog } from '../../inspect/open/locate-any.ts';
+import { suggestReadingKeys } from '../../inspect/open/require-log.ts';
+import { type UnpackedFile, unpackFile } from '../../inspect/open/unpack.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
 import { isPipe } from '../../lib/sys/platform/descriptors.ts';
@@ -54,7 +54,7 @@ export async function findLog(
   const path = name === STDIO_PATH ? name : await resolveLogPath(name, clusterDir);
   const readablePath = await getReadablePath(path);
   if (!(await isClearlyNative(readablePath)))
-    await (await import('../../inspect/source/foreign/state-file.ts')).throwIfUnrecognizable(readablePath, name);
+    await (await import('../../inspect/open/state-file.ts')).throwIfUnrecognizable(readablePath, name);
   if (readablePath !== path) return { location: await locateCopy(readablePath, name), writerStatus: 'none' };
   const location = await locateLogOrExplain(path, clusterDir);
   return { location, writerStatus: await detectWriterStatus(location, note) };
@@ -64,7 +64,7 @@ export async function findLog(
 export async function findEtcdDatabase(name: string): Promise<ResolvedLog | undefined> {
   const path = await getReadablePath(name);
   if (!existsSync(path) || (await isClearlyNative(path))) return undefined;
-  const { detectStateFormat } = await import('../../inspect/source/foreign/state-file.ts');
+  const { detectStateFormat } = await import('../../inspect/open/state-file.ts');
   const location = (await detectStateFormat(path))?.locateRevisions?.(path, name);
   return location && { location, writerStatus: 'none' };
 }

@@ -1,10 +1,10 @@
 // Output of `raft log diff --keys`.
 
-import { formatTextPreview } from '../../inspect/entry/preview.ts';
-import type { SecretMasker } from '../../inspect/entry/secrets.ts';
-import type { KeyStateItem } from '../../inspect/replay/key-state.ts';
-import { describeKeyDifference, type KeyDifference } from '../../inspect/report/key-diff.ts';
-import { qualifyKey } from '../../inspect/systems/foreign-entry.ts';
+import { formatTextPreview } from '../../inspect/log/entry/preview.ts';
+import type { SecretMasker } from '../../inspect/log/entry/secrets.ts';
+import { qualifyKey } from '../../inspect/model/foreign-entry.ts';
+import type { KeyStateItem } from '../../inspect/model/key-state.ts';
+import { describeKeyDifference, type KeyDifference } from '../../inspect/tools/report/key-diff.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import type { ComparedStates } from './compared-states.ts';

@@ -1,9 +1,9 @@
 import * as Flags from '@oclif/core/flags';
-import { SecretMasker } from '../../inspect/entry/secrets.ts';
+import { createLogSource } from '../../inspect/log/create-source.ts';
+import { SecretMasker } from '../../inspect/log/entry/secrets.ts';
+import { isRevisionLog, type LogLocation, openHistory } from '../../inspect/log/locate.ts';
 import type { DoubtBasis } from '../../inspect/model/history.ts';
-import { createLogSource } from '../../inspect/source/create-source.ts';
-import { isRevisionLog, type LogLocation, openHistory } from '../../inspect/source/locate.ts';
-import { throwIfNotALog } from '../../inspect/source/require-log.ts';
+import { throwIfNotALog } from '../../inspect/open/require-log.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { maxBigInt } from '../../lib/math.ts';
 import { BaseCommand } from '../base-command.ts';

@@ -1,13 +1,13 @@
 // Output of `raft log inspect` and `raft log verify`. A fact is a named piece of metadata about a log or a database.
 
-import type { InspectRow } from '../../inspect/entry/output-rows.ts';
-import { PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
+import type { InspectRow } from '../../inspect/log/entry/output-rows.ts';
+import { PREVIEW_CHARACTERS_MAX } from '../../inspect/log/entry/preview.ts';
+import type { ForeignKeyChange } from '../../inspect/log/foreign/key-history.ts';
+import type { IndexName } from '../../inspect/log/locate.ts';
+import type { ForeignLogMetadata, StateFileReport, VerifyOutcome } from '../../inspect/log/log-source.ts';
+import type { SnapshotReport } from '../../inspect/log/snapshot-file.ts';
+import type { VerifyProblem, VerifyReport } from '../../inspect/log/verify.ts';
 import { formatServerList, type LogMetadata, type StateMetadata } from '../../inspect/model/metadata.ts';
-import type { ForeignKeyChange } from '../../inspect/source/foreign/key-history.ts';
-import type { IndexName } from '../../inspect/source/locate.ts';
-import type { ForeignLogMetadata, StateFileReport, VerifyOutcome } from '../../inspect/source/log-source.ts';
-import type { SnapshotReport } from '../../inspect/source/snapshot-file.ts';
-import type { VerifyProblem, VerifyReport } from '../../inspect/source/verify.ts';
 import { sum } from '../../lib/math.ts';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
-import { MemberHistory } from '../../inspect/entry/members.ts';
-import { getDataDirectory, type LogLocation } from '../../inspect/source/locate.ts';
-import { readLogIdentity } from '../../inspect/source/node-identity.ts';
+import { MemberHistory } from '../../inspect/log/entry/members.ts';
+import { getDataDirectory, type LogLocation } from '../../inspect/log/locate.ts';
+import { readLogIdentity } from '../../inspect/log/node-identity.ts';
 import { RANDOM_ID_MIN } from '../../operate/local/cluster-format.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import { parseClusterFlags } from '../cluster/cluster-flags.ts';

@@ -1,8 +1,8 @@
 import { dirname } from 'node:path';
-import { readCommitHint } from '../../inspect/source/commit-hint.ts';
-import { getDataDirectory, type LogLocation, locateLog } from '../../inspect/source/locate.ts';
-import type { NamedLog } from '../../inspect/source/log-cursor.ts';
-import { verifyLog } from '../../inspect/source/verify.ts';
+import { readCommitHint } from '../../inspect/log/commit-hint.ts';
+import { getDataDirectory, type LogLocation, locateLog } from '../../inspect/log/locate.ts';
+import type { NamedLog } from '../../inspect/log/log-cursor.ts';
+import { verifyLog } from '../../inspect/log/verify.ts';
 import { requirePresent } from '../../lib/assert.ts';
 import { compareBigInts } from '../../lib/math.ts';
 import { readCluster, requireCluster } from '../../operate/local/cluster-file.ts';

@@ -1,5 +1,5 @@
-import type { RepairedFile } from '../../inspect/repair/apply.ts';
-import type { ActionReport, PlanReport } from '../../inspect/repair/report.ts';
+import type { RepairedFile } from '../../inspect/tools/repair/apply.ts';
+import type { ActionReport, PlanReport } from '../../inspect/tools/repair/report.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 

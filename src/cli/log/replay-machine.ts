@@ -1,8 +1,8 @@
 // The `--machine` flag of the commands that replay a log.
 
 import { Writable } from 'node:stream';
-import { createLogSource } from '../../inspect/source/create-source.ts';
-import type { LogLocation } from '../../inspect/source/locate.ts';
+import { createLogSource } from '../../inspect/log/create-source.ts';
+import type { LogLocation } from '../../inspect/log/locate.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import { describeMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
 import { createMachineFlag, loadMachine, redirectConsole } from '../flags/machine-flag.ts';

@@ -1,8 +1,8 @@
-import { Selection, type SelectionRequest } from '../../inspect/entry/selection.ts';
-import { createLogSource } from '../../inspect/source/create-source.ts';
-import type { TimedIndexRange } from '../../inspect/source/foreign/log-times.ts';
-import type { LogLocation } from '../../inspect/source/locate.ts';
-import { createLogProgress } from '../../inspect/source/progress.ts';
+import { createLogSource } from '../../inspect/log/create-source.ts';
+import { Selection, type SelectionRequest } from '../../inspect/log/entry/selection.ts';
+import type { TimedIndexRange } from '../../inspect/log/foreign/log-times.ts';
+import type { LogLocation } from '../../inspect/log/locate.ts';
+import { createLogProgress } from '../../inspect/log/progress.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';

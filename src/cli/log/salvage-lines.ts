@@ -1,8 +1,8 @@
 // Formats the result of `raft log salvage`, for people and as JSON.
 
-import type { DoubtfulKey, SalvageReport } from '../../inspect/salvage/salvage.ts';
-import { formatSalvagedRestore } from '../../inspect/systems/etcd/advice/procedures.ts';
-import { REPLACED_LEASE_TTL_SECONDS } from '../../inspect/systems/etcd/salvage/backup.ts';
+import { REPLACED_LEASE_TTL_SECONDS } from '../../inspect/etcd/salvage/backup.ts';
+import type { DoubtfulKey, SalvageReport } from '../../inspect/etcd/salvage/salvage.ts';
+import { formatSalvagedRestore } from '../../inspect/etcd/startup/procedures.ts';
 import { groupDigits } from '../../lib/text/format.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';

@@ -6,7 +6,7 @@ import {
   SELECTABLE_OPERATIONS,
   type SelectionLabel,
   type SelectionRequest,
-} from '../../inspect/entry/selection.ts';
+} from '../../inspect/log/entry/selection.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';

@@ -1,10 +1,10 @@
 // Formats the output of `raft log state`.
 
-import { formatCommandPreview } from '../../inspect/entry/preview.ts';
-import type { KeyState, KeyStateItem, StateObject } from '../../inspect/replay/key-state.ts';
-import type { EtcdItem } from '../../inspect/systems/etcd/replay/effects.ts';
-import { toKeyBytes } from '../../inspect/systems/etcd/request.ts';
-import { qualifyKey } from '../../inspect/systems/foreign-entry.ts';
+import { toKeyBytes } from '../../inspect/etcd/format/request.ts';
+import type { EtcdItem } from '../../inspect/etcd/store/effects.ts';
+import { formatCommandPreview } from '../../inspect/log/entry/preview.ts';
+import { qualifyKey } from '../../inspect/model/foreign-entry.ts';
+import type { KeyState, KeyStateItem, StateObject } from '../../inspect/model/key-state.ts';
 import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 

@@ -1,8 +1,8 @@
 // Formats the output of `raft log state --format yaml`. Load this module lazily, because `yaml` is slow to load.
 
-import type { SecretMasker } from '../../inspect/entry/secrets.ts';
-import type { KeyStateItem } from '../../inspect/replay/key-state.ts';
-import { formatYamlDocument, toKubectlObject } from '../../inspect/systems/etcd/kubernetes/to-yaml.ts';
+import { formatYamlDocument, toKubectlObject } from '../../inspect/etcd/kubernetes/to-yaml.ts';
+import type { SecretMasker } from '../../inspect/log/entry/secrets.ts';
+import type { KeyStateItem } from '../../inspect/model/key-state.ts';
 import { toBytes } from '../../lib/bytes.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 

@@ -1,11 +1,11 @@
 // Text output of `raft log stats`.
 
-import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/entry/preview.ts';
+import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/log/entry/preview.ts';
+import type { DiskUsageReport } from '../../inspect/log/log-source.ts';
+import { qualifyKey } from '../../inspect/model/foreign-entry.ts';
 import type { KeyUsage, UsageGroup } from '../../inspect/model/key-usage.ts';
-import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/report/stats.ts';
-import type { Tally } from '../../inspect/report/tally.ts';
-import type { DiskUsageReport } from '../../inspect/source/log-source.ts';
-import { qualifyKey } from '../../inspect/systems/foreign-entry.ts';
+import type { Tally } from '../../inspect/model/tally.ts';
+import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/tools/report/stats.ts';
 import { sum } from '../../lib/math.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';

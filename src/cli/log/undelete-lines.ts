@@ -1,10 +1,10 @@
 // The output of `raft log undelete`.
 
-import type { Deletion, DeletionHistory } from '../../inspect/undelete/deletions.ts';
-import { formatObjectName } from '../../inspect/undelete/object-key.ts';
-import type { UndeletePlan } from '../../inspect/undelete/plan.ts';
-import { GENERAL_REMARKS, REMARKS, type Remark } from '../../inspect/undelete/remarks.ts';
-import { readObject } from '../../inspect/undelete/stored-object.ts';
+import type { Deletion, DeletionHistory } from '../../inspect/etcd/undelete/deletions.ts';
+import { formatObjectName } from '../../inspect/etcd/undelete/object-key.ts';
+import type { UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
+import { GENERAL_REMARKS, REMARKS, type Remark } from '../../inspect/etcd/undelete/remarks.ts';
+import { readObject } from '../../inspect/etcd/undelete/stored-object.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';

@@ -12,19 +12,19 @@ import { formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.
 import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
-import type { InspectRow } from '../../inspect/entry/output-rows.ts';
+import { createLogSource } from '../../inspect/log/create-source.ts';
+import type { InspectRow } from '../../inspect/log/entry/output-rows.ts';
+import { getIndexName, type IndexName } from '../../inspect/log/locate.ts';
+import { createLogProgress } from '../../inspect/log/progress.ts';
+import { qualifyKey } from '../../inspect/model/foreign-entry.ts';
 import {
   type BisectChange,
   type BisectResult,
   bisectLog,
   bisectMachineLog,
   compileBisectCondition,
-} from '../../inspect/replay/bisect.ts';
-import { bisectLargeLog, isLargeHistory } from '../../inspect/replay/bisect-large.ts';
-import { createLogSource } from '../../inspect/source/create-source.ts';
-import { getIndexName, type IndexName } from '../../inspect/source/locate.ts';
-import { createLogProgress } from '../../inspect/source/progress.ts';
-import { qualifyKey } from '../../inspect/systems/foreign-entry.ts';
+} from '../../inspect/tools/history/bisect.ts';
+import { bisectLargeLog, isLargeHistory } from '../../inspect/tools/history/bisect-large.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 

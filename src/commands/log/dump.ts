@@ -5,8 +5,8 @@ import { defineLogArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeNoMatch, selectionFlags } from '../../cli/log/selection-flags.ts';
-import { dumpLog } from '../../inspect/entry/output-rows.ts';
-import { MatchCount } from '../../inspect/entry/selection.ts';
+import { dumpLog } from '../../inspect/log/entry/output-rows.ts';
+import { MatchCount } from '../../inspect/log/entry/selection.ts';
 
 export class LogDump extends LogCommand {
   static override summary = 'Print a log as JSON lines, including any damaged regions.';

@@ -10,11 +10,11 @@ import { defineLogArgument, findLog, findNativeLog } from '../../cli/log/find-lo
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createIndexFlag, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
-import { type ExportCounters, exportAsText, exportPeterbourgonLog } from '../../inspect/report/export.ts';
-import { exportParquet } from '../../inspect/report/export-parquet.ts';
-import { readCommitHint } from '../../inspect/source/commit-hint.ts';
-import type { LogLocation } from '../../inspect/source/locate.ts';
-import { createLogProgress } from '../../inspect/source/progress.ts';
+import { readCommitHint } from '../../inspect/log/commit-hint.ts';
+import type { LogLocation } from '../../inspect/log/locate.ts';
+import { createLogProgress } from '../../inspect/log/progress.ts';
+import { type ExportCounters, exportAsText, exportPeterbourgonLog } from '../../inspect/tools/report/export.ts';
+import { exportParquet } from '../../inspect/tools/report/export-parquet.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';

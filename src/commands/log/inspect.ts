@@ -13,7 +13,7 @@ import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../c
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
-import { MemberHistory } from '../../inspect/entry/members.ts';
+import { MemberHistory } from '../../inspect/log/entry/members.ts';
 import {
   type InspectRow,
   inspectLog,
@@ -21,12 +21,12 @@ import {
   type OutputRowOptions,
   readSelectedItems,
   toInspectRow,
-} from '../../inspect/entry/output-rows.ts';
-import type { SecretMasker } from '../../inspect/entry/secrets.ts';
-import { MatchCount, Selector } from '../../inspect/entry/selection.ts';
-import { startReplay } from '../../inspect/replay/replay.ts';
-import { getIndexName, type LogLocation } from '../../inspect/source/locate.ts';
-import { tailLog } from '../../inspect/source/tail-log.ts';
+} from '../../inspect/log/entry/output-rows.ts';
+import type { SecretMasker } from '../../inspect/log/entry/secrets.ts';
+import { MatchCount, Selector } from '../../inspect/log/entry/selection.ts';
+import { getIndexName, type LogLocation } from '../../inspect/log/locate.ts';
+import { startReplay } from '../../inspect/log/replay/replay.ts';
+import { tailLog } from '../../inspect/log/tail-log.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 

@@ -10,10 +10,10 @@ import { formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { listPeerLogs } from '../../cli/log/most-committed-node.ts';
 import { formatRepairedFile, formatRepairLoss, type RepairLoss, renderRepairPlan } from '../../cli/log/repair-lines.ts';
-import type { RepairPlan } from '../../inspect/repair/plan.ts';
-import { readLostRows, toPlanReport } from '../../inspect/repair/report.ts';
-import { getDataDirectory } from '../../inspect/source/locate.ts';
+import { getDataDirectory } from '../../inspect/log/locate.ts';
 import { findLocalDonor, previewRepair, type RepairRequest, repairLog } from '../../inspect/tools/repair/log-repair.ts';
+import type { RepairPlan } from '../../inspect/tools/repair/plan.ts';
+import { readLostRows, toPlanReport } from '../../inspect/tools/repair/report.ts';
 import { createUsageError, getExitCode } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 

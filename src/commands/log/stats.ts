@@ -10,12 +10,12 @@ import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-sele
 import { describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { renderBackupStats, renderLogStats, renderSpaceReport } from '../../cli/log/stats-lines.ts';
 import { chooseLogFinder, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
+import { createLogSource } from '../../inspect/log/create-source.ts';
+import { createLogProgress } from '../../inspect/log/progress.ts';
+import { listGroupsBySize } from '../../inspect/model/tally.ts';
 import { measureStateFile } from '../../inspect/open/measure-state-file.ts';
-import { computeLogStats } from '../../inspect/report/stats.ts';
-import { listGroupsBySize } from '../../inspect/report/tally.ts';
-import { createLogSource } from '../../inspect/source/create-source.ts';
-import { readStateFileKeys } from '../../inspect/source/foreign/state-file.ts';
-import { createLogProgress } from '../../inspect/source/progress.ts';
+import { readStateFileKeys } from '../../inspect/open/state-file.ts';
+import { computeLogStats } from '../../inspect/tools/report/stats.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
 
 export class LogStats extends LogCommand {

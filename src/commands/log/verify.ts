@@ -14,10 +14,10 @@ import {
   toStateFileJson,
 } from '../../cli/log/log-lines.ts';
 import { chooseLogFinder, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
-import { createLogSource } from '../../inspect/source/create-source.ts';
-import { checkStateFile } from '../../inspect/source/foreign/state-file.ts';
-import type { StateFileCheck } from '../../inspect/source/log-source.ts';
-import { DamagedArchiveError } from '../../inspect/source/unpack.ts';
+import { createLogSource } from '../../inspect/log/create-source.ts';
+import type { StateFileCheck } from '../../inspect/log/log-source.ts';
+import { checkStateFile } from '../../inspect/open/state-file.ts';
+import { DamagedArchiveError } from '../../inspect/open/unpack.ts';
 import { getExitCode } from '../../lib/errors.ts';
 import { isDescriptorPath } from '../../lib/sys/platform/descriptors.ts';
 import { toSlashPath } from '../../lib/sys/platform/files.ts';

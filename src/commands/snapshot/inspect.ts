@@ -2,7 +2,7 @@ import { loadSnapshotArgument, pointInTimeFlags, snapshotArgument } from '../../
 import { BaseCommand } from '../../cli/base-command.ts';
 import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
 import { alignRight, type Column, renderTable } from '../../cli/io/table.ts';
-import { computeSnapshotStats, type SnapshotStats } from '../../inspect/report/snapshot-stats.ts';
+import { computeSnapshotStats, type SnapshotStats } from '../../inspect/tools/report/snapshot-stats.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { describeMachine } from '../../raft/machine/machine-name.ts';

@@ -7,7 +7,7 @@ import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { requireRedirectedOutput } from '../../cli/io/binary-streams.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
 import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
-import { verifySnapshotFile } from '../../inspect/source/snapshot-file.ts';
+import { verifySnapshotFile } from '../../inspect/log/snapshot-file.ts';
 import { requirePresent } from '../../lib/assert.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';

@@ -1,12 +1,12 @@
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { createFileRereader } from '../source/foreign/bounded-memory.ts';
-import { runFileParser } from '../source/foreign/server-files.ts';
-import { openEtcdDatabase } from '../systems/etcd/history/records.ts';
-import { type DatabaseReader, type EtcdDatabaseReport, scanEtcdDatabase } from '../systems/etcd/replay/database.ts';
-import { type PastMoment, readSavedKeys } from '../systems/etcd/replay/saved-keys.ts';
-import type { SavedReplay } from '../systems/foreign-replay.ts';
+import { createFileRereader } from '../log/foreign/bounded-memory.ts';
+import { runFileParser } from '../log/foreign/server-files.ts';
+import type { SavedReplay } from '../model/foreign-replay.ts';
+import { type DatabaseReader, type EtcdDatabaseReport, scanEtcdDatabase } from './format/database.ts';
 import type { DatabaseMetadata } from './format/metadata.ts';
+import { openEtcdDatabase } from './history/records.ts';
+import { type PastMoment, readSavedKeys } from './store/saved-keys.ts';
 
 /** A database or backup of etcd. Every read also checks it, so a command that reads it needs no second pass. */
 export class DatabaseFile {

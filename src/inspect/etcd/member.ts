@@ -2,22 +2,22 @@
 // none presents as certain what another rejects. Nothing is read before it is asked for.
 
 import { assert } from '../../lib/assert.ts';
+import { beginsWithEmptyState, readForeignBatches } from '../log/foreign/read.ts';
+import { createLogFiles } from '../log/foreign/server-files.ts';
+import { formatLogArguments, isRevisionLog, resolveBesideLog } from '../log/locate.ts';
 import type { DoubtBasis } from '../model/history.ts';
-import { EtcdPast, type PastOptions } from '../source/foreign/etcd-past.ts';
-import { beginsWithEmptyState, readForeignBatches } from '../source/foreign/read.ts';
-import { createLogFiles } from '../source/foreign/server-files.ts';
-import { formatLogArguments, isRevisionLog, resolveBesideLog } from '../source/locate.ts';
+import type { LogLocation } from '../model/log-format.ts';
+import { DatabaseFile } from './database-file.ts';
+import { describeDatabaseDamage, type EtcdDatabaseReport } from './format/database.ts';
+import { EtcdPast, type PastOptions } from './history/etcd-past.ts';
+import { isLastRevisionContradicted } from './history/last-revision.ts';
 import {
   ETCD_DATABASE_PATH,
   isDatabaseMismatched,
   type MemberFiles,
   readLogMemberId,
   readMemberFiles,
-} from '../systems/etcd/member-files.ts';
-import { describeDatabaseDamage, type EtcdDatabaseReport } from '../systems/etcd/replay/database.ts';
-import type { LogLocation } from '../systems/log-format.ts';
-import { DatabaseFile } from './database-file.ts';
-import { isLastRevisionContradicted } from './history/last-revision.ts';
+} from './startup/member-files.ts';
 
 /**
  * What a member's database proves.

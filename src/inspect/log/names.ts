@@ -1,12 +1,12 @@
 // Adds the names that the entries of a foreign log lack, if its format can find them.
 
 import { dirname } from 'node:path';
-import type { MemberHistory } from '../entry/members.ts';
-import { ForeignScan } from '../source/foreign/scan.ts';
-import { createServerFiles } from '../source/foreign/server-files.ts';
-import type { LogLocation, SegmentFile } from '../source/locate.ts';
-import type { LogItem } from '../source/log-file.ts';
-import type { ForeignReader } from '../systems/log-format.ts';
+import type { ForeignReader } from '../model/log-format.ts';
+import type { MemberHistory } from './entry/members.ts';
+import { ForeignScan } from './foreign/scan.ts';
+import { createServerFiles } from './foreign/server-files.ts';
+import type { LogLocation, SegmentFile } from './locate.ts';
+import type { LogItem } from './log-file.ts';
 
 export async function loadServerNames(
   log: LogLocation,

@@ -2,9 +2,9 @@
 // `Item` is an entry as it was read, with its file.
 
 import { RaftError } from '../../lib/errors.ts';
-import type { KeyState, KeyStateItem } from '../replay/key-state.ts';
-import type { LogEntry } from '../systems/foreign-entry.ts';
-import type { ForeignEffect, SavedStateSource } from '../systems/foreign-replay.ts';
+import type { LogEntry } from './foreign-entry.ts';
+import type { ForeignEffect, SavedStateSource } from './foreign-replay.ts';
+import type { KeyState, KeyStateItem } from './key-state.ts';
 
 export interface History<Item> {
   /** Plans a replay up to `index`, by default to the last entry. */

@@ -1,10 +1,10 @@
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import type { PrefixOptions } from '../report/tally.ts';
-import { measureFile } from '../source/foreign/disk-usage.ts';
-import { detectStateFormat } from '../source/foreign/state-file.ts';
-import type { DiskUsageReport } from '../source/log-source.ts';
-import type { OnProgress } from '../source/progress.ts';
+import { measureFile } from '../log/foreign/disk-usage.ts';
+import type { DiskUsageReport } from '../log/log-source.ts';
+import type { OnProgress } from '../log/progress.ts';
+import type { PrefixOptions } from '../model/tally.ts';
+import { detectStateFormat } from './state-file.ts';
 
 /** Measures a database or backup of a system such as etcd. Undefined for other files. Errors: `damaged`. */
 export async function measureStateFile(

@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { constants, gunzip, gzip } from 'node:zlib';
-import { loadSnapshot, verifySnapshotFile } from '../../inspect/source/snapshot-file.ts';
+import { loadSnapshot, verifySnapshotFile } from '../../inspect/log/snapshot-file.ts';
 import { requirePresent } from '../../lib/assert.ts';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';

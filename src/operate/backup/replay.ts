@@ -1,4 +1,4 @@
-import { Replay } from '../../inspect/replay/replay.ts';
+import { Replay } from '../../inspect/log/replay/replay.ts';
 import { createOtherVersionError, getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { hashBytes, INITIAL_HASH } from '../../lib/hash.ts';
 import type { MachineType } from '../../raft/create-machine.ts';

@@ -1,7 +1,7 @@
 // Restores the state of a backup at a log index, and finds the index that corresponds to a time. A restore chain is a
 // snapshot and the entry files that follow it without a gap.
 
-import { TimeSearch } from '../../inspect/replay/time-search.ts';
+import { TimeSearch } from '../../inspect/log/replay/time-search.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Poller, type PollOptions } from '../../client/poller.ts';
-import type { InstallationKind } from '../../inspect/systems/etcd/installation.ts';
+import type { InstallationKind } from '../../inspect/etcd/startup/installation.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { stripScheme } from '../../lib/node-url.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';

@@ -1,7 +1,7 @@
 // How to start, stop, replace and renew an etcd member in each kind of installation. A command for a member's host
 // follows a sentence on the same line: pasted as it is on a healthy member's host, the line does nothing.
 
-import { getParkedPath, INSTALLATIONS, type InstallationKind } from '../../inspect/systems/etcd/installation.ts';
+import { getParkedPath, INSTALLATIONS, type InstallationKind } from '../../inspect/etcd/startup/installation.ts';
 
 /** Each step is a clause that completes "On NAME, ". */
 export interface InstallationAdvice {

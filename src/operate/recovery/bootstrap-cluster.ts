@@ -1,5 +1,5 @@
-import { readLog } from '../../inspect/source/read-log.ts';
-import { loadSnapshot } from '../../inspect/source/snapshot-file.ts';
+import { readLog } from '../../inspect/log/read-log.ts';
+import { loadSnapshot } from '../../inspect/log/snapshot-file.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { APPEND_BYTES_MAX } from '../../lib/limits.ts';
 import { encodeSnapshot } from '../../logfmt/snapshot.ts';

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
-import { readCommitHintFile } from '../../inspect/source/commit-hint.ts';
-import { LOG_DIRECTORY_NAME, type LogLocation, listSegments, locateLog } from '../../inspect/source/locate.ts';
-import { readBytes } from '../../inspect/source/log-file.ts';
-import { isUnfinishedTail, readLog } from '../../inspect/source/read-log.ts';
+import { readCommitHintFile } from '../../inspect/log/commit-hint.ts';
+import { LOG_DIRECTORY_NAME, type LogLocation, listSegments, locateLog } from '../../inspect/log/locate.ts';
+import { readBytes } from '../../inspect/log/log-file.ts';
+import { isUnfinishedTail, readLog } from '../../inspect/log/read-log.ts';
 import {
   findHalfInstalledSnapshot,
   listSnapshotFiles,
   loadSnapshot,
   verifySnapshotFile,
-} from '../../inspect/source/snapshot-file.ts';
+} from '../../inspect/log/snapshot-file.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { maxBigInt } from '../../lib/math.ts';

@@ -1,7 +1,7 @@
 // Plans the recovery of a cluster that has lost its quorum. It compares the survivors, which are the remaining data
 // directories, and picks the one to recover from.
 
-import { type DiffSummary, diffLogs } from '../../inspect/report/diff.ts';
+import { type DiffSummary, diffLogs } from '../../inspect/tools/report/diff.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { compareBigInts, maxBigInt, minBigInt } from '../../lib/math.ts';
 import { canMachinesMix, describeMachine, isDefinedName, WrongMachineError } from '../../raft/machine/machine-name.ts';

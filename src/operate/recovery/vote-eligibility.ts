@@ -1,9 +1,9 @@
 // Restates the election rules offline, to predict which survivors could vote and elect a leader. A survivor is a
 // node's data directory that is left after a loss of quorum.
 
-import { Donor } from '../../inspect/repair/donor.ts';
-import { planRepair } from '../../inspect/repair/plan.ts';
-import { surveyLog } from '../../inspect/repair/survey.ts';
+import { Donor } from '../../inspect/tools/repair/donor.ts';
+import { planRepair } from '../../inspect/tools/repair/plan.ts';
+import { surveyLog } from '../../inspect/tools/repair/survey.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import {
   type Configuration,

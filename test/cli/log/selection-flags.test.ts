@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { describeNoMatch } from '../../../src/cli/log/selection-flags.ts';
-import { MatchCount } from '../../../src/inspect/entry/selection.ts';
+import { MatchCount } from '../../../src/inspect/log/entry/selection.ts';
 
 it.each([
   [{ where: 'kind == "put"' }, ' Try --kind put.'],

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { formatItemAsYaml } from '../../../src/cli/log/state-yaml.ts';
-import { SecretMasker } from '../../../src/inspect/entry/secrets.ts';
-import { PROTOBUF_PREFIX } from '../../../src/inspect/systems/etcd/kubernetes/decode-object.ts';
+import { PROTOBUF_PREFIX } from '../../../src/inspect/etcd/kubernetes/decode-object.ts';
+import { SecretMasker } from '../../../src/inspect/log/entry/secrets.ts';
 import { concatBytes, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { encodeProtoField } from '../../../src/logfmt/replace-fields.ts';
 

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { measureText } from '../../../src/cli/tui/screen/text-width.ts';
-import { Selection } from '../../../src/inspect/entry/selection.ts';
+import { Selection } from '../../../src/inspect/log/entry/selection.ts';
 import { concatBytes, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { entriesOf, NOOP } from '../../inspect/entries.ts';

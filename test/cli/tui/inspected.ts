@@ -20,13 +20,13 @@ import {
 import { KvStateLoader } from '../../../src/cli/tui/inspector/state-loader.ts';
 import { renderRows } from '../../../src/cli/tui/screen/canvas.ts';
 import type { Line, TerminalSize } from '../../../src/cli/tui/screen/line.ts';
-import { FilteredLog } from '../../../src/inspect/browse/filtered-log.ts';
-import { findRowByTime } from '../../../src/inspect/browse/find-time.ts';
-import type { Indexer } from '../../../src/inspect/browse/log-indexer.ts';
-import { findNearestMatch } from '../../../src/inspect/browse/search.ts';
-import type { Selection, SelectionLabel } from '../../../src/inspect/entry/selection.ts';
-import { createLogSource } from '../../../src/inspect/source/create-source.ts';
-import { getIndexName, type LogLocation, locateLog } from '../../../src/inspect/source/locate.ts';
+import { createLogSource } from '../../../src/inspect/log/create-source.ts';
+import type { Selection, SelectionLabel } from '../../../src/inspect/log/entry/selection.ts';
+import type { Indexer } from '../../../src/inspect/log/index/log-indexer.ts';
+import { getIndexName, type LogLocation, locateLog } from '../../../src/inspect/log/locate.ts';
+import { FilteredLog } from '../../../src/inspect/tools/browse/filtered-log.ts';
+import { findRowByTime } from '../../../src/inspect/tools/browse/find-time.ts';
+import { findNearestMatch } from '../../../src/inspect/tools/browse/search.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { keysFrom } from './keys-from.ts';
 

@@ -1,7 +1,7 @@
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { expect, it, onTestFailed } from 'vitest';
-import { dumpLog } from '../../../src/inspect/entry/output-rows.ts';
-import { locateLog } from '../../../src/inspect/source/locate.ts';
+import { dumpLog } from '../../../src/inspect/log/entry/output-rows.ts';
+import { locateLog } from '../../../src/inspect/log/locate.ts';
 import { PATHS } from '../../../src/net/http/paths.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { type DumpRow, dumpLog } from '../../../src/inspect/entry/output-rows.ts';
-import { locateLog } from '../../../src/inspect/source/locate.ts';
+import { type DumpRow, dumpLog } from '../../../src/inspect/log/entry/output-rows.ts';
+import { locateLog } from '../../../src/inspect/log/locate.ts';
 import { Counters } from '../../support/counters.ts';
 import { lossyProxy } from '../../support/lossy-proxy.ts';
 import { RealCluster } from '../../support/real-cluster.ts';

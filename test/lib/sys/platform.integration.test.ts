@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { createServerFiles } from '../../../src/inspect/source/foreign/server-files.ts';
+import { createServerFiles } from '../../../src/inspect/log/foreign/server-files.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { writeFileAtomic } from '../../../src/lib/sys/atomic-write.ts';
 import { formatZonedTime } from '../../../src/lib/sys/format-time.ts';

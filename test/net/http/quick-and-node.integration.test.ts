@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { createServer, httpPeer, KvMachine, type Server } from '../../../src/index.ts';
-import { dumpLog } from '../../../src/inspect/entry/output-rows.ts';
-import { locateLog } from '../../../src/inspect/source/locate.ts';
+import { dumpLog } from '../../../src/inspect/log/entry/output-rows.ts';
+import { locateLog } from '../../../src/inspect/log/locate.ts';
 import { HttpNetwork } from '../../../src/node/http-network.ts';
 import { VERSION } from '../../../src/node/version.ts';
 import { decodePayload } from '../../../src/raft/model/entry.ts';

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { loadSnapshotArgument } from '../../../src/cli/backup/snapshot-argument.ts';
-import { Replay } from '../../../src/inspect/replay/replay.ts';
+import { Replay } from '../../../src/inspect/log/replay/replay.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { toRaftError } from '../../../src/lib/errors.ts';
 import { PATHS } from '../../../src/net/http/paths.ts';

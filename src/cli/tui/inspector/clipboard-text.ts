@@ -1,10 +1,10 @@
-import { decodeRowEntry, readRowBytes } from '../../../inspect/browse/row-content.ts';
-import type { IndexedRow } from '../../../inspect/browse/row-index.ts';
-import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
-import { decodeEntryPayload } from '../../../inspect/entry/payload.ts';
-import { getLossyPayloadText } from '../../../inspect/entry/payload-text.ts';
-import { renderIndentedJson } from '../../../inspect/entry/preview.ts';
-import { SecretMasker } from '../../../inspect/entry/secrets.ts';
+import { parseKvPayload } from '../../../inspect/log/entry/expression/entry-values.ts';
+import { decodeEntryPayload } from '../../../inspect/log/entry/payload.ts';
+import { getLossyPayloadText } from '../../../inspect/log/entry/payload-text.ts';
+import { renderIndentedJson } from '../../../inspect/log/entry/preview.ts';
+import { SecretMasker } from '../../../inspect/log/entry/secrets.ts';
+import { decodeRowEntry, readRowBytes } from '../../../inspect/log/index/row-content.ts';
+import type { IndexedRow } from '../../../inspect/log/index/row-index.ts';
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { measureText, truncateToWidth } from '../screen/text-width.ts';

@@ -1,8 +1,8 @@
 // Renders the payload of a log entry for the inspector's detail pane. A `foreign` entry comes from a log of etcd,
 // Consul, Nomad or Vault. A `level` entry raises the cluster's feature level.
 
-import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
-import type { MemberHistory } from '../../../inspect/entry/members.ts';
+import { parseKvPayload } from '../../../inspect/log/entry/expression/entry-values.ts';
+import type { MemberHistory } from '../../../inspect/log/entry/members.ts';
 import {
   type AnyPayload,
   decodeEntryPayload,
@@ -10,9 +10,9 @@ import {
   getPayloadKind,
   getPayloadTimeMs,
   listTransactionChanges,
-} from '../../../inspect/entry/payload.ts';
-import { formatTextPreview, parseJsonObjectOrArray, renderValueLines } from '../../../inspect/entry/preview.ts';
-import type { EntryContent, RequestedChange } from '../../../inspect/systems/foreign-entry.ts';
+} from '../../../inspect/log/entry/payload.ts';
+import { formatTextPreview, parseJsonObjectOrArray, renderValueLines } from '../../../inspect/log/entry/preview.ts';
+import type { EntryContent, RequestedChange } from '../../../inspect/model/foreign-entry.ts';
 import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';

@@ -1,11 +1,16 @@
 // Renders the inspector's detail pane: the fields of the selected row, and its content as text or as a hex dump. A
 // frame is one checksummed record of this program's native log. A foreign log is one of etcd, Consul, Nomad or Vault.
 
-import { decodeRowEntry, type RowBytes, type RowEntry, replaceCommand } from '../../../inspect/browse/row-content.ts';
-import type { IndexedDamage, IndexedEntry, IndexedRow, RowLookup } from '../../../inspect/browse/row-index.ts';
-import type { MemberHistory } from '../../../inspect/entry/members.ts';
-import { SecretMasker } from '../../../inspect/entry/secrets.ts';
-import type { IndexName } from '../../../inspect/source/locate.ts';
+import type { MemberHistory } from '../../../inspect/log/entry/members.ts';
+import { SecretMasker } from '../../../inspect/log/entry/secrets.ts';
+import {
+  decodeRowEntry,
+  type RowBytes,
+  type RowEntry,
+  replaceCommand,
+} from '../../../inspect/log/index/row-content.ts';
+import type { IndexedDamage, IndexedEntry, IndexedRow, RowLookup } from '../../../inspect/log/index/row-index.ts';
+import type { IndexName } from '../../../inspect/log/locate.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { FRAME_FIELD_OFFSETS } from '../../../logfmt/frame.ts';

@@ -1,4 +1,4 @@
-import { type MatchRange, TimeLimitedPattern } from '../../../inspect/browse/pattern.ts';
+import { type MatchRange, TimeLimitedPattern } from '../../../inspect/tools/browse/pattern.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { type Line, type Span, span } from '../screen/line.ts';
 

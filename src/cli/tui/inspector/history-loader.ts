@@ -1,17 +1,17 @@
 // Loads the effect of the log inspector's selected entry: how it changed a key, and the key's previous and next change.
 
-import { decodeRowEntry, type RowBytes } from '../../../inspect/browse/row-content.ts';
-import type { RowIndex, RowLookup } from '../../../inspect/browse/row-index.ts';
-import { parseKvPayload } from '../../../inspect/entry/expression/entry-values.ts';
-import { type AnyPayload, decodeEntryPayload, listTransactionChanges } from '../../../inspect/entry/payload.ts';
+import { createLogSource } from '../../../inspect/log/create-source.ts';
+import { parseKvPayload } from '../../../inspect/log/entry/expression/entry-values.ts';
+import { type AnyPayload, decodeEntryPayload, listTransactionChanges } from '../../../inspect/log/entry/payload.ts';
+import { decodeRowEntry, type RowBytes } from '../../../inspect/log/index/row-content.ts';
+import type { RowIndex, RowLookup } from '../../../inspect/log/index/row-index.ts';
+import type { LogLocation } from '../../../inspect/log/locate.ts';
+import { qualifyKey } from '../../../inspect/model/foreign-entry.ts';
 import {
   KeyHistoryLoader,
   type KeyHistoryLoaderOptions,
   type KeyHistoryResult,
-} from '../../../inspect/replay/key-history-loader.ts';
-import { createLogSource } from '../../../inspect/source/create-source.ts';
-import type { LogLocation } from '../../../inspect/source/locate.ts';
-import { qualifyKey } from '../../../inspect/systems/foreign-entry.ts';
+} from '../../../inspect/tools/history/key-history-loader.ts';
 import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';
 import { findRow, isSameRow } from './list-view.ts';
 

@@ -1,9 +1,9 @@
 // Renders the effect of an entry on its key for the detail pane: a summary, a diff and the neighbouring changes.
 
-import { formatTextPreview, renderValueLines } from '../../../inspect/entry/preview.ts';
-import type { KeyChangeContext } from '../../../inspect/replay/key-history-loader.ts';
-import type { KeyChange } from '../../../inspect/replay/log-replay.ts';
-import type { IndexName } from '../../../inspect/source/locate.ts';
+import { formatTextPreview, renderValueLines } from '../../../inspect/log/entry/preview.ts';
+import type { IndexName } from '../../../inspect/log/locate.ts';
+import type { KeyChange } from '../../../inspect/log/replay/log-replay.ts';
+import type { KeyChangeContext } from '../../../inspect/tools/history/key-history-loader.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import { computeLineDiff, type DiffLine } from '../../../lib/text/line-diff.ts';

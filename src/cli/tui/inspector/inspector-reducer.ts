@@ -1,8 +1,8 @@
 // The inspector's pure reducer: computes the next state from a key press or from the result of background work. A row
 // is one line of the list: an entry or a damaged region. `cursor` is the number of the selected row.
 
-import type { RowLookup } from '../../../inspect/browse/row-index.ts';
-import type { SearchRequest } from '../../../inspect/browse/search.ts';
+import type { RowLookup } from '../../../inspect/log/index/row-index.ts';
+import type { SearchRequest } from '../../../inspect/tools/browse/search.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { getKeyName, type Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';

@@ -1,9 +1,9 @@
 // The state, events and layout of the log inspector. A row is one line of its list: an entry or a damaged region. Row
 // numbers count from 0 and are not log indexes.
 
-import type { IndexerProgress } from '../../../inspect/browse/log-indexer.ts';
-import type { SearchRequest } from '../../../inspect/browse/search.ts';
-import type { IndexName } from '../../../inspect/source/locate.ts';
+import type { IndexerProgress } from '../../../inspect/log/index/log-indexer.ts';
+import type { IndexName } from '../../../inspect/log/locate.ts';
+import type { SearchRequest } from '../../../inspect/tools/browse/search.ts';
 import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
 import { PANEL_FRAME } from '../screen/line.ts';

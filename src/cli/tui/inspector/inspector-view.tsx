@@ -2,8 +2,8 @@
 
 import { Box } from 'ink';
 import type { ReactElement } from 'react';
-import type { IndexedRow, RowLookup } from '../../../inspect/browse/row-index.ts';
-import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
+import type { SelectionLabel } from '../../../inspect/log/entry/selection.ts';
+import type { IndexedRow, RowLookup } from '../../../inspect/log/index/row-index.ts';
 import { groupDigits } from '../../../lib/text/format.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { Page, Panel, Screen } from '../screen/components.tsx';

@@ -1,13 +1,13 @@
 // Renders the inspector's list: one row for each log entry or damaged region.
 
-import type { RowContent } from '../../../inspect/browse/row-content.ts';
+import type { RowContent } from '../../../inspect/log/index/row-content.ts';
 import type {
   IndexedDamage,
   IndexedEntry,
   IndexedRow,
   RowExtent,
   RowLookup,
-} from '../../../inspect/browse/row-index.ts';
+} from '../../../inspect/log/index/row-index.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
 import { formatLocalClock } from '../../../lib/sys/format-time.ts';
 import { groupDigits } from '../../../lib/text/format.ts';

@@ -1,6 +1,6 @@
 // Renders overviews of the whole log: the bar beside the inspector's list, and the table of terms.
 
-import type { RowLookup } from '../../../inspect/browse/row-index.ts';
+import type { RowLookup } from '../../../inspect/log/index/row-index.ts';
 import { groupDigits } from '../../../lib/text/format.ts';
 import { type Line, line, type Span, span, type TerminalSize } from '../screen/line.ts';
 

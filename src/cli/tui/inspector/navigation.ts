@@ -1,7 +1,7 @@
 // Pure state transitions that move the inspector's cursor and scroll its panes. A row is one line of the list: an
 // entry or a damaged region.
 
-import type { RowLookup } from '../../../inspect/browse/row-index.ts';
+import type { RowLookup } from '../../../inspect/log/index/row-index.ts';
 import { areRowsLoaded, computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 
 /** Jumps to the entry with a log index. If that part of the log is not loaded yet, the jump is deferred. */

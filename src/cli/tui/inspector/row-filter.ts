@@ -1,5 +1,5 @@
-import { FilteredLog } from '../../../inspect/browse/filtered-log.ts';
-import type { RowIndex, RowLookup } from '../../../inspect/browse/row-index.ts';
+import type { RowIndex, RowLookup } from '../../../inspect/log/index/row-index.ts';
+import { FilteredLog } from '../../../inspect/tools/browse/filtered-log.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import type { InspectorEvent, InspectorState } from './inspector-state.ts';

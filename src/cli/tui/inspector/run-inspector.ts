@@ -2,14 +2,14 @@
 // results into events for the pure `reduceInspector`.
 
 import { isDeepStrictEqual } from 'node:util';
-import { findRowByTime, type TimeMatch } from '../../../inspect/browse/find-time.ts';
-import type { Indexer, IndexerOptions, IndexerProgress } from '../../../inspect/browse/log-indexer.ts';
-import { findNearestMatch } from '../../../inspect/browse/search.ts';
-import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
-import { prioritize, throttleBackgroundRuns } from '../../../inspect/replay/background-run.ts';
-import { createLogSource } from '../../../inspect/source/create-source.ts';
-import { getIndexName, type LogLocation } from '../../../inspect/source/locate.ts';
-import { TAIL_POLL_INTERVAL_MS } from '../../../inspect/source/tail-log.ts';
+import { createLogSource } from '../../../inspect/log/create-source.ts';
+import type { SelectionLabel } from '../../../inspect/log/entry/selection.ts';
+import type { Indexer, IndexerOptions, IndexerProgress } from '../../../inspect/log/index/log-indexer.ts';
+import { getIndexName, type LogLocation } from '../../../inspect/log/locate.ts';
+import { TAIL_POLL_INTERVAL_MS } from '../../../inspect/log/tail-log.ts';
+import { findRowByTime, type TimeMatch } from '../../../inspect/tools/browse/find-time.ts';
+import { findNearestMatch } from '../../../inspect/tools/browse/search.ts';
+import { prioritize, throttleBackgroundRuns } from '../../../inspect/tools/history/background-run.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import type { MachineType } from '../../../raft/create-machine.ts';

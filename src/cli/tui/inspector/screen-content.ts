@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
+import { SecretMasker } from '../../../inspect/log/entry/secrets.ts';
+import type { SelectionLabel } from '../../../inspect/log/entry/selection.ts';
 import {
   ROW_PREVIEW_CHARACTERS_MAX,
   type RowBytes,
   type RowContent,
   readRowBytes,
   readRowContents,
-} from '../../../inspect/browse/row-content.ts';
-import type { RowLookup } from '../../../inspect/browse/row-index.ts';
-import { SecretMasker } from '../../../inspect/entry/secrets.ts';
-import type { SelectionLabel } from '../../../inspect/entry/selection.ts';
+} from '../../../inspect/log/index/row-content.ts';
+import type { RowLookup } from '../../../inspect/log/index/row-index.ts';
 import { EXCERPT_BYTES_MAX } from '../../../lib/limits.ts';
 import type { EntryEffect } from './history-loader.ts';
 import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';

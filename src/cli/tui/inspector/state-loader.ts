@@ -1,7 +1,11 @@
-import type { RowLookup } from '../../../inspect/browse/row-index.ts';
-import { type StateLookupResult, StateTimeline, type TimelineOptions } from '../../../inspect/replay/state-timeline.ts';
-import { createLogSource } from '../../../inspect/source/create-source.ts';
-import type { LogLocation } from '../../../inspect/source/locate.ts';
+import { createLogSource } from '../../../inspect/log/create-source.ts';
+import type { RowLookup } from '../../../inspect/log/index/row-index.ts';
+import type { LogLocation } from '../../../inspect/log/locate.ts';
+import {
+  type StateLookupResult,
+  StateTimeline,
+  type TimelineOptions,
+} from '../../../inspect/tools/history/state-timeline.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { areRowsLoaded, computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 import { findRow } from './list-view.ts';

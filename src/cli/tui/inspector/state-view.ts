@@ -1,6 +1,6 @@
-import type { ReplayedChange } from '../../../inspect/replay/replay.ts';
-import type { StateLookupResult } from '../../../inspect/replay/state-timeline.ts';
-import type { StateExcerpt } from '../../../inspect/replay/undoable-state.ts';
+import type { ReplayedChange } from '../../../inspect/log/replay/replay.ts';
+import type { StateExcerpt } from '../../../inspect/log/replay/undoable-state.ts';
+import type { StateLookupResult } from '../../../inspect/tools/history/state-timeline.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';

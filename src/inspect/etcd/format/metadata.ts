@@ -3,10 +3,10 @@
 import { decodeUtf8, EMPTY_BYTES } from '../../../lib/bytes.ts';
 import type { BoltPair } from '../../../logfmt/containers/bbolt-writer.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
-import { formatEtcdId, parseMemberAttributes } from '../../systems/etcd/describe-entry.ts';
-import { decodeUint64BE } from '../../systems/etcd/replay/revisions.ts';
-import type { ForeignMember } from '../../systems/foreign-entry.ts';
+import type { ForeignMember } from '../../model/foreign-entry.ts';
+import { formatEtcdId, parseMemberAttributes } from './describe-entry.ts';
 import { AlarmMember } from './messages.ts';
+import { decodeUint64BE } from './revisions.ts';
 
 export const METADATA_BUCKETS = ['meta', 'cluster', 'members', 'members_removed', 'alarm', 'auth'] as const;
 

@@ -1,13 +1,13 @@
 // A database whose last leaf is from another moment than its root has no gap. Only the log shows that damage.
 
 import { areBytesEqual } from '../../../lib/bytes.ts';
-import { readForeignBatches } from '../../source/foreign/read.ts';
-import type { EtcdDatabaseReport } from '../../systems/etcd/replay/database.ts';
-import { changesAlarms, changesUsers, decodeEtcdRequest, isKeyInRange, listSteps } from '../../systems/etcd/request.ts';
-import type { LogEntry } from '../../systems/foreign-entry.ts';
-import type { LogLocation } from '../../systems/log-format.ts';
+import { readForeignBatches } from '../../log/foreign/read.ts';
+import type { LogEntry } from '../../model/foreign-entry.ts';
+import type { LogLocation } from '../../model/log-format.ts';
 import type { DatabaseFile } from '../database-file.ts';
+import type { EtcdDatabaseReport } from '../format/database.ts';
 import { RaftRequest } from '../format/messages.ts';
+import { changesAlarms, changesUsers, decodeEtcdRequest, isKeyInRange, listSteps } from '../format/request.ts';
 
 /** How many entries before the database's index are compared with it. */
 const ENTRIES_MAX = 256;

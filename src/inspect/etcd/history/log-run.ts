@@ -1,7 +1,8 @@
 // Summarizes consecutive entries of a log: what may have changed a key, or made etcd refuse that.
 
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
-import { hashPut, type RevisionTrace } from '../../systems/etcd/history/survey.ts';
+import type { LogEntry } from '../../model/foreign-entry.ts';
+import { CompactionRequest, LeaseGrantRequest, LeaseRevokeRequest, RaftRequest } from '../format/messages.ts';
 import {
   type BinaryKey,
   changesAlarms,
@@ -13,9 +14,8 @@ import {
   type Operation,
   type OtherRequest,
   type RequestHeader,
-} from '../../systems/etcd/request.ts';
-import type { LogEntry } from '../../systems/foreign-entry.ts';
-import { CompactionRequest, LeaseGrantRequest, LeaseRevokeRequest, RaftRequest } from '../format/messages.ts';
+} from '../format/request.ts';
+import { hashPut, type RevisionTrace } from './survey.ts';
 
 /** What an entry writes if it takes effect, in any branch. */
 export interface PossibleWrites {

@@ -1,10 +1,10 @@
+import type { SavedStateSource } from '../../model/foreign-replay.ts';
 import type { ChangePlan, ChangePlanRequest, History, StatePlan } from '../../model/history.ts';
-import { findKeyAt, readStateAtRevision } from '../../source/foreign/past-state.ts';
-import { weaveSavedRevisions } from '../../source/foreign/saved-revisions.ts';
-import { describeCompleteness } from '../../systems/etcd/history/revision-log.ts';
-import type { SavedStateSource } from '../../systems/foreign-replay.ts';
-import type { ForeignFormat, LogLocation, SegmentItem } from '../../systems/log-format.ts';
+import type { ForeignFormat, LogLocation, SegmentItem } from '../../model/log-format.ts';
 import { type EtcdMember, openMember } from '../member.ts';
+import { findKeyAt, readStateAtRevision } from './past-state.ts';
+import { describeCompleteness } from './revision-log.ts';
+import { weaveSavedRevisions } from './saved-revisions.ts';
 import { openStoredRevisions } from './stored-keys.ts';
 
 /** The view of a member that the replay and the tools use. */

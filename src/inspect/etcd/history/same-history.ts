@@ -1,8 +1,8 @@
 // Decides whether files of etcd belong together. A restore restarts the indexes and can repeat revisions, so neither
 // number proves that.
 
-import type { RevisionTrace } from '../../systems/etcd/history/survey.ts';
 import { canCause, type LogRun } from './log-run.ts';
+import type { RevisionTrace } from './survey.ts';
 
 /**
  * Whether a log can have led to a file that has applied the entry `index`. If the log has puts up to there, one of

@@ -2,17 +2,17 @@
 
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 import { crc32 } from '../../../logfmt/crc.ts';
+import { readBytes } from '../../log/log-file.ts';
 import type { KeySource, StoredRevisions } from '../../model/history.ts';
-import type { KeyStateItem } from '../../replay/key-state.ts';
-import { readBytes } from '../../source/log-file.ts';
-import { formatEtcdId } from '../../systems/etcd/describe-entry.ts';
-import { decodeRecord, type KeyRecord } from '../../systems/etcd/history/records.ts';
-import { toEtcdItem } from '../../systems/etcd/replay/effects.ts';
-import { REVISION_KEY_BYTES } from '../../systems/etcd/replay/revisions.ts';
-import type { StoredKey } from '../../systems/etcd/replay/value-cache.ts';
-import { type BinaryKey, toKeyBytes } from '../../systems/etcd/request.ts';
+import type { KeyStateItem } from '../../model/key-state.ts';
 import { createUnreadableFileError, type DatabaseFile } from '../database-file.ts';
+import { formatEtcdId } from '../format/describe-entry.ts';
+import { type BinaryKey, toKeyBytes } from '../format/request.ts';
+import { REVISION_KEY_BYTES } from '../format/revisions.ts';
 import type { EtcdMember } from '../member.ts';
+import { toEtcdItem } from '../store/effects.ts';
+import type { StoredKey } from '../store/value-cache.ts';
+import { decodeRecord, type KeyRecord } from './records.ts';
 
 /** How many bytes of values a source copies. It reads the others again, which fails if etcd has moved them. */
 const COPIED_BYTES_MAX = 64 * 1024 * 1024;

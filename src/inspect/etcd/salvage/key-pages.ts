@@ -2,16 +2,10 @@
 
 import { maxBigInt } from '../../../lib/math.ts';
 import type { FoundPage } from '../../../logfmt/containers/bbolt-scan.ts';
-import type { RecordCopy } from '../../systems/etcd/salvage/evidence.ts';
-import type { KeyLeaf } from '../../systems/etcd/salvage/leaves.ts';
-import {
-  decodePosition,
-  getRevision,
-  isAdjacent,
-  type Position,
-  toPosition,
-} from '../../systems/etcd/salvage/positions.ts';
-import type { Root } from '../../systems/etcd/salvage/roots.ts';
+import type { RecordCopy } from './evidence.ts';
+import type { KeyLeaf } from './leaves.ts';
+import { decodePosition, getRevision, isAdjacent, type Position, toPosition } from './positions.ts';
+import type { Root } from './roots.ts';
 
 /** A deeper tree has a cycle. */
 const TREE_DEPTH_MAX = 16;

@@ -1,11 +1,11 @@
 // Looks up salvaged records in a log. Unlike the records of an intact database, they have gaps and duplicates.
 
-import { pairChanges } from '../../systems/etcd/history/alignment.ts';
-import { type RevisionTrace, tracePut } from '../../systems/etcd/history/survey.ts';
-import { isSound, type RecordCopy } from '../../systems/etcd/salvage/evidence.ts';
-import { getRevision } from '../../systems/etcd/salvage/positions.ts';
+import { pairChanges } from '../history/alignment.ts';
 import type { Anchor, LogRun } from '../history/log-run.ts';
 import { mayHaveWritten } from '../history/same-history.ts';
+import { type RevisionTrace, tracePut } from '../history/survey.ts';
+import { isSound, type RecordCopy } from './evidence.ts';
+import { getRevision } from './positions.ts';
 
 function traceCopy({ position, key, valueCrc }: RecordCopy) {
   return tracePut(getRevision(position), key, valueCrc);

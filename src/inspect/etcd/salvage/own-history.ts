@@ -3,12 +3,12 @@
 // an intact tree.
 
 import type { BoltMeta } from '../../../logfmt/containers/bbolt-pages.ts';
-import { isSameChange, listCopiesAt, mergeCopies, type RecordCopy } from '../../systems/etcd/salvage/evidence.ts';
-import { getRevision, isAdjacent, type Position, type Span, toPosition } from '../../systems/etcd/salvage/positions.ts';
-import type { Root } from '../../systems/etcd/salvage/roots.ts';
 import type { LogRun } from '../history/log-run.ts';
+import { isSameChange, listCopiesAt, mergeCopies, type RecordCopy } from './evidence.ts';
 import { findLastPosition, type KeyPage, type KeyPages, type KeyTree } from './key-pages.ts';
 import { lacksPut, mayHaveMade, pairCopies } from './logged-copies.ts';
+import { getRevision, isAdjacent, type Position, type Span, toPosition } from './positions.ts';
+import type { Root } from './roots.ts';
 
 /** Damage spoils a value or two. More differences in a row show another history. */
 export const DIFFERENCES_IN_A_ROW_MAX = 2;

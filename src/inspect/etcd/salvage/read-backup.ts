@@ -3,15 +3,15 @@
 import { EMPTY_BYTES, startsWith } from '../../../lib/bytes.ts';
 import { crc32 } from '../../../logfmt/crc.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
-import type { EtcdDatabase } from '../../systems/etcd/history/records.ts';
-import { PROTOBUF_PREFIX } from '../../systems/etcd/kubernetes/decode-object.ts';
-import { EMPTY_KEY } from '../../systems/etcd/request.ts';
-import type { RecordCopy, SourceFile } from '../../systems/etcd/salvage/evidence.ts';
-import { isValidRecord } from '../../systems/etcd/salvage/leaves.ts';
-import { toPosition } from '../../systems/etcd/salvage/positions.ts';
-import { BUCKET_NAMES } from '../../systems/etcd/salvage/roots.ts';
-import type { ScannedDatabase } from '../../systems/etcd/salvage/scan-database.ts';
+import { EMPTY_KEY } from '../format/request.ts';
+import type { EtcdDatabase } from '../history/records.ts';
+import { PROTOBUF_PREFIX } from '../kubernetes/decode-object.ts';
 import { readSmallBuckets } from '../store/saved-settings.ts';
+import type { RecordCopy, SourceFile } from './evidence.ts';
+import { isValidRecord } from './leaves.ts';
+import { toPosition } from './positions.ts';
+import { BUCKET_NAMES } from './roots.ts';
+import type { ScannedDatabase } from './scan-database.ts';
 
 const RECORDS_PER_REPORT = 1024;
 

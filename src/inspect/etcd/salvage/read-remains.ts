@@ -1,20 +1,20 @@
 // Reads what is left of each member. `openMember` decides which files are sound, and the scanner searches the others.
 
-import { keepCommitted, readLog, type SurveyedLog, type WrittenLog } from '../../salvage/read-logs.ts';
-import { createChangedFileError, throwIfHeapIsFull } from '../../source/foreign/bounded-memory.ts';
-import type { LogLocation } from '../../source/locate.ts';
-import { LogFile } from '../../source/log-file.ts';
-import type { OnProgress } from '../../source/progress.ts';
-import { locateRevisions } from '../../systems/etcd/format.ts';
-import { hasBackupSize } from '../../systems/etcd/replay/database.ts';
-import type { SourceFile } from '../../systems/etcd/salvage/evidence.ts';
-import { type ScannedDatabase, scanDatabase } from '../../systems/etcd/salvage/scan-database.ts';
-import type { SavedSettings } from '../../systems/etcd/salvage/settings.ts';
-import type { ForeignMember } from '../../systems/foreign-entry.ts';
+import { createChangedFileError, throwIfHeapIsFull } from '../../log/foreign/bounded-memory.ts';
+import type { LogLocation } from '../../log/locate.ts';
+import { LogFile } from '../../log/log-file.ts';
+import type { OnProgress } from '../../log/progress.ts';
+import type { ForeignMember } from '../../model/foreign-entry.ts';
+import { hasBackupSize } from '../format/database.ts';
 import { decodeMetadata } from '../format/metadata.ts';
 import { type DatabaseVerdict, openMember } from '../member.ts';
+import { locateRevisions } from '../system.ts';
+import type { SourceFile } from './evidence.ts';
 import type { Witnesses } from './own-history.ts';
 import { readBackup } from './read-backup.ts';
+import { keepCommitted, readLog, type SurveyedLog, type WrittenLog } from './read-logs.ts';
+import { type ScannedDatabase, scanDatabase } from './scan-database.ts';
+import type { SavedSettings } from './settings.ts';
 
 /** What is left of one member, or a single file. */
 export interface Remains {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
 import { compareBigInts, maxBigInt } from '../../../lib/math.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { createServerFiles } from '../../log/foreign/server-files.ts';
 import {
   type Candidate,
   isNewerPosition,
@@ -13,8 +14,7 @@ import {
   type RecoverySource,
   rankUsable,
 } from '../../model/recovery.ts';
-import { createServerFiles } from '../../source/foreign/server-files.ts';
-import { diagnoseDatabaseWithoutWal } from '../../systems/etcd/diagnose-startup.ts';
+import { diagnoseDatabaseWithoutWal } from './diagnose-startup.ts';
 
 /** What one member has, with or without a log. */
 type ServerData = RecoveryDiagnosis & Pick<Candidate, 'name' | 'commitIndex' | 'logExtent'>;

@@ -1,8 +1,8 @@
 // What etcd 3.6 refuses at startup. These are only warnings: the files show neither the binary nor its flags.
 
 import { decodeUtf8 } from '../../../lib/bytes.ts';
-import type { ForeignMember } from '../../systems/foreign-entry.ts';
-import type { ServerFiles } from '../../systems/log-format.ts';
+import type { ForeignMember } from '../../model/foreign-entry.ts';
+import type { ServerFiles } from '../../model/log-format.ts';
 
 /** A snapshot has the v2 store as JSON. The keys of clients are below `/1`. */
 const V2_KEY_MARKER = '"Path":"/1/';

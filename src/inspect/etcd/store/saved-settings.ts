@@ -4,11 +4,11 @@ import { decodeUtf8 } from '../../../lib/bytes.ts';
 import type { BoltPair } from '../../../logfmt/containers/bbolt-writer.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
-import type { EtcdDatabase } from '../../systems/etcd/history/records.ts';
-import type { KeyStore } from '../../systems/etcd/replay/key-store.ts';
-import { AuthStore } from '../../systems/etcd/replay/permissions.ts';
-import { ALARM_ACTIVATE, EtcdReplay } from '../../systems/etcd/replay/replay.ts';
 import { AlarmMember, StoredLease } from '../format/messages.ts';
+import type { EtcdDatabase } from '../history/records.ts';
+import type { KeyStore } from './key-store.ts';
+import { AuthStore } from './permissions.ts';
+import { ALARM_ACTIVATE, EtcdReplay } from './replay.ts';
 
 export const AUTH_BUCKETS = ['auth', 'authUsers', 'authRoles'] as const;
 export const SETTINGS_BUCKETS = ['auth', 'authUsers', 'authRoles', 'lease', 'alarm'] as const;

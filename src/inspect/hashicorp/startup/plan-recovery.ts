@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import type { Position } from '../../../logfmt/frame.ts';
+import { createServerFiles } from '../../log/foreign/server-files.ts';
 import {
   type Candidate,
   isNewerPosition,
@@ -9,8 +10,7 @@ import {
   type RecoverySource,
   rankUsable,
 } from '../../model/recovery.ts';
-import { createServerFiles } from '../../source/foreign/server-files.ts';
-import { readSurvivor, suggestPeersRecovery } from '../../systems/hashicorp/startup/peers-recovery.ts';
+import { readSurvivor, suggestPeersRecovery } from './peers-recovery.ts';
 
 export async function planHashicorpRecovery(
   candidates: readonly Candidate[],

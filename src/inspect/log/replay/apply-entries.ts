@@ -1,15 +1,15 @@
 // The loop that applies the entries of a foreign log. Its caller decides what happens at the start and at each gap.
 
 import { assert } from '../../../lib/assert.ts';
-import { TimeSlice } from '../../browse/time-slice.ts';
+import type { LogEntry } from '../../model/foreign-entry.ts';
+import type { ForeignEffect, ForeignReplay } from '../../model/foreign-replay.ts';
 import type { AppliedBatches, AppliedEntry } from '../../model/history.ts';
-import type { KeyStateItem } from '../../replay/key-state.ts';
-import { throwIfHeapIsFull } from '../../source/foreign/bounded-memory.ts';
-import { readForeignBatches } from '../../source/foreign/read.ts';
-import type { LogProgress } from '../../source/progress.ts';
-import type { LogEntry } from '../../systems/foreign-entry.ts';
-import type { ForeignEffect, ForeignReplay } from '../../systems/foreign-replay.ts';
-import type { LogLocation, SegmentFile, SegmentItem } from '../../systems/log-format.ts';
+import type { KeyStateItem } from '../../model/key-state.ts';
+import type { LogLocation, SegmentFile, SegmentItem } from '../../model/log-format.ts';
+import { throwIfHeapIsFull } from '../foreign/bounded-memory.ts';
+import { readForeignBatches } from '../foreign/read.ts';
+import { TimeSlice } from '../index/time-slice.ts';
+import type { LogProgress } from '../progress.ts';
 
 export interface ReplayBase {
   readonly replay: ForeignReplay;

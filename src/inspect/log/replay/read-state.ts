@@ -1,10 +1,10 @@
 import { createUsageError, RaftError } from '../../../lib/errors.ts';
 import { ASK_FOR_ONE_KEY, UnknownStateError } from '../../model/history.ts';
-import type { KeyState } from '../../replay/key-state.ts';
-import { readKeyState, type StateRequest } from '../../replay/log-replay.ts';
-import { createLogSource } from '../../source/create-source.ts';
-import { isRevisionLog, openHistory } from '../../source/locate.ts';
-import type { LogLocation } from '../../systems/log-format.ts';
+import type { KeyState } from '../../model/key-state.ts';
+import type { LogLocation } from '../../model/log-format.ts';
+import { createLogSource } from '../create-source.ts';
+import { isRevisionLog, openHistory } from '../locate.ts';
+import { readKeyState, type StateRequest } from './log-replay.ts';
 
 export interface StateQuery extends Omit<StateRequest, 'goal'> {
   /** A revision of etcd, instead of `at`. */

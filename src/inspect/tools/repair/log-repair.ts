@@ -6,17 +6,17 @@ import { createUsageError, RaftError } from '../../../lib/errors.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { createSystemProcessTable } from '../../../raft/processes.ts';
 import { acquireLock } from '../../../raft/storage/lock.ts';
-import { applyRepair, type RepairedFile } from '../../repair/apply.ts';
-import { Donor } from '../../repair/donor.ts';
-import { findBetterDonor } from '../../repair/find-donor.ts';
-import { planRepair, type RepairPlan, suggestRepairFromDonor } from '../../repair/plan.ts';
-import { locateRepairedLog } from '../../repair/report.ts';
-import { surveyLog } from '../../repair/survey.ts';
-import { requireSameCluster } from '../../source/cluster-id.ts';
-import { getDataDirectory, type LogLocation } from '../../source/locate.ts';
-import type { NamedLog } from '../../source/log-cursor.ts';
-import { createLogProgress, type OnProgress } from '../../source/progress.ts';
-import { verifyLog } from '../../source/verify.ts';
+import { requireSameCluster } from '../../log/cluster-id.ts';
+import { getDataDirectory, type LogLocation } from '../../log/locate.ts';
+import type { NamedLog } from '../../log/log-cursor.ts';
+import { createLogProgress, type OnProgress } from '../../log/progress.ts';
+import { verifyLog } from '../../log/verify.ts';
+import { applyRepair, type RepairedFile } from './apply.ts';
+import { Donor } from './donor.ts';
+import { findBetterDonor } from './find-donor.ts';
+import { planRepair, type RepairPlan, suggestRepairFromDonor } from './plan.ts';
+import { locateRepairedLog } from './report.ts';
+import { surveyLog } from './survey.ts';
 
 type Log = Pick<NamedLog, 'location' | 'writerStatus'>;
 

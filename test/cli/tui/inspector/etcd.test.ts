@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
-import { locateRevisions } from '../../../../src/inspect/systems/etcd/format.ts';
+import { locateRevisions } from '../../../../src/inspect/etcd/system.ts';
+import type { LogLocation } from '../../../../src/inspect/log/locate.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
 import { locateDamagedEtcd } from '../../../support/damaged-etcd.ts';
 import { Inspected } from '../inspected.ts';

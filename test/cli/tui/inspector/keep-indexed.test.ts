@@ -1,8 +1,8 @@
 import { rename } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { keepIndexed } from '../../../../src/cli/tui/inspector/run-inspector.ts';
-import { LogIndexer } from '../../../../src/inspect/browse/log-indexer.ts';
-import { locateLog } from '../../../../src/inspect/source/locate.ts';
+import { LogIndexer } from '../../../../src/inspect/log/index/log-indexer.ts';
+import { locateLog } from '../../../../src/inspect/log/locate.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { TempDir } from '../../../inspect/temp-dir.ts';
 import { plainLog } from '../../../logfmt/logs.ts';

@@ -7,11 +7,11 @@ import * as screenContent from '../../../../src/cli/tui/inspector/screen-content
 import { Canvas, renderRows } from '../../../../src/cli/tui/screen/canvas.ts';
 import { parseKeys } from '../../../../src/cli/tui/screen/parse-keys.ts';
 import { type ScreenHandlers, ScreenSession } from '../../../../src/cli/tui/screen/screen-session.ts';
-import { FilteredLog } from '../../../../src/inspect/browse/filtered-log.ts';
-import * as search from '../../../../src/inspect/browse/search.ts';
+import { ForeignIndexer } from '../../../../src/inspect/log/foreign/indexer.ts';
 import * as serverNames from '../../../../src/inspect/log/names.ts';
-import { ForeignIndexer } from '../../../../src/inspect/source/foreign/indexer.ts';
-import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
+import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
+import { FilteredLog } from '../../../../src/inspect/tools/browse/filtered-log.ts';
+import * as search from '../../../../src/inspect/tools/browse/search.ts';
 import { latch } from '../../../support/latch.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { unpackFixture } from '../../../support/unpack-fixture.ts';

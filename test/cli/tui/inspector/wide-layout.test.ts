@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { LogLocation } from '../../../../src/inspect/source/locate.ts';
-import { locateAnyLog } from '../../../../src/inspect/source/locate-any.ts';
+import type { LogLocation } from '../../../../src/inspect/log/locate.ts';
+import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { type Content, entriesOf } from '../../../inspect/entries.ts';
 import { TempDir } from '../../../inspect/temp-dir.ts';

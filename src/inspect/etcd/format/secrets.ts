@@ -1,0 +1,64 @@
+import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
+import { replaceProtoFields } from '../../../logfmt/replace-fields.ts';
+import { createMaskedEntry, type EntryContent, SECRET_MASK } from '../../model/foreign-entry.ts';
+import { findKubernetesKind } from '../kubernetes/describe-object.ts';
+import { maskKubernetesObject } from '../kubernetes/mask-object.ts';
+import { decodeEtcdPayload, ENTRY_NORMAL } from './describe-entry.ts';
+import { AuthRequest, PutRequest, RaftRequest, RequestOp, TxnCompare, TxnRequest, UserAddRequest } from './messages.ts';
+
+/** Returns the entry with its secrets masked: Kubernetes Secrets, credentials in other objects, passwords and tokens. */
+export function maskEtcdSecrets<Entry extends EntryContent>(entry: Entry): Entry {
+  // Only client requests can contain secrets.
+  if (entry.foreign?.payload.shownKind !== 'command') return entry;
+  const maskedCommand = replaceProtoFields(entry.command, maskRequestField);
+  return createMaskedEntry(entry, maskedCommand, () => decodeEtcdPayload(ENTRY_NORMAL, maskedCommand));
+}
+
+/** Masks one field of an etcdserverpb.InternalRaftRequest. */
+function maskRequestField(field: number, request: Uint8Array): Uint8Array {
+  switch (field) {
+    case RaftRequest.put:
+      return maskSecretValue(request, PutRequest);
+    case RaftRequest.txn:
+      return replaceProtoFields(request, maskTransactionField);
+    case RaftRequest.authenticate:
+    case RaftRequest.userChangePassword:
+      return replaceProtoFields(request, (innerField, value) =>
+        innerField === AuthRequest.name ? value : SECRET_MASK,
+      );
+    case RaftRequest.userAdd:
+      return replaceProtoFields(request, (innerField, value) =>
+        innerField === UserAddRequest.password || innerField === UserAddRequest.hashedPassword ? SECRET_MASK : value,
+      );
+    default:
+      return request;
+  }
+}
+
+/** Masks one field of an etcdserverpb.TxnRequest. */
+function maskTransactionField(field: number, step: Uint8Array): Uint8Array {
+  if (field === TxnRequest.compare) return maskSecretValue(step, TxnCompare);
+  return replaceProtoFields(step, (opField, request) => {
+    if (opField === RequestOp.put) return maskSecretValue(request, PutRequest);
+    return opField === RequestOp.txn ? replaceProtoFields(request, maskTransactionField) : request;
+  });
+}
+
+/** Masks the value in a put or a comparison: all of a Kubernetes Secret, and the credentials in another object. */
+function maskSecretValue(
+  request: Uint8Array,
+  fieldNumbers: { readonly key: number; readonly value: number },
+): Uint8Array {
+  const key = ProtoMessage.decode(request)?.getString(fieldNumbers.key) ?? '';
+  return replaceProtoFields(request, (field, value) => {
+    if (field !== fieldNumbers.value) return value;
+    return isKubernetesSecret(key, value) ? SECRET_MASK : maskKubernetesObject(value);
+  });
+}
+
+/** Whether a value is a Kubernetes Secret. The key prefix is configurable, so the object's kind is checked too. */
+export function isKubernetesSecret(key: string, value: Uint8Array): boolean {
+  if (value.length === 0) return false;
+  if (/^\/(registry|kubernetes\.io)\/secrets\//.test(key)) return true;
+  return findKubernetesKind(value) === 'Secret';
+}

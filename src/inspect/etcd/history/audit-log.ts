@@ -1,0 +1,48 @@
+import { once } from 'node:events';
+import { createReadStream } from 'node:fs';
+import { pipeline } from 'node:stream';
+import { constants, createGunzip } from 'node:zlib';
+import { decodeUtf8 } from '../../../lib/bytes.ts';
+import { createUsageError, RaftError } from '../../../lib/errors.ts';
+import { createReadError } from '../../../lib/fs-errors.ts';
+import { tryParseJson } from '../../../lib/json.ts';
+import { readLineBatches } from '../../../lib/text/lines.ts';
+import { isAuditEvent, type KeyAudit } from '../kubernetes/key-audit.ts';
+
+/** The API server rotates its audit log at 100 MB by default, and writes no event that is larger than a file. */
+const LINE_BYTES_MAX = 128 * 2 ** 20;
+
+/** Streams a Kubernetes audit log, which may be gzipped, into `audit`. Returns the number of unreadable lines. */
+export async function readAuditLog(path: string, audit: KeyAudit): Promise<number> {
+  const createError = () =>
+    createUsageError(`${path} is not a Kubernetes audit log: it has no audit events in JSON, one per line.`, [
+      'Use the file that kube-apiserver writes with --audit-log-path.',
+    ]);
+  let [eventCount, skippedCount] = [0, 0];
+  try {
+    const limit = { bytesMax: LINE_BYTES_MAX, createTooLongError: createError };
+    for await (const lines of readLineBatches(await openDecompressed(path), limit))
+      for (const line of lines) {
+        const json = tryParseJson(decodeUtf8(line));
+        if (isAuditEvent(json)) {
+          eventCount++;
+          audit.add(json);
+        } else if (line.length > 0) skippedCount++;
+      }
+  } catch (error) {
+    throw error instanceof RaftError ? error : createReadError(path, error);
+  }
+  // A log that was just rotated is empty.
+  if (eventCount === 0 && skippedCount > 0) throw createError();
+  return skippedCount;
+}
+
+async function openDecompressed(path: string): Promise<AsyncIterable<Uint8Array>> {
+  const file = createReadStream(path, { highWaterMark: 2 ** 20 });
+  await once(file, 'readable');
+  const head: Buffer | null = file.read();
+  if (head !== null) file.unshift(head);
+  if (head?.[0] !== 0x1f || head[1] !== 0x8b) return file;
+  // Z_SYNC_FLUSH accepts a file that is cut off. The reader of the returned stream gets any error.
+  return pipeline(file, createGunzip({ finishFlush: constants.Z_SYNC_FLUSH, chunkSize: 2 ** 20 }), () => {});
+}

@@ -1,0 +1,115 @@
+// Chooses the deletions that the user asks for.
+
+import { createUsageError } from '../../../lib/errors.ts';
+import { decodeObjectMetadata } from '../kubernetes/find-writer.ts';
+import type { Deletion, DeletionHistory, DeletionReader } from './deletions.ts';
+import { hasKubectlName, isContainer, isContainerKey, isNamespace, parseObjectKey } from './object-key.ts';
+import { findOwners, isRecreatedByController, readObject } from './stored-object.ts';
+
+export interface UndeleteRequest {
+  /** Objects such as `deployment/api`, or keys. */
+  readonly names: readonly string[];
+  readonly namespace?: string | undefined;
+  readonly prefix?: string | undefined;
+  readonly since?: Date | undefined;
+  readonly until?: Date | undefined;
+  readonly output?: string | undefined;
+}
+
+/** Reads the history twice, so that only the values that the request needs are in memory. Errors: `usage`, `damaged`. */
+export async function readSelected(readDeletions: DeletionReader, request: UndeleteRequest) {
+  // Only its value shows that the deletion of an object began before `until`.
+  const candidates = selectInScope(await readDeletions(isContainerKey), { ...request, until: undefined });
+  const needed = candidates.filter(({ object }) => object !== undefined || request.output !== undefined);
+  const keys = new Set(needed.map(({ key }) => key));
+  const history = await readDeletions((key) => keys.has(key) || isNeededIfExisting(key, request));
+  return { history, selected: selectByName(selectInScope(history, request), request.names) };
+}
+
+/** A container or a named object may be terminating, which only its value shows. A claim may need its volume. */
+export function isNeededIfExisting(key: string, { names }: UndeleteRequest): boolean {
+  if (isContainerKey(key) || key.includes('/persistentvolumes/')) return true;
+  const mayBeNamed = names.some((name) => key.endsWith(name.slice(name.lastIndexOf('/') + 1)));
+  return mayBeNamed && isNamed({ key, object: parseObjectKey(key) }, names);
+}
+
+function selectInScope({ deletions, times }: DeletionHistory, request: UndeleteRequest): readonly Deletion[] {
+  const { names, namespace, prefix = '', since, until } = request;
+  if ((since ?? until) !== undefined && !times.hasHints)
+    throw createUsageError('This data does not show when keys were deleted.', ['Omit --since and --until.']);
+  const range = times.findIndexRange(since?.getTime() ?? 0, until?.getTime() ?? Number.POSITIVE_INFINITY);
+  return deletions.filter((deletion) => {
+    const { key, object } = deletion;
+    // The objects of a namespace go with it, even if its deletion took until after `--until`.
+    const { earliest, latest } = (deletion.container ?? deletion).start;
+    const ownNamespace = isNamespace(object) ? object?.name : object?.namespace;
+    const isNamedClusterWide = ownNamespace === undefined && names.some((name) => hasName(deletion, name));
+    return (
+      latest >= range.from &&
+      earliest <= (range.to ?? earliest) &&
+      key.startsWith(prefix) &&
+      (namespace === undefined || namespace === ownNamespace || isNamedClusterWide) &&
+      (names.includes(key) || (!deletion.isLeaseExpiry && (object !== undefined || names.length === 0)))
+    );
+  });
+}
+
+/** The name of an object, unlike a key, also selects what was deleted with it: its contents, and what it owned. */
+function selectByName(deletions: readonly Deletion[], names: readonly string[]): readonly Deletion[] {
+  if (names.length === 0) return deletions;
+  const matches = (each: Deletion | undefined) =>
+    names.some((name) => each?.object && hasKubectlName(each.object, name));
+  const selected = new Set(deletions.filter((each) => matches(each) || matches(each.container)));
+  const dependents = new Map<unknown, Deletion[]>();
+  for (const deletion of deletions)
+    for (const { uid } of findOwners(readObject(deletion.value).object))
+      if (dependents.has(uid)) dependents.get(uid)?.push(deletion);
+      else dependents.set(uid, [deletion]);
+  // A loop over a set also visits the items that it adds.
+  for (const { value, start } of selected)
+    for (const dependent of dependents.get(value && decodeObjectMetadata(value)?.uid) ?? [])
+      if (dependent.end >= start.earliest) selected.add(dependent);
+  return deletions.filter((each) => selected.has(each) || names.includes(each.key));
+}
+
+/** Leaves out the objects that controllers create again, unless the user asks for them or for their kind. */
+export function selectListed(selected: readonly Deletion[], names: readonly string[]): readonly Deletion[] {
+  return selected.filter((each) => names.some((name) => hasName(each, name)) || !isRecreatedByController(each));
+}
+
+/** Lists the names that select nothing, such as `api` in `deployment api`. */
+export function listUnmatchedNames(selected: readonly Deletion[], names: readonly string[]): readonly string[] {
+  return names.filter((name) => !selected.some((each) => hasName(each, name) || hasName(each.container ?? each, name)));
+}
+
+/** Whether the user asks for this very object, and not for its kind or its namespace. */
+export function isNamed(deletion: Pick<Deletion, 'key' | 'object'>, names: readonly string[]): boolean {
+  return names.some((name) => name.includes('/') && hasName(deletion, name));
+}
+
+function hasName({ key, object }: Pick<Deletion, 'key' | 'object'>, name: string): boolean {
+  return key === name || (object !== undefined && hasKubectlName(object, name));
+}
+
+/**
+ * Chooses the last deletion of each key. If a namespace was deleted, objects that were deleted before it were probably
+ * meant to go, so they need a name or `--since`. Errors: `usage`.
+ */
+export function chooseLastDeletions(selected: readonly Deletion[], { names, since }: UndeleteRequest) {
+  const containers = selected.map((each) => each.container ?? each).filter(({ object }) => isContainer(object));
+  const lastContainers = new Map(
+    containers.toSorted((a, b) => a.start.latest - b.start.latest).map((each) => [each.key, each]),
+  );
+  const isEarlier = (deletion: Deletion) =>
+    since === undefined &&
+    !isNamed(deletion, names) &&
+    deletion.object?.containerKeys.some((key) => deletion.end < (lastContainers.get(key)?.start.earliest ?? 0)) ===
+      true;
+  const last = [...new Map(selected.map((each) => [each.key, each])).values()];
+  for (const name of names) {
+    const namespaces = new Set(last.filter((each) => isNamed(each, [name])).map(({ object }) => object?.namespace));
+    if (namespaces.size > 1)
+      throw createUsageError(`Several namespaces had ${name}: ${[...namespaces].join(', ')}. Add --namespace NAME.`);
+  }
+  return { chosen: last.filter((each) => !isEarlier(each)), earlier: last.filter(isEarlier) };
+}

@@ -1,0 +1,147 @@
+// Describes entries with members by name, and configurations by what they change.
+
+import { EMPTY_BYTES } from '../../../lib/bytes.ts';
+import { pluralize } from '../../../lib/text/pluralize.ts';
+import type { Problem } from '../../../logfmt/damage.ts';
+import { type Configuration, encodeConfiguration, type Member } from '../../../raft/model/configuration.ts';
+import { decodePayload, ENTRY_MARK, KIND_CONFIGURATION } from '../../../raft/model/entry.ts';
+import type { ForeignPayload } from '../../model/foreign-entry.ts';
+import type { SegmentItem } from '../log-file.ts';
+import { formatEntrySummary } from './entry-summary.ts';
+import type { AnyPayload } from './payload.ts';
+import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from './preview.ts';
+
+const SHORT_ID_DIGITS = 6;
+
+/** Consul and Nomad identify a server by a UUID. In Vault, the id is usually a name. */
+const UUID_PATTERN = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+
+/** The configuration from `index` on; 0 for the initial one. It is undefined after a gap, which may hide a change. */
+interface ConfigurationChange {
+  readonly index: number;
+  readonly configuration: Configuration | undefined;
+  /** The length of a gap; infinite unless it is one damaged entry. */
+  readonly gapBytes?: number;
+}
+
+export type Servers = NonNullable<ForeignPayload['servers']>;
+type AnyMember = { readonly id: string; readonly url: string | null };
+type Roles = Readonly<Record<'voters' | 'learners', readonly AnyMember[]>>;
+
+/** What is known about the members of a log's cluster. */
+export class MemberHistory {
+  /** Names by id. A native log holds no names, so the caller adds those that it knows. */
+  readonly names = new Map<string, string>();
+  /** The servers before each configuration of hashicorp/raft, by `INDEX DESCRIPTION`, because an index can repeat. */
+  readonly previousServers = new Map<string, Servers>();
+  /** The voters that bootstrapped the cluster, which no entry lists. Empty if they are unknown. */
+  initialVoters: readonly Member[] = [];
+  /** Whether an index was seen twice. If both entries are still in the log, an index does not identify one of them. */
+  hasRepeatedIndex = false;
+  #changes: ConfigurationChange[] = [];
+  #lastIndex = 0;
+
+  /** Takes every native entry that is read, shown or not, in order. Its command is `length` bytes from `start`. */
+  observe(index: number, bytes: Uint8Array, start = 0, length = bytes.length): void {
+    if (index === 1 || index !== this.#lastIndex + 1) this.#jumpTo(index);
+    this.#lastIndex = index;
+    // Millions of entries pass here, so one byte rules out most of them before they are decoded.
+    if (bytes[start + ENTRY_MARK.length] !== KIND_CONFIGURATION) return;
+    const payload = decodePayload(bytes.subarray(start, start + length));
+    if (payload.kind !== 'configuration') return;
+    while (isTooShortToPrecede(this.#changes.at(-1), payload.configuration)) this.#changes.pop();
+    this.#changes.push({ index, configuration: payload.configuration });
+  }
+
+  /** Takes the damage between native entries. A damaged entry may prove too short to have been a configuration. */
+  observeDamage({ index, length, isOneFrame }: Problem): void {
+    if (isOneFrame !== true) return;
+    this.observe(Number(index), EMPTY_BYTES);
+    this.#changes.push({ index: Number(index), configuration: undefined, gapBytes: length });
+  }
+
+  #jumpTo(index: number): void {
+    this.hasRepeatedIndex ||= index <= this.#lastIndex;
+    // A new leader may have overwritten the entries from `index` on.
+    this.#changes = this.#changes.filter((change) => change.index < index);
+    const initial = { voters: this.initialVoters, oldVoters: null, learners: [] };
+    if (index === 1) this.#changes = [{ index: 0, configuration: initial }];
+    else if (index > this.#lastIndex && this.#changes.at(-1)?.gapBytes !== Infinity)
+      this.#changes.push({ index: this.#lastIndex + 1, configuration: undefined, gapBytes: Infinity });
+  }
+
+  /** Finds the last change of the configuration up to and including `index`. */
+  findChange(index: bigint): ConfigurationChange | undefined {
+    return this.#changes.findLast((change) => change.index <= index);
+  }
+
+  /** Remembers the name of a member that a foreign entry introduces. */
+  learnName(payload: ForeignPayload | undefined): void {
+    if (payload?.member?.name !== undefined) this.names.set(payload.member.id, payload.member.name);
+  }
+
+  observeItem({ item }: SegmentItem): void {
+    if (item.type === 'entry') this.observe(Number(item.frame.index), item.frame.command);
+    else this.observeDamage(item.problem);
+  }
+
+  /** Formats an entry as one line; empty if there is no more to say than its kind. */
+  describe(index: bigint, payload: AnyPayload, charactersMax = PREVIEW_CHARACTERS_MAX): string {
+    if (payload.kind === 'configuration')
+      return formatTextPreview(this.#describeConfiguration(index, payload.configuration), charactersMax);
+    if (payload.kind === 'foreign') return formatTextPreview(this.#describeForeign(index, payload), charactersMax);
+    return formatEntrySummary(payload, charactersMax, (id) => this.formatName({ id, url: null }));
+  }
+
+  /** Returns the name of a member or, if that is unknown, a short id or its address. */
+  formatName({ id, url }: AnyMember): string {
+    const fallback = id.length <= SHORT_ID_DIGITS ? id : url?.replace(/^\w+:\/\//, '');
+    return this.names.get(id) ?? fallback ?? `${id.slice(0, SHORT_ID_DIGITS)}…`;
+  }
+
+  #describeConfiguration(index: bigint, { voters, oldVoters, learners }: Configuration): string {
+    const oldLearners = this.findChange(index - 1n)?.configuration?.learners ?? learners;
+    const before = { voters: oldVoters ?? voters, learners: oldLearners };
+    return this.#describeChange(before, { voters, learners }, oldVoters === null ? '' : ' (joint consensus)');
+  }
+
+  #describeChange({ voters: oldVoters, learners: oldLearners }: Roles, { voters, learners }: Roles, note = ''): string {
+    const listNames = (members: readonly AnyMember[]) => members.map((member) => this.formatName(member)).sort();
+    const changes = [
+      ...listNames(subtract(voters, oldVoters)).map((name) => `add ${name} as a voter`),
+      ...listNames(subtract(learners, oldLearners)).map((name) => `add ${name} as a learner`),
+      ...listNames(subtract([...oldVoters, ...oldLearners], [...voters, ...learners])).map((name) => `remove ${name}`),
+    ].join(', ');
+    if (changes !== '') return `${changes}${note}`;
+    return Object.entries({ voter: listNames(voters), learner: listNames(learners) })
+      .filter(([, names]) => names.length > 0)
+      .map(([role, names]) => `${pluralize(names.length, role)}: ${names.join(', ')}`)
+      .join('; ');
+  }
+
+  #describeForeign(index: bigint, payload: ForeignPayload): string {
+    const { member, servers, description } = payload;
+    const previous = servers && this.previousServers.get(`${index} ${description}`);
+    if (servers?.length) return this.#describeChange(toRoles(previous ?? servers), toRoles(servers));
+    this.learnName(payload);
+    const name = member && this.names.get(member.id);
+    if (member === undefined || name === undefined) return description;
+    return description.replace(` (${name})`, '').replace(member.id, () => name);
+  }
+}
+
+/** Whether a gap cannot hold the configuration before `next`, which lists the voters that `next` starts from. */
+function isTooShortToPrecede(change: ConfigurationChange | undefined, next: Configuration): boolean {
+  const voters = (next.oldVoters ?? next.voters).map(({ id }) => ({ id, url: null, incarnation: null }));
+  return (change?.gapBytes ?? Infinity) < encodeConfiguration({ voters, oldVoters: null, learners: [] }).length;
+}
+
+function toRoles(servers: Servers): Roles {
+  const members = servers.map(({ id, address, role }) => ({ id, role, url: UUID_PATTERN.test(id) ? address : id }));
+  const voters = members.filter(({ role }) => role === 'voter');
+  return { voters, learners: subtract(members, voters) };
+}
+
+function subtract(members: readonly AnyMember[], others: readonly AnyMember[]): readonly AnyMember[] {
+  return members.filter(({ id }) => !others.some((other) => other.id === id));
+}

@@ -1,0 +1,241 @@
+// Builds the rows that `raft log dump` and `raft log inspect` print: one per entry or damaged byte range. An item's
+// `frame` is the entry as stored. Foreign logs are those of etcd, Consul, Nomad and Vault.
+
+import { formatUtcTime } from '../../../lib/sys/format-time.ts';
+import type { ProblemKind } from '../../../logfmt/damage.ts';
+import type { Configuration } from '../../../raft/model/configuration.ts';
+import type { PayloadKind } from '../../../raft/model/entry.ts';
+import type { LogEntry } from '../../model/foreign-entry.ts';
+import type { TimeHint } from '../../model/foreign-replay.ts';
+import { createLogSource } from '../create-source.ts';
+import type { LogLocation } from '../locate.ts';
+import type { SegmentItem } from '../log-file.ts';
+import type { LogProgress } from '../progress.ts';
+import type { ReadOptions } from '../read-log.ts';
+import { formatConfigurationSummary } from './entry-summary.ts';
+import { parseKvPayload } from './expression/entry-values.ts';
+import type { MemberHistory } from './members.ts';
+import {
+  type AnyPayload,
+  decodeEntryPayload,
+  findEntryCaller,
+  getCommandSize,
+  getPayloadKind,
+  getPayloadTimeMs,
+} from './payload.ts';
+import { findPayloadText } from './payload-text.ts';
+import { formatCommandPreview, formatTextPreview, PREVIEW_CHARACTERS_MAX } from './preview.ts';
+import type { SecretMasker } from './secrets.ts';
+import { type MatchCount, type Selection, Selector } from './selection.ts';
+
+/** A line of `raft log dump`. Every uint64 is a decimal string. */
+export type DumpRow = DumpEntry | DumpDamage;
+
+/** A line of `raft log inspect`. */
+export type InspectRow = InspectEntry | InspectDamage;
+
+interface EntryFields {
+  readonly offset: number;
+  readonly index: string;
+  readonly term: string;
+  /** The length of the command in bytes. */
+  readonly size: number;
+  readonly kind: PayloadKind;
+  /** The leader's clock in UTC, for the kinds `noop` and `session`. */
+  readonly time?: string;
+  /** Set if `time` was inferred for a time filter: `exact`, approximate (`about`), or a lower bound (`after`). */
+  readonly timeIs?: TimeHint['precision'];
+  /** The client that sent the command, if its certificate or token has a name. */
+  readonly caller?: string;
+  /** The client session. This field and `sequence` are set only for the kind `session`. */
+  readonly session?: string;
+  readonly sequence?: string;
+  /** Omitted if the log format has no checksums. */
+  readonly checksum?: 'ok';
+  /** Set if a later entry has replaced this one. Only foreign logs retain such entries. */
+  readonly overwritten?: true;
+}
+
+interface DumpEntry extends EntryFields {
+  /** The name of the segment, if the log is a directory. */
+  readonly segment?: string;
+  /** The command as stored in the file, in base64. */
+  readonly command: string;
+  /** The client's command in base64, without the session header. Set only for the kind `session`. */
+  readonly clientCommand?: string;
+  readonly configuration?: Configuration;
+  /** The text of the entry; null if it is not UTF-8. */
+  readonly text: string | null;
+}
+
+interface DumpDamage {
+  readonly segment?: string;
+  readonly offset: number;
+  readonly length: number;
+  readonly problem: ProblemKind;
+  readonly detail: string;
+}
+
+interface InspectEntry extends EntryFields {
+  readonly type: 'entry';
+  readonly segment: string;
+  readonly preview: string;
+  /** The verb of a key-value command or a level. Set only with the option `members`. */
+  readonly operation?: string | undefined;
+}
+
+interface InspectDamage extends DumpDamage {
+  readonly type: 'damage';
+  readonly segment: string;
+  /** Whether this damage keeps a node from starting from this log. */
+  readonly fatal: boolean;
+}
+
+export interface OutputRowOptions extends ReadOptions {
+  /** The rows to include. Default: all. */
+  readonly selection?: Selection;
+  /** Called with every item that is read, selected or not. */
+  readonly progress?: LogProgress | undefined;
+  /** Updated with the number of entries that were read and selected. */
+  readonly matches?: MatchCount;
+  /** The maximum length of a preview, in characters. */
+  readonly previewMax?: number | undefined;
+  /** If set, previews are written for people: in words, and with members by name. */
+  readonly members?: MemberHistory | undefined;
+  /** The policy for masking secrets; unmasked by default. The selection always matches against unmasked entries. */
+  readonly secrets?: SecretMasker | undefined;
+}
+
+export async function* dumpLog(location: LogLocation, options: OutputRowOptions = {}): AsyncGenerator<DumpRow, void> {
+  for await (const item of readSelectedItems(location, options)) yield toDumpRow(item, location);
+}
+
+export async function* inspectLog(
+  location: LogLocation,
+  options: OutputRowOptions = {},
+): AsyncGenerator<InspectRow, void> {
+  for await (const item of readSelectedItems(location, options)) yield toInspectRow(item, options);
+}
+
+/** Yields the selected items of a log in order, in bounded memory. */
+export async function* readSelectedItems(
+  location: LogLocation,
+  { selection, progress, matches, secrets, members, ...options }: OutputRowOptions,
+): AsyncGenerator<SegmentItem, void> {
+  const selector = selection === undefined ? undefined : new Selector(selection, location);
+  for await (const segmentItem of createLogSource(selection?.skipEarlierSegments(location) ?? location).read(options)) {
+    progress?.(segmentItem);
+    members?.observeItem(segmentItem);
+    const decision = selector?.evaluate(segmentItem.item) ?? { isShown: true, shouldStop: false };
+    matches?.observe(segmentItem.item, decision);
+    if (decision.isShown) {
+      const itemWithTime = addEstimatedTime(segmentItem, selection);
+      yield secrets === undefined ? itemWithTime : maskItemSecrets(itemWithTime, secrets);
+    }
+    if (decision.shouldStop) return;
+  }
+}
+
+function addEstimatedTime(segmentItem: SegmentItem, selection: Selection | undefined): SegmentItem {
+  const { segment, item } = segmentItem;
+  const time = item.type === 'entry' ? selection?.estimateTime(item.frame) : undefined;
+  return time === undefined || item.type !== 'entry' ? segmentItem : { segment, item: { ...item, time } };
+}
+
+export function maskItemSecrets(segmentItem: SegmentItem, secrets: SecretMasker): SegmentItem {
+  const { segment, item } = segmentItem;
+  if (item.type === 'problem') return segmentItem;
+  return { segment, item: { ...item, frame: secrets.maskEntry(item.frame, segment) } };
+}
+
+function toDumpRow({ segment, item }: SegmentItem, location: Pick<LogLocation, 'kind'>): DumpRow {
+  // A log that is a single file has no segments to tell apart.
+  const segmentField = location.kind === 'directory' ? { segment: segment.name } : {};
+  if (item.type === 'problem') {
+    const { offset, length, kind, detail } = item.problem;
+    return { ...segmentField, offset, length, problem: kind, detail };
+  }
+  const { offset, index, term, command } = item.frame;
+  const payload = decodeEntryPayload(item.frame);
+  return {
+    ...segmentField,
+    offset,
+    index: index.toString(),
+    term: term.toString(),
+    size: getCommandSize(item.frame),
+    kind: getPayloadKind(payload),
+    ...buildTimeFields(payload, item.time),
+    ...buildCallerField(item.frame),
+    ...buildSessionFields(payload),
+    ...buildChecksumField(item.frame),
+    ...(item.isOverwritten === true ? { overwritten: true } : {}),
+    command: encodeBase64(command),
+    ...(payload.kind === 'session' ? { clientCommand: encodeBase64(payload.command) } : {}),
+    ...(payload.kind === 'configuration' ? { configuration: payload.configuration } : {}),
+    text: findPayloadText(payload) ?? null,
+  };
+}
+
+export function toInspectRow(
+  { segment, item }: SegmentItem,
+  { previewMax, members }: OutputRowOptions = {},
+): InspectRow {
+  if (item.type === 'problem') {
+    const { kind, offset, length, detail, fatal } = item.problem;
+    return { type: 'damage', segment: segment.name, offset, length, problem: kind, detail, fatal };
+  }
+  const { offset, index, term } = item.frame;
+  const payload = decodeEntryPayload(item.frame);
+  return {
+    type: 'entry',
+    segment: segment.name,
+    offset,
+    index: index.toString(),
+    term: term.toString(),
+    kind: getPayloadKind(payload),
+    ...buildTimeFields(payload, item.time),
+    ...buildCallerField(item.frame),
+    ...buildSessionFields(payload),
+    size: getCommandSize(item.frame),
+    ...buildChecksumField(item.frame),
+    ...(item.isOverwritten === true ? { overwritten: true } : {}),
+    preview:
+      members?.describe(index, payload, previewMax ?? PREVIEW_CHARACTERS_MAX) ??
+      formatPayloadPreview(payload, previewMax),
+    ...(members && { operation: payload.kind === 'level' ? 'level' : parseKvPayload(payload)?.op }),
+  };
+}
+
+/** Formats the `preview` in JSON: a command, or a summary of a configuration. Even an emoji's joiner is a dot. */
+export function formatPayloadPreview(payload: AnyPayload, charactersMax?: number): string {
+  if (payload.kind === 'configuration') return formatConfigurationSummary(payload.configuration);
+  const command = 'command' in payload ? formatCommandPreview(payload.command, charactersMax) : '';
+  const preview = payload.kind === 'foreign' ? formatTextPreview(payload.description, charactersMax) : command;
+  return preview.replaceAll('\u200D', '.');
+}
+
+function encodeBase64(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
+}
+
+function buildTimeFields(payload: AnyPayload, hint?: TimeHint): Pick<DumpEntry, 'time' | 'timeIs'> {
+  const timeMs = getPayloadTimeMs(payload);
+  if (timeMs !== undefined) return { time: formatUtcTime(timeMs) };
+  return hint === undefined ? {} : { time: formatUtcTime(hint.timeMs), timeIs: hint.precision };
+}
+
+function buildCallerField(frame: LogEntry): { readonly caller?: string } {
+  const caller = findEntryCaller(frame);
+  return caller === undefined ? {} : { caller };
+}
+
+function buildChecksumField({ foreign }: LogEntry): { readonly checksum?: 'ok' } {
+  return foreign !== undefined && foreign.crc === undefined ? {} : { checksum: 'ok' };
+}
+
+function buildSessionFields(payload: AnyPayload): { readonly session?: string; readonly sequence?: string } {
+  if (payload.kind !== 'session') return {};
+  // `place` is the command's position in its client session.
+  const { session, sequence } = payload.place;
+  return { session, sequence: String(sequence) };
+}

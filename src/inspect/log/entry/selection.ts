@@ -1,0 +1,225 @@
+// Filters the entries of a log by index, term, time, kind, `--grep` and `--where`.
+
+import { getErrorMessage, RaftError } from '../../../lib/errors.ts';
+import type { LogEntry } from '../../model/foreign-entry.ts';
+import type { TimeHint } from '../../model/foreign-replay.ts';
+import type { LogTimes, TimedIndexRange } from '../foreign/log-times.ts';
+import type { LogLocation } from '../locate.ts';
+import type { LogItem } from '../log-file.ts';
+import { listSearchableTexts } from './entry-summary.ts';
+import { EntryVariables, WHERE_CONTEXT } from './expression/entry-values.ts';
+import { Expression } from './expression/expression.ts';
+import { decodeEntryPayload, getPayloadKind, getPayloadTimeMs } from './payload.ts';
+
+/** The filters for a log. An entry is selected if it passes all that are given. */
+export interface SelectionRequest {
+  /** The first index, inclusive. */
+  readonly from?: bigint | undefined;
+  /** The last index, inclusive. */
+  readonly to?: bigint | undefined;
+  readonly term?: bigint | undefined;
+  /** The earliest time, inclusive. An entry without a timestamp inherits that of the preceding entry. */
+  readonly since?: Date | undefined;
+  /** The latest time, inclusive. */
+  readonly until?: Date | undefined;
+  /** Kinds of entry, or operations of the key-value store. */
+  readonly kind?: readonly string[] | undefined;
+  /** A regular expression that must match one of the entry's searchable texts. */
+  readonly grep?: string | undefined;
+  /** A CEL condition over the variables of `WHERE_CONTEXT`. */
+  readonly where?: string | undefined;
+}
+
+export interface SelectionLabel {
+  /** The selection as command-line flags. */
+  readonly flagsText: string;
+  /** Whether the selection has an index range, in which case entries outside it may not have been read. */
+  readonly hasIndexRange: boolean;
+}
+
+export interface SelectorDecision {
+  readonly isShown: boolean;
+  /** Whether reading can stop, because no later item can be selected. */
+  readonly shouldStop: boolean;
+}
+
+const UINT64_MAX = 2n ** 64n - 1n;
+
+/**
+ * The table of `raft log inspect` shows operations in its `kind` column, so `--kind` accepts them too. Each also
+ * selects the operations that do the same in etcd, Consul or Nomad, so that a search for deletes misses none.
+ */
+export const SELECTABLE_OPERATIONS: ReadonlyMap<string, readonly string[]> = new Map<string, readonly string[]>([
+  ['put', ['put', 'set']],
+  ['set', ['put', 'set']],
+  ['delete', ['delete', 'delete-cas', 'delete-range', 'delete-tree', 'purge']],
+  ['lock', ['lock', 'lock-acquire']],
+  ['release', ['release', 'lock-release', 'unlock']],
+  ...['cas', 'replace', 'txn', 'grant', 'expire', 'get', 'list'].map((op) => [op, [op]] as const),
+]);
+
+export class MatchCount {
+  readCount = 0;
+  selectedCount = 0;
+
+  observe(item: LogItem, { isShown }: Pick<SelectorDecision, 'isShown'>): void {
+    if (item.type !== 'entry') return;
+    this.readCount++;
+    if (isShown) this.selectedCount++;
+  }
+}
+
+/** A validated and compiled `SelectionRequest`. */
+export class Selection {
+  readonly fromIndex: bigint;
+  readonly toIndex: bigint;
+  readonly #term: bigint | undefined;
+  readonly #sinceMs: number;
+  readonly #untilMs: number;
+  readonly #kinds: readonly string[] | undefined;
+  readonly #grepPattern: RegExp | undefined;
+  readonly #whereCondition: Expression<EntryVariables> | undefined;
+  /** The estimated times, for a log whose entries have no timestamps. */
+  readonly #estimatedTimes: LogTimes | undefined;
+  /** The indexes that may fall in the time range, for a log whose entries have no timestamps. */
+  readonly indexesInTimeRange: TimedIndexRange | undefined;
+  /** Where the time range has met entries without a timestamp: those it left out, and commands that inherited one. */
+  readonly untimed: Partial<Record<'leftOut' | 'inherited', { readonly first: bigint; readonly last: bigint }>> = {};
+
+  private constructor(
+    { from = 0n, to = UINT64_MAX, term, since, until, kind, grep }: SelectionRequest,
+    where: Expression<EntryVariables> | undefined,
+    estimatedTimes: LogTimes | undefined,
+  ) {
+    if (from > to) throw new RaftError('usage', `The range from index ${from} to ${to} is empty.`);
+    if (since !== undefined && until !== undefined && since > until)
+      throw new RaftError('usage', `--since (${since.toISOString()}) is after --until (${until.toISOString()}).`);
+    this.fromIndex = from;
+    this.toIndex = to;
+    this.#term = term;
+    this.#sinceMs = since?.getTime() ?? Number.NEGATIVE_INFINITY;
+    this.#untilMs = until?.getTime() ?? Number.POSITIVE_INFINITY;
+    this.#kinds = kind?.map((each) => (each === 'config' ? 'configuration' : each));
+    this.#grepPattern = grep === undefined ? undefined : compileGrepPattern(grep);
+    this.#whereCondition = where;
+    this.#estimatedTimes = estimatedTimes;
+    this.indexesInTimeRange = estimatedTimes?.findIndexRange(this.#sinceMs, this.#untilMs);
+  }
+
+  /** Throws `usage` if a range is empty, or if the regular expression or condition is invalid. */
+  static async create(request: SelectionRequest, estimatedTimes?: LogTimes): Promise<Selection> {
+    const { where } = request;
+    const condition = where === undefined ? undefined : await Expression.compile<EntryVariables>(where, WHERE_CONTEXT);
+    return new Selection(request, condition, estimatedTimes);
+  }
+
+  estimateTime({ index }: LogEntry): TimeHint | undefined {
+    return this.#estimatedTimes?.estimateTime(index);
+  }
+
+  get hasTimeRange(): boolean {
+    return this.#sinceMs !== Number.NEGATIVE_INFINITY || this.#untilMs !== Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether an entry passes all filters except the index range. `timeMs` is its own or its inherited time. */
+  matches(entry: LogEntry, timeMs: number | undefined): boolean {
+    if (this.hasTimeRange && !this.#isInTimeRange(entry, timeMs)) return false;
+    if (this.#term !== undefined && entry.term !== this.#term) return false;
+    // Decoding is the expensive part, so skip it if no filter needs the payload.
+    if (this.#kinds === undefined && this.#grepPattern === undefined && this.#whereCondition === undefined) return true;
+    // `--where` gets one set of variables for each key that the entry changes. All sets share the kind and payload.
+    const [firstVars, ...otherVars] = EntryVariables.listPerChangedKey(entry, this.#whereCondition?.stringLiterals);
+    if (firstVars === undefined) return false;
+    if (![firstVars, ...otherVars].some((each) => this.#hasSelectedKind(each))) return false;
+    const grep = this.#grepPattern;
+    if (grep !== undefined && !listSearchableTexts(firstVars.payload).some((text) => grep.test(text))) return false;
+    const where = this.#whereCondition;
+    return where === undefined || [firstVars, ...otherVars].some((each) => where.evaluate(each));
+  }
+
+  #hasSelectedKind(vars: EntryVariables): boolean {
+    const isSelected = (kind: string) => SELECTABLE_OPERATIONS.get(kind)?.includes(vars.op) ?? kind === vars.kind;
+    return this.#kinds?.some(isSelected) ?? true;
+  }
+
+  #isInTimeRange({ index }: LogEntry, timeMs: number | undefined): boolean {
+    if (this.indexesInTimeRange === undefined)
+      return timeMs !== undefined && timeMs >= this.#sinceMs && timeMs <= this.#untilMs;
+    const { from, to } = this.indexesInTimeRange;
+    return index >= from && (to === undefined || index <= to);
+  }
+
+  recordUntimed(entry: LogEntry, inheritedTimeMs: number | undefined): void {
+    if (!this.hasTimeRange || this.#estimatedTimes !== undefined) return;
+    const outcome = inheritedTimeMs === undefined ? 'leftOut' : 'inherited';
+    if (outcome === 'leftOut' || getPayloadKind(decodeEntryPayload(entry)) === 'command')
+      this.untimed[outcome] = { first: this.untimed[outcome]?.first ?? entry.index, last: entry.index };
+  }
+
+  /** Returns the location without the segments that end before the index range. */
+  skipEarlierSegments(location: LogLocation): LogLocation {
+    const { format } = location.segments[0];
+    // Skip nothing if an entry may inherit its time from an earlier segment, or if indexes can repeat, as in etcd.
+    if (this.hasTimeRange || format?.canIndexesRepeat === true) return location;
+    const { segments } = location;
+    const firstNeededSegment = segments.findLastIndex(
+      ({ firstIndex }, position) => position > 0 && firstIndex !== undefined && firstIndex <= this.fromIndex,
+    );
+    const [first, ...rest] = segments.slice(Math.max(0, firstNeededSegment));
+    return first === undefined || firstNeededSegment <= 0
+      ? location
+      : { ...location, segments: [first, ...rest], omitsEarlierSegments: true };
+  }
+}
+
+/**
+ * Applies a selection to the items of a log, in order. All damage in the index range is selected so that it is not
+ * overlooked; it counts as having the index of the preceding entry. Reading stops at the first entry after the range.
+ * When following a log, it stops at the last entry of the range, because the next one may never arrive.
+ */
+export class Selector {
+  readonly #selection: Selection;
+  readonly #isFollowing: boolean;
+  /** True for etcd's log, which is never truncated: a new leader appends the same indexes again. */
+  readonly #canIndexesRepeat: boolean;
+  /** The latest timestamp so far, which an entry without one inherits. */
+  #timeMs: number | undefined;
+  #currentIndex = 0n;
+
+  constructor(
+    selection: Selection,
+    { segments }: LogLocation,
+    { isFollowing = false }: { readonly isFollowing?: boolean } = {},
+  ) {
+    this.#selection = selection;
+    this.#canIndexesRepeat = segments[0].format?.canIndexesRepeat === true;
+    this.#isFollowing = isFollowing;
+  }
+
+  evaluate(item: LogItem): SelectorDecision {
+    const { fromIndex, toIndex, hasTimeRange } = this.#selection;
+    // Track times even before the index range, because an entry in the range can inherit its time from an earlier one.
+    const timeMs = hasTimeRange && item.type === 'entry' ? getPayloadTimeMs(decodeEntryPayload(item.frame)) : undefined;
+    this.#timeMs = timeMs ?? this.#timeMs;
+    if (item.type === 'entry') this.#currentIndex = item.frame.index;
+    if (this.#currentIndex > toIndex) return { isShown: false, shouldStop: !this.#canIndexesRepeat };
+    const isInRange = this.#currentIndex >= fromIndex;
+    if (isInRange && item.type === 'entry' && timeMs === undefined)
+      this.#selection.recordUntimed(item.frame, this.#timeMs);
+    const isLastOfRange = item.type === 'entry' && this.#currentIndex === toIndex;
+    const isShown = isInRange && (item.type === 'problem' || this.#selection.matches(item.frame, this.#timeMs));
+    return { isShown, shouldStop: isLastOfRange && this.#isFollowing && !this.#canIndexesRepeat };
+  }
+}
+
+function compileGrepPattern(pattern: string): RegExp {
+  try {
+    return new RegExp(pattern, 'u');
+  } catch (error) {
+    const reason = getErrorMessage(error);
+    throw new RaftError('usage', `--grep needs a regular expression: ${reason}.`, {
+      suggestions: ['To match a special character itself, put a backslash before it: --grep "a\\.b"'],
+      cause: error,
+    });
+  }
+}

@@ -1,0 +1,77 @@
+// Lets a replay run on files that are larger than memory.
+
+import { closeSync, openSync, readSync } from 'node:fs';
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+import { EMPTY_BYTES } from '../../../lib/bytes.ts';
+import { RaftError } from '../../../lib/errors.ts';
+import { isNotFoundError } from '../../../lib/fs-errors.ts';
+import { sum } from '../../../lib/math.ts';
+import { crc32 } from '../../../logfmt/crc.ts';
+import type { LogEntry } from '../../model/foreign-entry.ts';
+import type { RereadValue } from '../../model/foreign-replay.ts';
+import type { ForeignFormat } from '../../model/log-format.ts';
+import { createUnreadableLogError } from '../read-error.ts';
+
+/** V8 gives up at about 80 % of the old space, and a command allocates more between two checks. */
+const USED_HEAP_SHARE_MAX = 0.7;
+
+/** Throws `too-large` shortly before Node.js would crash with "heap out of memory", if the heap grew by `growthFactor`. */
+export function throwIfHeapIsFull(growthFactor = 1): void {
+  // V8 reports only a limit that includes the young space. That is a small part of it, unless this option is set.
+  const options = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`;
+  const option = Number(/.*--max[-_]old[-_]space[-_]size=(\d+)/.exec(options)?.[1]);
+  const megabytes = option || Math.round(getHeapStatistics().heap_size_limit / 2 ** 20);
+  const oldSpaces = getHeapSpaceStatistics().filter((space) => space.space_name !== 'new_space');
+  const usedBytes = sum(oldSpaces.map((space) => space.space_used_size));
+  if (growthFactor * usedBytes < USED_HEAP_SHARE_MAX * megabytes * 2 ** 20) return;
+  throw new RaftError('too-large', `The keys need more than the ${megabytes} MB of memory that Node.js allows.`, {
+    suggestions: [`Allow more: export NODE_OPTIONS=--max-old-space-size=${2 * megabytes}`],
+  });
+}
+
+/** Like `[...items]`. Errors: `too-large`. */
+export function collectItems<Item>(items: Iterable<Item>): Item[] {
+  return Array.from(items, (item, position) => {
+    if (position % 1024 === 0) throwIfHeapIsFull();
+    return item;
+  });
+}
+
+export function createFileRereader(path: string): RereadValue {
+  return (offset, length, crc) => requireUnchanged(path, readRange(path, offset, length), crc);
+}
+
+/** Offsets count from the start of the entry's command. The result does not keep the entry in memory. */
+export function createEntryRereader(path: string, format: ForeignFormat, { offset, foreign }: LogEntry): RereadValue {
+  const recordBytes = foreign?.recordBytes ?? 0;
+  return (start, length, crc) => {
+    const command = format.decodeEntry(readRange(path, offset, recordBytes), offset)?.command ?? EMPTY_BYTES;
+    return requireUnchanged(path, new Uint8Array(command.subarray(start, start + length)), crc);
+  };
+}
+
+function requireUnchanged(path: string, value: Uint8Array, crc: number): Uint8Array {
+  if (crc32(value) === crc) return value;
+  throw createChangedFileError(path);
+}
+
+export function createChangedFileError(name: string): RaftError {
+  return new RaftError('damaged', `${name} changed while it was being read.`, {
+    suggestions: ['If etcd is running, use a copy, or etcdctl snapshot save.'],
+  });
+}
+
+/** The read is synchronous, because a replay and a condition use values without waiting. */
+function readRange(path: string, position: number, length: number): Uint8Array {
+  let descriptor: number | undefined;
+  try {
+    descriptor = openSync(path, 'r');
+    const bytes = new Uint8Array(length);
+    return bytes.subarray(0, readSync(descriptor, bytes, 0, length, position));
+  } catch (error) {
+    if (isNotFoundError(error)) return EMPTY_BYTES;
+    throw createUnreadableLogError(path, error);
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
+  }
+}

@@ -1,0 +1,69 @@
+import { sum } from '../../../lib/math.ts';
+import type { LogEntry } from '../../model/foreign-entry.ts';
+import { Selector } from '../entry/selection.ts';
+import type { Indexer, IndexerOptions, UpdateOptions } from '../index/log-indexer.ts';
+import { type RecordLocation, RowIndex } from '../index/row-index.ts';
+import type { LogLocation, SegmentFile } from '../locate.ts';
+import { readFileSize } from '../progress.ts';
+import { ForeignTailReader, type TailItem } from './tail.ts';
+
+/** Records where each entry and damaged range is in a growing log of etcd, Consul, Nomad or Vault. */
+export class ForeignIndexer implements Indexer {
+  readonly rows = new RowIndex();
+  readonly #location: LogLocation;
+  readonly #tailReader: ForeignTailReader;
+  readonly #selector: Selector | undefined;
+  /** The row counts without trailing damage, which may be a write in progress. The next update drops later rows. */
+  #confirmedCounts = { rowCount: 0, skippedCount: 0 };
+  /** The locations of the parts seen so far, for each multi-entry command whose last part has not arrived. */
+  readonly #pendingParts = new Map<bigint, readonly RecordLocation[]>();
+
+  constructor(location: LogLocation, { selection }: IndexerOptions = {}) {
+    this.#location = location;
+    this.#tailReader = new ForeignTailReader(location);
+    this.#selector =
+      selection === undefined ? undefined : new Selector(selection, selection.skipEarlierSegments(location));
+  }
+
+  async update({ signal, onProgress }: UpdateOptions = {}): Promise<boolean> {
+    let isChanged = false;
+    const totalBytes = sum(
+      await Promise.all(this.#location.segments.map(({ path }) => readFileSize(path).catch(() => 0))),
+    );
+    for await (const items of this.#tailReader.poll()) {
+      if (!isChanged) this.rows.truncate(this.#confirmedCounts.rowCount, this.#confirmedCounts.skippedCount);
+      isChanged = true;
+      for (const item of items) this.#addItem(item);
+      await onProgress?.({ doneBytes: Math.min(totalBytes, this.rows.extent.offset), totalBytes });
+      if (signal?.aborted === true) break;
+    }
+    return isChanged;
+  }
+
+  #addItem({ segment, item, isProvisional }: TailItem): void {
+    this.rows.startSegment(segment);
+    const isShown = this.#selector?.evaluate(item).isShown !== false;
+    if (item.type === 'entry')
+      this.rows.addForeignEntry(item.frame, { isShown, ...this.#trackSplitCommand(segment, item.frame) });
+    else if (isShown) this.rows.addDamage(item.problem);
+    if (!isProvisional) this.#confirmedCounts = { rowCount: this.rows.rowCount, skippedCount: this.rows.skippedCount };
+  }
+
+  /** For the last part of a multi-entry command, returns the locations of the earlier parts. */
+  #trackSplitCommand(
+    segment: SegmentFile,
+    { offset, foreign }: LogEntry,
+  ): { readonly earlierParts?: readonly RecordLocation[] } {
+    if (foreign?.earlierOffsets?.length)
+      return { earlierParts: foreign.earlierOffsets.map((each) => ({ segment, offset: each })) };
+    if (foreign?.splitCommandId === undefined) return {};
+    const earlierParts = this.#pendingParts.get(foreign.splitCommandId) ?? [];
+    // `completeCommand` is null in every part but the last.
+    if (foreign.payload.completeCommand === null) {
+      this.#pendingParts.set(foreign.splitCommandId, [...earlierParts, { segment, offset }]);
+      return {};
+    }
+    this.#pendingParts.delete(foreign.splitCommandId);
+    return { earlierParts };
+  }
+}

@@ -1,0 +1,216 @@
+// Scans a log's files to build its `RowIndex`, in which each entry and each damaged byte range is one row. A native
+// log is one that this project wrote; a frame is one checksummed record in it.
+
+import { requirePresent } from '../../../lib/assert.ts';
+import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
+import { maxBigInt, sum } from '../../../lib/math.ts';
+import { BatchCrcChecker } from '../../../logfmt/batch-crc.ts';
+import { decodeFrameUnchecked, FRAME_HEADER_BYTES } from '../../../logfmt/frame.ts';
+import { type ScanVisitor, scanLog } from '../../../logfmt/scan.ts';
+import { escalateTornTail, findMissingCommittedEntries } from '../commit-hint.ts';
+import { type Selection, Selector } from '../entry/selection.ts';
+import { type LogLocation, listSegmentsFrom, type SegmentFile } from '../locate.ts';
+import { LogFile, readFrameHeaderAt } from '../log-file.ts';
+import { readFileSize } from '../progress.ts';
+import {
+  advanceContinuity,
+  buildScanOptions,
+  type Continuity,
+  isUnfinishedTail,
+  type ReadOptions,
+  readRequiredLastIndex,
+} from '../read-log.ts';
+import { RowIndex } from './row-index.ts';
+
+export interface IndexerOptions extends ReadOptions {
+  /** The user's filter: only these entries become rows. Default: all. */
+  readonly selection?: Selection;
+}
+
+export interface IndexerProgress {
+  readonly doneBytes: number;
+  readonly totalBytes: number;
+}
+
+export interface UpdateOptions {
+  readonly signal?: AbortSignal;
+  /** Called after each chunk. The next chunk is not read until the promise resolves. */
+  readonly onProgress?: (progress: IndexerProgress) => Promise<void>;
+}
+
+/** Keeps the `RowIndex` of a log up to date. */
+export interface Indexer {
+  readonly rows: RowIndex;
+  /** Indexes new data and returns whether there was any. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
+  update(options?: UpdateOptions): Promise<boolean>;
+}
+
+/** The indexer's state after the last valid entry. When the file changes, scanning resumes from here. */
+interface ScanCheckpoint {
+  /** The end offset of the last valid entry; 0 if the segment has none. */
+  readonly endOffset: number;
+  readonly rowCount: number;
+  /** The number of entries that the selection has filtered out. */
+  readonly skippedCount: number;
+  /** The index that the next entry must have (`firstIndex`), and the term of the last valid entry. */
+  readonly continuity: Continuity;
+  /** The start offset of the last valid entry; undefined if the segment has none. */
+  readonly lastEntryOffset: number | undefined;
+}
+
+const EMPTY_CHECKPOINT: ScanCheckpoint = {
+  endOffset: 0,
+  rowCount: 0,
+  skippedCount: 0,
+  continuity: {},
+  lastEntryOffset: undefined,
+};
+
+/** Indexes a native log, and updates the rows when the log grows, gains a segment or is truncated by its node. */
+export class LogIndexer implements Indexer {
+  readonly rows = new RowIndex();
+  readonly #options: IndexerOptions;
+  readonly #crcChecker = BatchCrcChecker.create();
+  #location: LogLocation;
+  #selector: Selector | undefined;
+  #segmentNumber = 0;
+  #checkpoint = EMPTY_CHECKPOINT;
+  /** Identifies the state of the last scanned file, so that an unchanged file is skipped. */
+  #scannedFileFingerprint = '';
+  /** Whether the scan has passed the last Raft index that the selection includes. */
+  #isPastSelection = false;
+
+  constructor(location: LogLocation, options: IndexerOptions = {}) {
+    this.#options = options;
+    this.#location = options.selection?.skipEarlierSegments(location) ?? location;
+    this.#reset();
+  }
+
+  async update({ signal, onProgress }: UpdateOptions = {}): Promise<boolean> {
+    if (this.#isPastSelection) return false;
+    await this.#refreshSegments();
+    if (await this.#wasTruncated()) this.#reset();
+    const segmentSizes: number[] = [];
+    for (const { path } of this.#location.segments) segmentSizes.push(await readFileSize(path));
+    const onBytesScanned = async (bytes: number) => {
+      const doneBytes = sum(segmentSizes.slice(0, this.#segmentNumber)) + bytes;
+      await onProgress?.({ doneBytes, totalBytes: Math.max(doneBytes, sum(segmentSizes)) });
+    };
+    let isChanged = false;
+    for (;;) {
+      if (await this.#scanCurrentSegment(onBytesScanned, signal)) isChanged = true;
+      const isLastSegment = this.#segmentNumber + 1 >= this.#location.segments.length;
+      if (isLastSegment || this.#isPastSelection || signal?.aborted === true) return isChanged;
+      this.#segmentNumber++;
+      const { rowCount, skippedCount } = this.rows;
+      this.#checkpoint = { ...this.#checkpoint, endOffset: 0, lastEntryOffset: undefined, rowCount, skippedCount };
+    }
+  }
+
+  /** Scans the current segment from the checkpoint. Returns false if the file has not changed. */
+  async #scanCurrentSegment(
+    onBytesScanned: (bytes: number) => Promise<void>,
+    signal: AbortSignal | undefined,
+  ): Promise<boolean> {
+    const segment = this.#currentSegment;
+    const { endOffset: startOffset, rowCount, skippedCount, continuity } = this.#checkpoint;
+    // A log that ends before the commit hint has lost entries. Ignore an unreadable hint: `raft log verify` reports it.
+    const requiredLastIndex = await readRequiredLastIndex(this.#location, segment).catch(() => 0n);
+    const scanOptions = buildScanOptions(this.#location, segment, continuity);
+    await using file = await LogFile.open(segment.path);
+    const { bytes: fileBytes, modifiedAtMs } = await file.readSizeAndMtime();
+    const fileFingerprint = `${segment.path} ${scanOptions.segmentPosition} ${fileBytes} ${modifiedAtMs}`;
+    if (fileFingerprint === this.#scannedFileFingerprint) return false;
+    this.rows.truncate(rowCount, skippedCount);
+    this.rows.startSegment(segment);
+    const lastEntry = { offset: 0, end: 0, rowCount };
+    const visitor = this.#createVisitor(lastEntry, requiredLastIndex);
+    const scan = scanLog({ ...scanOptions, batchChecker: this.#crcChecker, startOffset, fileBytes }, visitor);
+    let step = scan.next();
+    while (!step.done) {
+      const { position, length } = step.value;
+      step = scan.next(await file.read(position, length));
+      await onBytesScanned(position + Math.min(length, SCAN_CHUNK_BYTES));
+      if (this.#isPastSelection || signal?.aborted === true) return true;
+    }
+    if (step.value.last !== undefined)
+      this.#checkpoint = {
+        endOffset: lastEntry.end,
+        rowCount: lastEntry.rowCount,
+        skippedCount: this.rows.skippedCount,
+        continuity: advanceContinuity(continuity, step.value),
+        lastEntryOffset: lastEntry.offset,
+      };
+    const missingEntriesProblem = findMissingCommittedEntries(step.value, scanOptions.firstIndex, requiredLastIndex);
+    if (missingEntriesProblem !== undefined) visitor.problem(missingEntriesProblem);
+    this.#scannedFileFingerprint = fileFingerprint;
+    return true;
+  }
+
+  /** Creates a visitor that adds rows and updates `lastEntry` with each valid entry. */
+  #createVisitor(
+    lastEntry: { offset: number; end: number; rowCount: number },
+    requiredLastIndex: bigint,
+  ): Required<ScanVisitor> {
+    return {
+      frame: (offset, index, term, commandBytes, chunk, frameStart) => {
+        if (this.#isPastSelection) return;
+        this.rows.members.observe(index, chunk, frameStart + FRAME_HEADER_BYTES, commandBytes);
+        const decision = this.#selector?.evaluate({
+          type: 'entry',
+          frame: decodeFrameUnchecked(chunk, frameStart, offset),
+        });
+        this.#isPastSelection = decision?.shouldStop === true;
+        if (decision?.isShown !== false) this.rows.addEntry(offset, index, term, chunk, frameStart);
+        else if (!this.#isPastSelection) this.rows.skipEntry();
+        lastEntry.offset = offset;
+        lastEntry.end = offset + FRAME_HEADER_BYTES + commandBytes;
+        lastEntry.rowCount = this.rows.rowCount;
+      },
+      problem: (rawProblem) => {
+        const problem = escalateTornTail(rawProblem, requiredLastIndex);
+        if (this.#isPastSelection || (this.#options.writerStatus === 'running' && isUnfinishedTail(problem))) return;
+        this.rows.members.observeDamage(problem);
+        if (this.#selector?.evaluate({ type: 'problem', problem }).isShown !== false) this.rows.addDamage(problem);
+      },
+    };
+  }
+
+  get #currentSegment(): SegmentFile {
+    return requirePresent(this.#location.segments[this.#segmentNumber], 'the segment that is indexed');
+  }
+
+  /** Lists the segment files again, and starts over if an already indexed segment is gone. */
+  async #refreshSegments(): Promise<void> {
+    if (this.#location.kind === 'file') return;
+    const [first, ...later] = await listSegmentsFrom(this.#location.segments[0]);
+    if (first === undefined) return;
+    const indexedSegments = this.#location.segments.slice(0, this.#segmentNumber + 1);
+    // A node deletes a segment only after a snapshot covers its entries.
+    const lastDeletedIndex = (first.firstIndex ?? 1n) - 1n;
+    const { snapshotIndex = 0n } = this.#location;
+    this.#location = {
+      ...this.#location,
+      segments: [first, ...later],
+      snapshotIndex: maxBigInt(lastDeletedIndex, snapshotIndex),
+    };
+    if (indexedSegments.some(({ name }, i) => this.#location.segments[i]?.name !== name)) this.#reset();
+  }
+
+  #reset(): void {
+    this.rows.truncate(0, 0);
+    this.#segmentNumber = 0;
+    this.#scannedFileFingerprint = '';
+    this.#checkpoint = EMPTY_CHECKPOINT;
+    const { selection } = this.#options;
+    this.#selector = selection === undefined ? undefined : new Selector(selection, this.#location);
+  }
+
+  /** Whether the last valid entry is gone, because a new leader has overwritten it. */
+  async #wasTruncated(): Promise<boolean> {
+    const { lastEntryOffset, continuity } = this.#checkpoint;
+    if (lastEntryOffset === undefined || continuity.firstIndex === undefined) return false;
+    const header = await readFrameHeaderAt(this.#currentSegment, lastEntryOffset);
+    return header?.index !== continuity.firstIndex - 1n || header.term !== continuity.previousTerm;
+  }
+}

@@ -1,0 +1,175 @@
+// Reads the bytes of rows (entries or damaged byte ranges) from disk, because `RowIndex` has only their locations.
+// `segment.format` is set only for a foreign log: one of etcd, Consul, Nomad or Vault.
+
+import { concatBytes, EMPTY_BYTES } from '../../../lib/bytes.ts';
+import { EXCERPT_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
+import { decodeFrame, decodeFrameHeader, FRAME_HEADER_BYTES } from '../../../logfmt/frame.ts';
+import type { PayloadKind } from '../../../raft/model/entry.ts';
+import type { EntryContent } from '../../model/foreign-entry.ts';
+import { MemberHistory } from '../entry/members.ts';
+import { decodeEntryPayload, getPayloadKind, getPayloadTimeMs } from '../entry/payload.ts';
+import type { SecretMasker } from '../entry/secrets.ts';
+import type { SegmentFile } from '../locate.ts';
+import { readBytes } from '../log-file.ts';
+import type { IndexedEntry, IndexedRow, RecordLocation } from './row-index.ts';
+
+/** The data that the inspector's list shows for an entry, besides its index and term. */
+export interface EntryRowContent {
+  readonly type: 'entry';
+  readonly row: IndexedEntry;
+  readonly kind: PayloadKind;
+  readonly timeMs: number | undefined;
+  readonly size: number;
+  readonly preview: string;
+}
+
+/** A row whose entry was replaced after the log was indexed. */
+export interface StaleRowContent {
+  readonly type: 'changed';
+  readonly row: IndexedEntry;
+}
+
+export type RowContent = EntryRowContent | StaleRowContent;
+
+export interface RowBytes<Row extends IndexedRow = IndexedRow> {
+  readonly row: Row;
+  readonly bytes: Uint8Array;
+  /** For the last entry of a command that spans several entries: the records of the preceding entries. */
+  readonly earlierRecords?: readonly Uint8Array[];
+}
+
+/** Enough bytes from the start of a record to determine its length. */
+const LENGTH_PREFIX_BYTES_MAX = 32;
+
+/** The longest preview in a row. No terminal is wider. */
+export const ROW_PREVIEW_CHARACTERS_MAX = 400;
+
+/** Reads what the list shows for each entry. Skips damaged rows. Errors: `not-permitted`, `disk-failed`. */
+export async function readRowContents(
+  rows: readonly IndexedRow[],
+  secrets: SecretMasker,
+  previewCharactersMax = ROW_PREVIEW_CHARACTERS_MAX,
+  members = new MemberHistory(),
+): Promise<readonly RowContent[]> {
+  const contents: RowContent[] = [];
+  for await (const rowBytes of readEntryExcerpts(rows))
+    contents.push(buildRowContent(rowBytes, secrets, previewCharactersMax, members));
+  return contents;
+}
+
+/** Skips damaged rows, and truncates native entries to `EXCERPT_BYTES_MAX`. Errors: `not-permitted`, `disk-failed`. */
+export async function* readEntryExcerpts(rows: readonly IndexedRow[]): AsyncGenerator<RowBytes<IndexedEntry>, void> {
+  let lastRead: RowBytes | undefined;
+  for (const row of rows) {
+    if (row.type === 'damage') continue;
+    // Reuse the bytes of the last read if they include this row. In a B-tree file, a later row can come first.
+    let bytes =
+      lastRead?.row.segment.path === row.segment.path && lastRead.row.offset <= row.offset
+        ? lastRead.bytes.subarray(row.offset - lastRead.row.offset)
+        : EMPTY_BYTES;
+    if (bytes.length < Math.max(LENGTH_PREFIX_BYTES_MAX, getExcerptLength(row.segment, bytes))) {
+      bytes = await readUntilEnough(row, (bytesRead) => getExcerptLength(row.segment, bytesRead));
+      lastRead = { row, bytes };
+    }
+    yield { row, bytes: bytes.subarray(0, getExcerptLength(row.segment, bytes)), ...(await readEarlierRecords(row)) };
+  }
+}
+
+/** Reads the bytes of a row: a complete entry, or the first `EXCERPT_BYTES_MAX` bytes of a damaged range. */
+export async function readRowBytes(row: IndexedRow): Promise<RowBytes> {
+  const { segment, offset } = row;
+  if (row.type === 'damage')
+    return { row, bytes: await readBytes(segment.path, offset, Math.min(row.length, EXCERPT_BYTES_MAX)) };
+  return { row, bytes: await readRecord(row), ...(await readEarlierRecords(row)) };
+}
+
+async function readEarlierRecords({ earlierParts }: IndexedEntry): Promise<Pick<RowBytes, 'earlierRecords'>> {
+  return earlierParts === undefined ? {} : { earlierRecords: await Promise.all(earlierParts.map(readRecord)) };
+}
+
+async function readRecord(location: RecordLocation): Promise<Uint8Array> {
+  const bytes = await readUntilEnough(location, (bytesRead) => getRecordLength(location.segment, bytesRead));
+  return bytes.subarray(0, getRecordLength(location.segment, bytes));
+}
+
+/** Reads from the start of a record until it has as many bytes as `getNeededBytes` asks for, or the file ends. */
+async function readUntilEnough(
+  { segment, offset }: RecordLocation,
+  getNeededBytes: (bytesRead: Uint8Array) => number,
+): Promise<Uint8Array> {
+  let length = EXCERPT_BYTES_MAX;
+  for (;;) {
+    const bytes = await readBytes(segment.path, offset, length);
+    const neededBytes = getNeededBytes(bytes);
+    if (neededBytes <= bytes.length || bytes.length < length) return bytes;
+    length = neededBytes;
+  }
+}
+
+/** An entry decoded from the bytes of its row. A long command may be truncated. */
+export interface RowEntry extends EntryContent {
+  /** The full length of the command in bytes. */
+  readonly size: number;
+  /** The checksum; undefined if the log format has none. */
+  readonly crc: number | undefined;
+}
+
+/** Decodes the entry of a row. Returns undefined if the bytes no longer contain the entry that was indexed. */
+export function decodeRowEntry({ row, bytes, earlierRecords }: RowBytes<IndexedEntry>): RowEntry | undefined {
+  const { format } = row.segment;
+  if (format !== undefined) {
+    const entry = format.decodeEntry(bytes, row.offset, earlierRecords);
+    if (entry?.index !== row.index || entry.term !== row.term) return undefined;
+    const { command, foreign } = entry;
+    return { command, size: command.length, crc: foreign?.crc, ...(foreign === undefined ? {} : { foreign }) };
+  }
+  const header = decodeFrameHeader(bytes);
+  if (header?.index !== row.index || header.term !== row.term) return undefined;
+  const isComplete = bytes.length >= FRAME_HEADER_BYTES + header.size;
+  if (isComplete && decodeFrame(bytes).type !== 'frame') return undefined;
+  return { command: bytes.subarray(FRAME_HEADER_BYTES), size: header.size, crc: header.crc };
+}
+
+/** Replaces the command in the bytes of a row. A command that was built from the bytes, and is no view of them, replaces all. */
+export function replaceCommand(bytes: Uint8Array, original: RowEntry, replacement: RowEntry): Uint8Array {
+  if (original.command === replacement.command) return bytes;
+  const commandOffset = original.command.byteOffset - bytes.byteOffset;
+  if (original.command.buffer !== bytes.buffer || commandOffset < 0 || commandOffset >= bytes.length)
+    return replacement.command;
+  return concatBytes([
+    bytes.subarray(0, commandOffset),
+    replacement.command,
+    bytes.subarray(commandOffset + original.command.length),
+  ]);
+}
+
+function getExcerptLength(segment: SegmentFile, bytes: Uint8Array): number {
+  const length = getRecordLength(segment, bytes);
+  // A foreign entry can only be decoded if it is complete.
+  return segment.format === undefined ? Math.min(length, EXCERPT_BYTES_MAX) : length;
+}
+
+function getRecordLength({ format }: SegmentFile, bytes: Uint8Array): number {
+  if (format !== undefined) return format.measureRecord(bytes);
+  return FRAME_HEADER_BYTES + Math.min(decodeFrameHeader(bytes)?.size ?? 0, FRAME_COMMAND_BYTES_MAX);
+}
+
+function buildRowContent(
+  rowBytes: RowBytes<IndexedEntry>,
+  secrets: SecretMasker,
+  previewCharactersMax: number,
+  members: MemberHistory,
+): RowContent {
+  const { row } = rowBytes;
+  const entry = decodeRowEntry(rowBytes);
+  if (entry === undefined) return { type: 'changed', row };
+  const payload = decodeEntryPayload(secrets.maskEntry(entry, row.segment));
+  return {
+    type: 'entry',
+    row,
+    kind: getPayloadKind(payload),
+    timeMs: getPayloadTimeMs(payload),
+    size: entry.size,
+    preview: members.describe(row.index, payload, previewCharactersMax),
+  };
+}

@@ -1,0 +1,80 @@
+// Implements `LogReplay` for a native log, on top of `Replay`, which rebuilds the key-value state.
+
+import { formatUtcTime } from '../../../lib/sys/format-time.ts';
+import type { LogEntry } from '../../model/foreign-entry.ts';
+import { EntryVariables } from '../entry/expression/entry-values.ts';
+import { findEntryCaller, getPayloadTimeMs } from '../entry/payload.ts';
+import { TimeSlice } from '../index/time-slice.ts';
+import type { LogLocation } from '../locate.ts';
+import type { LockChange } from './lock-changes.ts';
+import type { ChangeRecorder, KeyChange, LogReplay, RecorderOptions, ReplayRequest } from './log-replay.ts';
+import { type ReplayedChange, type ReplayedEffect, type ReplayStep, replayLog } from './replay.ts';
+import { startBoundedReplay } from './replay-to-time.ts';
+
+/** Batches are small so that they are short-lived: the garbage collector then frees them without copying them. */
+const BATCH_ENTRIES_MAX = 256;
+
+/** Unlike a foreign replay, this one fails at a gap in the log. Errors: see `startReplay` and `startReplayToTime`. */
+export async function openNativeReplay(
+  location: LogLocation,
+  request: ReplayRequest,
+): Promise<LogReplay<ReplayedEffect>> {
+  const { replay, at: stopIndex, note } = await startBoundedReplay(location, request);
+  return {
+    startPosition: { index: replay.startIndex, term: replay.startTerm },
+    startValues: replay.values,
+    note,
+    gaps: { startIndex: replay.startIndex, isInitialStateUnknown: false, indexesAfterGaps: [] },
+    batches: toBatches(replayLog(location, replay, { ...request, at: stopIndex })),
+    listItems: () => replay.listItems(),
+    listHeldLocks: () => replay.heldLocks,
+    createRecorder: createNativeRecorder,
+  };
+}
+
+/** Groups steps into batches of limited size and duration. If `steps` throws, the pending batch is yielded first. */
+async function* toBatches(steps: AsyncIterable<ReplayStep>): AsyncGenerator<readonly ReplayStep[], void> {
+  const timeSlice = new TimeSlice();
+  let batch: ReplayStep[] = [];
+  try {
+    for await (const step of steps) {
+      if (batch.push(step) < BATCH_ENTRIES_MAX && !timeSlice.isExpired) continue;
+      yield batch;
+      batch = [];
+      timeSlice.restart();
+    }
+  } catch (error) {
+    yield batch;
+    throw error;
+  }
+  yield batch;
+}
+
+function createNativeRecorder(options: RecorderOptions): ChangeRecorder<KeyChange, ReplayedEffect> {
+  return {
+    mayReviseEarlierChanges: false,
+    record({ frame: entry, effect: { changes, lock } }, sink) {
+      const addChange = (key: string, item: KeyChange) => {
+        const valueBytes = (item.before?.length ?? 0) + (item.after?.length ?? 0);
+        sink.add({ key, index: entry.index, item, valueBytes });
+      };
+      for (const change of changes) addChange(change.key, buildKeyChange(entry, change));
+      if (lock !== undefined && lock.name === options.key) addChange(lock.name, buildHolderChange(entry, lock));
+    },
+    toKeyChange: (item) => item,
+  };
+}
+
+function buildHolderChange(entry: LogEntry, { name, slot, before, after }: LockChange): KeyChange {
+  const ownerChange = { key: name, before: before?.owner ?? null, after: after?.owner ?? null };
+  return { ...buildKeyChange(entry, ownerChange), lock: { slot, token: after?.token ?? null } };
+}
+
+function buildKeyChange(entry: LogEntry, { before, after }: ReplayedChange): KeyChange {
+  // `op` is the name of the operation, as a `--where` condition sees it.
+  const { op, payload } = new EntryVariables(entry);
+  const timeMs = getPayloadTimeMs(payload);
+  const time = timeMs === undefined ? null : formatUtcTime(timeMs);
+  const caller = findEntryCaller(entry) ?? null;
+  return { index: String(entry.index), term: String(entry.term), time, op, caller, before, after };
+}

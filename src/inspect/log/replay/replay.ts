@@ -1,0 +1,279 @@
+// Rebuilds the key-value state of one of this project's logs offline, by applying its entries to the same state
+// machine that a node runs.
+
+import { assertNever, requirePresent } from '../../../lib/assert.ts';
+import { concatBytes } from '../../../lib/bytes.ts';
+import { RaftError } from '../../../lib/errors.ts';
+import { INDEX_MAX } from '../../../lib/limits.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
+import type { BuiltInMachine } from '../../../raft/built-in-machine.ts';
+import type { MachineType } from '../../../raft/create-machine.ts';
+import { DefinedMachine } from '../../../raft/defined/defined-machine.ts';
+import { KvHistory } from '../../../raft/kv/kv-history.ts';
+import { KvMachine } from '../../../raft/kv/kv-machine.ts';
+import { SessionMachine } from '../../../raft/machine/session-machine.ts';
+import { logIndex, term } from '../../../raft/model/brands.ts';
+import { decodePayload, getEntryFeatureLevel, getPayloadTime, type Payload } from '../../../raft/model/entry.ts';
+import type { Snapshot } from '../../../raft/model/snapshot.ts';
+import type { Change } from '../../../raft/state-machine.ts';
+import type { LogEntry } from '../../model/foreign-entry.ts';
+import type { KeyStateItem } from '../../model/key-state.ts';
+import { parseKvPayload } from '../entry/expression/entry-values.ts';
+import { getDataDirectory, type LogLocation } from '../locate.ts';
+import type { SegmentItem } from '../log-file.ts';
+import { requireLogMachine } from '../log-machine.ts';
+import type { LogProgress } from '../progress.ts';
+import { type ReadOptions, readLog } from '../read-log.ts';
+import { listSnapshotFiles, loadSnapshot } from '../snapshot-file.ts';
+import { type LockChange, LockChangeTracker } from './lock-changes.ts';
+
+export interface ReplayedChange {
+  readonly key: string;
+  /** The previous value; null if the key did not exist. */
+  readonly before: string | null;
+  readonly after: string | null;
+}
+
+export interface ReplayedEffect {
+  readonly changes: readonly ReplayedChange[];
+  readonly lock?: LockChange | undefined;
+}
+
+const NO_EFFECT: ReplayedEffect = { changes: [] };
+
+/** Stands in for the state machine's watch history, to collect the changes of each entry without a size limit. */
+class ChangeCollector extends KvHistory {
+  readonly changes: Change[] = [];
+
+  override add(change: Change): void {
+    this.changes.push(change);
+  }
+}
+
+/** The key-value state machine with client sessions, as on a node: a retried command is applied only once. */
+export class Replay {
+  readonly #changeCollector = new ChangeCollector();
+  readonly #kv = new KvMachine(this.#changeCollector);
+  readonly #machine: BuiltInMachine;
+  readonly #sessionMachine: SessionMachine;
+  readonly #reportedValues = new Map<string, string>();
+  readonly #lockTracker: LockChangeTracker;
+  readonly #shouldReportKey: (key: string) => boolean;
+  #featureLevel: number;
+  /** The index of the snapshot from which the replay started; 0n if it started empty. */
+  readonly startIndex: bigint;
+  readonly startTerm: bigint;
+  /** The latest timestamp up to `startIndex`; 0 if there is none. */
+  readonly startTimeMs: number;
+
+  /**
+   * With `key`, only that key and lock are reported. All keys are still kept, since a transaction can depend on any.
+   * If `machine` is given, the entries are applied to it instead of the key-value store, and no keys are reported.
+   */
+  constructor(snapshot?: Snapshot, key?: string, machine?: BuiltInMachine) {
+    this.#machine = machine ?? this.#kv;
+    this.#sessionMachine = new SessionMachine(this.#machine);
+    this.#shouldReportKey = (name) => key === undefined || name === key;
+    this.startIndex = BigInt(snapshot?.info.index ?? 0);
+    this.startTerm = BigInt(snapshot?.info.term ?? 0);
+    this.startTimeMs = snapshot?.info.timeMs ?? 0;
+    this.#featureLevel = snapshot?.info.level ?? 0;
+    if (snapshot !== undefined) this.#sessionMachine.restore(snapshot.state, snapshot.info.index);
+    for (const [name, { value }] of this.#kv.items)
+      if (this.#shouldReportKey(name)) this.#reportedValues.set(name, value);
+    this.#lockTracker = new LockChangeTracker(this.#kv.leaseTable);
+  }
+
+  /** The cluster's feature level, which selects the rules by which entries are applied. */
+  get level(): number {
+    return this.#featureLevel;
+  }
+
+  /** The state hash, as a node would compute it. */
+  get hash(): number | undefined {
+    return this.#sessionMachine.hash();
+  }
+
+  /** The live state of a defined machine; undefined for any other. */
+  get definedState(): unknown {
+    return this.#machine instanceof DefinedMachine ? this.#machine.state : undefined;
+  }
+
+  serializeState(): Uint8Array {
+    return concatBytes([...requirePresent(this.#sessionMachine.snapshot(), 'a state that can be saved')]);
+  }
+
+  /** The current lock holders, each as if it had just acquired its lock. */
+  get heldLocks(): readonly LockChange[] {
+    return this.#lockTracker.currentHolders.filter(({ name }) => this.#shouldReportKey(name));
+  }
+
+  /** The current values. This is a live map that every applied entry updates. */
+  get values(): ReadonlyMap<string, string> {
+    return this.#reportedValues;
+  }
+
+  listItems(): readonly KeyStateItem[] {
+    return [...this.#reportedValues.keys()].sort().map((key) => {
+      const { value, index } = requirePresent(this.#kv.items.get(key), 'a replayed key');
+      return { key, value, index };
+    });
+  }
+
+  /** Applies the next entry. Errors: `unsupported` for an unknown kind of entry. */
+  apply(entry: LogEntry): ReplayedEffect {
+    const index = logIndex(Number(entry.index));
+    const payload = decodePayload(entry.command);
+    const level = getEntryFeatureLevel(payload, this.#featureLevel);
+    switch (payload.kind) {
+      case 'noop':
+        // Data format 1 has different session rules. Only a new leader changes the format, and it starts with a no-op.
+        this.#sessionMachine.switchSessionRules(index, level);
+        return NO_EFFECT;
+      case 'level':
+        this.#featureLevel = Math.max(this.#featureLevel, payload.level);
+        return NO_EFFECT;
+      case 'configuration':
+        return NO_EFFECT;
+      case 'command':
+        this.#sessionMachine.apply(index, payload.command, level, getPayloadTime(payload));
+        break;
+      case 'session':
+        this.#sessionMachine.applyInSession(
+          { index, term: term(Number(entry.term)) },
+          payload,
+          level,
+          getPayloadTime(payload),
+        );
+        break;
+      case 'unknown':
+        throw new RaftError('unsupported', `Entry ${index} has an unknown kind.`, {
+          suggestions: ['A newer version wrote it: use that version.'],
+        });
+      default:
+        return assertNever(payload, 'kind of entry');
+    }
+    const changes = this.#changeCollector.changes.splice(0).filter(({ key }) => this.#shouldReportKey(key));
+    const lockChange = this.#lockTracker.detectChange(index, () => findLeaseId(payload));
+    return {
+      changes: changes.map((change) => this.#recordChange(change)),
+      lock: lockChange && this.#shouldReportKey(lockChange.name) ? lockChange : undefined,
+    };
+  }
+
+  #recordChange({ key, value }: Change): ReplayedChange {
+    const before = this.#reportedValues.get(key) ?? null;
+    if (value === null) this.#reportedValues.delete(key);
+    else this.#reportedValues.set(key, value);
+    return { key, before, after: value };
+  }
+}
+
+function findLeaseId(payload: Payload): number | undefined {
+  const command = parseKvPayload(payload);
+  return command !== null && 'lease' in command ? command.lease : undefined;
+}
+
+export interface ReplayOptions extends ReadOptions {
+  /** The last index to apply. Default: the end of the log. */
+  readonly at?: bigint | undefined;
+  readonly progress?: LogProgress | undefined;
+}
+
+export interface ReplayStartOptions extends Pick<ReplayOptions, 'at'> {
+  readonly key?: string | undefined;
+  /** Default: the key-value store. */
+  readonly machine?: MachineType | undefined;
+}
+
+export interface ReplayStep {
+  readonly segmentItem: SegmentItem;
+  readonly frame: LogEntry;
+  readonly effect: ReplayedEffect;
+}
+
+/**
+ * Starts empty if the log begins at index 1. Otherwise starts from the oldest snapshot up to index `at` that leaves no
+ * gap before the log. Throws `unsupported` if there is no such snapshot, or `configuration` for another machine's log.
+ */
+export async function startReplay(
+  location: LogLocation,
+  { at, key, machine }: ReplayStartOptions = {},
+): Promise<Replay> {
+  const snapshot = await loadStartSnapshot(location, at);
+  await requireLogMachine(location, machine?.name, snapshot);
+  return new Replay(snapshot, key, machine?.create());
+}
+
+async function loadStartSnapshot(location: LogLocation, at: bigint | undefined): Promise<Snapshot | undefined> {
+  const [{ firstIndex = 1n }] = location.segments;
+  if (firstIndex === 1n) return undefined;
+  const directory = getDataDirectory(location);
+  for (const file of directory === undefined ? [] : await listSnapshotFiles(directory)) {
+    if (file.index + 1n < firstIndex || (at !== undefined && file.index > at)) continue;
+    const snapshot = await loadSnapshot(file.path);
+    if (snapshot !== undefined) return snapshot;
+  }
+  throw createMissingStartError(location, firstIndex);
+}
+
+/**
+ * Applies the entries after `replay.startIndex`, yielding after each one. Errors: `damaged` if an entry is damaged or
+ * missing; `unsupported` if the log starts after the first entry to apply.
+ */
+export function replayLog(
+  location: LogLocation,
+  replay: Replay,
+  options: ReplayOptions = {},
+): AsyncGenerator<ReplayStep, void> {
+  return replayItems(readLog(location, options), location, replay, options);
+}
+
+/** Like `replayLog`, but takes the entries from `items` instead of reading the files. */
+export async function* replayItems(
+  items: AsyncIterable<SegmentItem>,
+  location: LogLocation,
+  replay: Replay,
+  { at, progress }: ReplayOptions = {},
+): AsyncGenerator<ReplayStep, void> {
+  const firstIndex = replay.startIndex + 1n;
+  let expectedIndex = firstIndex;
+  for await (const segmentItem of items) {
+    if (at !== undefined && expectedIndex > at) return;
+    const { item } = segmentItem;
+    if (item.type === 'problem') {
+      if (item.problem.kind === 'zero-tail' || !item.problem.fatal) continue;
+      throw createDamagedLogError(location, expectedIndex, `${item.problem.kind}: ${item.problem.detail}`);
+    }
+    const { frame } = item;
+    if (frame.index < firstIndex) continue;
+    if (expectedIndex === firstIndex && frame.index !== firstIndex)
+      throw createMissingStartError(location, frame.index);
+    if (frame.index !== expectedIndex || frame.index > BigInt(INDEX_MAX))
+      throw createDamagedLogError(location, expectedIndex, `the next entry has index ${frame.index}`);
+    if (frame.term > BigInt(Number.MAX_SAFE_INTEGER))
+      throw createDamagedLogError(location, expectedIndex, `its term ${frame.term} is higher than a node supports`);
+    const effect = replay.apply(frame);
+    progress?.(segmentItem);
+    yield { segmentItem, frame, effect };
+    expectedIndex++;
+  }
+}
+
+function createDamagedLogError(location: LogLocation, index: bigint, reason: string): RaftError {
+  const beyondIndexText = index === 1n ? '' : ` beyond index ${index - 1n}`;
+  return new RaftError('damaged', `${location.path} cannot be replayed${beyondIndexText}: ${reason}.`, {
+    suggestions: [
+      `raft log verify ${quoteShellArg(location.path)}   # lists the damage`,
+      `raft log repair ${quoteShellArg(location.path)}   # shows what can be done`,
+    ],
+  });
+}
+
+function createMissingStartError(location: LogLocation, firstIndex: bigint): RaftError {
+  return new RaftError(
+    'unsupported',
+    `${location.path} begins with index ${firstIndex}, so the state before that is unknown.`,
+    { suggestions: ['Use the whole data directory, or a later index.'] },
+  );
+}

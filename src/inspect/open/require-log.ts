@@ -1,0 +1,44 @@
+import { RaftError } from '../../lib/errors.ts';
+import { toSlashPath } from '../../lib/sys/platform/files.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
+import { createLogSource } from '../log/create-source.ts';
+import type { LogLocation } from '../log/locate.ts';
+import { verifyLoneSnapshot } from '../log/snapshot-file.ts';
+
+/** Throws `damaged` if `location` is a file without any valid entry: the user probably gave the wrong file. */
+export async function throwIfNotALog(location: LogLocation): Promise<void> {
+  if (location.kind !== 'file') return;
+  for await (const { item } of createLogSource(location).read({ marksOverwritten: false })) {
+    if (item.type === 'entry' || item.problem.kind !== 'not-a-log') return;
+    await throwIfStateFile(location.path);
+    if ((await verifyLoneSnapshot(location.segments[0].path).catch(() => undefined)) !== undefined)
+      throw new RaftError('damaged', `${location.path} is a snapshot, not a log.`, {
+        suggestions: suggestReadingKeys(location.path),
+      });
+    throw new RaftError('damaged', `${location.path} is not a Raft log: ${item.problem.detail}.`, {
+      suggestions: ['Use a log file, or the data directory of a node.'],
+    });
+  }
+}
+
+/** The log tools cannot read raft's own backups and snapshots, but they can read a data directory restored from one. */
+export function suggestReadingKeys(path: string): readonly string[] {
+  return [
+    'To read its keys, restore it to a scratch directory. This starts no node:',
+    `raft snapshot restore ${quoteShellArg(path)} --peers 1=http://127.0.0.1:7600 --output scratch`,
+    'raft log state scratch/node-1',
+  ];
+}
+
+/** Throws `damaged`, and suggests `raft log state`, if the file is a readable database or backup. */
+async function throwIfStateFile(path: string): Promise<void> {
+  const { checkStateFile, readStateFileKeys } = await import('./state-file.ts');
+  // `() => false`: no key needs its full value, because this only tests whether the file is readable.
+  const keyState = await readStateFileKeys(path, () => false).catch(() => undefined);
+  const quotedPath = quoteShellArg(toSlashPath(path));
+  const stateFile = keyState && (await checkStateFile(path, quotedPath));
+  if (stateFile === undefined) return;
+  throw new RaftError('damaged', `${path} is a database or a backup of ${stateFile.system}, not a log.`, {
+    suggestions: [`raft log state ${quotedPath}   # shows its keys`],
+  });
+}

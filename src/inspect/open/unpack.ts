@@ -1,0 +1,197 @@
+// Unpacks the gzip and zip files in which people keep backups, and names the packed formats that are not read.
+
+// biome-ignore-all lint/suspicious/noControlCharactersInRegex: the patterns match the magic bytes of file formats
+
+import { createReadStream } from 'node:fs';
+import type { Readable } from 'node:stream';
+import { constants, crc32, createGunzip } from 'node:zlib';
+import { EMPTY_BYTES } from '../../lib/bytes.ts';
+import { getErrorMessage, RaftError } from '../../lib/errors.ts';
+import { getSystemErrorCode } from '../../lib/fs-errors.ts';
+import { SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
+import { copyToTempFile } from '../../lib/sys/temp-copy.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
+import { readBytes } from '../log/log-file.ts';
+import { createUnreadableLogError } from '../log/read-error.ts';
+
+export interface UnpackedFile {
+  /** A temporary copy of the content, or the file itself if it is not packed. */
+  readonly path: string;
+  /** The shell commands that unpack the file from standard input or a path, outermost first. */
+  readonly commands: readonly string[];
+}
+
+/** A packed file whose content cannot be recovered. `problem` is a clause, such as `its end is missing`. */
+export class DamagedArchiveError extends RaftError {
+  readonly problem: string;
+
+  constructor(name: string, problem: string) {
+    super('damaged', `${name} is damaged: ${problem}.`, { suggestions: ['Use another copy.'] });
+    this.problem = problem;
+  }
+}
+
+const HEAD_BYTES = 512;
+
+/** How much of an archive's content is judged in memory. A header would not do: a log may begin with damage. */
+const SAMPLE_BYTES = 16 * 1024 * 1024;
+
+/** Enough for a compressed backup in an archive. An archive can be made to contain itself. */
+const LAYERS_MAX = 3;
+
+/** Patterns for the first bytes of a file, decoded as Latin-1. */
+const GZIP_PATTERN = /^\x1f\x8b\x08/;
+const ZIP_PATTERN = /^PK\x03\x04/;
+const HASHICORP_TAR_PATTERN = /^(\.\/)?(meta\.json|state\.bin|SHA256SUMS(\.sealed)?)\0/;
+
+const UNREAD_FORMATS: readonly (readonly [pattern: RegExp, description: string, command: string])[] = [
+  [/^\x28\xb5\x2f\xfd/, 'compressed with zstd', 'zstd -dc FILE | raft log verify -'],
+  [/^\xfd7zXZ\0/, 'compressed with xz', 'xz -dc FILE | raft log verify -'],
+  [/^BZh\d1AY&SY/, 'compressed with bzip2', 'bzip2 -dc FILE | raft log verify -'],
+  [/^\x04\x22\x4d\x18/, 'compressed with lz4', 'lz4 -dc FILE | raft log verify -'],
+  [/^(age-encryption\.org\/|Salted__|-----BEGIN (PGP MESSAGE|AGE))/, 'encrypted', 'Decrypt it first.'],
+  [HASHICORP_TAR_PATTERN, 'a decompressed backup of Consul, Nomad or Vault', 'gzip -c FILE | raft log verify -'],
+  [/^.{257}ustar[\0 ]{1,2}[\0\d]/s, 'a tar archive', 'Unpack it first. This lists its files: tar -tf FILE'],
+];
+
+/**
+ * Unpacks the file at `path`, which messages call `name`. A backup of Consul, Nomad or Vault stays compressed, because
+ * its program reads it so. Errors: `DamagedArchiveError`, `unsupported`, and those of `copyToTempFile`.
+ */
+export async function unpackFile(path: string, name: string, commands: readonly string[] = []): Promise<UnpackedFile> {
+  const head = toLatin1(await readBytes(path, 0, HEAD_BYTES).catch(() => EMPTY_BYTES));
+  const unpackLayer = async (chunks: AsyncGenerator<Buffer>, command: string) =>
+    unpackFile(await copyToTempFile(checkStart(chunks, name, commands.length + 1), name), name, [...commands, command]);
+  if (commands.length < LAYERS_MAX && ZIP_PATTERN.test(head))
+    return unpackLayer(unzip(path, name), commands.length === 0 ? 'unzip -p' : 'funzip');
+  if (commands.length < LAYERS_MAX && GZIP_PATTERN.test(head) && !(await isHashicorpBackup(path, name)))
+    return unpackLayer(gunzip(path, name), 'gzip -dc');
+  throwIfUnreadFormat(head, name);
+  return { path, commands };
+}
+
+/** Yields the content of an archive's `layer`, counted from 1, but only after its start has proved worth copying. */
+async function* checkStart(chunks: AsyncGenerator<Buffer>, name: string, layer: number): AsyncGenerator<Buffer> {
+  try {
+    const sample = await readSample(chunks);
+    // Short content is left to the readers, which can tell more about it.
+    if (sample.length >= SAMPLE_BYTES) await requireKnownContent(sample, name, layer);
+    yield sample;
+    yield* chunks;
+  } catch (error) {
+    throw toArchiveError(name, error);
+  } finally {
+    await chunks.return(undefined);
+  }
+}
+
+async function readSample(chunks: AsyncIterator<Buffer>): Promise<Buffer> {
+  const sample: Buffer[] = [];
+  for (let length = 0; length < SAMPLE_BYTES; ) {
+    const chunk = await chunks.next();
+    if (chunk.done === true) break;
+    sample.push(chunk.value);
+    length += chunk.value.length;
+  }
+  return Buffer.concat(sample);
+}
+
+async function requireKnownContent(sample: Buffer, name: string, layer: number): Promise<void> {
+  const head = toLatin1(sample.subarray(0, HEAD_BYTES));
+  // A zip file lists its content at its end, so it must be copied before that can be judged.
+  if (layer < LAYERS_MAX && ZIP_PATTERN.test(head)) return;
+  if (GZIP_PATTERN.test(head)) {
+    const stream = createGunzip({ finishFlush: constants.Z_SYNC_FLUSH, chunkSize: SCAN_CHUNK_BYTES }).end(sample);
+    const content = await readSample(stream[Symbol.asyncIterator]()).finally(() => stream.destroy());
+    if (isHashicorpTar(content)) return;
+    if (layer < LAYERS_MAX) return await requireKnownContent(content, name, layer + 1);
+  }
+  throwIfUnreadFormat(head, name);
+  const { isLogOrState } = await import('./detect-content.ts');
+  if (await isLogOrState(sample)) return;
+  throw new DamagedArchiveError(
+    name,
+    'its content does not begin like a Raft log, a database or a backup. To check all of it, unpack it first',
+  );
+}
+
+function throwIfUnreadFormat(head: string, name: string): void {
+  const [, description, command] = UNREAD_FORMATS.find(([pattern]) => pattern.test(head)) ?? [];
+  if (command === undefined) return;
+  throw new RaftError('unsupported', `${name} is ${description}. raft cannot read it, so no data was checked.`, {
+    suggestions: [command.replace('FILE', () => quoteShellArg(name))],
+  });
+}
+
+export function isGzip(head: Uint8Array): boolean {
+  return GZIP_PATTERN.test(toLatin1(head.subarray(0, HEAD_BYTES)));
+}
+
+/** Streams the content of a gzip file. Errors: `DamagedArchiveError`, `not-permitted`, `disk-failed`. */
+export async function* gunzip(path: string, name: string, onRead?: (bytes: number) => void): AsyncGenerator<Buffer> {
+  // On macOS, all readers of a path such as /dev/stdin share one position.
+  const file = createReadStream(path, { start: 0 });
+  const content = createGunzip({ chunkSize: SCAN_CHUNK_BYTES });
+  file.once('error', (error) => content.destroy(createUnreadableLogError(name, error)));
+  try {
+    for await (const chunk of file.pipe(content)) {
+      onRead?.(file.bytesRead);
+      yield chunk;
+    }
+  } catch (error) {
+    throw toArchiveError(name, error);
+  } finally {
+    file.destroy();
+  }
+}
+
+async function isHashicorpBackup(path: string, name: string): Promise<boolean> {
+  for await (const chunk of gunzip(path, name)) return isHashicorpTar(chunk);
+  return false;
+}
+
+function isHashicorpTar(head: Uint8Array): boolean {
+  return HASHICORP_TAR_PATTERN.test(toLatin1(head.subarray(0, HEAD_BYTES)));
+}
+
+/** Streams the only file of a zip archive. */
+async function* unzip(path: string, name: string): AsyncGenerator<Buffer> {
+  const { default: yauzl } = await import('yauzl');
+  try {
+    // Names stay bytes, because yauzl would refuse absolute ones. Nothing is written under them.
+    const archive = await yauzl.openPromise(path, { autoClose: false, decodeStrings: false });
+    using _ = { [Symbol.dispose]: () => archive.close() };
+    const files = [];
+    for await (const entry of archive.eachEntry())
+      if (!/\/$|^__MACOSX\//.test(String(entry.fileName))) files.push(entry);
+    const [file] = files;
+    if (file === undefined || files.length > 1 || !file.canDecodeFileData())
+      throw new RaftError('unsupported', `${name} is not a single-file zip archive that raft can unpack.`, {
+        suggestions: [`Unpack it first. This lists its files: unzip -l ${quoteShellArg(name)}`],
+      });
+    let checksum = 0;
+    const content: Readable = await archive.openReadStreamPromise(file);
+    for await (const chunk of content) {
+      checksum = crc32(chunk, checksum);
+      yield chunk;
+    }
+    if (checksum !== file.crc32) throw new DamagedArchiveError(name, 'the checksum of its content does not match');
+  } catch (error) {
+    throw toArchiveError(name, error);
+  }
+}
+
+function toArchiveError(name: string, error: unknown): RaftError {
+  if (error instanceof RaftError) return error;
+  const code = getSystemErrorCode(error);
+  if (code === 'Z_BUF_ERROR') return new DamagedArchiveError(name, 'it is truncated');
+  if (code === 'Z_DATA_ERROR') return new DamagedArchiveError(name, 'its compressed data is damaged');
+  // yauzl's own errors have no code.
+  return code === undefined
+    ? new DamagedArchiveError(name, `it cannot be unpacked (${getErrorMessage(error).replace(/\.$/, '')})`)
+    : createUnreadableLogError(name, error);
+}
+
+function toLatin1(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString('latin1');
+}

@@ -1,0 +1,75 @@
+import { SEARCH_STEP_MS_MAX, SEARCH_TEXT_CHARACTERS_MAX } from '../../../lib/limits.ts';
+import { RESERVATION_PREFIX } from '../../../raft/model/lock.ts';
+import { listSearchableTexts } from '../../log/entry/entry-summary.ts';
+import { decodeEntryPayload } from '../../log/entry/payload.ts';
+import { decodeRowEntry, readEntryExcerpts } from '../../log/index/row-content.ts';
+import type { RowLookup } from '../../log/index/row-index.ts';
+import { TimeLimitedPattern } from './pattern.ts';
+
+export interface SearchRequest {
+  /** A JavaScript regular expression, as for `--grep`. */
+  readonly pattern: string;
+  readonly direction: 'forward' | 'backward';
+  /** The row from which to search. This row itself is not tested. */
+  readonly fromRow: number;
+}
+
+export interface SearchOptions {
+  readonly signal: AbortSignal;
+  /** Called after each batch with the row that the search has reached. */
+  readonly onProgress?: (row: number) => void;
+}
+
+export const SEARCH_BATCH_ROWS = 1_000;
+
+/**
+ * Returns the nearest matching row in one direction; undefined if there is none or `signal` aborts. Errors: `usage`
+ * if the expression is invalid or too slow; `not-permitted`, `disk-failed`.
+ */
+export async function findNearestMatch(
+  log: RowLookup,
+  { pattern: patternSource, direction, fromRow }: SearchRequest,
+  { signal, onProgress }: SearchOptions,
+): Promise<number | undefined> {
+  const pattern = new TimeLimitedPattern(patternSource);
+  const isForward = direction === 'forward';
+  let cursor = isForward ? fromRow + 1 : fromRow;
+  while (!signal.aborted && (isForward ? cursor < log.rowCount : cursor > 0)) {
+    const from = isForward ? cursor : Math.max(0, cursor - SEARCH_BATCH_ROWS);
+    const to = isForward ? Math.min(log.rowCount, cursor + SEARCH_BATCH_ROWS) : cursor;
+    const matchingRow = (await findMatchingRows(log, pattern, { from, to })).at(isForward ? 0 : -1);
+    if (matchingRow !== undefined) return signal.aborted ? undefined : matchingRow;
+    cursor = isForward ? to : from;
+    onProgress?.(cursor);
+  }
+  return undefined;
+}
+
+/** Returns the matching rows in `[from, to)`. Errors: see `findNearestMatch`. */
+export async function findMatchingRows(
+  log: RowLookup,
+  pattern: TimeLimitedPattern,
+  { from, to }: { readonly from: number; readonly to: number },
+): Promise<readonly number[]> {
+  const rows = Array.from({ length: to - from }, (_, i) => log.getRow(from + i));
+  const rowNumbers = new Map(rows.map((row, i) => [row, from + i]));
+  const entryRowNumbers: number[] = [];
+  const textsPerEntry: (readonly string[])[] = [];
+  for await (const excerpt of readEntryExcerpts(rows)) {
+    // The entry may have been replaced since the log was indexed.
+    const entry = decodeRowEntry(excerpt);
+    const rowNumber = rowNumbers.get(excerpt.row);
+    if (entry === undefined || rowNumber === undefined) continue;
+    entryRowNumbers.push(rowNumber);
+    const payload = decodeEntryPayload(entry);
+    // The list shows members by name, so a search must find the names.
+    const texts = listSearchableTexts(payload);
+    const hasMembers =
+      payload.kind === 'foreign'
+        ? (payload.member ?? payload.servers) !== undefined
+        : payload.kind === 'configuration' || texts[0]?.includes(RESERVATION_PREFIX);
+    const names = hasMembers ? [log.members.describe(excerpt.row.index, payload, SEARCH_TEXT_CHARACTERS_MAX)] : [];
+    textsPerEntry.push([...texts, ...names].map((text) => text.slice(0, SEARCH_TEXT_CHARACTERS_MAX)));
+  }
+  return pattern.findMatchingItems(textsPerEntry, SEARCH_STEP_MS_MAX).flatMap((i) => entryRowNumbers[i] ?? []);
+}

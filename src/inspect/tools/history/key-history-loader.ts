@@ -1,0 +1,248 @@
+import type { RaftError } from '../../../lib/errors.ts';
+import { SecretMasker } from '../../log/entry/secrets.ts';
+import { TimeSlice } from '../../log/index/time-slice.ts';
+import type { WriterStatus } from '../../log/read-log.ts';
+import { ChangeWindow } from '../../log/replay/change-window.ts';
+import type { ChangeRecorder, ChangeSink, KeyChange, ReplaySource } from '../../log/replay/log-replay.ts';
+import { BackgroundRun, isPermanentLogError } from './background-run.ts';
+
+/** An entry, and one of the keys that its command writes. */
+export interface KeyAtEntry {
+  readonly key: string;
+  readonly index: bigint;
+}
+
+/** The change that an entry made to a key, with the key's previous and next changes. */
+export interface KeyChangeContext {
+  readonly type: 'changes';
+  readonly key: string;
+  /** The change at the entry. Undefined if the entry did not change the key and no rejected write was recorded. */
+  readonly change: KeyChange | undefined;
+  readonly previous: KeyChange | undefined;
+  readonly next: KeyChange | undefined;
+  /** The first index after a gap in the log, if there is a gap before the selected entry. */
+  readonly resumedAt?: bigint | undefined;
+  /** Whether the log is still being read, so that an undefined `next` may yet be found. */
+  readonly isReading: boolean;
+}
+
+export type KeyHistoryResult =
+  | KeyChangeContext
+  | { readonly type: 'reading' }
+  | { readonly type: 'unavailable'; readonly reason: string };
+
+/** If the snapshot or database of a foreign log is larger than this, only the queried key is loaded from it. */
+const FULL_STATE_BYTES_MAX = 128 * 1024 * 1024;
+
+export interface KeyHistoryLoaderOptions {
+  /** Whether a node is writing to the log. Default: `none`. */
+  readonly writerStatus?: WriterStatus | undefined;
+  readonly areSecretsMasked: boolean;
+  /** The memory limit for the changes before the queried entry, and for those after it. Default: see `ChangeWindow`. */
+  readonly sideBytesMax?: number | undefined;
+  /** Called when the result of the latest query may have changed. */
+  readonly onUpdate: () => void;
+}
+
+/**
+ * Finds what an entry did to a key, and the key's previous and next changes. The log is read in the background, once
+ * for all keys. It is read again only after appends, or for a distant entry if the changes do not all fit in memory.
+ */
+export class KeyHistoryLoader {
+  readonly #source: ReplaySource;
+  readonly #options: KeyHistoryLoaderOptions;
+  #pendingQuery: KeyAtEntry | undefined;
+  #pass: LogPass | undefined;
+  #lastQueriedIndex = 0n;
+  #hasTooManyKeys = false;
+  /** The latest result. It is cached because the screen is redrawn on every key press. */
+  #cachedQuery:
+    | {
+        readonly pass: LogPass;
+        readonly target: KeyAtEntry;
+        readonly lastReadIndex: bigint;
+        readonly hasEnded: boolean;
+        readonly result: KeyHistoryResult;
+      }
+    | undefined;
+
+  constructor(source: ReplaySource, options: KeyHistoryLoaderOptions) {
+    this.#source = source;
+    this.#options = options;
+  }
+
+  /** Returns what is known so far, and reads on in the background if needed. Call it again after `onUpdate`. */
+  query(target: KeyAtEntry, lastLogIndex: bigint = target.index): KeyHistoryResult {
+    const isNewIndex = target.index !== this.#lastQueriedIndex;
+    this.#lastQueriedIndex = target.index;
+    this.#pendingQuery = target;
+    let pass = this.#pass;
+    if (pass?.canAnswer(target) !== true || (isNewIndex && pass.needsReread(target, lastLogIndex))) {
+      pass?.backgroundRun.close();
+      const onlyKey = this.#hasTooManyKeys ? target.key : undefined;
+      pass = new LogPass(this.#source, this.#options, { targetIndex: target.index, onlyKey, lastLogIndex });
+      this.#pass = pass;
+    }
+    const result = this.#getCachedOrCompute(pass, target);
+    if (!pass.hasReadEnough(result)) this.#resumePass(pass);
+    return result;
+  }
+
+  #getCachedOrCompute(pass: LogPass, target: KeyAtEntry): KeyHistoryResult {
+    const cached = this.#cachedQuery;
+    const isSameQuery =
+      cached?.pass === pass && cached.target.key === target.key && cached.target.index === target.index;
+    const { hasEnded, lastReadIndex } = pass;
+    const isCacheCurrent = cached?.lastReadIndex === lastReadIndex && cached.hasEnded === hasEnded;
+    if (isSameQuery && isCacheCurrent && pass.hasReadEnough(cached.result)) return cached.result;
+    const result = pass.computeResult(target);
+    this.#cachedQuery = { pass, target, lastReadIndex, hasEnded, result };
+    return result;
+  }
+
+  /** Cancels the pending query, which pauses background reading. */
+  cancelQuery(): void {
+    this.#pendingQuery = undefined;
+  }
+
+  /** Discards the results if they depend on entries from `index` on, which are being replaced. */
+  invalidateFrom(index: bigint): void {
+    if (this.#pass !== undefined && index <= this.#pass.lastReadIndex) this.close();
+  }
+
+  close(): void {
+    this.cancelQuery();
+    this.#pass?.backgroundRun.close();
+    this.#pass = undefined;
+    this.#cachedQuery = undefined;
+  }
+
+  /** Reads until the latest query is answered, then reads ahead for later queries until the change window is full. */
+  #resumePass(pass: LogPass): void {
+    void pass.backgroundRun.resume({
+      needsMoreSteps: () =>
+        this.#pendingQuery !== undefined && !pass.hasReadEnough(pass.computeResult(this.#pendingQuery)),
+      onStep: ({ done }) => {
+        pass.hasEnded = done === true;
+      },
+      onProgress: () => this.#options.onUpdate(),
+      onPause: (error) => {
+        if (error !== undefined) this.#handleFailure(pass, error);
+        if (this.#pendingQuery !== undefined) this.#options.onUpdate();
+      },
+    });
+  }
+
+  #handleFailure(pass: LogPass, error: RaftError): void {
+    pass.failure = error;
+    pass.hasEnded = true;
+    if (error.code !== 'too-large' || pass.onlyKey !== undefined) return;
+    // Too many keys for memory: track only the selected key.
+    this.#hasTooManyKeys = true;
+    this.#pass = undefined;
+  }
+}
+
+function describeFailure({ code, message }: RaftError): string {
+  return code === 'damaged' ? 'Unknown, because an earlier part of the log is damaged.' : message;
+}
+
+/** One pass over the log from its start. Its `ChangeWindow` keeps the changes near the queried entry. */
+class LogPass {
+  readonly backgroundRun = new BackgroundRun((signal) => this.#read(signal));
+  /** The only key that this pass tracks, to save memory; undefined if it tracks all keys. */
+  readonly onlyKey: string | undefined;
+  lastReadIndex = 0n;
+  hasEnded = false;
+  failure: RaftError | undefined;
+  readonly #source: ReplaySource;
+  readonly #options: KeyHistoryLoaderOptions;
+  readonly #window: ChangeWindow<unknown>;
+  readonly #lastLogIndexAtStart: bigint;
+  #recorder: ChangeRecorder | undefined;
+  #indexesAfterGaps: readonly bigint[] = [];
+
+  constructor(
+    source: ReplaySource,
+    options: KeyHistoryLoaderOptions,
+    start: { readonly targetIndex: bigint; readonly onlyKey: string | undefined; readonly lastLogIndex: bigint },
+  ) {
+    this.#source = source;
+    this.#options = options;
+    this.#window = new ChangeWindow(start.targetIndex, options.sideBytesMax);
+    this.onlyKey = start.onlyKey;
+    this.#lastLogIndexAtStart = start.lastLogIndex;
+  }
+
+  /** Whether this pass has the result for `target`, or will reach it. */
+  canAnswer(target: KeyAtEntry): boolean {
+    return (this.onlyKey === undefined || this.onlyKey === target.key) && this.#window.containsIndex(target.index);
+  }
+
+  /** Whether this pass has ended with a transient error, or appended entries may change its result. */
+  needsReread(target: KeyAtEntry, lastLogIndex: bigint): boolean {
+    if (!this.hasEnded) return false;
+    if (this.failure !== undefined && !isPermanentLogError(this.failure)) return true;
+    if (lastLogIndex <= this.#lastLogIndexAtStart || lastLogIndex <= this.lastReadIndex) return false;
+    const result = this.computeResult(target);
+    // Appended entries matter only if the key's next change has not been found yet.
+    return result.type !== 'changes' || result.next === undefined;
+  }
+
+  hasReadEnough(result: KeyHistoryResult): boolean {
+    return this.hasEnded || (this.#window.isFull && result.type === 'changes' && !result.isReading);
+  }
+
+  computeResult({ key, index }: KeyAtEntry): KeyHistoryResult {
+    if (index > this.lastReadIndex) {
+      if (this.failure !== undefined) return { type: 'unavailable', reason: describeFailure(this.failure) };
+      if (!this.hasEnded) {
+        this.#window.advanceTarget(index);
+        return { type: 'reading' };
+      }
+    }
+    const adjacent = this.#window.findAdjacent(key, index);
+    const [change, previous, next] = [adjacent.change, adjacent.previous, adjacent.next].map((item) =>
+      item === undefined ? undefined : this.#recorder?.toKeyChange(item, key),
+    );
+    const resumedAt = this.#indexesAfterGaps.findLast((each) => each <= index);
+    const gapField = resumedAt === undefined ? {} : { resumedAt };
+    return {
+      type: 'changes',
+      key,
+      change,
+      previous,
+      next,
+      ...gapField,
+      isReading: next === undefined && !this.hasEnded,
+    };
+  }
+
+  /** Yields after each time slice. Throws `too-large` if there are too many keys, and may throw if `signal` aborts. */
+  async *#read(signal: AbortSignal): AsyncGenerator<void, void> {
+    const key = this.onlyKey;
+    const { writerStatus = 'none', areSecretsMasked } = this.#options;
+    const stateBytesMax = key === undefined ? FULL_STATE_BYTES_MAX : undefined;
+    const replay = await this.#source.replay({ goal: 'changes', key, writerStatus, stateBytesMax, signal });
+    const recorder = replay.createRecorder({ secrets: new SecretMasker(areSecretsMasked), decodesValues: true });
+    this.#recorder = recorder;
+    this.#indexesAfterGaps = replay.gaps.indexesAfterGaps;
+    const sink: ChangeSink<unknown> = {
+      // A replay of one key also reports rejected writes of other keys. Drop those, but keep changes of key ranges.
+      add: (change) => {
+        if (change.coversKey !== undefined || (key ?? change.key) === change.key) this.#window.add(change);
+      },
+      findLatest: (name) => this.#window.findLatest(name),
+    };
+    const slice = new TimeSlice();
+    for await (const batch of replay.batches) {
+      for (const entry of batch) {
+        recorder.record(entry, sink);
+        this.lastReadIndex = entry.frame.index;
+      }
+      if (!slice.isExpired) continue;
+      yield;
+      slice.restart();
+    }
+  }
+}

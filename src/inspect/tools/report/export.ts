@@ -1,0 +1,145 @@
+import { RaftError } from '../../../lib/errors.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { isPreallocated } from '../../../logfmt/damage.ts';
+import { encodeRawFrame } from '../../../logfmt/frame.ts';
+import { createLogSource } from '../../log/create-source.ts';
+import { type OutputRowOptions, readSelectedItems } from '../../log/entry/output-rows.ts';
+import { decodeEntryPayload, getPayloadKind } from '../../log/entry/payload.ts';
+import type { LogLocation } from '../../log/locate.ts';
+import type { LogProgress } from '../../log/progress.ts';
+import { EXPORT_COLUMNS, type ExportRow, toExportRow } from './export-row.ts';
+
+/** Counters that an export updates while it runs. */
+export interface ExportCounters {
+  entries: number;
+  /** The number of damaged regions that were skipped. */
+  problems: number;
+  /** Counted only by `exportPeterbourgonLog`: entries such as no-ops, which that library would apply as commands. */
+  nonCommands: number;
+  /** The number of CSV cells that were written unchanged, although a spreadsheet would run them as formulas. */
+  formulas: number;
+}
+
+interface TextExportOptions extends OutputRowOptions {
+  /** Whether to put an apostrophe before each formula in CSV, so that a spreadsheet reads it as text. */
+  readonly escapesFormulas?: boolean;
+}
+
+type TextRow = Readonly<Record<keyof ExportRow, string | number | null>>;
+
+const CHUNK_CHARACTERS = 64 * 1024;
+
+/** Matches the start of a formula. A spreadsheet may drop the white space before it. */
+const FORMULA_PATTERN = /^(?:[\t\r]|\s*[=+@-])/;
+const NEGATIVE_NUMBER_PATTERN = /^ *-(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
+
+/** Yields the entries of a log as table rows. Damage is skipped and counted. */
+export async function* exportRows(
+  location: LogLocation,
+  counters: ExportCounters,
+  options: OutputRowOptions = {},
+): AsyncGenerator<ExportRow, void> {
+  for await (const { segment, item } of readSelectedItems(location, options)) {
+    if (item.type === 'problem') {
+      if (!isPreallocated(item.problem)) counters.problems++;
+      continue;
+    }
+    // Skip entries that a later leader has overwritten, so that each index appears once.
+    if (item.isOverwritten === true) continue;
+    counters.entries++;
+    yield toExportRow(item.frame, segment.name);
+  }
+}
+
+/** Yields the entries of a log as NDJSON or CSV, in chunks of many lines. */
+export async function* exportAsText(
+  location: LogLocation,
+  format: 'ndjson' | 'csv',
+  counters: ExportCounters,
+  options: TextExportOptions = {},
+): AsyncGenerator<string, void> {
+  let chunk = format === 'csv' ? `${EXPORT_COLUMNS.join(',')}\n` : '';
+  for await (const row of exportRows(location, counters, options)) {
+    const fields = toTextRow(row);
+    chunk += format === 'csv' ? formatCsvLine(fields, counters, options) : `${JSON.stringify(fields)}\n`;
+    if (chunk.length < CHUNK_CHARACTERS) continue;
+    yield chunk;
+    chunk = '';
+  }
+  if (chunk !== '') yield chunk;
+}
+
+/**
+ * Yields the entries 1 to `throughIndex` as a log file of the Go library peterbourgon/raft. That library treats every
+ * entry as committed, so `throughIndex` must be committed. Throws `damaged` if an entry is damaged or missing.
+ */
+export async function* exportPeterbourgonLog(
+  location: LogLocation,
+  throughIndex: bigint,
+  counters: ExportCounters,
+  progress?: LogProgress,
+): AsyncGenerator<Uint8Array, void> {
+  let lastIndex = 0n;
+  for await (const segmentItem of createLogSource(location).read()) {
+    if (lastIndex >= throughIndex) return;
+    const { item } = segmentItem;
+    if (item.type === 'problem') {
+      if (!item.problem.fatal) continue;
+      throw createIncompleteLogError(location, lastIndex, throughIndex);
+    }
+    if (item.frame.index !== lastIndex + 1n) throw createIncompleteLogError(location, lastIndex, throughIndex);
+    progress?.(segmentItem);
+    lastIndex = item.frame.index;
+    counters.entries++;
+    if (getPayloadKind(decodeEntryPayload(item.frame)) !== 'command') counters.nonCommands++;
+    yield encodeRawFrame(item.frame);
+  }
+  if (lastIndex < throughIndex) throw createIncompleteLogError(location, lastIndex, throughIndex);
+}
+
+/** Converts a row for CSV or NDJSON. A uint64 becomes a decimal string, so that no reader rounds it. */
+function toTextRow(row: ExportRow): TextRow {
+  return {
+    ...row,
+    index: String(row.index),
+    term: String(row.term),
+    sequence: row.sequence === null ? null : String(row.sequence),
+    command: Buffer.from(row.command).toString('base64'),
+    time: row.time?.toISOString() ?? null,
+  };
+}
+
+/** RFC 4180, but with a line feed at the end. Null becomes an empty field, and an empty string is quoted. */
+function formatCsvLine(fields: TextRow, counters: ExportCounters, { escapesFormulas }: TextExportOptions): string {
+  const cells = EXPORT_COLUMNS.map((column) => {
+    const value = fields[column];
+    if (typeof value !== 'string' || !isFormula(value)) return value;
+    if (escapesFormulas) return `'${value}`;
+    counters.formulas++;
+    return value;
+  });
+  return `${cells.map(formatCsvField).join(',')}\n`;
+}
+
+function isFormula(text: string): boolean {
+  return FORMULA_PATTERN.test(text) && !NEGATIVE_NUMBER_PATTERN.test(text);
+}
+
+function formatCsvField(value: string | number | null): string {
+  if (value === null) return '';
+  const text = String(value);
+  return text === '' || /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+}
+
+function createIncompleteLogError(location: LogLocation, lastValidIndex: bigint, throughIndex: bigint): RaftError {
+  const problem =
+    lastValidIndex === 0n
+      ? 'does not begin with a valid entry of index 1'
+      : `is only valid up to index ${lastValidIndex}`;
+  return new RaftError('damaged', `${location.path} ${problem}, but the export needs entries up to ${throughIndex}.`, {
+    suggestions: [
+      `raft log verify ${quoteShellArg(location.path)}   # lists the damage`,
+      `raft log repair ${quoteShellArg(location.path)}   # shows what can be done`,
+    ],
+  });
+}

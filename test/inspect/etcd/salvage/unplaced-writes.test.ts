@@ -1,0 +1,69 @@
+import { expect, it } from 'vitest';
+import {
+  Header,
+  RaftRequest,
+  RequestOp,
+  TxnCompare,
+  TxnRequest,
+} from '../../../../src/inspect/etcd/format/messages.ts';
+import type { BinaryKey } from '../../../../src/inspect/etcd/format/request.ts';
+import type { KeyVerdict } from '../../../../src/inspect/etcd/salvage/evidence.ts';
+import { UnplacedWrites } from '../../../../src/inspect/etcd/salvage/unplaced-writes.ts';
+import type { LogEntry } from '../../../../src/inspect/model/foreign-entry.ts';
+import { crc32 } from '../../../../src/logfmt/crc.ts';
+import { encodeProtoField, encodeProtoMessage } from '../../../../src/logfmt/replace-fields.ts';
+
+const FILE = { path: 'wal', name: 'wal', isLog: true };
+const encodeRange = (...ends: string[]) =>
+  Buffer.concat(ends.map((end, i) => encodeProtoField(i + 1, Buffer.from(end))));
+
+it.each([
+  ['a range', encodeProtoField(5, encodeRange('b', 'd')), ['b', 'c']],
+  ['an open range', encodeProtoField(5, encodeRange('c', '\0')), ['c', 'd']],
+  ['a lease', encodeProtoField(9, encodeProtoField(1, 7n)), ['a', 'c']],
+])('doubts the keys that the deletion of %s does not name', (_, request, expected) => {
+  const keys = new Map<BinaryKey, KeyVerdict>();
+  for (const [key, lease] of Object.entries({ a: 7n, b: 0n, c: 7n, d: 8n }))
+    keys.set(key as BinaryKey, {
+      record: { key, lease } as KeyVerdict['record'],
+      exists: true,
+      doubts: [],
+      exposedFrom: 0n,
+    });
+  const writes = new UnplacedWrites({ keys, revision: 5, holes: [] }, [], true);
+  const command: Uint8Array = Buffer.concat([request, encodeProtoField(100, encodeProtoField(1, 1n))]);
+  writes.add({ index: 9n, offset: 0, command } as LogEntry, FILE);
+  writes.finish(6);
+  expect([...keys].filter(([, { doubts }]) => doubts.includes('deleted')).map(([key]) => key)).toEqual(expected);
+});
+
+const DELETE = encodeProtoMessage(RaftRequest, { deleteRange: encodeRange('a') });
+const AS_GUEST = encodeProtoMessage(RaftRequest, {
+  header: encodeProtoMessage(Header, { username: Buffer.from('guest') }),
+});
+const put = (value: string) => encodeProtoMessage(RaftRequest, { put: encodeRange('a', value) });
+const swap = (value: string) => {
+  const compare = encodeProtoMessage(TxnCompare, { target: 2n, key: Buffer.from('a'), modRevision: 4n });
+  const success = encodeProtoMessage(RequestOp, { put: encodeRange('a', value) });
+  return encodeProtoMessage(RaftRequest, { txn: encodeProtoMessage(TxnRequest, { compare, success }) });
+};
+
+it.each([
+  ['a put', [put('new')], 'new'],
+  ['a transaction of unknown outcome', [swap('new')], 'stored'],
+  ['a put, and such a transaction', [put('new'), swap('newer')], 'new'],
+  ['a put, and a transaction that may have stored the value', [put('old'), swap('stored'), swap('new')], 'stored'],
+  ['a delete', [DELETE], undefined],
+  ['a delete that etcd may have refused', [Buffer.concat([DELETE, AS_GUEST])], 'stored'],
+])('changes a stored value only by a request that cannot have failed: %s', (_, commands, expected) => {
+  const hash = (value: string) => crc32(Buffer.from(value)) | 0;
+  const record = { key: 'a', lease: 0n, position: 0n, valueCrc: hash('stored') } as KeyVerdict['record'];
+  const keys = new Map<BinaryKey, KeyVerdict>([[record.key, { record, exists: true, doubts: [], exposedFrom: 0n }]]);
+  const writes = new UnplacedWrites({ keys, revision: 5, holes: [] }, [], true);
+  for (const [i, command] of commands.entries())
+    writes.add({ index: BigInt(9 + i), term: 1n, offset: 0, command }, FILE);
+  writes.finish(6);
+  const verdict = keys.get(record.key);
+  expect(verdict?.isDeletedInLog ? undefined : verdict?.record.valueCrc).toBe(expected && hash(expected));
+  expect(verdict?.doubts).not.toEqual([]);
+});

@@ -1,0 +1,241 @@
+import { expect, it } from 'vitest';
+import { parseAllDocuments } from 'yaml';
+import { readDeletions } from '../../../../src/inspect/etcd/undelete/deletions.ts';
+import { planUndelete } from '../../../../src/inspect/etcd/undelete/plan.ts';
+import { readSelected, type UndeleteRequest } from '../../../../src/inspect/etcd/undelete/select.ts';
+import type { ReplaySource } from '../../../../src/inspect/log/replay/log-replay.ts';
+import { EMPTY_BYTES, encodeUtf8 } from '../../../../src/lib/bytes.ts';
+
+const NAMESPACE = '/registry/namespaces/shop';
+const JOB = '/registry/jobs/shop/a';
+const [MAP_A, MAP_B] = ['/registry/configmaps/shop/a', '/registry/configmaps/shop/b'];
+const TERMINATING = { deletionTimestamp: '2026-12-25T20:36:18Z' };
+
+const encode = (kind: string, fields = {}, metadata = {}) =>
+  encodeUtf8(JSON.stringify({ apiVersion: 'v1', kind, metadata, ...fields }));
+const put = (key: string, after: Uint8Array | null, revision?: number, revisionBefore?: number) => ({
+  effect: { revision, changes: [{ key, before: null, after, revisionBefore }] },
+});
+const remove = (key: string, revisionBefore?: number) => put(key, null, undefined, revisionBefore);
+const GAP = { followsGap: true, effect: { changes: [] } };
+const withCondition = (type: string) => ({ status: { conditions: [{ type, status: 'True' }] } });
+
+async function plan(entries: readonly object[], flags: Partial<UndeleteRequest> = { namespace: 'shop' }) {
+  const batches = [entries.map((entry) => ({ frame: { command: EMPTY_BYTES }, ...entry }))];
+  const source = { replay: async () => ({ batches, gaps: { startIndex: 0n, indexesAfterGaps: [] } }) };
+  const request = { names: [], ...flags, output: 'out.yaml' };
+  const { history, selected } = await readSelected(
+    (needsValue) => readDeletions(source as unknown as ReplaySource, needsValue),
+    request,
+  );
+  const { written, remarks, files, commands } = planUndelete(history, selected, request);
+  const text = [...(files.at(-1)?.chunks ?? [])].join('');
+  return {
+    written: written.map(({ key }) => key),
+    remarks: Object.fromEntries([...remarks].map(([code, deletions]) => [code, deletions.map(({ key }) => key)])),
+    commands,
+    text,
+    readObjects: () => parseAllDocuments(text).map((each) => each.toJS()),
+  };
+}
+
+it('marks a value from before a gap, unless the delete proves its revision', async () => {
+  const created = [put(MAP_A, encode('ConfigMap'), 2), put(MAP_B, encode('ConfigMap'), 3)];
+  const { remarks, text } = await plan([...created, GAP, remove(MAP_A, 2), remove(MAP_B, 9)]);
+  expect(remarks).toEqual({ 'possibly-outdated': [MAP_B] });
+  expect(text.match(/# Possibly outdated/g)).toHaveLength(1);
+});
+
+it('finds what was deleted in a gap, and does not run a Job that may have finished in it', async () => {
+  const { remarks } = await plan([
+    put(MAP_A, encode('ConfigMap'), 2),
+    put(JOB, encode('Job'), 3),
+    { ...GAP, restored: [] },
+  ]);
+  expect(remarks).toEqual({ 'possibly-outdated': [MAP_A], 'possibly-finished': [JOB] });
+});
+
+it('leaves out what exists again, and what has no known value', async () => {
+  const value = encode('ConfigMap');
+  const { remarks } = await plan([put(MAP_A, value), remove(MAP_A), put(MAP_A, value), remove(MAP_B, 1)]);
+  expect(remarks).toEqual({ 'exists-again': [MAP_A], 'unknown-value': [MAP_B] });
+});
+
+it.each([
+  ['Failed', [NAMESPACE, JOB]],
+  ['Complete', [NAMESPACE]],
+])('waits for a terminating namespace, in which a Job has become %s', async (condition, keys) => {
+  const { written, remarks, commands } = await plan([
+    put(NAMESPACE, encode('Namespace')),
+    put(MAP_A, encode('ConfigMap')),
+    put(JOB, encode('Job')),
+    remove(MAP_A),
+    put(NAMESPACE, encode('Namespace', {}, TERMINATING)),
+    put(JOB, encode('Job', withCondition(condition))),
+  ]);
+  expect(written).toEqual(keys);
+  expect(remarks['deleted-earlier']).toEqual([MAP_A]);
+  expect(commands[0]).toBe('kubectl wait --for=delete --timeout=10m namespaces/shop');
+});
+
+it('keeps the addresses that a user chose, and removes generated selectors', async () => {
+  const managedFields = [{ fieldsV1: { 'f:spec': { 'f:clusterIP': {} } } }];
+  const labels = { app: 'a', 'controller-uid': '1' };
+  const values = [
+    encode('Service', { spec: { clusterIP: 'None' } }),
+    encode('Service', { spec: { clusterIP: '10.0.0.1', ports: [{ port: 80, nodePort: 30001 }] } }),
+    encode('Service', { spec: { clusterIP: '10.0.0.2' } }, { managedFields }),
+    encode('Job', { spec: { selector: {}, template: { metadata: { labels } } } }),
+  ];
+  const { readObjects } = await plan(values.flatMap((value, i) => [put(`${JOB}${i}`, value), remove(`${JOB}${i}`)]));
+  expect(readObjects().map(({ spec }) => spec)).toEqual([
+    { clusterIP: 'None' },
+    { ports: [{ port: 80 }] },
+    { clusterIP: '10.0.0.2' },
+    { template: { metadata: { labels: { app: 'a' } } } },
+  ]);
+});
+
+it.each([
+  ['data', 'pv', 'kubectl patch'],
+  ['other', undefined, 'kubectl apply'],
+])('binds a volume again only if no other claim has it: %s', async (name, volumeName, command) => {
+  const key = '/registry/persistentvolumeclaims/shop/data';
+  const volume = encode('PersistentVolume', { spec: { claimRef: { namespace: 'shop', name, uid: '2' } } });
+  const claim = encode('PersistentVolumeClaim', { spec: { volumeName: 'pv' } }, { uid: '1' });
+  const { commands, readObjects } = await plan([
+    put('/registry/persistentvolumes/pv', volume),
+    put(key, claim),
+    remove(key),
+  ]);
+  expect(commands[0]).toContain(command);
+  expect(readObjects()[0].spec.volumeName).toBe(volumeName);
+});
+
+it('applies a deleted definition before its custom resources', async () => {
+  const definition = '/registry/apiextensions.k8s.io/customresourcedefinitions/widgets.example.com';
+  const widget = '/registry/example.com/widgets/shop/a';
+  const created = [put(definition, encode('CustomResourceDefinition')), put(widget, encode('Widget'))];
+  const { commands } = await plan([...created, remove(widget), remove(definition)], { names: ['widget/a'] });
+  expect(commands.join('\n')).toMatch(/apply .* out.crds.yaml\n.* wait .* out.crds.yaml\n.* apply .* out.yaml$/);
+});
+
+it('refuses a name that several namespaces had', async () => {
+  const entries = [MAP_A, '/registry/configmaps/x/a'].flatMap((key) => [put(key, encode('ConfigMap')), remove(key)]);
+  await expect(plan(entries, { names: ['cm/a'] })).rejects.toThrow('Several namespaces had cm/a: shop, x.');
+});
+
+it('quotes keys and binary values for etcdctl, and writes only keys that do not exist', async () => {
+  const { text } = await plan([put('-é"', Uint8Array.of(0, 10, 92, 255)), remove('-é"')], { prefix: '-' });
+  expect(text).toBe('create("-\\xc3\\xa9\\"") = "0"\n\nput -- "-\\xc3\\xa9\\"" "\\x00\\x0a\\\\\\xff"\n\n\n');
+});
+
+it.each([
+  [129, 1],
+  [2, 600_000],
+])('splits %i keys of %i bytes into two transactions', async (count, bytes) => {
+  const keys = Array.from({ length: count }, (_, i) => `k${i}`);
+  const entries = keys.flatMap((key) => [put(key, new Uint8Array(bytes).fill(97)), remove(key)]);
+  const { text, commands } = await plan(entries, { prefix: 'k' });
+  expect(text.match(/\n\n\n/g)).toHaveLength(2);
+  expect(commands[0]).toMatch(/^awk /);
+});
+
+it('does not take a custom resource with the plural "namespaces" for a namespace', async () => {
+  const key = '/registry/servicebus.azure.com/namespaces/shop/bus';
+  expect((await plan([put(key, encode('Bus')), remove(key)])).written).toEqual([key]);
+});
+
+it('finds a named object that is still terminating, and waits for it in its group', async () => {
+  const key = '/registry/serving.knative.dev/services/shop/a';
+  const entries = [put(key, encode('Widget')), put(key, encode('Widget', {}, TERMINATING))];
+  const { commands } = await plan(entries, { names: ['service/a'] });
+  expect(commands[0]).toBe('kubectl wait --for=delete --timeout=10m services.serving.knative.dev/a -n shop');
+});
+
+it('writes a key for etcdctl, also if its object owned others', async () => {
+  const child = encode('ConfigMap', {}, { ownerReferences: [{ uid: '1' }] });
+  const entries = [put(MAP_A, encode('ConfigMap', {}, { uid: '1' })), put(MAP_B, child), remove(MAP_A), remove(MAP_B)];
+  expect(await plan(entries, { names: [MAP_A] })).toMatchObject({
+    written: [MAP_A],
+    commands: ['etcdctl txn < out.yaml'],
+  });
+});
+
+it('does not bring back the old volume of a claim that exists again', async () => {
+  const [key, volume] = ['/registry/persistentvolumeclaims/shop/data', '/registry/persistentvolumes/pv'];
+  const claim = (volumeName: string) => put(key, encode('PersistentVolumeClaim', { spec: { volumeName } }));
+  const entries = [put(volume, encode('PersistentVolume')), claim('pv'), remove(key), remove(volume), claim('new')];
+  expect((await plan(entries)).written).toEqual([]);
+});
+
+it('does not tie a claim to a volume that is reserved for another', async () => {
+  const key = '/registry/persistentvolumeclaims/shop/data';
+  const volume = encode('PersistentVolume', { spec: { claimRef: { namespace: 'shop', name: 'other' } } });
+  const claim = encode('PersistentVolumeClaim', { spec: { volumeName: 'pv' } });
+  const { remarks } = await plan([put('/registry/persistentvolumes/pv', volume), put(key, claim), remove(key)]);
+  expect(remarks).toEqual({ 'volume-lost': [key] });
+});
+
+it('reports a new node port, also if the cluster IP stays', async () => {
+  const key = '/registry/services/specs/shop/a';
+  const managedFields = [{ fieldsV1: { 'f:spec': { 'f:clusterIP': {} } } }];
+  const spec = { clusterIP: '10.0.0.2', ports: [{ port: 80, nodePort: 30001 }] };
+  const { remarks } = await plan([put(key, encode('Service', { spec }, { managedFields })), remove(key)]);
+  expect(remarks).toEqual({ 'new-address': [key] });
+});
+
+it('does not write the value of an older object whose key another took in a gap', async () => {
+  const version = (uid: string, metadata = {}) =>
+    put(MAP_A, encode('ConfigMap', { data: { uid } }, { uid, ...metadata }));
+  const entries = [version('1'), version('1', TERMINATING), GAP, version('2', TERMINATING), remove(MAP_A)];
+  expect((await plan(entries)).readObjects()).toMatchObject([{ data: { uid: '2' } }]);
+});
+
+const ACCOUNT = '/registry/serviceaccounts/shop/default';
+const account = (fields = {}) => put(ACCOUNT, encode('ServiceAccount', fields, { name: 'default' }));
+const PULL = { imagePullSecrets: [{ name: 'pull' }] };
+
+it.each([
+  ['no settings', [account(), remove(ACCOUNT)], []],
+  ['a pull secret', [account(PULL), remove(ACCOUNT)], [ACCOUNT]],
+  ['no token mount', [account({ automountServiceAccountToken: false }), remove(ACCOUNT)], [ACCOUNT]],
+  ['a plain successor', [account(PULL), remove(ACCOUNT), account()], [ACCOUNT]],
+  ['a successor with settings', [account(PULL), remove(ACCOUNT), account(PULL)], []],
+])('writes the default account only if that restores settings: %s', async (_, entries, written) => {
+  expect((await plan(entries)).written).toEqual(written);
+});
+
+it('names what an operator controlled, and a status that is dropped', async () => {
+  const [database, dump] = ['/registry/shop.io/databases/shop/a', '/registry/shop.io/dumps/shop/a'];
+  const owned = (apiVersion: string) => ({ ownerReferences: [{ apiVersion, controller: true }] });
+  const { remarks } = await plan([
+    put(database, encode('Database', { apiVersion: 'shop.io/v1', status: { id: 7 } })),
+    put(dump, encode('Dump', { apiVersion: 'shop.io/v1' }, owned('shop.io/v1'))),
+    put(JOB, encode('Job', {}, owned('batch/v1'))),
+    ...[database, dump, JOB].map((key) => remove(key)),
+  ]);
+  expect(remarks).toEqual({
+    'status-removed': [database],
+    'owned-by-operator': [dump],
+    'created-by-controller': [JOB],
+  });
+});
+
+it('finds a named volume in spite of --namespace', async () => {
+  const key = '/registry/persistentvolumes/pv';
+  const entries = [put(key, encode('PersistentVolume')), remove(key)];
+  expect((await plan(entries, { names: ['pv/pv'], namespace: 'shop' })).written).toEqual([key]);
+  expect((await plan(entries)).written).toEqual([]);
+});
+
+it('warns of a repeated variable, but not of a volume that is mounted twice', async () => {
+  const pod = (container: object) => encode('Pod', { spec: { containers: [container] } });
+  const { remarks } = await plan([
+    put(MAP_A, pod({ env: [{ name: 'A' }, { name: 'A' }] })),
+    put(MAP_B, pod({ volumeMounts: ['/a', '/b'].map((mountPath) => ({ name: 'v', mountPath })) })),
+    remove(MAP_A),
+    remove(MAP_B),
+  ]);
+  expect(remarks).toEqual({ 'duplicate-entries': [MAP_A] });
+});
