@@ -138,7 +138,7 @@ async function checkSalvage(trial: Trial): Promise<readonly string[]> {
   const served = await fetchState(etcd);
   await etcd.stop('SIGKILL');
   // A damaged file may end before or after its original. A log shows where the history ends.
-  const isEndKnown = trial.form === 'member' || trial.verdict === 'sound';
+  const isEndKnown = trial.form === 'member' || trial.damage === 'none';
   const expected = isEndKnown ? getState(trial.writes) : getState(trial.history.writes, revision);
   const faults = trial.damage === 'none' && !complete ? ['salvage doubts an undamaged copy'] : [];
   for (const key of listDifferences(served, expected)) {
