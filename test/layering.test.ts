@@ -143,7 +143,7 @@ function findImpureGlobal(node: ts.Node): string | undefined {
   if (ts.isPropertyAccessExpression(node) && node.getText() === 'Math.random') return 'Math.random';
   if (!ts.isIdentifier(node)) return undefined;
   const { parent, text } = node;
-  if ('name' in parent && parent.name === node) return undefined;
+  if (('name' in parent && parent.name === node) || ts.isTypeReferenceNode(parent)) return undefined;
   // These two forms of `Date` read neither the clock nor the local time zone.
   if (text === 'Date') return /^(new Date\([^,)][^,]*\)|Date\.UTC)$/.test(parent.getText()) ? undefined : text;
   return IMPURE_GLOBALS.has(text) ? text : undefined;
