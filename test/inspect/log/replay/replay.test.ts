@@ -128,7 +128,12 @@ describe('the first entry that makes a condition true', () => {
     [
       'etcd/restored',
       'size(state) > 0',
-      { gaps: [expect.stringMatching(/^The state after index \d+ is not known\./)] },
+      {
+        gaps: [
+          expect.stringContaining('begins with a restore'),
+          expect.stringMatching(/^The state after index \d+ is not known\./),
+        ],
+      },
     ],
   ])('is found in the log of another system: %s', async (name, condition, expected) => {
     const location = await locateAnyLog(join(import.meta.dirname, '../../../fixtures', name));
