@@ -11,7 +11,7 @@ import { KeyStore, type StoreChange, UNKNOWN_VALUE } from '../store/key-store.ts
 import { PartialKeyStore } from '../store/partial-store.ts';
 import type { AuthStore } from '../store/permissions.ts';
 import { EtcdReplay } from '../store/replay.ts';
-import { addDoubt, type KeyVerdict, type RecordCopy, type SourceFile, type Verdicts } from './evidence.ts';
+import { addDoubt, type Doubt, type KeyVerdict, type RecordCopy, type SourceFile, type Verdicts } from './evidence.ts';
 import { getRevision, hasGap, toPosition } from './positions.ts';
 
 /** The last write of a key in the log. */
@@ -38,6 +38,8 @@ export class UnplacedWrites {
   readonly #writes = new Map<BinaryKey, Write>();
   /** The last write of each key that cannot have failed, unless the stored value may be from a later entry. */
   readonly #sureWrites = new Map<BinaryKey, Write>();
+  /** The last put of each key in any branch of a request, whether or not it was applied. */
+  readonly #possiblePuts = new Map<BinaryKey, Write>();
   readonly #permissions: AuthStore | undefined;
   /** The keys of the verdicts and of sure puts by name and lease, so that a deletion need not look at all of them. */
   readonly #knownKeys = new KeyStore();
@@ -62,7 +64,7 @@ export class UnplacedWrites {
     if (request === undefined) return;
     const { changes, refusal, revokedLease } = this.#replay.apply(request);
     const write = { index, file, offset, bytes: foreign?.recordBytes ?? 0, lease: 0n, valueCrc: 0 };
-    this.#addSureWrites(request, refusal === undefined && this.#cannotFail(request), write);
+    this.#addSteps(request, refusal === undefined && this.#cannotFail(request), write);
     const addDeletes = (keys: readonly BinaryKey[]) => {
       if (this.#mayBeLost(index, undefined))
         for (const key of keys) this.#writes.set(key, { ...write, outcome: 'delete' });
@@ -90,7 +92,7 @@ export class UnplacedWrites {
   finish(nextRevision: number): number {
     const { keys } = this.#verdicts;
     let revision = nextRevision;
-    const put = (key: BinaryKey, { index: _index, outcome: _outcome, ...value }: Write) => {
+    const put = (key: BinaryKey, { index: _index, outcome: _outcome, ...value }: Write, ...doubts: Doubt[]) => {
       const known = keys.get(key);
       const { createRevision = revision, version = 0 } = known?.exists ? known.record : {};
       const numbers = { position: toPosition(revision++), createRevision, version: version + 1 };
@@ -102,7 +104,12 @@ export class UnplacedWrites {
         quality: 'checksummed',
         stretch: undefined,
       };
-      keys.set(key, { record, exists: true, doubts: ['unconfirmed'], exposedFrom: known?.exposedFrom ?? 0n });
+      keys.set(key, {
+        record,
+        exists: true,
+        doubts: [...doubts, 'unconfirmed'],
+        exposedFrom: known?.exposedFrom ?? 0n,
+      });
     };
     const apply = (key: BinaryKey, write: Write | undefined, isSure: boolean) => {
       const known = keys.get(key);
@@ -118,6 +125,13 @@ export class UnplacedWrites {
       const sureWrite = this.#sureWrites.get(key);
       apply(key, sureWrite, true);
       if (write.index > (sureWrite?.index ?? 0n)) apply(key, write, false);
+      // A key that may have been put after its last sure delete may be live, so it must not be left out.
+      const possiblePut = this.#possiblePuts.get(key);
+      if (possiblePut === undefined || possiblePut.index <= (sureWrite?.index ?? 0n)) continue;
+      const known = keys.get(key);
+      if (known?.isDeletedInLog) keys.set(key, { ...addDoubt(known, 'outdated'), isDeletedInLog: false });
+      else if (!known?.exists && write.outcome === 'unknown' && this.#mayBeLost(possiblePut.index, known))
+        put(key, possiblePut, 'deleted');
     }
     return revision;
   }
@@ -137,7 +151,7 @@ export class UnplacedWrites {
     );
   }
 
-  #addSureWrites({ operation }: EtcdRequest, isSure: boolean, write: Omit<Write, 'outcome'>): void {
+  #addSteps({ operation }: EtcdRequest, isSure: boolean, write: Omit<Write, 'outcome'>): void {
     for (const step of listSteps(operation)) {
       if (step.type === 'delete' && isSure)
         for (const key of this.#knownKeys.listKeysInRange(step))
@@ -145,8 +159,10 @@ export class UnplacedWrites {
       if (step.type !== 'put') continue;
       const { key, lease } = step;
       const valueCrc = crc32(step.value) | 0;
+      const put: Write = { ...write, outcome: 'put', valueCrc, lease };
+      if (!step.keepsValue) this.#possiblePuts.set(key, put);
       if (isSure) {
-        this.#sureWrites.set(key, { ...write, outcome: 'put', valueCrc, lease });
+        this.#sureWrites.set(key, put);
         this.#knownKeys.put(key, EMPTY_BYTES, lease, 0);
       } else if (valueCrc === this.#verdicts.keys.get(key)?.record.valueCrc) this.#sureWrites.delete(key);
     }

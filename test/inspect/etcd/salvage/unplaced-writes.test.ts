@@ -42,11 +42,13 @@ const AS_GUEST = encodeProtoMessage(RaftRequest, {
   header: encodeProtoMessage(Header, { username: Buffer.from('guest') }),
 });
 const put = (value: string) => encodeProtoMessage(RaftRequest, { put: encodeRange('a', value) });
-const swap = (value: string) => {
-  const compare = encodeProtoMessage(TxnCompare, { target: 2n, key: Buffer.from('a'), modRevision: 4n });
+const swap = (value: string, comparedKey = 'a', target = 2n) => {
+  const compare = encodeProtoMessage(TxnCompare, { target, key: Buffer.from(comparedKey), modRevision: 4n });
   const success = encodeProtoMessage(RequestOp, { put: encodeRange('a', value) });
   return encodeProtoMessage(RaftRequest, { txn: encodeProtoMessage(TxnRequest, { compare, success }) });
 };
+/** Depends on the version of a key that the log does not show. */
+const POSSIBLE_PUT = swap('new', 'b', 0n);
 
 it.each([
   ['a put', [put('new')], 'new'],
@@ -54,6 +56,13 @@ it.each([
   ['a put, and such a transaction', [put('new'), swap('newer')], 'new'],
   ['a put, and a transaction that may have stored the value', [put('old'), swap('stored'), swap('new')], 'stored'],
   ['a delete', [DELETE], undefined],
+  ['a delete, and a possible put', [DELETE, POSSIBLE_PUT], 'stored'],
+  [
+    'a possible put between a sure and a possible delete',
+    [DELETE, POSSIBLE_PUT, Buffer.concat([DELETE, AS_GUEST])],
+    'stored',
+  ],
+  ['a possible put, and a delete', [POSSIBLE_PUT, DELETE], undefined],
   ['a delete that etcd may have refused', [Buffer.concat([DELETE, AS_GUEST])], 'stored'],
 ])('changes a stored value only by a request that cannot have failed: %s', (_, commands, expected) => {
   const hash = (value: string) => crc32(Buffer.from(value)) | 0;
@@ -66,4 +75,12 @@ it.each([
   const verdict = keys.get(record.key);
   expect(verdict?.isDeletedInLog ? undefined : verdict?.record.valueCrc).toBe(expected && hash(expected));
   expect(verdict?.doubts).not.toEqual([]);
+});
+
+it('keeps a key that only a transaction of unknown outcome puts', () => {
+  const keys = new Map<BinaryKey, KeyVerdict>();
+  const writes = new UnplacedWrites({ keys, revision: 5, holes: [] }, [], true);
+  writes.add({ index: 9n, term: 1n, offset: 0, command: POSSIBLE_PUT }, FILE);
+  writes.finish(6);
+  expect([...keys.values()]).toMatchObject([{ exists: true, doubts: ['deleted', 'unconfirmed'] }]);
 });
