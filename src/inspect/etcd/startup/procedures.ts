@@ -31,6 +31,10 @@ const V2_KEYS_NOTE =
 /** etcd ignores a restored `member/wal` if it has `--wal-dir`, and applies its old log to the restored database. */
 const WAL_FLAG_NOTE = '# If etcd runs with --wal-dir, do not paste this. Run raft again with --wal-dir DIR.';
 
+/** Otherwise the commands would move the member's real log into a scratch copy. */
+const WAL_PAIR_NOTE =
+  '# The data directory and --wal-dir must both be the ones that etcd uses, or both be copies. Otherwise, do not paste this.';
+
 const NEW_WAL_NOTE =
   '# If etcd runs with --wal-dir, give this command and etcd a new --wal-dir. With its old log, etcd would apply writes twice.';
 
@@ -52,6 +56,7 @@ export function buildProcedures(context: AdviceContext): Procedures {
   const manifest = installation?.manifest && `${installation.root}${installation.manifest}`;
   const { note, stop, start, join, force } = manifest ? controlStaticPod(manifest, context) : controlService(context);
   const whileStopped = (commands: readonly string[]) => [
+    ...(walDirectory === undefined ? [] : [WAL_PAIR_NOTE]),
     ...note,
     ...chainAfterChecks(context, [...stop, formatAwaitExit(dataDirectory, walDirectory), ...commands]),
   ];
