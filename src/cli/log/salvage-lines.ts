@@ -133,6 +133,8 @@ function listWarnings(report: SalvageReport): readonly string[] {
         `The log in ${path} does not follow on from any of the given databases or backups. Keys and users from before it may be missing or outdated, and the true revision may be far higher. Add a newer backup if you have one.`,
     ),
     `Writes after revision ${groupDigits(revision)} may have been lost without a trace.`,
+    report.mayLackBump &&
+      `The log begins with a restore, so revision ${groupDigits(revision)} may be too low. If that restore used --bump-revision, add its amount to the new --bump-revision, or etcd's revision can decrease.`,
     ...report.uncommitted.map(
       (end) =>
         `The backup leaves out ${countNoun(Number(end.last - end.first) + 1, 'log entry', 'log entries')} that may have been acknowledged. To write the changes again, list them before you restore: raft log inspect ${quoteShellArg(end.path)} --from ${end.first}`,

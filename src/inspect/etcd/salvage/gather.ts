@@ -28,6 +28,8 @@ export interface Findings extends Verdicts, LastSettings {
   readonly contradictedLogs: readonly string[];
   /** The logs that nothing ties to a database or backup. Any number of writes may be missing before them. */
   readonly detachedLogs: readonly string[];
+  /** Whether a log begins with a restore, and no member's database shows how far that bumped the revision. */
+  readonly mayLackBump: boolean;
   /** The backups whose SHA-256 is wrong. */
   readonly damagedBackups: readonly string[];
   /** The ends of logs that no log shows as committed. */
@@ -93,6 +95,9 @@ export async function gatherFindings(inputs: readonly Remains[], tools: Tools): 
     hasV2Keys: logs.some(({ hasV2Keys }) => hasV2Keys),
     contradictedLogs: [...new Set(contradicted.map(({ location }) => location.path))],
     detachedLogs: detached.map(({ path }) => path),
+    mayLackBump:
+      logs.some(({ isRestored }) => isRestored) &&
+      !members.some(({ files: [database], log }) => log && database?.copies.length && !detached.includes(log.location)),
     damagedBackups: files.filter(({ file }) => file.hasWrongHash).map(({ file }) => file.name),
     uncommitted: logs.flatMap(({ uncommitted: end }) =>
       end === undefined || end.last < nextIndex ? [] : { ...end, first: maxBigInt(end.first, nextIndex) },

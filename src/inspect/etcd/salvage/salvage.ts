@@ -49,7 +49,14 @@ export interface DoubtfulKey {
 export interface SalvageReport
   extends Pick<
     Findings,
-    'revision' | 'members' | 'contradictedLogs' | 'detachedLogs' | 'damagedBackups' | 'uncommitted' | 'hasV2Keys'
+    | 'revision'
+    | 'members'
+    | 'contradictedLogs'
+    | 'detachedLogs'
+    | 'damagedBackups'
+    | 'uncommitted'
+    | 'hasV2Keys'
+    | 'mayLackBump'
   > {
   /** Keys that nothing up to `revision` can have changed. */
   readonly certainCount: number;
@@ -144,6 +151,7 @@ function summarize({ revision, holes, accounts, accountsRevision = revision, ...
     contradictedLogs: findings.contradictedLogs,
     detachedLogs: findings.detachedLogs,
     damagedBackups: findings.damagedBackups,
+    mayLackBump: findings.mayLackBump,
     hasV2Keys: findings.hasV2Keys,
     uncommitted: findings.uncommitted,
   } as const;

@@ -53,6 +53,12 @@ it('finds the tree of a restored member by its log, and accepts its backup', asy
   expect(await run('data', 'backup.db')).toMatchObject({ keys: ALL_KEYS, isComplete: true });
 });
 
+it('warns of an earlier bump if a restored member has lost its database', async () => {
+  expect(await run('data', 'backup.db')).toMatchObject({ mayLackBump: false });
+  for (const name of [DATABASE, 'out.db']) rmSync(getPath(name));
+  expect((await run('data', 'backup.db')).text).toContain('If that restore used --bump-revision');
+});
+
 it('calls no key certain if nothing shows which of two histories is right', async () => {
   zeroMetaPages();
   expect(await run(DATABASE)).toMatchObject({ certainCount: 0, isComplete: false });
