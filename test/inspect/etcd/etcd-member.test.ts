@@ -7,7 +7,7 @@ import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { checkStateFile } from '../../../src/inspect/open/state-file.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { toSlashPath } from '../../../src/lib/sys/platform/files.ts';
-import { field, WalWriter } from '../../support/etcd-wal.ts';
+import { field, KUBERNETES_MEMBER_ID, WalWriter } from '../../support/etcd-wal.ts';
 import { TempDir } from '../temp-dir.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../fixtures/etcd');
@@ -129,6 +129,14 @@ describe('a member of etcd', () => {
         expect.stringContaining(`snapshot restore ${dir.slashPath}/member/snap/db --skip-hash-check`),
       ]),
     });
+  });
+
+  it('is warned that a database ahead of a restored log may be the older one', async () => {
+    await using dir = await TempDir.make();
+    cpSync(join(FIXTURES, 'kubernetes'), dir.path, { recursive: true });
+    const log = new WalWriter().begin(KUBERNETES_MEMBER_ID).put(1, 1).snapshot(1, 1).put(2, 2).state(2, 2);
+    writeFileSync(join(dir.path, WAL), log.file());
+    expect((await verdictOn(dir.path)).advice).toContainEqual(expect.stringContaining('lose every write in the log'));
   });
 
   it('is moved to a name that is free', async () => {

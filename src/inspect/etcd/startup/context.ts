@@ -6,6 +6,7 @@ import type { ForeignMember } from '../../model/foreign-entry.ts';
 import { type CheckedLog, findUnusedName, formatRefuseRepeat, type ServerFiles } from '../../model/log-format.ts';
 import type { EtcdDatabaseReport } from '../format/database.ts';
 import { findInstallationOfFiles, type MountedInstallation } from './installation.ts';
+import { type MemberFiles, mayPrecedeRestore } from './member-files.ts';
 
 /** Matches `member/wal` or `member/snap` at the end of a path. The part before it is the data directory. */
 const MEMBER_SUBDIRECTORY_PATTERN = /(^|\/)member\/(wal|snap)\/?$/;
@@ -21,6 +22,8 @@ const WAL_DIRECTORY_VARIABLE = requireVariable('WAL_DIR', 'the --wal-dir of etcd
 export interface AdviceContext {
   readonly installation: MountedInstallation | undefined;
   readonly database: EtcdDatabaseReport | undefined;
+  /** Whether the database may be from before the restore that began the log. */
+  readonly mayPrecedeRestore: boolean;
   /** Such as `3.5.0`, from the database or else from the log. Empty if neither shows it. */
   readonly clusterVersion: string;
   /** Undefined without a log, because only the log records it. */
@@ -50,7 +53,7 @@ export async function collectAdviceContext(
   log: CheckedLog | undefined,
   files: ServerFiles,
   database: EtcdDatabaseReport | undefined,
-  loggedVersion = '',
+  memberFiles?: MemberFiles,
 ): Promise<AdviceContext> {
   const id = log?.metadata.member;
   const isSelf = (member: ForeignMember) => member.id === id;
@@ -78,7 +81,8 @@ export async function collectAdviceContext(
   return {
     installation: await findInstallationOfFiles(files),
     database,
-    clusterVersion: database?.clusterVersion || loggedVersion,
+    mayPrecedeRestore: memberFiles !== undefined && mayPrecedeRestore(memberFiles),
+    clusterVersion: database?.clusterVersion || memberFiles?.wal.clusterVersion || '',
     clusterId: log?.metadata.cluster,
     commitIndex: Number(log?.committedThrough ?? 0),
     self: id === undefined ? onlyMember : (knownMembers.find(isSelf) ?? { id }),

@@ -42,6 +42,9 @@ const REFILL_WARNING =
 const DATABASE_AHEAD_NOTE =
   "# Its database may be ahead of its log's commit index. In etcd 3.6.0 and all versions before 3.5.22, --force-new-cluster would then leave new members without the latest writes.";
 
+const OLDER_DATABASE_NOTE =
+  '# Warning: the log begins with a restore. If this database is from before it, these commands lose every write in the log. In that case, use raft log salvage instead.';
+
 const RESTORE_INSTEAD_NOTE = '# Restore the database instead. The cluster gets a new ID. The old files are kept.';
 
 const UPGRADE_FIRST_NOTE = '# If you run one of those versions, upgrade etcd first.';
@@ -66,7 +69,7 @@ export async function diagnoseEtcdStartup(
     return { stateReports, ...(await diagnoseMismatchedDatabase(files)) };
   const failure =
     memberFiles && (findStartupFailure(memberFiles, log) ?? (database && (await findMisplacedFiles(files))));
-  const context = await collectAdviceContext(log, files, database, memberFiles?.wal.clusterVersion);
+  const context = await collectAdviceContext(log, files, database, memberFiles);
   const { rejoin } = buildProcedures(context);
   // A recovery discards the entries after the commit index, but not what the database has applied.
   const appliedIndex = BigInt(Math.max(Number(log.committedThrough), database?.consistentIndex ?? 0));
@@ -235,7 +238,8 @@ function buildRestorableState(context: AdviceContext): RestorableState | undefin
 }
 
 function listDatabaseRestore(context: AdviceContext): readonly string[] {
-  return [...buildProcedures(context).restore, ...noteAlarms(context, context.database?.alarms)];
+  const warning = context.mayPrecedeRestore ? [OLDER_DATABASE_NOTE] : [];
+  return [...warning, ...buildProcedures(context).restore, ...noteAlarms(context, context.database?.alarms)];
 }
 
 function noteAlarms({ self, installation }: AdviceContext, alarms: MemberFiles['alarms'] = []): readonly string[] {

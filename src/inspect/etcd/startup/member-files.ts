@@ -114,6 +114,11 @@ export function isDatabaseMismatched({ database, wal }: Pick<MemberFiles, 'datab
   return !databaseIds.some((id) => id === wal.memberId || wal.changedMemberIds.has(id));
 }
 
+/** A restore restarts the indexes, so a database that is ahead of a restored log may be the older of the two. */
+export function mayPrecedeRestore({ database, wal }: MemberFiles): boolean {
+  return isRestored(wal) && (database?.consistentIndex ?? 0) > (wal.entryRuns.at(-1)?.lastIndex ?? 0);
+}
+
 /** Returns the ID of the member that wrote the log. */
 export async function readLogMemberId(files: ServerFiles): Promise<string | undefined> {
   const [name] = await listWalNames(files);
