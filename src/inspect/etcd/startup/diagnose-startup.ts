@@ -96,7 +96,7 @@ export async function diagnoseEtcdStartup(
     rebuild.length > 0 && (appliedIndex === log.committedThrough || context.members.length === 1)
       ? rebuild
       : suggestRestore(RESCUE_INTRO, context, others);
-  const fallbackNote = rebuild.length === 0 ? [] : ['Use the steps below only if the rebuild fails.'];
+  const fallbackNote = rebuild.length === 0 ? [] : [describeRebuildFallback(context)];
   const refillWarning = memberFiles?.hasFilledDatabase ? [REFILL_WARNING] : [];
   const remedySteps = {
     replace: [...refillWarning, ...rebuild, ...fallbackNote, ...suggestMemberReplacement(context)],
@@ -277,6 +277,12 @@ function suggestRebuild(context: AdviceContext, files: MemberFiles | undefined, 
         ...rebuildSteps,
         `If quorum is permanently lost, the rebuild does not restore it. Stop etcd again, and run ${diffCommand}.`,
       ];
+}
+
+/** The other steps read the old database, and refuse to run while the rebuild's `oldDirectory` exists. */
+function describeRebuildFallback({ dataDirectory, oldDirectory }: AdviceContext): string {
+  const snap = `${dataDirectory}/member/snap`;
+  return `Use the steps below only if the rebuild fails. Undo it first: stop etcd, move any new ${snap} aside, and run \`mv -T ${oldDirectory}/snap ${snap} && rmdir ${oldDirectory}\`.`;
 }
 
 function suggestMemberReplacement(context: AdviceContext): readonly string[] {
