@@ -13,7 +13,7 @@ import { createUnreadableFileError, type DatabaseFile } from '../database-file.t
 import type { PastMoment } from '../store/saved-keys.ts';
 import { findAnchors, findFirstCause, findLastAnchor } from './alignment.ts';
 import { type Anchor, addToRuns, type LogRun } from './log-run.ts';
-import { mayHaveWritten } from './same-history.ts';
+import { isSameCluster, mayHaveWritten } from './same-history.ts';
 import { compareRevisions, type DatabaseSurvey, surveyDatabase } from './survey.ts';
 
 /** A database or a backup. */
@@ -102,7 +102,10 @@ export class EtcdPast {
       const { name } = file;
       const backup = await survey(file);
       if (backup === undefined) throw createUnreadableFileError(name);
-      const stranger = [database, ...backups].find((other) => other !== undefined && !isSameCluster(backup, other));
+      const stranger = [database, ...backups].find(
+        (other) =>
+          other !== undefined && !isSameCluster(compareRevisions(backup, other), backup.members, other.members),
+      );
       if (stranger !== undefined) throw createOtherHistoryError(name, stranger.name);
       backups.push(backup);
     }
@@ -257,13 +260,6 @@ export class EtcdPast {
     for await (const batch of readForeignBatches(this.#location, { signal: this.#signal }))
       yield batch.flatMap(({ item }) => (item.type === 'entry' && item.isOverwritten !== true ? item.frame : []));
   }
-}
-
-/** Files of one cluster agree on the revisions that both have. If they have none in common, they share a member. */
-function isSameCluster(one: PastFile, other: PastFile): boolean {
-  const revisions = compareRevisions(one, other);
-  if (revisions !== 'none-shared') return revisions === 'same';
-  return one.members.some(({ id }) => other.members.some((member) => member.id === id));
 }
 
 function createOtherHistoryError(backup: string, other: string): RaftError {

@@ -5,6 +5,7 @@ import { maxBigInt } from '../../../lib/math.ts';
 import type { OnProgress } from '../../log/progress.ts';
 import type { ForeignMember } from '../../model/foreign-entry.ts';
 import type { Anchor } from '../history/log-run.ts';
+import { isSameCluster, type RevisionMatch } from '../history/same-history.ts';
 import { addDoubt, type Evidence, isSound, judgeKeys, listCopiesAt, mergeCopies, type Verdicts } from './evidence.ts';
 import { ExactReplay, listCertainRecords, listStarts } from './exact-replay.ts';
 import { hasPut, lacksPut, pairCopies } from './logged-copies.ts';
@@ -122,7 +123,6 @@ function precedesRestore(
   });
 }
 
-/** Files of one cluster agree on the revisions that both have. If they have none in common, they share a member. */
 function throwIfDifferentClusters(files: readonly ScannedDatabase[], logs: readonly SurveyedLog[]): void {
   const [log, ...otherLogs] = logs.filter(({ clusterId, parts }) => clusterId !== undefined && parts.length > 0);
   const stranger = otherLogs.find(({ clusterId }) => clusterId !== log?.clusterId);
@@ -130,7 +130,8 @@ function throwIfDifferentClusters(files: readonly ScannedDatabase[], logs: reado
     throw createOtherHistoryError(log?.parts[0]?.location.path, stranger.parts[0]?.location.path);
   for (const [i, one] of files.entries())
     for (const other of files.slice(0, i))
-      if (!isSameCluster(one, other)) throw createOtherHistoryError(other.file.name, one.file.name);
+      if (!isSameCluster(compareCopies(one, other), listMembers(one.roots), listMembers(other.roots)))
+        throw createOtherHistoryError(other.file.name, one.file.name);
 }
 
 function createOtherHistoryError(one: string | undefined, other: string | undefined): RaftError {
@@ -164,7 +165,8 @@ function listDetachedLogs(
   return [...detached];
 }
 
-function isSameCluster(one: ScannedDatabase, other: ScannedDatabase): boolean {
+/** Tolerates a few differences between matches, because either file may be damaged. */
+function compareCopies(one: ScannedDatabase, other: ScannedDatabase): RevisionMatch {
   let [hasMatch, differences] = [false, 0];
   for (const [i, copy] of one.copies.entries()) {
     const twins = isSound(copy) ? listCopiesAt(other.copies, copy.position).filter(isSound) : [];
@@ -172,12 +174,10 @@ function isSameCluster(one: ScannedDatabase, other: ScannedDatabase): boolean {
     const matches = twins.some(({ key, valueCrc }) => key === copy.key && valueCrc === copy.valueCrc);
     hasMatch ||= matches;
     differences = matches ? 0 : differences + 1;
-    if (differences > DIFFERENCES_IN_A_ROW_MAX) return false;
+    if (differences > DIFFERENCES_IN_A_ROW_MAX) return 'different';
   }
-  const [ids, otherIds] = [one, other].map(({ roots }) => listMembers(roots).map(({ id }) => id));
-  return (
-    hasMatch || (differences === 0 && (!ids?.length || !otherIds?.length || ids.some((id) => otherIds.includes(id))))
-  );
+  if (hasMatch) return 'same';
+  return differences === 0 ? 'none-shared' : 'different';
 }
 
 /** The entries after `from`, up to `to`, have been replayed exactly. */
