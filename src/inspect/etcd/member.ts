@@ -10,7 +10,7 @@ import type { LogLocation } from '../model/log-format.ts';
 import { DatabaseFile } from './database-file.ts';
 import { describeDatabaseDamage, type EtcdDatabaseReport } from './format/database.ts';
 import { EtcdPast, type PastOptions } from './history/etcd-past.ts';
-import { isLastRevisionContradicted } from './history/last-revision.ts';
+import { isLastRevisionContradicted, type LogTail, readLogTail } from './history/last-revision.ts';
 import {
   ETCD_DATABASE_PATH,
   isDatabaseMismatched,
@@ -21,7 +21,7 @@ import {
 
 /**
  * What a member's database proves.
- * - `sound`: its keys are right, and the log, if there is one, continues it.
+ * - `sound`: its keys are right. `listDoubts` says if the log does not continue it to the end.
  * - `detached`: its keys were right once, but entries are missing between it and the log.
  * - `other-history`: it is from another cluster than the log, or from before a restore.
  * - `damaged`: any key may be wrong or missing.
@@ -51,6 +51,8 @@ export class EtcdMember {
   readonly database: DatabaseFile;
   readonly backups: readonly DatabaseFile[];
   #verdict: Promise<DatabaseVerdict> | undefined;
+  /** Set by `judgeDatabase`, if it compares the database with the log. */
+  #tail: LogTail | undefined;
   #past: Promise<EtcdPast> | undefined;
   #logReach: Promise<bigint | 'database' | undefined> | undefined;
 
@@ -85,9 +87,24 @@ export class EtcdMember {
   async listDoubts(basis: DoubtBasis): Promise<readonly string[]> {
     if (basis === 'headers') return (await this.#mayBeMismatched()) ? await this.listDoubts('replay') : [];
     const usesDatabase = basis === 'database' || (await this.shouldUseDatabase());
-    const doubts = usesDatabase ? [...(await this.#listDatabaseDoubts())] : [];
+    const doubts = usesDatabase ? [...(await this.#listDatabaseDoubts(basis))] : [];
     for (const backup of this.backups) doubts.push(...describeDatabaseDamage(backup.name, await backup.check()));
+    if (!usesDatabase && (await this.#mayHaveReplayedAcrossRestore()))
+      doubts.push(
+        'The log begins with a restore, and its database is missing. If the restore used --bump-revision, later revisions are wrong here, and so may be the results of transactions that compare them.',
+      );
     return doubts;
+  }
+
+  /** Whether the log and the database are from different histories, or nothing shows that they are from one. */
+  async mayMixHistories(): Promise<boolean> {
+    const { trust, report } = await this.judgeDatabase();
+    if (trust === 'other-history') return true;
+    if (report === undefined || this.#tail === undefined || this.#tail.lastIndex >= report.index) return false;
+    // A restore can keep the member IDs. A snapshot from the leader also puts the database ahead, but is recorded.
+    const { wal } = await this.readStartupFiles();
+    const indexes = [wal.entryRuns.at(-1)?.lastIndex ?? 0, ...wal.snapshots.map(({ index }) => index)];
+    return isRestored(wal) && indexes.every((index) => index < report.consistentIndex);
   }
 
   /** Joins the database, the backups and the log. Errors: see `EtcdPast.open`. */
@@ -115,7 +132,23 @@ export class EtcdMember {
     return id !== undefined && (await this.database.peek())?.members.some((member) => member.id === id) === false;
   }
 
-  async #listDatabaseDoubts(): Promise<readonly string[]> {
+  async #mayHaveReplayedAcrossRestore(): Promise<boolean> {
+    if (this.backups.length === 0) return false;
+    // If the files could not be joined, nothing was replayed, and the command reports why.
+    const files = await this.#past?.then((past) => past.placeFiles()).catch(() => undefined);
+    return (
+      files?.some(({ place }) => place?.precedesAllPuts) === true && isRestored((await this.readStartupFiles()).wal)
+    );
+  }
+
+  /** Whether etcd would refuse a database at `index`, because it is older than the snapshot. */
+  async #isBeforeSnapshot(index: bigint): Promise<boolean> {
+    if ((this.log?.snapshotIndex ?? 0n) <= index) return false;
+    const { starts } = await this.readStartupFiles();
+    return starts.every((start) => BigInt(start.snapshotIndex) > index && !start.hasDatabaseFromLeader);
+  }
+
+  async #listDatabaseDoubts(basis: DoubtBasis): Promise<readonly string[]> {
     const { trust, report } = await this.judgeDatabase();
     const { path } = this.location;
     const advice = `See raft log verify ${formatLogArguments(this.location)}.`;
@@ -127,7 +160,22 @@ export class EtcdMember {
       return [
         `The database in ${path} ends at entry ${report.index}, before the log begins, so the changes in between may be missing. ${advice}`,
       ];
-    return describeDatabaseDamage(this.database.name, report);
+    const damage = describeDatabaseDamage(this.database.name, report);
+    if (trust !== 'sound') return damage;
+    if (await this.mayMixHistories())
+      return [
+        `The log in ${path} begins with a restore, and ends before the database's entry ${report.index}. The database may be from before the restore, so this may show the wrong keys. ${advice}`,
+      ];
+    if (this.#tail?.indexBeforeGap !== undefined)
+      return [
+        `The log in ${path} has a gap after entry ${this.#tail.indexBeforeGap} that the database does not cover, so changes may be missing. ${advice}`,
+      ];
+    // A replay brings a stale database up to date.
+    if (basis === 'database' && (await this.#isBeforeSnapshot(report.index)))
+      return [
+        `The database in ${path} ends at entry ${report.index}, before the newest snapshot, so it lacks later changes. ${advice}`,
+      ];
+    return damage;
   }
 
   async #judge(): Promise<DatabaseVerdict> {
@@ -144,7 +192,8 @@ export class EtcdMember {
     // One file of a log does not show where the log begins, or which of its entries were replaced.
     if (log?.kind !== 'directory' || report.condition !== 'sound') return { trust: report.condition, report };
     if (report.index + 1n < (log.segments[0].firstIndex ?? 0n)) return { trust: 'detached', report };
-    if (!(await isLastRevisionContradicted(log, database, report))) return { trust: 'sound', report };
+    this.#tail = await readLogTail(log, report);
+    if (!(await isLastRevisionContradicted(this.#tail, database, report))) return { trust: 'sound', report };
     const problem = `it ends with revision ${report.lastRevision}, which is not the last write in the log up to entry ${report.index}`;
     const problems = [problem, ...report.problems];
     return { trust: 'damaged', report: { ...report, ok: false, isReadable: false, condition: 'damaged', problems } };
@@ -161,4 +210,9 @@ export class EtcdMember {
     }
     return lastIndex;
   }
+}
+
+/** Only a restore records a snapshot in term 1, in which no leader exists. */
+function isRestored({ snapshots }: MemberFiles['wal']): boolean {
+  return snapshots.some(({ term }) => term === 1);
 }

@@ -2,16 +2,18 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { openMember } from '../../../src/inspect/etcd/member.ts';
-import type { LogLocation } from '../../../src/inspect/log/locate.ts';
+import { type LogLocation, openHistory } from '../../../src/inspect/log/locate.ts';
 import { readStateAt } from '../../../src/inspect/log/replay/read-state.ts';
 import { locateLogOnOtherDisk } from '../../../src/inspect/open/detect-log.ts';
 import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { encodeBoltFile } from '../../../src/logfmt/containers/bbolt-writer.ts';
+import { crc32c } from '../../../src/logfmt/crc.ts';
 import { encodeProtoField } from '../../../src/logfmt/replace-fields.ts';
-import { WalWriter } from '../../support/etcd-wal.ts';
+import { field, message, WalWriter } from '../../support/etcd-wal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const LAST_INDEX = 5;
+const RESTORE = { index: 1, term: 1 };
 const toHex = (value: number) => value.toString(16).padStart(16, '0');
 
 interface Files {
@@ -20,10 +22,20 @@ interface Files {
   readonly index: number;
   readonly scheduled?: number;
   readonly firstEntry?: number;
+  readonly missingEntry?: number;
+  /** A snapshot in term 1 marks a restore. */
+  readonly snapshots?: readonly { readonly index: number; readonly term: number }[];
 }
 
 /** Entry N puts the key kN, which makes revision N + 1. */
-function writeMember({ records, index, scheduled = 0, firstEntry = 1 }: Files): Promise<LogLocation> {
+function writeMember({
+  records,
+  index,
+  scheduled = 0,
+  firstEntry = 1,
+  missingEntry,
+  snapshots = [],
+}: Files): Promise<LogLocation> {
   const key = (records.match(/\S+/g) ?? []).map((record) => {
     const [revision = 0, sub = 0] = record.split('.').map(Number);
     const fields = [Buffer.from(`k${revision - 1}`), BigInt(revision), BigInt(revision), 1n, Buffer.from('v')];
@@ -40,7 +52,8 @@ function writeMember({ records, index, scheduled = 0, firstEntry = 1 }: Files): 
   let step = encoder.next();
   for (; step.done !== true; step = encoder.next()) pages.push(step.value);
   const wal = new WalWriter().begin();
-  for (let entry = firstEntry; entry <= LAST_INDEX; entry++) wal.put(entry, 2, 1);
+  for (const snapshot of snapshots) wal.snapshot(snapshot.index, snapshot.term);
+  for (let entry = firstEntry; entry <= LAST_INDEX; entry++) if (entry !== missingEntry) wal.put(entry, 2, 1);
   const directory = temporaryDirectory();
   for (const name of ['snap', 'wal']) mkdirSync(join(directory, name));
   writeFileSync(join(directory, 'snap/db'), Buffer.concat([step.value, ...pages.slice(1)]));
@@ -91,6 +104,42 @@ describe('the database of a member', () => {
     writeFileSync(path, bytes);
     expect((await openMember(location).judgeDatabase()).trust).toBe('damaged');
     await expect(listKeys(location)).rejects.toMatchObject({ code: 'unsupported' });
+  });
+
+  it.each([
+    ['a restored log', true, [RESTORE]],
+    ['a restored log with a snapshot from the leader', false, [RESTORE, { index: 7, term: 2 }]],
+    ['a log that has lost its end', false, []],
+  ])('ahead of %s is doubted: %s', async (_, isDoubted, snapshots) => {
+    const location = await writeMember({ records: '2 3 4 5 6 7 8', index: 7, snapshots });
+    const plan = await openHistory(location)?.planChanges({ needsValue: () => false, includesSavedRevisions: true });
+    expect(plan?.note === undefined).toBe(isDoubted);
+    expect(await openMember(location).listDoubts('replay')).toHaveLength(Number(isDoubted));
+  });
+
+  it('is doubted if the log has a gap after it', async () => {
+    const member = openMember(await writeMember({ records: '2 3', index: 2, missingEntry: 4 }));
+    expect(await member.listDoubts('replay')).toEqual([expect.stringContaining('gap after entry 3')]);
+    expect(await (await member.readPast()).describeKnownRevisions()).toBe('1 to 3');
+  });
+
+  it('is doubted before the newest snapshot, unless the log is replayed onto it', async () => {
+    const { path } = await writeMember({ records: '2 3', index: 2, snapshots: [{ index: 4, term: 2 }] });
+    const snapshot = field(2, message(0n, 4n, 2n));
+    const file = Buffer.concat([message(BigInt(crc32c(snapshot))), field(2, snapshot)]);
+    writeFileSync(join(path, `snap/${toHex(2)}-${toHex(4)}.snap`), file);
+    const member = openMember(await locateAnyLog(path));
+    expect(await member.listDoubts('database')).toEqual([expect.stringContaining('before the newest snapshot')]);
+    expect(await member.listDoubts('replay')).toEqual([]);
+  });
+
+  it('is needed to confirm the revisions after a restore', async () => {
+    const log = await writeMember({ records: '2', index: 0, snapshots: [RESTORE] });
+    const path = join(log.path, 'backup.db');
+    renameSync(join(log.path, 'snap/db'), path);
+    const location = { ...log, backups: [{ path, name: path }] };
+    await listKeys(location);
+    expect(await openMember(location).listDoubts('replay')).toEqual([expect.stringContaining('--bump-revision')]);
   });
 
   it('is joined with a log on another disk', async () => {

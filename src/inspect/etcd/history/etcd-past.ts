@@ -35,6 +35,9 @@ interface Place {
   readonly firstCause: bigint | undefined;
   /** The last entry that follows the file without a gap. */
   readonly logEnd: bigint;
+  readonly reachesLastEntry: boolean;
+  /** Whether the log has no put up to the file's index, so that nothing shows that it has written the file. */
+  readonly precedesAllPuts: boolean;
 }
 
 interface PastSources {
@@ -150,7 +153,7 @@ export class EtcdPast {
       else ranges.push([firstRevision, lastRevision]);
     }
     const newest = files.at(-1);
-    const isOpen = (newest?.place?.logEnd ?? 0n) > (newest?.index ?? 0n);
+    const isOpen = newest?.place?.reachesLastEntry === true && newest.place.logEnd > newest.index;
     const texts = ranges.map(([first, last], i) =>
       isOpen && i === ranges.length - 1 ? `${first} and later` : `${first} to ${last}`,
     );
@@ -198,7 +201,7 @@ export class EtcdPast {
     for (const file of this.files) {
       const run = runs.find((each) => each.continuesFrom(file.index));
       const isPlaced = run !== undefined && (file === this.database || (await this.#hasWritten(run, file)));
-      placed.push({ ...file, place: isPlaced ? await this.#findPlace(file, run) : undefined });
+      placed.push({ ...file, place: isPlaced ? await this.#findPlace(file, run, run === runs.at(-1)) : undefined });
     }
     return placed;
   }
@@ -217,7 +220,7 @@ export class EtcdPast {
     throw createOtherHistoryError(backup.name, this.#location.path);
   }
 
-  async #findPlace(file: PastFile, run: LogRun): Promise<Place> {
+  async #findPlace(file: PastFile, run: LogRun, reachesLastEntry: boolean): Promise<Place> {
     let anchor = findLastAnchor(run, file);
     let attempts = 0;
     for (const candidate of findAnchors(run, file)) {
@@ -230,6 +233,8 @@ export class EtcdPast {
       anchor: { ...anchor, term: run.findTerm(anchor.index) },
       firstCause: findFirstCause(run, file, anchor.revision),
       logEnd: run.last,
+      reachesLastEntry,
+      precedesAllPuts: run.first === 1n && (run.firstPutIndex === undefined || file.index < run.firstPutIndex),
     };
   }
 

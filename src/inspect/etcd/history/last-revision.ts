@@ -12,30 +12,42 @@ import { changesAlarms, changesUsers, decodeEtcdRequest, isKeyInRange, listSteps
 /** How many entries before the database's index are compared with it. */
 const ENTRIES_MAX = 256;
 
+/** The log from shortly before a database's index. */
+export interface LogTail {
+  /** Consecutive entries that end at the database's index, or none if the log lacks that entry. */
+  readonly applied: readonly LogEntry[];
+  readonly lastIndex: bigint;
+  /** Where a replay from the database has to stop, although later entries exist. */
+  readonly indexBeforeGap: bigint | undefined;
+}
+
 /**
  * The entries between the one that made a database's last revision and its consistent index changed no key. So they
  * must change none if they are applied to it again.
  */
 export async function isLastRevisionContradicted(
-  log: LogLocation,
+  { applied }: LogTail,
   file: DatabaseFile,
   report: EtcdDatabaseReport,
 ): Promise<boolean> {
-  const suspects = listIneffectiveWrites(await readLastAppliedEntries(log, report), report);
+  const suspects = listIneffectiveWrites(applied, report);
   const saved = suspects.length === 0 ? undefined : await file.readKeys(() => false);
   return saved?.index === report.index && suspects.some((entry) => saved.replay.apply(entry).revision !== undefined);
 }
 
-/** Returns consecutive entries that end at the database's index, or none if the log lacks that entry. */
-async function readLastAppliedEntries(log: LogLocation, { index, term }: EtcdDatabaseReport) {
+export async function readLogTail(log: LogLocation, { index, term }: EtcdDatabaseReport): Promise<LogTail> {
   const firstIndex = index - BigInt(ENTRIES_MAX);
   const start = log.segments.findLastIndex((segment) => (segment.firstIndex ?? 0n) <= firstIndex);
   const [first = log.segments[0], ...rest] = log.segments.slice(Math.max(0, start));
   let entries: LogEntry[] = [];
+  let lastIndex = 0n;
+  let reach = index;
   for await (const batch of readForeignBatches({ ...log, segments: [first, ...rest] })) {
     for (const { item } of batch) {
-      if (item.type !== 'entry' || item.isOverwritten || item.frame.index <= firstIndex || item.frame.index > index)
-        continue;
+      if (item.type !== 'entry' || item.isOverwritten) continue;
+      lastIndex = item.frame.index;
+      if (lastIndex === reach + 1n) reach++;
+      if (item.frame.index <= firstIndex || item.frame.index > index) continue;
       if (entries.at(-1)?.index !== item.frame.index - 1n) entries = [];
       entries.push(item.frame);
     }
@@ -43,7 +55,8 @@ async function readLastAppliedEntries(log: LogLocation, { index, term }: EtcdDat
   const last = entries.at(-1);
   // A snapshot from the leader supersedes uncommitted entries, but leaves them in the log.
   const isApplied = index !== log.snapshotIndex || last?.term === term;
-  return last?.index === index && isApplied ? entries : [];
+  const applied = last?.index === index && isApplied ? entries : [];
+  return { applied, lastIndex, indexBeforeGap: reach < lastIndex ? reach : undefined };
 }
 
 /** Lists the last writes that cannot have made the last revision, and that ran with the database's settings. */

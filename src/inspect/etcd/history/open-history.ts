@@ -47,7 +47,8 @@ async function planChanges(
   const [files, revisions] = [await past.placeFiles(), await past.describeKnownRevisions()];
   // A damaged file may lack changes within its revisions.
   const reports = await Promise.all(files.map(({ source }) => source.check()));
-  const isComplete = revisions !== '' && reports.every((report) => report?.condition !== 'damaged');
+  const isComplete =
+    revisions !== '' && reports.every((report) => report?.condition !== 'damaged') && !(await member.mayMixHistories());
   return {
     starts,
     note: isComplete ? describeCompleteness(revisions) : undefined,
