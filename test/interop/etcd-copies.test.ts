@@ -206,12 +206,14 @@ async function checkDiff(trial: Trial): Promise<readonly string[]> {
 }
 
 async function checkUndelete(trial: Trial): Promise<readonly string[]> {
-  const { isCertain, stderr, rows } = await run<{ key?: string; existsAgain?: boolean }[]>(trial, ['undelete', 'copy']);
+  type Row = { key?: string; existsAgain?: boolean; mayNeverHaveExisted?: true };
+  const { isCertain, stderr, rows } = await run<Row[]>(trial, ['undelete', 'copy']);
   if (!isCertain) return [];
   const state = getState(trial.writes);
   const deleted = new Set(trial.writes.flatMap(({ key, value }) => (value === undefined ? key : [])));
   const wrong = rows.filter(
-    ({ key, existsAgain }) => key !== undefined && (!deleted.has(key) || existsAgain !== state.has(key)),
+    ({ key, existsAgain, mayNeverHaveExisted }) =>
+      key !== undefined && (!(deleted.has(key) || mayNeverHaveExisted) || existsAgain !== state.has(key)),
   );
   const omitted = listCoveredWrites(trial, stderr).filter(
     ({ key }) => !state.has(key) && !rows.some((row) => row.key === key),

@@ -43,6 +43,7 @@ export function* listDeletions(
       existsAgain: existing.has(key),
       isValueKnown: deletion.isValueKnown,
       isPossiblyOutdated: deletion.isPossiblyOutdated,
+      ...(deletion.mayNeverHaveExisted && { mayNeverHaveExisted: true }),
     };
     const countMembers = (test: (member: Deletion) => boolean, text: string) =>
       members.some(test) && `${members.filter(test).length} ${text}`;
@@ -51,6 +52,7 @@ export function* listDeletions(
       countMembers((each) => each.isPossiblyOutdated, 'possibly outdated') ||
         (json.isPossiblyOutdated && 'possibly outdated'),
       countMembers((each) => !each.isValueKnown, 'with unknown values') || (!json.isValueKnown && 'value unknown'),
+      deletion.mayNeverHaveExisted && 'may never have existed',
       json.isTerminating && 'still terminating',
       json.existsAgain && 'exists again',
     ];

@@ -21,6 +21,8 @@ export interface Deletion {
   readonly isValueKnown: boolean;
   /** Whether changes to `value` may be missing from the history. */
   readonly isPossiblyOutdated: boolean;
+  /** No delete was seen, and each put of the key is only assumed to have succeeded. */
+  readonly mayNeverHaveExisted: boolean;
   /** The deletion began between these positions, which differ in a gap. A terminating object records the time. */
   readonly start: { readonly earliest: number; readonly latest: number; readonly timeMs?: number };
   /** The position at which the key was gone. Infinite for an object that is still terminating. */
@@ -49,6 +51,8 @@ interface Version {
   readonly revision: number | undefined;
   /** The position since which unknown changes may have replaced this version. */
   uncertainSince?: number | undefined;
+  /** Whether only puts that are assumed to have succeeded show that the key exists. */
+  readonly isAssumed: boolean;
   /** Set once the object or its container is terminating: the version before that, if it is known. */
   readonly intact?: Version | undefined;
   /** Set once the object itself is terminating. */
@@ -144,8 +148,8 @@ export class DeletionTracker {
   #loadState(items: readonly KeyStateItem[]): void {
     this.#position++;
     const keys = new Set(items.map(({ key }) => key));
-    for (const [key, { uncertainSince = this.#position }] of this.#versions)
-      if (!keys.has(key)) this.#remove(key, { earliest: uncertainSince });
+    for (const [key, { uncertainSince = this.#position, isAssumed }] of this.#versions)
+      if (!keys.has(key)) this.#remove(key, { earliest: uncertainSince, mayNeverHaveExisted: isAssumed });
     for (const { key, value, revision } of items) {
       const version = this.#versions.get(key);
       if (revision !== undefined && version?.revision === revision) version.uncertainSince = undefined;
@@ -179,7 +183,8 @@ export class DeletionTracker {
     const start = timeMs > 0 ? (previous?.start ?? this.#locateStart(previous, timeMs)) : undefined;
     this.#hasSeenTerminating ||= start !== undefined;
     const intact = start || this.#isInTerminatingContainer(key) ? (previous?.intact ?? previous) : undefined;
-    this.#versions.set(key, { value, uid, revision, uncertainSince, intact, start });
+    const isAssumed = uncertainSince !== undefined && this.#versions.get(key)?.isAssumed !== false;
+    this.#versions.set(key, { value, uid, revision, uncertainSince, isAssumed, intact, start });
   }
 
   /** Without the previous version, the write that began the deletion may be an earlier one than this. */
@@ -190,7 +195,10 @@ export class DeletionTracker {
     return { earliest: Math.max(lastKnown, lastBefore), latest, timeMs };
   }
 
-  #remove(key: string, { earliest = this.#position, end = this.#position, isLeaseExpiry = false }): void {
+  #remove(
+    key: string,
+    { earliest = this.#position, end = this.#position, isLeaseExpiry = false, mayNeverHaveExisted = false },
+  ): void {
     if (isTransientKey(key)) return;
     const last = this.#versions.get(key);
     const version = last?.intact ?? last;
@@ -202,6 +210,7 @@ export class DeletionTracker {
       lastValue: last?.value,
       isValueKnown: version !== undefined,
       isPossiblyOutdated: version?.uncertainSince !== undefined,
+      mayNeverHaveExisted,
       start: last?.start ?? { earliest, latest: this.#position },
       end,
       isLeaseExpiry,

@@ -56,6 +56,7 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
     plan.written.push(deletion);
     if (!chosenSet.has(deletion)) addRemark(plan, 'needed', deletion);
     if (deletion.isPossiblyOutdated) addRemark(plan, 'possibly-outdated', deletion);
+    if (deletion.mayNeverHaveExisted) addRemark(plan, 'possibly-never-existed', deletion);
     for (const key of isRaw ? [] : listRequiredKeys(deletion)) {
       const required = lastDeletions.get(key);
       if (required !== undefined && !history.existing.has(key) && !wanted.has(key)) wanted.set(key, required);
