@@ -21,7 +21,7 @@ export interface Deletion {
   readonly isValueKnown: boolean;
   /** Whether changes to `value` may be missing from the history. */
   readonly isPossiblyOutdated: boolean;
-  /** No delete was seen, and each put of the key is only assumed to have succeeded. */
+  /** Each put of the key is only assumed to have succeeded, and no condition shows that it existed. */
   readonly mayNeverHaveExisted: boolean;
   /** The deletion began between these positions, which differ in a gap. A terminating object records the time. */
   readonly start: { readonly earliest: number; readonly latest: number; readonly timeMs?: number };
@@ -170,7 +170,8 @@ export class DeletionTracker {
       if (previous !== undefined) previous.uncertainSince ??= this.#position;
     } else if (after !== null) this.#put(key, after, revision, assumption === undefined ? undefined : this.#position);
     // Without a known version or a condition, nothing shows that the key existed.
-    else if (previous !== undefined || revisionBefore !== undefined) this.#remove(key, { isLeaseExpiry });
+    else if (previous !== undefined || revisionBefore !== undefined)
+      this.#remove(key, { isLeaseExpiry, mayNeverHaveExisted: revisionBefore === undefined && previous?.isAssumed });
   }
 
   #put(key: string, bytes: Uint8Array, revision: number | undefined, uncertainSince?: number): void {
