@@ -14,6 +14,7 @@ import { isLastRevisionContradicted, type LogTail, readLogTail } from './history
 import {
   ETCD_DATABASE_PATH,
   isDatabaseMismatched,
+  isRestored,
   type MemberFiles,
   readLogMemberId,
   readMemberFiles,
@@ -210,9 +211,4 @@ export class EtcdMember {
     }
     return lastIndex;
   }
-}
-
-/** Only a restore records a snapshot in term 1, in which no leader exists. */
-function isRestored({ snapshots }: MemberFiles['wal']): boolean {
-  return snapshots.some(({ term }) => term === 1);
 }

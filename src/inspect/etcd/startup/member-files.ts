@@ -133,7 +133,7 @@ async function listWalNames(files: ServerFiles): Promise<readonly string[]> {
 }
 
 /** A restored log also starts at entry 1, but records a snapshot in term 1, in which no leader exists. */
-function isRestored(wal: StartupWalReader): boolean {
+export function isRestored(wal: StartupWalReader): boolean {
   return wal.snapshots.some(({ term }) => term === 1);
 }
 
