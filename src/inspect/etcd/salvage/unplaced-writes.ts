@@ -116,7 +116,11 @@ export class UnplacedWrites {
       if (write === undefined || !this.#mayBeLost(write.index, known)) return;
       if (!known?.exists || known.isDeletedInLog || known.record.quality === 'unreadable') {
         if (write.outcome === 'put') put(key, write);
-      } else if (write.outcome === 'delete') keys.set(key, { ...addDoubt(known, 'deleted'), isDeletedInLog: isSure });
+      } else if (write.outcome === 'delete')
+        keys.set(key, {
+          ...addDoubt(known, 'deleted'),
+          isDeletedInLog: isSure && !this.#mayPrecede(write.index, known),
+        });
       else if (write.outcome === 'put' && write.valueCrc === known.record.valueCrc) return;
       else if (isSure) put(key, write);
       else keys.set(key, addDoubt(known, 'outdated'));
@@ -166,6 +170,12 @@ export class UnplacedWrites {
         this.#knownKeys.put(key, EMPTY_BYTES, lease, 0);
       } else if (valueCrc === this.#verdicts.keys.get(key)?.record.valueCrc) this.#sureWrites.delete(key);
     }
+  }
+
+  /** Whether a record can be newer than an entry. Nothing orders the two if both follow the last anchor. */
+  #mayPrecede(index: bigint, { record }: KeyVerdict): boolean {
+    const last = this.#anchors.at(-1);
+    return last !== undefined && index > last.index && getRevision(record.position) > last.revision;
   }
 
   /** Whether an entry can have made a revision that is lost, and that follows what is known about its key. */

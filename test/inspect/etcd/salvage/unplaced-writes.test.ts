@@ -8,6 +8,7 @@ import {
 } from '../../../../src/inspect/etcd/format/messages.ts';
 import type { BinaryKey } from '../../../../src/inspect/etcd/format/request.ts';
 import type { KeyVerdict } from '../../../../src/inspect/etcd/salvage/evidence.ts';
+import { toPosition } from '../../../../src/inspect/etcd/salvage/positions.ts';
 import { UnplacedWrites } from '../../../../src/inspect/etcd/salvage/unplaced-writes.ts';
 import type { LogEntry } from '../../../../src/inspect/model/foreign-entry.ts';
 import { crc32 } from '../../../../src/logfmt/crc.ts';
@@ -83,4 +84,16 @@ it('keeps a key that only a transaction of unknown outcome puts', () => {
   writes.add({ index: 9n, term: 1n, offset: 0, command: POSSIBLE_PUT }, FILE);
   writes.finish(6);
   expect([...keys.values()]).toMatchObject([{ exists: true, doubts: ['deleted', 'unconfirmed'] }]);
+});
+
+it.each([
+  [3, true],
+  [5, false],
+])('applies a delete after revision 3 to a record of revision %i: %s', (revision, isDeletedInLog) => {
+  const record = { key: 'a', lease: 0n, position: toPosition(revision) } as KeyVerdict['record'];
+  const keys = new Map<BinaryKey, KeyVerdict>([[record.key, { record, exists: true, doubts: [], exposedFrom: 0n }]]);
+  const writes = new UnplacedWrites({ keys, revision: 5, holes: [] }, [{ index: 8n, revision: 3 }], true);
+  writes.add({ index: 9n, term: 1n, offset: 0, command: DELETE }, FILE);
+  writes.finish(6);
+  expect(keys.get(record.key)).toMatchObject({ isDeletedInLog, doubts: ['deleted'] });
 });
