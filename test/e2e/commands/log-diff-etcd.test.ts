@@ -20,7 +20,12 @@ function createMembers(...names: string[]) {
 
 function buildLog(lastIndex: number, commitIndex: number, missingIndex = 0): Uint8Array {
   const writer = new WalWriter().begin(KUBERNETES_MEMBER_ID).snapshot(0, 0);
-  for (let index = 1; index <= lastIndex; index++) if (index !== missingIndex) writer.put(index, 1);
+  for (let index = 1; index <= lastIndex; index++) {
+    if (index === missingIndex) continue;
+    // An invented put among the applied entries would show that the database has lost a write.
+    if (index <= 61) writer.entry(index, 1, new Uint8Array());
+    else writer.put(index, 1);
+  }
   return writer.state(1, commitIndex).file();
 }
 
