@@ -124,7 +124,7 @@ describe('a member of etcd', () => {
       suggestions: expect.arrayContaining([
         expect.stringMatching(/ member remove "\$\{MEMBER_ID:\?/),
         expect.stringMatching(/^If etcd runs with --wal-dir/),
-        expect.stringContaining('or both be copies'),
+        expect.stringContaining('If either is a copy'),
         expect.stringContaining(`  mv -T ${dir.slashPath}/member ${dir.slashPath}/member.old &&`),
         expect.stringContaining(`snapshot restore ${dir.slashPath}/member/snap/db --skip-hash-check`),
       ]),

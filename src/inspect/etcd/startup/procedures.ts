@@ -33,7 +33,9 @@ const WAL_FLAG_NOTE = '# If etcd runs with --wal-dir, do not paste this. Run raf
 
 /** Otherwise the commands would move the member's real log into a scratch copy. */
 const WAL_PAIR_NOTE =
-  '# The data directory and --wal-dir must both be the ones that etcd uses, or both be copies. Otherwise, do not paste this.';
+  '# The data directory and --wal-dir must both be the ones that etcd uses. If either is a copy, do not paste this.';
+
+const PURGE_NOTE = '# etcd may purge old log files during the rebuild. Keep a copy of them until it has succeeded.';
 
 const NEW_WAL_NOTE =
   '# If etcd runs with --wal-dir, give this command and etcd a new --wal-dir. With its old log, etcd would apply writes twice.';
@@ -56,7 +58,7 @@ export function buildProcedures(context: AdviceContext): Procedures {
   const manifest = installation?.manifest && `${installation.root}${installation.manifest}`;
   const { note, stop, start, join, force } = manifest ? controlStaticPod(manifest, context) : controlService(context);
   const whileStopped = (commands: readonly string[]) => [
-    ...(walDirectory === undefined ? [] : [WAL_PAIR_NOTE]),
+    walDirectory === undefined ? WAL_FLAG_NOTE : WAL_PAIR_NOTE,
     ...note,
     ...chainAfterChecks(context, [...stop, formatAwaitExit(dataDirectory, walDirectory), ...commands]),
   ];
@@ -72,7 +74,6 @@ export function buildProcedures(context: AdviceContext): Procedures {
   const source = `${file}${bumpsRevision ? BUMP_REVISION_FLAGS : ''}`;
   const restoreCluster = (newMembers: readonly ForeignMember[]) => [
     ...listVersionNotes(context.clusterVersion, bumpsRevision),
-    ...(walDirectory === undefined ? [WAL_FLAG_NOTE] : []),
     ...whileStopped([
       `etcdutl snapshot restore ${source} --data-dir ${newDirectory} \\`,
       `  ${formatMemberFlags(self, newMembers, context.clusterId)}`,
@@ -98,10 +99,10 @@ export function buildProcedures(context: AdviceContext): Procedures {
     restore: [...restoreCluster(members), ...(members.length === 1 ? [] : [otherMembersNote])],
     restoresBackup,
     // Without a snapshot and a database, etcd applies its whole log again.
-    rebuild: whileStopped([
-      `mkdir -m 700 ${oldDirectory} && mv ${dataDirectory}/member/snap ${oldDirectory}/`,
-      ...start,
-    ]),
+    rebuild: [
+      PURGE_NOTE,
+      ...whileStopped([`mkdir -m 700 ${oldDirectory} && mv ${dataDirectory}/member/snap ${oldDirectory}/`, ...start]),
+    ],
     continueAlone: [...whileStopped([...keepCopy, ...force]), ADD_MEMBERS_NOTE],
     restoreAlone: [...restoreCluster(self === undefined ? [] : [self]), ADD_MEMBERS_NOTE],
   };
