@@ -22,8 +22,8 @@ function buildLog(lastIndex: number, commitIndex: number, missingIndex = 0): Uin
   const writer = new WalWriter().begin(KUBERNETES_MEMBER_ID).snapshot(0, 0);
   for (let index = 1; index <= lastIndex; index++) {
     if (index === missingIndex) continue;
-    // An invented put among the applied entries would show that the database has lost a write.
-    if (index <= 61) writer.entry(index, 1, new Uint8Array());
+    // In a log that reaches the database, an invented put would show that the database has lost a write.
+    if (index <= 61 && lastIndex >= 61) writer.entry(index, 1, new Uint8Array());
     else writer.put(index, 1);
   }
   return writer.state(1, commitIndex).file();
