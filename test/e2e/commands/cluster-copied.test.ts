@@ -18,14 +18,16 @@ describe.runIf(process.platform === 'linux')('a copy of a running node', () => {
     const pid = requirePresent((await cluster.pids())[0], 'the pid of node1');
     const [alias, snapshot] = [`${cluster.dir}.link`, `${cluster.dir}.snapshot`];
     await symlink(cluster.dir, alias);
+    await cluster.do('cluster pause node1');
+    await copyDirectory(dataDir, `${dataDir}.copy`);
+    await cluster.do('cluster resume node1');
+    await cluster.put({ written: 'after the copy' });
     // A running node would exit if it checked its lock between the two renames.
     await cluster.do('cluster pause node1');
     try {
-      await copyDirectory(dataDir, `${dataDir}.copy`);
       await rename(dataDir, `${dataDir}.old`);
       await rename(`${dataDir}.copy`, dataDir);
       process.kill(pid, 'SIGCONT');
-      await cluster.put({ written: 'after the swap' });
 
       const advice = new RegExp(
         `snapshot save FILE .*kill -9 ${pid}\\n.*cluster down .*aside.* -n 1 --restore FILE --tls --dir `,
@@ -42,7 +44,7 @@ describe.runIf(process.platform === 'linux')('a copy of a running node', () => {
     await cluster.do('cluster down');
     await restored.do(`cluster up -n 1 --restore ${snapshot} --tls --base-port 0 --detach`);
 
-    expect(await restored.get('written')).toBe('after the swap');
+    expect(await restored.get('written')).toBe('after the copy');
   });
 
   it('can be taken down at another path without affecting the original', async () => {
