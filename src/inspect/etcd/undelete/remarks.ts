@@ -20,7 +20,7 @@ export const REMARKS = {
     'Left out: %.\nTheir reclaim policy was Delete. If a volume still has its storage, pass its name.\nApply it before its claim.',
   'possibly-outdated': 'Possibly outdated: %.\nThe history has a gap. Review them first, or add a later --backup.',
   'possibly-never-existed':
-    'May never have existed: %.\nThe requests that wrote them may have failed, and no delete was found. Review them first.',
+    'May never have existed: %.\nThe requests that wrote them may have failed. Review them first.',
   'unknown-fields': 'Incomplete: %.\nThey had fields that raft does not know. Comments in the file list them.',
   'owner-removed': 'Without owner references: %.\nDeleting the owner will no longer delete them.',
   'status-removed':
