@@ -3,7 +3,10 @@
 // raises the level of a cluster for all later entries.
 
 /** The highest feature level that this version supports. docs/guides/upgrade.md lists the level of each release. */
-export const LEVEL_MAX = 2;
+export const LEVEL_MAX = 3;
 
 /** The lowest feature level at which the key-value store supports transactions, leases and locks. */
 export const LEASE_LEVEL = 2;
+
+/** The lowest feature level at which a defined machine can change its version, or have its `now` set back. */
+export const MACHINE_VERSION_LEVEL = 3;
