@@ -40,6 +40,7 @@ export {
   type HandlerInput,
   type InputSchema,
   type MachineDefinition,
+  type MachineUpgrade,
   type QueryHandlers,
   type SchemaResult,
   type Synchronous,

@@ -3,6 +3,7 @@
 
 import type { CoreState } from './core/state.ts';
 import type { LogIndex, NodeId, Term } from './model/brands.ts';
+import type { MachineCode } from './model/machine-versions.ts';
 import type { Clock } from './ports.ts';
 import type {
   CommandResult,
@@ -20,18 +21,42 @@ export const ATTACH = Symbol('attach');
 export const MACHINE_NAME = Symbol('machine name');
 export const COMMAND_SET = Symbol('command set');
 
+/** A version of a defined machine, and the names of some of its commands. */
+export interface VersionedCommands {
+  readonly version: number;
+  readonly names: readonly string[];
+}
+
 /**
- * The commands of a defined machine. The log records which of them are enabled, so that the user's code can be
- * upgraded node by node: see `ClusterLevel`.
+ * A log entry of the leader. After `enable` (an enablement), the cluster accepts the named commands. It puts a higher
+ * version into effect only as the machine's first entry, or if that version is `CommandSet.prepared`.
+ */
+export interface VersionChange extends VersionedCommands {
+  readonly step: 'prepare' | 'enable';
+}
+
+/**
+ * The versions and commands of a defined machine. The log records which of them are enabled, so that the user's code
+ * can be upgraded node by node: see `ClusterLevel`.
  */
 export interface CommandSet {
-  /** The names of all commands in this version of the machine, a superset of `enabled`. */
+  readonly code: MachineCode;
+  /** The version in effect. Until the first enablement, it is the newest. */
+  readonly version: number;
+  /** The names of all commands in that version, a superset of `enabled`. */
   readonly names: readonly string[];
   readonly enabled: ReadonlySet<string>;
+  /** The upgrade that the last entry has announced. A command or an enablement ends it. */
+  readonly prepared: VersionedCommands | undefined;
   /** Returns the name of a command that `correctCommand` has accepted. */
   getName(command: Uint8Array): string;
-  /** Encodes the enablement: the log command after which the cluster accepts the commands in `names`. */
-  encodeEnablement(names: readonly string[]): Uint8Array;
+  /** Whether such a command may enter the log. */
+  supports(command: Uint8Array): boolean;
+  /** Throws if such a command, or its input, needs a later version. */
+  requireInEffect(command: Uint8Array): void;
+  /** Migrates a copy of the state to the prepared version, and keeps it for the enablement. Throws if that fails. */
+  tryMigration(): void;
+  encodeChange(change: VersionChange): Uint8Array;
 }
 
 /**

@@ -1,7 +1,7 @@
 import { getErrorMessage, RaftError } from '../lib/errors.ts';
 import type { BuiltInMachine } from './built-in-machine.ts';
 import { DefinedMachine } from './defined/defined-machine.ts';
-import { assertDefinition, type UntypedDefinition } from './defined/definition.ts';
+import { assertDefinition, listVersions, type UntypedDefinition } from './defined/definition.ts';
 import { KvMachine } from './kv/kv-machine.ts';
 import { EchoMachine } from './machine/echo-machine.ts';
 import { MACHINE_NAMES } from './machine/machine-name.ts';
@@ -40,8 +40,8 @@ export function toDefinedType(definition: unknown): Required<MachineType> {
   assertDefinition(definition);
   const create = () => new DefinedMachine(definition);
   try {
-    const { state } = create();
-    if (typeof state !== 'object' || state === null)
+    const states = listVersions(definition).map((version) => new DefinedMachine(version).state);
+    if (states.some((state) => typeof state !== 'object' || state === null))
       throw new Error('It must return an object, which the commands change in place.');
   } catch (error) {
     const message = `state() of the machine "${definition.name}" is unusable: ${getErrorMessage(error)}`;

@@ -1,45 +1,71 @@
 import { decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { findOwnValue } from '../../lib/json.ts';
-import { type BuiltInMachine, COMMAND_SET, type CommandSet, MACHINE_NAME } from '../built-in-machine.ts';
+import {
+  type BuiltInMachine,
+  COMMAND_SET,
+  type CommandSet,
+  MACHINE_NAME,
+  type VersionChange,
+  type VersionedCommands,
+} from '../built-in-machine.ts';
 import { isResourceError } from '../machine/apply-error.ts';
 import { describeMachine, WrongMachineError } from '../machine/machine-name.ts';
 import type { LogIndex } from '../model/brands.ts';
 import { decodeDefinedSnapshot, encodeDefinedSnapshot } from './defined-snapshot.ts';
-import type { InputSchema, UntypedDefinition } from './definition.ts';
+import { getVersion, type InputSchema, listVersions, summarizeCode, type UntypedDefinition } from './definition.ts';
 import {
   type Call,
-  encodeEnablement,
   encodeResult,
   encodeThrown,
+  encodeUnsupported,
+  encodeVersionEntry,
   getCallName,
   parseCall,
-  parseEnablement,
   parseInput,
+  parseVersionEntry,
 } from './protocol.ts';
-import { buildState, generateTokens } from './state-tokens.ts';
+import { copyState, migrateState, requireVersion } from './versions.ts';
 
 /** Runs a definition as a state machine: decodes the calls, and derives the snapshots from the state. */
-export class DefinedMachine implements BuiltInMachine {
+export class DefinedMachine implements BuiltInMachine, CommandSet {
   readonly [MACHINE_NAME]: string;
-  readonly [COMMAND_SET]: CommandSet;
-  readonly #definition: UntypedDefinition;
-  readonly #enabledCommands = new Set<string>();
+  readonly [COMMAND_SET]: CommandSet = this;
+  readonly code: CommandSet['code'];
+  readonly getName = getCallName;
+  readonly #newest: UntypedDefinition;
+  /** The version in effect. */
+  #definition: UntypedDefinition;
+  #names: readonly string[];
+  #enabledCommands = new Set<string>();
+  /** `migrated` is not replicated: it only saves a leader from migrating twice. */
+  #upgrade: { readonly prepared: VersionedCommands; migrated?: unknown } | undefined;
   #state: unknown;
   #nowMs = 0;
 
   constructor(definition: UntypedDefinition) {
+    this.#newest = definition;
     this.#definition = definition;
-    // Copy the initial state through the snapshot encoding. Nodes in one process then share no objects, even if
-    // `state()` returns a constant, and the state is the same as after restoring a snapshot.
-    this.#state = buildState(generateTokens(definition.state()));
+    this.#names = Object.keys(definition.commands);
+    this.#state = copyState(definition.state());
     this[MACHINE_NAME] = definition.name;
-    this[COMMAND_SET] = {
-      names: Object.keys(definition.commands),
-      enabled: this.#enabledCommands,
-      getName: getCallName,
-      encodeEnablement: (names) => encodeEnablement({ machineName: definition.name, names }),
-    };
+    this.code = summarizeCode(definition);
+  }
+
+  get version(): number {
+    return getVersion(this.#definition);
+  }
+
+  get names(): readonly string[] {
+    return this.#names;
+  }
+
+  get enabled(): ReadonlySet<string> {
+    return this.#enabledCommands;
+  }
+
+  get prepared(): VersionedCommands | undefined {
+    return this.#upgrade?.prepared;
   }
 
   /** The live state, for the log tools. */
@@ -47,22 +73,60 @@ export class DefinedMachine implements BuiltInMachine {
     return this.#state;
   }
 
-  /** Adds the machine's name to a command before it enters the log. Throws if `apply` could not run the command. */
+  /** Adds the machine's name to a command before it enters the log. Throws if the command or its input is invalid. */
   correctCommand(command: Uint8Array): Uint8Array {
-    const { name: machineName, commands, schemas = {} } = this.#definition;
-    const call = this.#parseRequest(command, 'command', commands);
-    const input = parseInput(call);
-    const schema = findOwnValue(schemas, call.name);
-    if (schema !== undefined) validateInput(call.name, input, schema);
+    const { name: machineName } = this.#definition;
+    const call = this.#parseRequest(command, 'command');
+    try {
+      validateCall(call, this.#definition);
+    } catch (error) {
+      // The cluster may have finished the upgrade before this node has. `requireInEffect` decides once it has caught up.
+      if (this.#definition === this.#newest) throw error;
+      validateCall(call, this.#newest);
+    }
     const qualifiedName = `${machineName}.${call.name}`;
     return encodeUtf8(call.inputText === undefined ? qualifiedName : `${qualifiedName} ${call.inputText.trimEnd()}`);
+  }
+
+  supports(command: Uint8Array): boolean {
+    if (this.#definition === this.#newest && this.#enabledCommands.size === this.#names.length) return true;
+    try {
+      if (this.#definition !== this.#newest) this.requireInEffect(command);
+    } catch {
+      return false;
+    }
+    const name = getCallName(command);
+    return this.#enabledCommands.has(name) || (this.#enabledCommands.size > 0 && !this.#names.includes(name));
+  }
+
+  requireInEffect(command: Uint8Array): void {
+    const call = this.#parseRequest(command, 'command');
+    // A removed command passes: it may be a retry, which must get the response that its session has kept.
+    if (!hasHadCommand(this.#definition, call.name)) throw this.#createTooEarlyError('command', call.name);
+    validateCall(call, this.#definition);
+  }
+
+  tryMigration(): void {
+    if (this.#upgrade !== undefined) this.#upgrade.migrated ??= this.#migrate(this.#upgrade.prepared.version);
+  }
+
+  encodeChange(change: VersionChange): Uint8Array {
+    return encodeVersionEntry({ machineName: this.#definition.name, ...change });
+  }
+
+  /** Migrates to the newest version and enables its commands, for a machine without a log. Errors: `machine-error`. */
+  migrateToNewest(): void {
+    this.#switchTo(this.#newest, Object.keys(this.#newest.commands), this.#migrate(getVersion(this.#newest)));
   }
 
   apply(index: LogIndex, command: Uint8Array, _level?: number, timeMs = 0): Uint8Array {
     const text = decodeUtf8(command);
     const call = parseCall(text);
     this.#nowMs = Math.max(this.#nowMs, timeMs);
-    if (call?.machineName !== this.#definition.name) return this.#applyEnablement(index, text, call);
+    if (call?.machineName !== this.#definition.name) return this.#applyVersionEntry(index, text, call);
+    this.#upgrade = undefined;
+    if (this.version > 1 && this.#enabledCommands.size > 0 && !this.#enabledCommands.has(call.name))
+      return encodeUnsupported(`Version ${this.version} has no command "${call.name}". Nothing was done.`);
     const handler = findOwnValue(this.#definition.commands, call.name);
     if (handler === undefined) throw this.#createMissingCommandsError([call.name]);
     // The input was checked before it entered the log. So a parse error is this node's fault, and must stop the node.
@@ -72,7 +136,8 @@ export class DefinedMachine implements BuiltInMachine {
 
   query(query: Uint8Array): Uint8Array {
     const { queries = {} } = this.#definition;
-    const call = this.#parseRequest(query, 'query', queries);
+    const call = this.#parseRequest(query, 'query');
+    if (!Object.hasOwn(queries, call.name)) throw this.#createTooEarlyError('query', call.name);
     const input = parseInput(call);
     try {
       return runHandler(() => queries[call.name]?.(this.#state, input));
@@ -88,40 +153,63 @@ export class DefinedMachine implements BuiltInMachine {
       machineName: this.#definition.name,
       nowMs: this.#nowMs,
       enabledCommands: [...this.#enabledCommands],
+      version: this.version,
+      prepared: this.prepared,
       state: this.#state,
     });
   }
 
   restore(snapshot: Uint8Array): void {
-    const { nowMs, enabledCommands, state } = decodeDefinedSnapshot(snapshot);
-    this.#requireCommands(enabledCommands);
-    this.#enabledCommands.clear();
-    for (const name of enabledCommands) this.#enabledCommands.add(name);
+    const { nowMs, enabledCommands, version = 1, prepared, state } = decodeDefinedSnapshot(snapshot);
+    this.#switchTo(requireVersion(this.#newest, version), enabledCommands, state);
+    this.#upgrade = prepared && { prepared };
     this.#nowMs = nowMs;
-    this.#state = state;
   }
 
-  #applyEnablement(index: LogIndex, text: string, call: Call | undefined): Uint8Array {
-    const enablement = parseEnablement(text);
-    if (enablement?.machineName !== this.#definition.name) {
-      const owner = (enablement ?? call)?.machineName;
+  #applyVersionEntry(index: LogIndex, text: string, call: Call | undefined): Uint8Array {
+    const entry = parseVersionEntry(text);
+    if (entry?.machineName !== this.#definition.name) {
+      const owner = (entry ?? call)?.machineName;
       const ownerText = owner === undefined ? 'another machine' : describeMachine(owner);
       throw new WrongMachineError(
         `Entry ${index} is for ${ownerText}, not for ${describeMachine(this.#definition.name)}.`,
       );
     }
-    this.#requireCommands(enablement.names);
-    for (const name of enablement.names) this.#enabledCommands.add(name);
+    const { step, version, names } = entry;
+    if (step === 'enable') this.#enable(entry);
+    else if (version > this.version) this.#upgrade = { prepared: { version, names } };
     return encodeResult(undefined);
   }
 
-  #requireCommands(names: readonly string[]): void {
-    const missingNames = names.filter((name) => !Object.hasOwn(this.#definition.commands, name));
+  /** Ignores an enablement that came too late: after a later version, or after a command has ended its upgrade. */
+  #enable({ version, names }: VersionedCommands): void {
+    if (version === this.version) this.#switchTo(this.#definition, [...this.#enabledCommands, ...names], this.#state);
+    else if (this.#enabledCommands.size === 0) {
+      const first = requireVersion(this.#newest, version);
+      this.#switchTo(first, names, copyState(first.state()));
+    } else if (version === this.prepared?.version) {
+      // The leader has migrated this very state. So a failure is this node's fault, and must stop the node.
+      this.#switchTo(requireVersion(this.#newest, version), names, this.#upgrade?.migrated ?? this.#migrate(version));
+    }
+  }
+
+  #migrate(version: number): unknown {
+    return migrateState(this.#state, this.version, requireVersion(this.#newest, version));
+  }
+
+  #switchTo(definition: UntypedDefinition, enabledNames: readonly string[], state: unknown): void {
+    const missingNames = enabledNames.filter((name) => !Object.hasOwn(definition.commands, name));
     if (missingNames.length > 0) throw this.#createMissingCommandsError(missingNames);
+    this.#definition = definition;
+    this.#names = Object.keys(definition.commands);
+    this.#enabledCommands = new Set(enabledNames);
+    this.#upgrade = undefined;
+    this.#state = state;
   }
 
   /** Throws `bad-request` unless the request is for this machine, and `unsupported` if it has no such handler. */
-  #parseRequest(request: Uint8Array, kind: 'command' | 'query', handlers: object): Call {
+  #parseRequest(request: Uint8Array, kind: 'command' | 'query'): Call {
+    const handlers = (kind === 'command' ? this.#definition.commands : this.#definition.queries) ?? {};
     const { name: machineName } = this.#definition;
     const text = tryDecodeUtf8(request) ?? '';
     const call = parseCall(text);
@@ -134,6 +222,11 @@ export class DefinedMachine implements BuiltInMachine {
       throw new RaftError('bad-request', message, { suggestions: [listNames()] });
     }
     if (Object.hasOwn(handlers, call.name)) return call;
+    const isInOtherVersion =
+      kind === 'command'
+        ? hasHadCommand(this.#newest, call.name)
+        : Object.hasOwn(this.#newest.queries ?? {}, call.name);
+    if (isInOtherVersion) return call;
     if (Object.hasOwn({ ...this.#definition.commands, ...this.#definition.queries }, call.name))
       throw new RaftError(
         'bad-request',
@@ -144,10 +237,18 @@ export class DefinedMachine implements BuiltInMachine {
     });
   }
 
+  #createTooEarlyError(kind: 'command' | 'query', name: string): RaftError {
+    return new RaftError(
+      'unsupported',
+      `The cluster still runs version ${this.version} of ${describeMachine(this.#definition.name)}, which has no ${kind} "${name}". Nothing was done.`,
+      { suggestions: ['raft upgrade finish   # once all nodes have the new version; cannot be undone'] },
+    );
+  }
+
   #createMissingCommandsError(names: readonly string[]): WrongMachineError {
     return new WrongMachineError(
       `This version of ${describeMachine(this.#definition.name)} lacks a command that the log has enabled: ${names.join(', ')}.`,
-      ['Use a version that has it. A command cannot be removed once it is enabled.'],
+      ['Use code that has it. Only a new version of the machine can remove a command.'],
     );
   }
 }
@@ -163,6 +264,16 @@ function runHandler(handle: () => unknown): Uint8Array {
     if (isResourceError(error)) throw error;
     return encodeThrown(error);
   }
+}
+
+function hasHadCommand(definition: UntypedDefinition, name: string): boolean {
+  return listVersions(definition).some(({ commands }) => Object.hasOwn(commands, name));
+}
+
+function validateCall(call: Call, { schemas = {} }: UntypedDefinition): void {
+  const input = parseInput(call);
+  const schema = findOwnValue(schemas, call.name);
+  if (schema !== undefined) validateInput(call.name, input, schema);
 }
 
 function validateInput(commandName: string, input: unknown, schema: InputSchema): void {

@@ -4,10 +4,13 @@
 import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
 import { createOtherVersionError } from '../../lib/errors.ts';
 import { tryParseJson } from '../../lib/json.ts';
+import type { VersionedCommands } from '../built-in-machine.ts';
 import { buildState, createDamagedStateError, generateTokens, type Token } from './state-tokens.ts';
 
 const FORMAT_NAME = 'raft-machine';
-const FORMAT_VERSION = 1;
+/** 0.3.0 reads only the plain format, so it is written whenever it can hold the content. */
+const PLAIN_FORMAT = 1;
+const VERSIONED_FORMAT = 2;
 const LINE_FEED = 0x0a;
 
 /**
@@ -23,12 +26,21 @@ export interface DefinedState {
   /** The highest timestamp of all applied commands. */
   readonly nowMs: number;
   readonly enabledCommands: readonly string[];
+  /** The version of the machine; 1 if absent. */
+  readonly version?: number;
+  /** See `CommandSet.prepared`. */
+  readonly prepared?: VersionedCommands | undefined;
   readonly state: unknown;
 }
 
 /** Reads the state lazily: the state must not change until the caller has consumed the last line. */
 export function* encodeDefinedSnapshot(content: DefinedState): Generator<Uint8Array, void> {
-  yield encodeLine([FORMAT_NAME, FORMAT_VERSION, content.machineName, content.nowMs, content.enabledCommands]);
+  const { machineName, nowMs, enabledCommands, version = 1, prepared } = content;
+  yield encodeLine(
+    version === 1 && prepared === undefined
+      ? [FORMAT_NAME, PLAIN_FORMAT, machineName, nowMs, enabledCommands]
+      : [FORMAT_NAME, VERSIONED_FORMAT, machineName, nowMs, enabledCommands, { version, prepared }],
+  );
   let line: Token[] = [];
   let weight = 0;
   for (const token of generateTokens(content.state)) {
@@ -50,12 +62,16 @@ function encodeLine(items: readonly unknown[]): Uint8Array {
 /** Works without the machine's definition. Errors: `damaged`, `unsupported`. */
 export function decodeDefinedSnapshot(snapshot: Uint8Array): DefinedState {
   const headerEnd = snapshot.indexOf(LINE_FEED) + 1;
-  const [format, version, machineName, nowMs, enabledCommands] = parseLine(snapshot.subarray(0, headerEnd));
-  if (format === FORMAT_NAME && version !== FORMAT_VERSION)
-    throw createOtherVersionError(`Could not read a state of version ${String(version)}`);
+  const [format, formatVersion, machineName, nowMs, enabledCommands, versions] = parseLine(
+    snapshot.subarray(0, headerEnd),
+  );
+  if (format === FORMAT_NAME && formatVersion !== PLAIN_FORMAT && formatVersion !== VERSIONED_FORMAT)
+    throw createOtherVersionError(`Could not read a state of version ${String(formatVersion)}`);
   if (format !== FORMAT_NAME || !Array.isArray(enabledCommands)) throw createDamagedStateError('it has no header');
+  const { version, prepared } = formatVersion === PLAIN_FORMAT ? { version: 1 } : Object(versions);
+  if (!Number.isInteger(version)) throw createDamagedStateError('its header has no version');
   const state = buildState(readTokens(snapshot.subarray(headerEnd)));
-  return { machineName: String(machineName), nowMs: Number(nowMs), enabledCommands, state };
+  return { machineName: String(machineName), nowMs: Number(nowMs), enabledCommands, version, prepared, state };
 }
 
 function* readTokens(lines: Uint8Array): Generator<Token, void> {

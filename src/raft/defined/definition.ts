@@ -2,6 +2,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { isRecord } from '../../lib/json.ts';
 import { COMMAND_NAMES_LENGTH_MAX } from '../../lib/limits.ts';
 import { isDefinedName } from '../machine/machine-name.ts';
+import { buildMachineCode, type MachineCode } from '../model/machine-versions.ts';
 import { NAME_PATTERN } from './protocol.ts';
 
 /** What a command may know besides the state and its input. It is the same on every node. */
@@ -61,26 +62,43 @@ export interface SchemaResult {
 export interface MachineDefinition<State, Commands, Queries> {
   /** Letters, digits, `-` and `_`. It is stored with the data, and can never change. */
   readonly name: string;
+  /** 1 by default. Raise it by one, and set `previous`, to change a command or the shape of the state. */
+  readonly version?: number;
   /** Returns a new initial state. It may hold JSON values, `undefined`, `Map`, `Set`, `bigint`, `Date` and bytes. */
   readonly state: () => State;
   readonly commands: Commands;
   readonly queries?: Queries;
   /** Checks the input of a command before it enters the log. The command gets the input as it was sent. */
-  readonly schemas?: NoInfer<{
-    // `Name` is `string` in TypeScript's first pass, before it has inferred `Commands`. Any schema must pass then.
-    readonly [Name in keyof Commands]?: InputSchema<string extends Name ? unknown : HandlerInput<Commands[Name]>>;
-  }>;
+  readonly schemas?:
+    | NoInfer<{
+        // `Name` is `string` in TypeScript's first pass, before it has inferred `Commands`. Any schema must pass then.
+        readonly [Name in keyof Commands]?: InputSchema<string extends Name ? unknown : HandlerInput<Commands[Name]>>;
+      }>
+    | undefined;
   /** Returns a random input of a command, for `raft simulate` and `raft chaos`. `random` is like `Math.random`. */
-  readonly samples?: NoInfer<{
-    readonly [Name in keyof Commands]?: (
-      random: () => number,
-    ) => string extends Name ? unknown : HandlerInput<Commands[Name]>;
-  }>;
+  readonly samples?:
+    | NoInfer<{
+        readonly [Name in keyof Commands]?: (
+          random: () => number,
+        ) => string extends Name ? unknown : HandlerInput<Commands[Name]>;
+      }>
+    | undefined;
 }
+
+/** How a version follows the one before it. `migrate` is required unless the old state fits the new type. */
+export type MachineUpgrade<PreviousState, State> = {
+  /** The deployed definition, unchanged. It runs until the upgrade is finished, and replays the entries before that. */
+  readonly previous?: { readonly name: string; readonly state: () => PreviousState } | undefined;
+  /** Turns a copy of the previous version's state into this version's. It must be synchronous and deterministic. */
+  readonly migrate?: ((old: NoInfer<PreviousState>) => NoInfer<State>) | undefined;
+} & NoInfer<[PreviousState] extends [State] ? unknown : { readonly migrate: unknown }>;
 
 /** A definition as the runtime sees it, without the user's types. */
 export interface UntypedDefinition {
   readonly name: string;
+  readonly version?: number;
+  readonly previous?: UntypedDefinition;
+  readonly migrate?: (old: unknown) => unknown;
   readonly state: () => unknown;
   readonly commands: Readonly<Record<string, (state: unknown, input: unknown, context: CommandContext) => unknown>>;
   readonly queries?: Readonly<Record<string, (state: unknown, input: unknown) => unknown>>;
@@ -110,17 +128,39 @@ export function defineMachine<
   State,
   Commands extends CommandHandlers<State>,
   Queries extends QueryHandlers<State> = QueryHandlers<State>,
+  PreviousState = never,
 >(
   definition: MachineDefinition<State, Commands, Queries> &
+    MachineUpgrade<PreviousState, State> &
     NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> }>,
-): MachineDefinition<State, Commands, Queries> {
+  // A definition that has queries says so in its type, so that the next version can spread them.
+): MachineDefinition<State, Commands, Queries> &
+  (string extends keyof Queries ? unknown : { readonly queries: Queries });
+export function defineMachine(definition: unknown): unknown {
   assertDefinition(definition);
   return definition;
 }
 
+export function getVersion({ version = 1 }: UntypedDefinition): number {
+  return version;
+}
+
+/** Lists a definition and all its `previous` ones, oldest first. */
+export function listVersions(definition: UntypedDefinition): readonly [UntypedDefinition, ...UntypedDefinition[]] {
+  return definition.previous === undefined ? [definition] : [...listVersions(definition.previous), definition];
+}
+
+export function summarizeCode(definition: UntypedDefinition): MachineCode {
+  const definitions = listVersions(definition);
+  return buildMachineCode(
+    getVersion(definitions[0]),
+    definitions.map(({ commands }) => Object.keys(commands)),
+  );
+}
+
 /** Checks the shape, not a class: a `--machine` file imports its own copy of this package, so `instanceof` fails. */
 export function assertDefinition(definition: unknown): asserts definition is UntypedDefinition {
-  const problem = findProblem(definition);
+  const problem = findProblem(definition) ?? findLengthProblem(definition as UntypedDefinition);
   if (problem !== undefined) throw new RaftError('usage', `The definition of the machine is invalid: ${problem}.`);
 }
 
@@ -131,8 +171,6 @@ function findProblem(definition: unknown): string | undefined {
   if (!isDefinedName(name)) return `the name "${name}" is reserved`;
   if (typeof state !== 'function') return 'state must be a function that returns the initial state';
   if (!isRecord(commands) || Object.keys(commands).length === 0) return 'it has no commands';
-  if (Object.keys(commands).join().length > COMMAND_NAMES_LENGTH_MAX)
-    return `its command names total more than ${COMMAND_NAMES_LENGTH_MAX} characters`;
   for (const [key, handler] of [...Object.entries(commands), ...Object.entries(Object(queries))]) {
     if (!NAME_PATTERN.test(key)) return describeInvalidName(key);
     if (typeof handler !== 'function') return `${key} is not a function`;
@@ -142,7 +180,27 @@ function findProblem(definition: unknown): string | undefined {
     if (!Object.hasOwn(commands, key)) return `it has a schema or sample for ${key}, which is not a command`;
   for (const [key, schema] of Object.entries(Object(schemas)))
     if (typeof Object(schema)['~standard']?.validate !== 'function') return `schemas.${key} is not a Standard Schema`;
-  return undefined;
+  return findVersionProblem(definition);
+}
+
+function findVersionProblem({ name, version = 1, previous, migrate }: Record<string, unknown>): string | undefined {
+  if (!Number.isSafeInteger(version) || Number(version) < 1) return 'version must be a positive integer';
+  if (migrate !== undefined && (typeof migrate !== 'function' || migrate.constructor.name === 'AsyncFunction'))
+    return 'migrate must be a synchronous function';
+  if (version === 1 && (previous ?? migrate) !== undefined) return 'it has previous or migrate, but no version above 1';
+  if (previous === undefined) return undefined;
+  const { name: previousName, version: previousVersion = 1 } = Object(previous);
+  if (previousName !== name) return `previous must be a definition of "${name}"`;
+  if (previousVersion !== Number(version) - 1)
+    return `previous must be version ${Number(version) - 1}, not ${previousVersion}`;
+  const problem = findProblem(previous);
+  return problem && `in version ${previousVersion}, ${problem}`;
+}
+
+function findLengthProblem(definition: UntypedDefinition): string | undefined {
+  const { commands = [], versions } = summarizeCode(definition);
+  if ([commands, ...(versions?.changes ?? [])].join().length <= COMMAND_NAMES_LENGTH_MAX) return undefined;
+  return `its command names total more than ${COMMAND_NAMES_LENGTH_MAX} characters`;
 }
 
 function describeInvalidName(name: unknown): string {

@@ -3,6 +3,7 @@
 
 import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
+import type { VersionChange } from '../built-in-machine.ts';
 import { formatValue, parseValue } from './value-json.ts';
 
 /** A command or query. */
@@ -14,22 +15,21 @@ export interface Call {
   readonly inputText: string | undefined;
 }
 
-/** The log entry after which the cluster accepts the named commands, such as `queue:enable add take`. */
-export interface Enablement {
+/** A `VersionChange` in the log: `queue:enable add take`, `queue:prepare 2 add` or `queue:version 2 add`. */
+export interface VersionEntry extends VersionChange {
   readonly machineName: string;
-  readonly names: readonly string[];
 }
 
 /** The name of a machine, command or query in a definition. */
 const NAME = '[A-Za-z][\\w-]{0,63}';
 export const NAME_PATTERN = new RegExp(`^${NAME}$`);
-const COMMAND_HEAD_PATTERN = new RegExp(`^${NAME}(?:\\.${NAME}|:enable)(?= |$)`);
+const COMMAND_HEAD_PATTERN = new RegExp(`^${NAME}(?:\\.${NAME}|:(?:enable|prepare|version))(?= |$)`);
 
 /** The maximum length of `MACHINE.NAME` at the start of a command, including the space after it. */
 const CALL_HEAD_BYTES = 130;
 
 const CALL_PATTERN = /^\s*(?:([\w-]+)\.)?([\w-]+)(?:\s+(\S.*)?)?$/s;
-const ENABLEMENT_PATTERN = /^([\w-]+):enable ([\w -]+)$/;
+const VERSION_ENTRY_PATTERN = /^([\w-]+):(?:enable|(prepare|version) (\d+)) ([\w -]+)$/;
 
 /** Throws `bad-request` if the input cannot be encoded. */
 export function encodeCall(machineName: string, name: string, input: unknown): Uint8Array {
@@ -56,18 +56,22 @@ export function parseInput({ inputText }: Call): unknown {
   return inputText === undefined ? undefined : parseValue(inputText);
 }
 
-export function encodeEnablement({ machineName, names }: Enablement): Uint8Array {
-  return encodeUtf8(`${machineName}:enable ${names.join(' ')}`);
+/** Version 1 is enabled in the form that 0.3.0 reads. That release stops at the other forms. */
+export function encodeVersionEntry({ machineName, step, version, names }: VersionEntry): Uint8Array {
+  const head = version === 1 ? 'enable' : `${step === 'prepare' ? 'prepare' : 'version'} ${version}`;
+  return encodeUtf8(`${machineName}:${head} ${names.join(' ')}`);
 }
 
-export function parseEnablement(text: string): Enablement | undefined {
-  const [, machineName, names] = ENABLEMENT_PATTERN.exec(text) ?? [];
-  return machineName === undefined || names === undefined ? undefined : { machineName, names: names.split(' ') };
+export function parseVersionEntry(text: string): VersionEntry | undefined {
+  const [, machineName, word, version = 1, names] = VERSION_ENTRY_PATTERN.exec(text) ?? [];
+  if (machineName === undefined || names === undefined) return undefined;
+  const step = word === 'prepare' ? 'prepare' : 'enable';
+  return { machineName, step, version: Number(version), names: names.split(' ') };
 }
 
 /** Returns the name of the defined machine that wrote a log, if any. Such a log's first command is an enablement. */
 export function findLogOwner(firstCommand: Uint8Array): string | undefined {
-  return parseEnablement(decodeUtf8(firstCommand))?.machineName;
+  return parseVersionEntry(decodeUtf8(firstCommand))?.machineName;
 }
 
 /** Throws `bad-request` if the result cannot be encoded. */
@@ -86,10 +90,16 @@ export function encodeThrown(thrown: unknown): Uint8Array {
   return encodeUtf8(JSON.stringify({ ok: false, error }));
 }
 
+/** Encodes the response to a command in the log that the version in effect does not have. */
+export function encodeUnsupported(message: string): Uint8Array {
+  return encodeUtf8(JSON.stringify({ ok: false, isUnsupported: true, error: { message } }));
+}
+
 /** Returns the result, or throws `machine-error`. Its `cause` has the message, name and code of the handler's error. */
 export function decodeResponse(response: Uint8Array): unknown {
-  const { ok, result, error } = Object(parseValue(decodeUtf8(response)));
+  const { ok, result, error, isUnsupported } = Object(parseValue(decodeUtf8(response)));
   if (ok === true) return result;
+  if (isUnsupported === true) throw new RaftError('unsupported', error.message);
   const cause = Object.assign(new Error(), error);
   throw new RaftError('machine-error', cause.message, { cause });
 }

@@ -187,7 +187,8 @@ export class ClusterLevel {
       const { lacking, unresponsive } = this.#findLaggingMembers(({ commands }) => commands?.includes(name));
       return lacking.length === 0 && (unresponsive.length === 0 || commandSet.enabled.size === 0);
     });
-    if (names.length > 0) void this.#proposeEnablement(commandSet.encodeEnablement(names));
+    if (names.length > 0)
+      void this.#proposeEnablement(commandSet.encodeChange({ step: 'enable', version: commandSet.version, names }));
   }
 
   async #raise(limits: WaitLimits): Promise<void> {

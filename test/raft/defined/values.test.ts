@@ -108,7 +108,7 @@ describe('a state in a snapshot', () => {
   it.each([
     ['["raft-machine",1,"m",5,[]]\n[["array",2],1]\n', 'damaged'],
     ['["raft-machine",1,"m",5,[]]\n[1,2]\n', 'damaged'],
-    ['["raft-machine",2,"m",5,[]]\n[1]\n', 'unsupported'],
+    ['["raft-machine",3,"m",5,[]]\n[1]\n', 'unsupported'],
   ])('refuses %j as %s', (text, code) => {
     expect(() => decodeDefinedSnapshot(encodeUtf8(text))).toThrow(expect.objectContaining({ code }));
   });
