@@ -13,6 +13,12 @@ export function encodeUtf8(text: string): Uint8Array {
   return (text.length <= SHORT_TEXT_LENGTH_MAX ? tryEncodeAscii(text) : undefined) ?? encoder.encode(text);
 }
 
+/** Also true for bytes of another realm. In a `vm` context, a `Buffer` is not `instanceof Uint8Array`. */
+export function isBytes(value: unknown): value is Uint8Array {
+  if (value instanceof Uint8Array) return true;
+  return ArrayBuffer.isView(value) && Reflect.get(value, Symbol.toStringTag) === 'Uint8Array';
+}
+
 export function toBytes(bytesOrText: Uint8Array | string): Uint8Array {
   return typeof bytesOrText === 'string' ? encodeUtf8(bytesOrText) : bytesOrText;
 }

@@ -134,8 +134,13 @@ export function isRaftErrorCode(text: string): text is RaftErrorCode {
   return Object.hasOwn(ERROR_MAPPINGS, text);
 }
 
+/** Also true for an error of another realm. Under Jest, Node's own errors are not `instanceof Error`. */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || /^\[object (Error|DOMException)\]$/.test(Object.prototype.toString.call(value));
+}
+
 export function getErrorMessage(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return isError(error) ? error.message : String(error);
 }
 
 /** Returns a `RaftError` unchanged, and wraps any other thrown value in an `unexpected` error. */

@@ -1,8 +1,8 @@
-import { getErrorMessage, RaftError } from './errors.ts';
+import { getErrorMessage, isError, RaftError } from './errors.ts';
 
 /** Returns the code of a system error, such as `ENOENT`. Undefined for other errors. */
 export function getSystemErrorCode(error: unknown): string | undefined {
-  if (!(error instanceof Error) || !('code' in error)) return undefined;
+  if (!isError(error) || !('code' in error)) return undefined;
   return typeof error.code === 'string' ? error.code : undefined;
 }
 

@@ -2,7 +2,7 @@ import { createClient } from '../client/client.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import { createMachineCaller, type MachineCaller } from '../client/machine-client.ts';
 import { requirePresent } from '../lib/assert.ts';
-import { concatBytes } from '../lib/bytes.ts';
+import { concatBytes, isBytes } from '../lib/bytes.ts';
 import { createUsageError, getExitCode, RaftError } from '../lib/errors.ts';
 import { createSafeLogger, type Logger } from '../lib/logger.ts';
 import { escapeMultilineText } from '../lib/text/terminal-escape.ts';
@@ -186,7 +186,7 @@ function toMachineType(machine: unknown): MachineType {
 /** Returns a function that puts the machine back into the state that it has now. */
 function createResetter(machine: StateMachine): () => StateMachine {
   const chunks = machine.restore && machine.snapshot?.();
-  const initialState = chunks && concatBytes(chunks instanceof Uint8Array ? [chunks] : [...chunks]);
+  const initialState = chunks && concatBytes(isBytes(chunks) ? [chunks] : [...chunks]);
   return () => {
     if (initialState === undefined)
       throw new RaftError('configuration', 'The damaged data was moved aside, but the machine cannot be reset.', {

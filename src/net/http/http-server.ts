@@ -7,7 +7,7 @@ import {
 } from 'node:http';
 import type { Socket } from 'node:net';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { isError, RaftError } from '../../lib/errors.ts';
 import {
   BODY_TIMEOUT_MS,
   HEADERS_TIMEOUT_MS,
@@ -324,7 +324,7 @@ export class HttpServer {
       if (error.code === 'too-many') this.#limitWarnings.warn(`limit reached: ${error.message}`);
       return error;
     }
-    const details = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    const details = isError(error) ? (error.stack ?? error.message) : String(error);
     this.#logger?.warn(`${requestLabel} failed unexpectedly: ${details}`);
     return new RaftError('unexpected', 'An unexpected error occurred on this node.');
   }

@@ -1,5 +1,5 @@
 import { assertNever } from '../../lib/assert.ts';
-import { encodeUtf8, estimateTextBytes } from '../../lib/bytes.ts';
+import { encodeUtf8, estimateTextBytes, isBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { hashText } from '../../lib/hash.ts';
 import { LIST_BYTES_MAX, LIST_LOCKS_MAX } from '../../lib/limits.ts';
@@ -125,7 +125,7 @@ export class KvMachine implements BuiltInMachine {
   /** Normalizes a command before it is logged. If it was a line of text (`isLine`), a trailing CR is dropped. */
   correctCommand(command: Uint8Array, isLine: boolean): Uint8Array {
     const normalized = normalizeCommand(command, isLine);
-    if (normalized instanceof Uint8Array) return normalized;
+    if (isBytes(normalized)) return normalized;
     const { message, suggestions } = normalized;
     throw new RaftError('bad-request', `The command was not applied: ${message}.`, { suggestions });
   }
@@ -144,7 +144,7 @@ export class KvMachine implements BuiltInMachine {
     if (leaseQuery?.ok === false) throw createInvalidQueryError(leaseQuery.problem);
     if (leaseQuery !== undefined) return encodeJson(runLeaseQuery(this.#leaseTable, leaseQuery.command));
     const normalized = normalizeCommand(query, /* isLine */ true);
-    if (!(normalized instanceof Uint8Array)) throw createInvalidQueryError(normalized);
+    if (!isBytes(normalized)) throw createInvalidQueryError(normalized);
     const parsed = parseKvCommand(normalized);
     if (!parsed.ok) throw createInvalidQueryError(parsed.problem);
     const { command } = parsed;

@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { RaftError } from '../../lib/errors.ts';
+import { isError, RaftError } from '../../lib/errors.ts';
 import type { LogIndex } from '../model/brands.ts';
 
 /** V8 reports an exhausted stack or memory as a `RangeError` with no code, so only the message identifies it. */
@@ -36,7 +36,7 @@ export class ApplyError extends RaftError {
 
   /** Formats the error for the node's log, with the stack trace of the exception that `apply` threw. */
   formatForLog(): string {
-    const stack = this.cause instanceof Error ? `\n${this.cause.stack}` : '';
+    const stack = isError(this.cause) ? `\n${this.cause.stack}` : '';
     return `${this.message} ${this.suggestions.join(' ')}${stack}`;
   }
 }
@@ -50,7 +50,7 @@ export function isResourceError(error: unknown): boolean {
 }
 
 export function diagnoseApplyException(cause: unknown): ApplyFault {
-  const text = cause instanceof Error ? cause.message : String(cause);
+  const text = isError(cause) ? cause.message : String(cause);
   const resourceAdvice = SIZE_LIMIT_PATTERN.test(text)
     ? 'More memory does not raise this limit. Restart every server with equivalent code that stays below it.'
     : 'Restart every server with more stack or memory, or with equivalent code that needs less.';
@@ -65,7 +65,7 @@ export function diagnoseApplyException(cause: unknown): ApplyFault {
 
 /** Describes a return value of `apply` that is not a `Uint8Array`. */
 export function diagnoseApplyResult(value: unknown): ApplyFault {
-  if (value instanceof Promise) {
+  if (types.isPromise(value)) {
     // An unhandled rejection would crash the whole process.
     value.catch(() => {});
     return { behavior: 'returned a promise', advice: 'Make apply synchronous on every server: it cannot wait.' };

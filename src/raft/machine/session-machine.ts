@@ -1,4 +1,5 @@
 import { requirePresent } from '../../lib/assert.ts';
+import { isBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { hashBytes, INITIAL_HASH } from '../../lib/hash.ts';
 import { type BuiltInMachine, COMMAND_SET, type CommandSet, MACHINE_NAME } from '../built-in-machine.ts';
@@ -111,7 +112,7 @@ export class SessionMachine {
       throw error instanceof WrongMachineError ? error : new ApplyError(index, diagnoseApplyException(error));
     }
     // A custom state machine may be plain JavaScript, so check the type.
-    if (response instanceof Uint8Array) return this.#copyIfPlainMachine(response);
+    if (isBytes(response)) return this.#copyIfPlainMachine(response);
     throw new ApplyError(index, diagnoseApplyResult(response));
   }
 
@@ -138,7 +139,7 @@ export class SessionMachine {
 
   query(query: Uint8Array): Uint8Array {
     const response = this.#machine.query(query);
-    return response instanceof Uint8Array ? this.#copyIfPlainMachine(response) : response;
+    return isBytes(response) ? this.#copyIfPlainMachine(response) : response;
   }
 
   /** A plain machine, which has no `MACHINE_NAME`, may reuse its buffer before the response is sent. */
@@ -178,7 +179,7 @@ export class SessionMachine {
 
   #takeMachineSnapshot(): Iterable<Uint8Array> | undefined {
     const snapshot = this.#machine.snapshot?.();
-    return snapshot instanceof Uint8Array ? [snapshot] : snapshot;
+    return isBytes(snapshot) ? [snapshot] : snapshot;
   }
 
   /** Throws `damaged`, or `configuration` for another machine's snapshot. The state is then unchanged. */
