@@ -88,6 +88,8 @@ describe('the library', () => {
     server.setConfiguration([await httpPeer(url)]);
     expect([server.currentTerm(), server.lastLogPosition()]).toEqual([0, { term: 0, index: 0 }]);
     await startAll([server]);
+    // Otherwise, the entry that raises a new cluster's level could follow the command.
+    await server.finishUpgrade();
     const client = createClient({ servers: [url], session: false });
     onTestFinished(() => client.close());
     const { index, term } = await client.command(Buffer.from('put k 1'));
