@@ -97,7 +97,13 @@ it.each([
 
 it('a node that was found outdated stays so in 0.2.0, and after the next upgrade', async () => {
   const { program } = await loadRelease('0.2.0');
-  const cluster = await RealCluster.start(3);
+  // A cluster that this version bootstraps has a level that 0.2.0 lacks.
+  const cluster = await RealCluster.start(3, undefined, { program });
+  for (const each of cluster.nodes) {
+    await cluster.stop(each);
+    cluster.restart(each, [], THIS_PROGRAM);
+    await caughtUp(cluster, each);
+  }
   const leader = await cluster.leader();
   const node = requirePresent(
     cluster.nodes.find((each) => each !== leader),
