@@ -38,6 +38,8 @@ export type Input =
   | { readonly type: 'propose'; readonly proposals: readonly Proposal[] }
   /** Clients request linearizable reads (§8; dissertation 6.4). */
   | { readonly type: 'readIndex'; readonly readIds: readonly number[] }
+  /** A follower is waiting for the commit index, to serve a read. */
+  | { readonly type: 'announceCommit' }
   /** A client requests a membership change (§6). */
   | { readonly type: 'changeConfiguration'; readonly request: ChangeRequest }
   /** A client requests a leadership transfer to `target`, or to the best voter if it is null (dissertation 3.10). */

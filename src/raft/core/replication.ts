@@ -84,6 +84,17 @@ function estimateResponseMs({ mode, flights, roundTripMs }: PeerProgress, nowMs:
   return Math.max(roundTripMs, nowMs - (oldest?.sentAtMs ?? nowMs));
 }
 
+/** Sends an early heartbeat to each responsive peer that has not been sent the commit index yet. */
+export function announceCommit(draft: Draft): void {
+  const { role, peers, commitIndex } = draft.state;
+  if (role !== 'leader') return;
+  for (const [peer, progress] of peers) {
+    if (progress.mode === 'probe' || progress.knownCommitIndex >= commitIndex) continue;
+    const isInFlight = [...progress.flights.values()].some(({ leaderCommit }) => leaderCommit >= commitIndex);
+    if (!isInFlight) sendHeartbeat(draft, peer, progress);
+  }
+}
+
 /** Sends heartbeats to idle peers, so that they do not start an election (§5.2). */
 export function sendDueHeartbeats(draft: Draft): void {
   const { state } = draft;

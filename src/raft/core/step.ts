@@ -21,7 +21,7 @@ import { advanceMembershipChange, receiveMembershipChange } from './membership-c
 import { isRequest, type Message, type Request, type TimeoutNowResponse } from './messages.ts';
 import { receiveProposals } from './proposals.ts';
 import { receiveReads } from './reads.ts';
-import { receiveLogRead, receiveLostRequest } from './replication.ts';
+import { announceCommit, receiveLogRead, receiveLostRequest } from './replication.ts';
 import { receiveFollowerResponse } from './replication-responses.ts';
 import { becomeFollower } from './roles.ts';
 import { installSnapshot, receiveSnapshotSaved } from './snapshots.ts';
@@ -54,6 +54,8 @@ function dispatch(draft: Draft, input: Input): void {
       return receiveProposals(draft, input.proposals);
     case 'readIndex':
       return receiveReads(draft, input.readIds);
+    case 'announceCommit':
+      return announceCommit(draft);
     case 'persisted':
       return receivePersisted(draft, input.sequence);
     case 'diskProgressed':
