@@ -30,6 +30,7 @@ export { type ApplyFunction, type CreateServerOptions, createServer } from './no
 export { type HttpTransportOptions, httpPeer, httpTransport, localPeer } from './node/http-transport.ts';
 export type { LeaderTask } from './node/leadership.ts';
 export { LocalHub } from './node/local-hub.ts';
+export type { MachineWatches } from './node/machine-watches.ts';
 export { type MachineNode, type RaftNode, startNode } from './node/start-node.ts';
 export type { StartNodeOptions } from './node/start-options.ts';
 export type { CoreEvent, Role } from './raft/core/effects.ts';

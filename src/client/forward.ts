@@ -12,9 +12,10 @@ import { type ExchangeRequest, type ExchangeResult, sendExchange } from '../net/
 import { openPool } from '../net/http/open-pool.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
-import type { LogIndex, NodeId } from '../raft/model/brands.ts';
+import { systemClock } from '../raft/clock.ts';
+import { type LogIndex, type NodeId, nodeId } from '../raft/model/brands.ts';
 import type { Timeouts } from '../raft/model/timing.ts';
-import type { Forwarder } from '../raft/ports.ts';
+import type { Clock, Forwarder } from '../raft/ports.ts';
 import type {
   ClientCommand,
   CommandResult,
@@ -37,6 +38,7 @@ import {
   fitsOnOneLine,
   parseCommandsResponse,
 } from './protocol/command-lines.ts';
+import { CallBatcher } from './transport/call-batcher.ts';
 import { parseNodeError } from './transport/response-outcome.ts';
 import { verifyResponse } from './transport/verify-response.ts';
 
@@ -47,13 +49,14 @@ export interface HttpForwarderOptions {
   readonly clusterId: string;
   readonly credentials: Credentials | undefined;
   readonly timeouts: Pick<Timeouts, 'peerSilenceMs' | 'requestMs'>;
+  readonly clock?: Clock;
   /** Replaces the HTTP transport. The simulator sets it. */
   readonly exchange?: (url: string, request: ExchangeRequest) => Promise<ExchangeResult>;
 }
 
 /** `timeoutMs` defaults to `Timeouts.requestMs`. */
 type ForwardRequest = Pick<ExchangeRequest, 'path' | 'body' | 'signal' | 'truncatesResponse'> &
-  Partial<Pick<ExchangeRequest, 'headers' | 'timeoutMs'>>;
+  Partial<Pick<ExchangeRequest, 'headers' | 'timeoutMs' | 'responseBytesMax'>>;
 
 type ReceivedResponse = Extract<ExchangeResult, { readonly type: 'answered' }>;
 
@@ -61,9 +64,16 @@ type ReceivedResponse = Extract<ExchangeResult, { readonly type: 'answered' }>;
 export class HttpForwarder implements Forwarder {
   readonly #options: HttpForwarderOptions;
   readonly #pools = new Map<string, Pool>();
+  readonly #batcher: CallBatcher;
 
   constructor(options: HttpForwarderOptions) {
     this.#options = options;
+    this.#batcher = new CallBatcher(
+      // Many calls may share a signal, and Node warns about more than ten listeners.
+      (leader, request, signal) =>
+        this.#post(nodeId(leader), { ...request, signal: signal && AbortSignal.any([signal]) }),
+      options.clock ?? systemClock,
+    );
   }
 
   /**
@@ -88,6 +98,19 @@ export class HttpForwarder implements Forwarder {
         : toCommandOutcomeError(`The leader ${leader}`, failure);
     if (results.length === 0) throw error;
     return { results, failure: error };
+  }
+
+  /** Errors: those of `commands`. */
+  async batchCommand(
+    leader: NodeId,
+    { command, place }: ClientCommand,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<CommandResult> {
+    // Calls with equal timeouts share a timer, so drop the fractions.
+    const call = { server: leader, body: command, place, timeoutMs: Math.ceil(timeoutMs), signal };
+    const { headers, body } = requireCommandResponse(leader, await this.#batcher.send(call, /* goesAlone */ false));
+    return parseCommandResponse(headers, body);
   }
 
   async #forwardCommand(leader: NodeId, request: ClientCommand, signal: AbortSignal): Promise<CommandResult> {
@@ -131,13 +154,7 @@ export class HttpForwarder implements Forwarder {
   }
 
   async #postCommands(leader: NodeId, request: ForwardRequest): Promise<ReceivedResponse> {
-    const exchange = await this.#post(leader, request);
-    if (exchange.type === 'failed') {
-      if (!exchange.sent) throw createLeaderUnreachableError(leader, exchange.reason);
-      throw createOutcomeUnknownError(`The leader ${leader} did not answer: ${exchange.reason}.`);
-    }
-    if (exchange.status === 200) return exchange;
-    throw toCommandOutcomeError(`The leader ${leader}`, parseNodeError(exchange.body));
+    return requireCommandResponse(leader, await this.#post(leader, request));
   }
 
   async #postAdminRequest(leader: NodeId, path: string, json: unknown, signal: AbortSignal): Promise<Uint8Array> {
@@ -168,6 +185,7 @@ export class HttpForwarder implements Forwarder {
     const { requestMs } = this.#options.timeouts;
     const exchange = await send(url, {
       timeoutMs: requestMs,
+      responseBytesMax: RESPONSE_BYTES_MAX,
       ...request,
       method: 'POST',
       headers: {
@@ -178,7 +196,6 @@ export class HttpForwarder implements Forwarder {
         [HEADERS.roleChecked]: '1',
         'content-type': 'application/octet-stream',
       },
-      responseBytesMax: RESPONSE_BYTES_MAX,
     });
     const sent = { path: request.path, signal: request.signal, getRemainingMs: () => requestMs };
     return verifyResponse(this.#options.clusterId, sent, exchange, (probe) => send(url, probe));
@@ -192,6 +209,15 @@ export class HttpForwarder implements Forwarder {
     this.#pools.set(url, pool);
     return pool;
   }
+}
+
+function requireCommandResponse(leader: NodeId, exchange: ExchangeResult): ReceivedResponse {
+  if (exchange.type === 'failed') {
+    if (!exchange.sent) throw createLeaderUnreachableError(leader, exchange.reason);
+    throw createOutcomeUnknownError(`The leader ${leader} did not answer: ${exchange.reason}.`);
+  }
+  if (exchange.status === 200) return exchange;
+  throw toCommandOutcomeError(`The leader ${leader}`, parseNodeError(exchange.body));
 }
 
 function buildCommandHeaders({ place, caller }: ClientCommand): Readonly<Record<string, string>> {

@@ -8,7 +8,7 @@ import { RaftError, toRaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS, SESSION_ATTEMPT_TIMEOUT_MS } from '../lib/limits.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import type { Server } from '../raft/server.ts';
-import type { CommandResult } from '../raft/service.ts';
+import { type CommandResult, LOCAL, type QueryWatch, type RequestOptions } from '../raft/service.ts';
 
 /** Sends calls to the node in this process, with the session and the retries of a client, but without HTTP. */
 export class LocalCaller implements CallTransport {
@@ -45,19 +45,53 @@ export class LocalCaller implements CallTransport {
   }
 
   async query(query: Uint8Array | string, options: QueryOptions = {}): Promise<Uint8Array> {
-    const { consistency = 'linearizable' } = options;
     const deadline = this.#startCall(options);
     try {
-      return await retryUntilDone<Uint8Array>('read', deadline, () =>
-        this.#requireServer()
-          .query(toBytes(query), consistency, toRequestOptions(deadline, deadline.getRemainingMs()))
-          .then(
-            (value) => ({ type: 'done', value }) as const,
-            (error: unknown) => classifyReadError(toRaftError(error)),
-          ),
+      return await this.#retryRead(deadline, (server, limits) =>
+        options.consistency === 'stale'
+          ? server.query(toBytes(query), 'stale', limits)
+          : server[LOCAL].query(toBytes(query), limits),
       );
     } finally {
       this.#finishCall();
+    }
+  }
+
+  /** Yields each new result of a query, until one of `signals` aborts or the node is asked to stop. */
+  async *watch<Result>(
+    query: Uint8Array,
+    decode: (response: Uint8Array) => Result,
+    signals: AbortSignal[],
+    timeoutMs = CLIENT_TIMEOUT_MS,
+  ): AsyncGenerator<Result, void> {
+    if (this.#drainController !== undefined) throw createStoppedError(this.#stopReason);
+    const signal = AbortSignal.any(signals);
+    let watch: QueryWatch | undefined;
+    let response: Uint8Array | undefined;
+    const close = () => watch?.close();
+    signal.addEventListener('abort', close);
+    try {
+      // Keep using `signals`: a combined signal does not keep its sources, such as a timeout, from being collected.
+      while (!signals.some(({ aborted }) => aborted)) {
+        if (watch === undefined) {
+          const deadline = new Deadline(timeoutMs, signal);
+          watch = await this.#retryRead(deadline, (server, limits) => server[LOCAL].watch(query, limits));
+          continue;
+        }
+        const next = await watch.next(response).catch(ignoreStopping);
+        // If the server has stopped to replace damaged data, the watch continues on the next one.
+        if (next === undefined) watch = undefined;
+        else {
+          response = next;
+          yield decode(next);
+        }
+      }
+    } catch (error) {
+      const isStopRequested = this.#drainController !== undefined && this.#stopReason === null;
+      if (!signal.aborted && !isStopRequested) throw error;
+    } finally {
+      signal.removeEventListener('abort', close);
+      close();
     }
   }
 
@@ -88,6 +122,17 @@ export class LocalCaller implements CallTransport {
     if (--this.#pendingCount === 0) this.#drainController?.abort();
   }
 
+  #retryRead<T>(deadline: Deadline, read: (server: Server, limits: RequestOptions) => Promise<T>): Promise<T> {
+    return retryUntilDone<T>('read', deadline, async () => {
+      const server = this.#requireServer();
+      try {
+        return { type: 'done', value: await read(server, toRequestOptions(deadline, deadline.getRemainingMs())) };
+      } catch (error) {
+        return classifyReadError(toRaftError(error));
+      }
+    });
+  }
+
   async #attemptCommand(
     command: Uint8Array,
     attempts: CommandAttempts,
@@ -98,7 +143,7 @@ export class LocalCaller implements CallTransport {
     if (session === undefined) {
       try {
         // Use a read index: this node's applied index may lag, and a session opened at an old index may be expired.
-        const index = await server.readIndex(toRequestOptions(deadline, deadline.getRemainingMs()));
+        const index = await server[LOCAL].readIndex(toRequestOptions(deadline, deadline.getRemainingMs()));
         this.#session ??= new ClientSession(index);
         session = this.#session;
       } catch (error) {
@@ -108,13 +153,17 @@ export class LocalCaller implements CallTransport {
     const place = (await attempts.reserveSequences(session, deadline, /* count */ 1)).getPlace();
     const options = { ...toRequestOptions(deadline, attempts.startAttempt(deadline)), place };
     try {
-      return { type: 'done', value: await server.command(command, options) };
+      return { type: 'done', value: await server[LOCAL].command(command, options) };
     } catch (error) {
       const outcome = classifyCommandError('This node', toRaftError(error));
       if (outcome === undefined) throw error;
       return outcome;
     }
   }
+}
+
+function ignoreStopping(error: unknown): undefined {
+  if (toRaftError(error).code !== 'stopping') throw error;
 }
 
 function toRequestOptions({ signal }: Deadline, remainingMs: number) {

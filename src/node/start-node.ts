@@ -16,6 +16,7 @@ import type { ServiceStatus } from '../raft/service.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
 import { Leadership, type LeaderTask } from './leadership.ts';
 import { LocalCaller } from './local-caller.ts';
+import { createMachineWatches, type MachineWatches } from './machine-watches.ts';
 import type { NodeOptions, RunningNode } from './open-node.ts';
 import { chooseOwnUrl, upgradeScheme } from './own-address.ts';
 import { runNode } from './run-node.ts';
@@ -46,7 +47,13 @@ export interface RaftNode {
 }
 
 /** A node that runs a machine from `defineMachine`. */
-export interface MachineNode<Commands, Queries> extends RaftNode, MachineCaller<Commands, Queries> {}
+export interface MachineNode<Commands, Queries> extends RaftNode, MachineCaller<Commands, Queries> {
+  /**
+   * Yields the linearizable result of a query, and then its newest result after each change. Ends when the signal
+   * aborts, or after `stop`. Errors: those of a query; `no-leader` if the node stays cut off; `stopping` if it fails.
+   */
+  readonly watch: MachineWatches<Queries>;
+}
 
 /**
  * Starts a node as `raft node run` does: it bootstraps or joins a cluster, and replaces damaged data by itself.
@@ -105,6 +112,7 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
   };
   return {
     ...(machineType.definition && createMachineCaller(machineType.definition, caller)),
+    ...(machineType.definition && { watch: createMachineWatches(machineType.definition, caller) }),
     id: settings.id,
     url,
     get isLeader() {

@@ -12,7 +12,14 @@ import type { Member, PeerAddress, VoterGroups } from './model/configuration.ts'
 import type { Entry } from './model/entry.ts';
 import type { Snapshot, SnapshotInfo } from './model/snapshot.ts';
 import type { Timeouts } from './model/timing.ts';
-import type { ClientCommand, MembershipRequest, MembershipResult, SeriesResult, TransferResult } from './service.ts';
+import type {
+  ClientCommand,
+  CommandResult,
+  MembershipRequest,
+  MembershipResult,
+  SeriesResult,
+  TransferResult,
+} from './service.ts';
 import type { LinkStats } from './stats.ts';
 
 /** The durable log and hard state of one node. */
@@ -326,6 +333,13 @@ export interface Forwarder {
    * result may cover only a prefix of them. Commands of a session have consecutive sequence numbers.
    */
   commands(leader: NodeId, commands: readonly ClientCommand[], signal: AbortSignal): Promise<SeriesResult>;
+  /** Forwards a command that has a session and no caller, in one request with others that start at the same time. */
+  batchCommand?(
+    leader: NodeId,
+    command: ClientCommand,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<CommandResult>;
   query(leader: NodeId, query: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
   /** See `RaftService.readIndex`. */
   readIndex(leader: NodeId, signal: AbortSignal): Promise<LogIndex>;

@@ -25,6 +25,7 @@ import type {
   CommandOptions,
   CommandResult,
   Consistency,
+  LocalService,
   LogPage,
   MembershipRequest,
   MembershipResult,
@@ -41,7 +42,7 @@ import type {
   UpgradeResult,
   Watch,
 } from './service.ts';
-import { READ_TYPED } from './service.ts';
+import { LOCAL, READ_TYPED } from './service.ts';
 import type { ChangeSelector } from './state-machine.ts';
 import type { ServiceStats } from './stats.ts';
 
@@ -169,6 +170,11 @@ export class Server implements RaftService {
   /** Internal, for the HTTP routes. Runs a query without encoding it as bytes, unless it must be forwarded. */
   [READ_TYPED]<Result>(query: TypedQuery<Result>, options: RequestOptions): Promise<Result> {
     return this.#requireRunning().requests.readTyped(query, options);
+  }
+
+  /** Internal, for `startNode`. */
+  get [LOCAL](): LocalService {
+    return this.#requireRunning().localCalls;
   }
 
   async readIndex(options: RequestOptions = {}): Promise<LogIndex> {

@@ -51,6 +51,30 @@ export interface TypedQuery<Result> {
 /** The key of the `RaftService` method that runs a `TypedQuery`. It is a symbol because the method is internal. */
 export const READ_TYPED = Symbol('read typed');
 
+/** The key of a server's `LocalService`. It is a symbol because the service is internal. */
+export const LOCAL = Symbol('local');
+
+/** What a node offers to the program that embeds it. The errors are those of `RaftService`. */
+export interface LocalService {
+  /** A follower forwards the concurrent commands of a session in batches. Can throw synchronously. */
+  command(command: Uint8Array, options: CommandOptions): Promise<CommandResult>;
+  /** Runs a linearizable query on this node's state, unless the node is far behind. */
+  query(query: Uint8Array, options: RequestOptions): Promise<Uint8Array>;
+  /** The calls of one event loop turn share a request to the leader. */
+  readIndex(options: RequestOptions): Promise<LogIndex>;
+  /** Watches the result of a query, which must be text. The first result is linearizable. */
+  watch(query: Uint8Array, options: RequestOptions): Promise<QueryWatch>;
+}
+
+export interface QueryWatch {
+  /**
+   * Returns the newest result once it differs from `previous`, or undefined after `close`. Calls must not overlap.
+   * Errors: `no-leader` if the node stays cut off, `stopping`, and those of the query.
+   */
+  next(previous?: Uint8Array): Promise<Uint8Array | undefined>;
+  close(): void;
+}
+
 /** The interface of a running node, which `Server` implements. */
 export interface RaftService {
   readonly id: NodeId;

@@ -56,7 +56,7 @@ function listUnexportedTypes(): readonly string[] {
     if (OPAQUE_TYPES.has(owner.name)) return;
     if (ts.isHeritageClause(node) && node.token === ts.SyntaxKind.ImplementsKeyword) return;
     // These symbols are not exported, so users cannot call the methods.
-    if (ts.isClassElement(node) && ['[ATTACH]', '[READ_TYPED]'].includes(node.name?.getText() ?? '')) return;
+    if (ts.isClassElement(node) && ['[ATTACH]', '[LOCAL]', '[READ_TYPED]'].includes(node.name?.getText() ?? '')) return;
     const symbol = ts.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined;
     const type = symbol && resolve(symbol);
     if (type !== undefined && isOurNamedType(type) && !reached.has(type)) {

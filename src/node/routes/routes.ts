@@ -107,7 +107,7 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
     createCommandsRoute(service, toOptions),
     ...createAdministrationRoutes(service, toOptionsWithSignal),
     createGetRoute(PATHS.snapshot, 'read', (request) => handleSnapshot(service, toOptionsWithSignal(request))),
-    // A follower fetches the leader's read index here, so that its snapshot includes every acknowledged command.
+    // A follower fetches the leader's read index here, so that its snapshots and queries reflect every acknowledged command.
     {
       method: 'POST',
       path: PATHS.readIndex,

@@ -28,7 +28,7 @@ import type { Applier } from './applier.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 import type { CoreDriver } from './core-driver.ts';
 import { identifyMembers, validateMembershipRequest } from './membership.ts';
-import type { PendingRequests } from './pending-requests.ts';
+import { createCommandOutcomeUnknownError, type PendingRequests } from './pending-requests.ts';
 import { createChangeRejectionError, getLeaderHint } from './rejection-errors.ts';
 import type { SharedReads } from './shared-reads.ts';
 import {
@@ -57,6 +57,11 @@ export interface ClientRequestsDeps {
 
 /** While leadership changes, a request waits for the next leader for at most this many election timeouts. */
 const LEADER_WAIT_ELECTION_TIMEOUTS = 2;
+
+interface SubmitOptions extends CommandOptions {
+  /** Whether a follower may forward the command in one request with others of its session. */
+  readonly isBatched?: boolean;
+}
 
 /** The state that the attempts of one request share across leader changes. */
 interface RetryState {
@@ -91,7 +96,7 @@ export class ClientRequests {
    * Applies one command, with a fast path on the leader. Not `async`, which would cost 10% more memory per command.
    * It can therefore throw synchronously, which `Server.command` turns into a rejected promise.
    */
-  submitCommand(rawCommand: Uint8Array, options: CommandOptions): Promise<CommandResult> {
+  submitCommand(rawCommand: Uint8Array, options: SubmitOptions): Promise<CommandResult> {
     const { place, caller, forwarded } = options;
     validateClientCommand(rawCommand, place);
     const { clusterLevel, machine, machineService } = this.#deps;
@@ -213,7 +218,7 @@ export class ClientRequests {
   /** Implements `RaftService.readIndex`. */
   async readIndex(options: RequestOptions): Promise<LogIndex> {
     const { forward } = this.#deps.connection;
-    return await this.#retryAcrossLeaderChange(options, (limits) =>
+    const index = await this.#retryAcrossLeaderChange(options, (limits) =>
       this.#runOrForward(
         options,
         limits,
@@ -222,6 +227,9 @@ export class ClientRequests {
           this.#forwardUntilLeaderChanges(leader, signal, (abortSignal) => forward.readIndex(leader, abortSignal)),
       ),
     );
+    // The follower now waits to apply this index, and would otherwise learn of its commit with the next heartbeat.
+    if (options.forwarded === true) this.#deps.driver.enqueue({ type: 'announceCommit' });
+    return index;
   }
 
   /** Implements `RaftService.snapshot`. */
@@ -356,11 +364,12 @@ export class ClientRequests {
   /** Retries with the next leader if the commands were not accepted. Rejects if the first command fails. */
   #sendToLeader(
     commands: readonly ClientCommand[],
-    options: RequestOptions,
+    options: SubmitOptions,
     retryState: RetryState,
   ): Promise<SeriesResult> {
     const firstCommand = requirePresent(commands[0], 'first command');
     const attempt = (limits: WaitLimits) =>
+      (options.isBatched === true ? this.#tryForwardInBatch(firstCommand, limits) : undefined) ??
       this.#runOrForward<SeriesResult>(
         options,
         limits,
@@ -375,6 +384,30 @@ export class ClientRequests {
         },
       );
     return this.#retryAcrossLeaderChange(options, attempt, retryState);
+  }
+
+  /**
+   * Returns undefined unless the command can join a batch to another node. Rejects at a leader change, like
+   * `#forwardUntilLeaderChanges`, but leaves the request running: abort signals would cost more than the command.
+   */
+  #tryForwardInBatch(command: ClientCommand, { timeoutMs, signal }: WaitLimits): Promise<SeriesResult> | undefined {
+    const { core, connection } = this.#deps;
+    const target = core.leaderId;
+    if (target === null || target === core.options.id || command.place === undefined) return undefined;
+    const response = connection.forward.batchCommand?.(target, command, timeoutMs, signal);
+    if (response === undefined) return undefined;
+    return new Promise((resolve, reject) => {
+      const rejectIfLeaderChanged = (): void => {
+        if (core.leaderId === null || core.leaderId === target) return;
+        reject(
+          createNewLeaderError(core, createCommandOutcomeUnknownError('got no response before the leader changed')),
+        );
+      };
+      this.#leaderChangeListeners.add(rejectIfLeaderChanged);
+      void response
+        .then((result) => resolve({ results: [result] }), reject)
+        .then(() => this.#leaderChangeListeners.delete(rejectIfLeaderChanged));
+    });
   }
 
   #runOrForward<T>(
@@ -406,9 +439,7 @@ export class ClientRequests {
     try {
       return await send(AbortSignal.any([signal, leaderChanged.signal]));
     } catch (error) {
-      if (!leaderChanged.signal.aborted) throw error;
-      const leader = getLeaderHint(core);
-      throw new RaftError('not-leader', 'Another node is the leader now.', { cause: error, ...(leader && { leader }) });
+      throw leaderChanged.signal.aborted ? createNewLeaderError(core, error) : error;
     } finally {
       this.#leaderChangeListeners.delete(abortIfLeaderChanged);
     }
@@ -459,6 +490,11 @@ export class ClientRequests {
       this.#leaderChangeListeners.add(wakeUp);
     });
   }
+}
+
+function createNewLeaderError(core: CoreState, cause: unknown): RaftError {
+  const leader = getLeaderHint(core);
+  return new RaftError('not-leader', 'Another node is the leader now.', { cause, ...(leader && { leader }) });
 }
 
 function getFirstResult({ results }: SeriesResult): CommandResult {

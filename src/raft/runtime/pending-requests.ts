@@ -151,7 +151,7 @@ function createCommitTimeoutError(timeoutPhrase: string): RaftError {
   return createCommandOutcomeUnknownError(`was not committed ${timeoutPhrase}`);
 }
 
-function createCommandOutcomeUnknownError(problem: string): RaftError {
+export function createCommandOutcomeUnknownError(problem: string): RaftError {
   return new RaftError('outcome-unknown', `The command ${problem}. It may be committed later.`, {
     suggestions: ['Check whether it was applied before you retry it.'],
   });

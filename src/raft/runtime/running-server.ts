@@ -22,6 +22,7 @@ import { Applier, type ApplierHandlers, createInitialPosition } from './applier.
 import { ClientRequests } from './client-requests.ts';
 import { ClusterLevel } from './cluster-level.ts';
 import { type Backpressure, CoreDriver, type DriverHandlers } from './core-driver.ts';
+import { LocalCalls } from './local/local-calls.ts';
 import { DiskCheck } from './maintenance/disk-check.ts';
 import { FileCheck } from './maintenance/file-check.ts';
 import { LogMaintenance } from './maintenance/log-maintenance.ts';
@@ -60,6 +61,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly core: CoreState;
   readonly requests: ClientRequests;
   readonly machineService: MachineService;
+  readonly localCalls: LocalCalls;
   readonly watches: Watches;
   readonly clusterLevel: ClusterLevel;
   readonly #deps: RunningServerDeps;
@@ -105,6 +107,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       sharedReads: this.#sharedReads,
       stateBytesMax: this.#stateBytesMax,
     });
+    this.localCalls = new LocalCalls({ ...sharedDeps, requests: this.requests });
     this.watches = new Watches({
       ...sharedDeps,
       machine: options.machine,
@@ -163,6 +166,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#applier.stop();
     this.#snapshotter.stop();
     this.watches.stop();
+    this.localCalls.stop();
     this.machineService.stop();
     const writeOutcome = await this.#driver.stop(Math.max(STOP_WRITE_TIMEOUT_MS, options.timing.electionTimeoutMsMax));
     await connection.transport.stop();
@@ -294,6 +298,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
 
   onBatchApplied(): void {
     this.watches.wake();
+    this.localCalls.onBatchApplied();
     this.machineService.progressed();
     this.#snapshotter.takeIfDue();
     if (this.#applier.lastApplied === this.core.termStartIndex) void this.clusterLevel.raiseIfNewCluster();

@@ -1,0 +1,41 @@
+import type { CallOptions } from '../client/client-types.ts';
+import { readTimeoutMs } from '../lib/number-option.ts';
+import type { HandlerInput, UntypedDefinition } from '../raft/defined/definition.ts';
+import { decodeResponse, encodeCall } from '../raft/defined/protocol.ts';
+import type { LocalCaller } from './local-caller.ts';
+
+/** The queries of a machine as streams of results. `timeoutMs` limits the wait for the first result. */
+export type MachineWatches<Queries> = {
+  readonly [Name in keyof Queries]: Queries[Name] extends (...parameters: never) => infer Result
+    ? undefined extends HandlerInput<Queries[Name]>
+      ? (input?: HandlerInput<Queries[Name]>, options?: CallOptions) => AsyncGenerator<Result, void>
+      : (input: HandlerInput<Queries[Name]>, options?: CallOptions) => AsyncGenerator<Result, void>
+    : never;
+};
+
+export function createMachineWatches(
+  { name: machine, queries = {} }: Pick<UntypedDefinition, 'name' | 'queries'>,
+  caller: LocalCaller,
+): MachineWatches<object> {
+  return Object.fromEntries(
+    Object.keys(queries).map((name) => [
+      name,
+      (input: unknown, options?: CallOptions) => watchQuery(caller, encodeCall(machine, name, input), options),
+    ]),
+  );
+}
+
+function watchQuery(caller: LocalCaller, query: Uint8Array, options?: CallOptions): AsyncGenerator<unknown, void> {
+  const timeoutMs = readTimeoutMs('timeoutMs', options?.timeoutMs);
+  const ended = new AbortController();
+  const signals = options?.signal === undefined ? [ended.signal] : [ended.signal, options.signal];
+  const results = caller.watch(query, decodeResponse, signals, timeoutMs);
+  // A generator queues `return` and `throw` behind a pending `next`, which may wait forever. Streams call them so.
+  const endBefore =
+    <Value, Result>(method: (value: Value) => Result) =>
+    (value: Value) => {
+      ended.abort();
+      return method.call(results, value);
+    };
+  return Object.assign(results, { return: endBefore(results.return), throw: endBefore(results.throw) });
+}
