@@ -1,10 +1,12 @@
 // The output of `raft log undelete`.
 
+import { findEncryptionKey } from '../../inspect/etcd/kubernetes/decode-object.ts';
 import type { Deletion, DeletionHistory } from '../../inspect/etcd/undelete/deletions.ts';
 import { formatObjectName } from '../../inspect/etcd/undelete/object-key.ts';
 import type { UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
 import { GENERAL_REMARKS, REMARKS, type Remark } from '../../inspect/etcd/undelete/remarks.ts';
 import { readObject } from '../../inspect/etcd/undelete/stored-object.ts';
+import { getStoredValue } from '../../inspect/etcd/undelete/transactions.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
@@ -70,12 +72,18 @@ const NAMES_MAX = 3;
 /** Pods and ReplicaSets are many, and their generated names say little, so they come last. */
 const rankName = ({ object }: Deletion) => Number(object?.resource === 'pods' || object?.resource === 'replicasets');
 
+function describeEncryptionKeys(deletions: readonly Deletion[]): string {
+  const labels = new Set(deletions.map((each) => findEncryptionKey(getStoredValue(each))?.label));
+  return `They need the ${[...labels].join(' and the ')}.`;
+}
+
 export function renderPlan({ format, written, remarks, files, commands }: UndeletePlan): string {
   const lines = Object.entries(REMARKS).flatMap(([code, text]) => {
     const deletions = (remarks.get(code as Remark) ?? []).toSorted((a, b) => rankName(a) - rankName(b));
     const rest = deletions.length > NAMES_MAX ? [`and ${deletions.length - NAMES_MAX} more`] : [];
     const names = [...deletions.slice(0, NAMES_MAX).map(formatName), ...rest].join(', ');
     const [heading = '', ...advice] = text.split('\n');
+    if (code === 'encrypted' || code === 'still-encrypted') advice.push(describeEncryptionKeys(deletions));
     return names === '' ? [] : [heading.replace('%', () => names), ...advice.map((line) => `  ${line}`)];
   });
   if (files.length > 0) {

@@ -6,6 +6,7 @@ import { createTimeFlag, describeTimeFlags } from '../../cli/flags/time-flag.ts'
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { chooseInstalledLog } from '../../cli/log/choose-log.ts';
+import { encryptionFlag, loadKeyring } from '../../cli/log/encryption-flag.ts';
 import { LogCommand } from '../../cli/log/log-command.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import type { UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
@@ -62,6 +63,7 @@ cluster is modified.`;
       helpValue: 'FILE',
     }),
     secrets: Flags.boolean({ description: 'Also write Kubernetes Secrets.' }),
+    ...encryptionFlag,
     ...backupFlag,
     ...walDirFlag,
   };
@@ -74,6 +76,7 @@ cluster is modified.`;
     if (output !== undefined && !isChosen && since === undefined)
       throw createUsageError('Choose what to write: KIND/NAME, a key, --namespace, --prefix or --since.');
     if (output === '-') throw createUsageError('--output needs a file name.');
+    const keyring = await loadKeyring(flags);
     const log =
       args.log ?? (await chooseInstalledLog({ command: 'raft log undelete', program: 'etcd', flags, note: this.note }));
     const { location } = await this.requirePast(log, flags);
@@ -84,14 +87,17 @@ cluster is modified.`;
       });
     this.note(describeTimeFlags({ since, until }));
     const { listUnmatchedNames, readSelected, selectListed } = await import('../../inspect/etcd/undelete/select.ts');
-    const { planUndelete } = await import('../../inspect/etcd/undelete/plan.ts');
+    const { listNeedingKeys, planUndelete } = await import('../../inspect/etcd/undelete/plan.ts');
     const { formatColumns, listDeletions, renderPlan } = await import('../../cli/log/undelete-lines.ts');
     const { openDeletions } = await import('../../inspect/etcd/undelete/open-deletions.ts');
     const { openMember } = await import('../../inspect/etcd/member.ts');
     const member = openMember(location);
     const { history, selected } = await withThroughputBar('Replaying', async ({ update }) => {
       const progress = await createLogProgress(location, update);
-      return await readSelected(await openDeletions(source, member, request, { progress }), request);
+      return await readSelected(
+        await openDeletions(source, member, request, { progress, decrypt: keyring?.decrypt }),
+        request,
+      );
     });
     await this.checkSources(location);
     this.note(history.note);
@@ -118,6 +124,7 @@ cluster is modified.`;
       });
     }
     const plan = planUndelete(history, selected, { ...request, output });
+    keyring?.throwIfEncrypted(listNeedingKeys(plan, flags.secrets));
     await writeFiles(plan);
     this.printResult(toJsonPlan(plan), () => renderPlan(plan));
     if (plan.files.length === 0) throw new RaftError('answered-no', `Nothing is left to write to ${output}.`);

@@ -33,6 +33,9 @@ export interface ForeignChange extends NamespacedKey {
   describe(mask?: ValueMask): ChangeDescription;
 }
 
+/** Returns the plaintext of a key's value, or the value itself if it is not encrypted or cannot be decrypted. */
+export type Decrypt = (key: string, value: Uint8Array) => Uint8Array;
+
 /** A description of a change, in the terms that the system's operators use. */
 export interface ChangeDescription {
   /** The main text, such as `phase: Pending -> Running`. */

@@ -73,6 +73,14 @@ export function decodeEnvelope(value: Uint8Array): { apiVersion: string; kind: s
     : undefined;
 }
 
+/** Names the key that has encrypted a value, such as `aescbc key "key1"`. Undefined if the value is not encrypted. */
+export function findEncryptionKey(value: Uint8Array | undefined): { label: string; isInKms: boolean } | undefined {
+  if (value === undefined || !startsWith(value, ENCRYPTED_PREFIX)) return undefined;
+  const [provider, , name = ''] = decodeUtf8(value.subarray(ENCRYPTED_PREFIX.length, 300)).split(':');
+  const isInKms = provider === 'kms';
+  return { label: isInKms ? `KMS provider "${name}"` : `${provider} key "${name}"`, isInKms };
+}
+
 /** Follows the rules of Go's encoding/json. No struct in the table contains itself, so the recursion is bounded. */
 class StructDecoder {
   readonly unknownFields: StoredObject['unknownFields'][number][] = [];

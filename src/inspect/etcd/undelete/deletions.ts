@@ -5,7 +5,7 @@
 import { toBytes } from '../../../lib/bytes.ts';
 import { LogTimes } from '../../log/foreign/log-times.ts';
 import type { ReplayedEntry, ReplayReadOptions, ReplaySource } from '../../log/replay/log-replay.ts';
-import type { ForeignChange, ForeignEffect } from '../../model/foreign-replay.ts';
+import type { Decrypt, ForeignChange, ForeignEffect } from '../../model/foreign-replay.ts';
 import type { KeyStateItem } from '../../model/key-state.ts';
 import { decodeEtcdRequest } from '../format/request.ts';
 import { decodeObjectMetadata } from '../kubernetes/find-writer.ts';
@@ -16,6 +16,8 @@ export interface Deletion {
   readonly object: ObjectKey | undefined;
   /** The value before the deletion of the key or of its container began. Undefined if unknown or not requested. */
   readonly value: Uint8Array | undefined;
+  /** The bytes that etcd stored, if `value` has been decrypted. */
+  readonly ciphertext?: Uint8Array | undefined;
   /** The last known value. Controllers keep writing to an object that is terminating. */
   readonly lastValue: Uint8Array | undefined;
   readonly isValueKnown: boolean;
@@ -47,6 +49,7 @@ export interface DeletionHistory {
 
 interface Version {
   readonly value: Uint8Array | undefined;
+  readonly ciphertext: Uint8Array | undefined;
   readonly uid: string | undefined;
   readonly revision: number | undefined;
   /** The position since which unknown changes may have replaced this version. */
@@ -76,15 +79,19 @@ export type KeyChange = Pick<
 /** Finds the deletions, with the values of the keys that `needsValue` selects. */
 export type DeletionReader = (needsValue: (key: string) => boolean) => Promise<DeletionHistory>;
 
+export interface DeletionOptions extends ReplayReadOptions {
+  readonly decrypt?: Decrypt | undefined;
+}
+
 /** Replays the history once. Only the value of an object shows that it is terminating. */
 export async function readDeletions(
   source: ReplaySource,
   needsValue: (key: string) => boolean,
-  options: ReplayReadOptions = {},
+  { decrypt, ...options }: DeletionOptions = {},
 ): Promise<DeletionHistory> {
   const request = { needsRestoredItems: true, includesSavedRevisions: true, includesAllKeys: true };
   const replay = await source.replay({ ...options, ...request, goal: 'changes', needsValue });
-  const tracker = new DeletionTracker(needsValue);
+  const tracker = new DeletionTracker(needsValue, decrypt);
   for await (const batch of replay.batches)
     for (const entry of batch) tracker.add(toStep(entry as ReplayedEntry<ForeignEffect>));
   const { note, startIndex, indexesAfterGaps } = replay.gaps;
@@ -109,14 +116,16 @@ function toStep({ frame, effect, restored, followsGap }: ReplayedEntry<ForeignEf
 
 export class DeletionTracker {
   readonly #keepsValue: (key: string) => boolean;
+  readonly #decrypt: Decrypt | undefined;
   readonly #versions = new Map<string, Version>();
   readonly #deletions: Deletion[] = [];
   readonly #times = new LogTimes();
   #position = 0;
   #hasSeenTerminating = false;
 
-  constructor(keepsValue: (key: string) => boolean) {
+  constructor(keepsValue: (key: string) => boolean, decrypt?: Decrypt) {
     this.#keepsValue = keepsValue;
+    this.#decrypt = decrypt;
   }
 
   add({ changes, revision, time, isLeaseExpiry, restored, followsGap }: HistoryStep): void {
@@ -176,7 +185,8 @@ export class DeletionTracker {
 
   #put(key: string, bytes: Uint8Array, revision: number | undefined, uncertainSince?: number): void {
     if (isTransientKey(key)) return;
-    const value = this.#keepsValue(key) ? bytes : undefined;
+    const value = this.#keepsValue(key) ? (this.#decrypt?.(key, bytes) ?? bytes) : undefined;
+    const ciphertext = value === undefined || value === bytes ? undefined : bytes;
     const { uid, deletedAt = 0 } = (value && decodeObjectMetadata(value)) ?? {};
     // In a gap, another object may have taken the key.
     const previous = this.#versions.get(key)?.uid === uid ? this.#versions.get(key) : undefined;
@@ -185,7 +195,7 @@ export class DeletionTracker {
     this.#hasSeenTerminating ||= start !== undefined;
     const intact = start || this.#isInTerminatingContainer(key) ? (previous?.intact ?? previous) : undefined;
     const isAssumed = uncertainSince !== undefined && this.#versions.get(key)?.isAssumed !== false;
-    this.#versions.set(key, { value, uid, revision, uncertainSince, isAssumed, intact, start });
+    this.#versions.set(key, { value, ciphertext, uid, revision, uncertainSince, isAssumed, intact, start });
   }
 
   /** Without the previous version, the write that began the deletion may be an earlier one than this. */
@@ -208,6 +218,7 @@ export class DeletionTracker {
       key,
       object: parseObjectKey(key),
       value: version?.value,
+      ciphertext: version?.ciphertext,
       lastValue: last?.value,
       isValueKnown: version !== undefined,
       isPossiblyOutdated: version?.uncertainSince !== undefined,

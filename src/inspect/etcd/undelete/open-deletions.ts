@@ -6,7 +6,8 @@ import { readBoltMeta } from '../../../logfmt/containers/bbolt-pages.ts';
 import { readAhead } from '../../../logfmt/read-ahead.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import { runFileParser } from '../../log/foreign/server-files.ts';
-import type { ReplayReadOptions, ReplaySource } from '../../log/replay/log-replay.ts';
+import type { ReplaySource } from '../../log/replay/log-replay.ts';
+import type { Decrypt } from '../../model/foreign-replay.ts';
 import { hashKey } from '../../model/key-table.ts';
 import { createUnreadableFileError } from '../database-file.ts';
 import { findResourcePrefix } from '../format/describe-entry.ts';
@@ -17,7 +18,13 @@ import { findKubernetesWriteTimeMs } from '../kubernetes/describe-object.ts';
 import { decodeObjectMetadata } from '../kubernetes/find-writer.ts';
 import type { EtcdMember } from '../member.ts';
 import { decodeKeyText } from '../store/effects.ts';
-import { type DeletionReader, DeletionTracker, type KeyChange, readDeletions } from './deletions.ts';
+import {
+  type DeletionOptions,
+  type DeletionReader,
+  DeletionTracker,
+  type KeyChange,
+  readDeletions,
+} from './deletions.ts';
 import { isContainerKey, isTransientKey, parseObjectKey } from './object-key.ts';
 import { isNeededIfExisting, type UndeleteRequest } from './select.ts';
 
@@ -42,16 +49,23 @@ export async function openDeletions(
   source: ReplaySource,
   member: EtcdMember,
   request: UndeleteRequest,
-  options: ReplayReadOptions,
+  options: DeletionOptions,
 ): Promise<DeletionReader> {
-  return (await openSavedDeletions(member, request)) ?? ((needsValue) => readDeletions(source, needsValue, options));
+  return (
+    (await openSavedDeletions(member, request, options.decrypt)) ??
+    ((needsValue) => readDeletions(source, needsValue, options))
+  );
 }
 
 /** Returns undefined unless the member is a single sound database or backup. */
-async function openSavedDeletions(member: EtcdMember, request: UndeleteRequest): Promise<DeletionReader | undefined> {
+async function openSavedDeletions(
+  member: EtcdMember,
+  request: UndeleteRequest,
+  decrypt: Decrypt = (_, value) => value,
+): Promise<DeletionReader | undefined> {
   const { log, database, backups } = member;
   if (log !== undefined || backups.length > 0) return undefined;
-  const readIndex = (isNeeded: KeyTest) => database.read((contents) => indexRecords(contents, isNeeded));
+  const readIndex = (isNeeded: KeyTest) => database.read((contents) => indexRecords(contents, isNeeded, decrypt));
   const isNeeded = (key: string) => isNeededIfExisting(key, request);
   const first = await readIndex(isNeeded);
   // The objects in a terminating container count as deleted, and their records can precede the one that shows it.
@@ -62,7 +76,7 @@ async function openSavedDeletions(member: EtcdMember, request: UndeleteRequest):
   if (index === undefined || (await member.judgeDatabase()).trust !== 'sound') return undefined;
   return async (needsValue) => {
     const history = await runFileParser(database.path, function* () {
-      const tracker = yield* readAhead(trackRecords(index, needsValue));
+      const tracker = yield* readAhead(trackRecords(index, needsValue, decrypt));
       return (yield* readBoltMeta())?.transactionId === index.transactionId ? tracker.finish() : undefined;
     });
     if (history === undefined) throw createUnreadableFileError(database.name);
@@ -70,7 +84,11 @@ async function openSavedDeletions(member: EtcdMember, request: UndeleteRequest):
   };
 }
 
-function* indexRecords({ firstRevision, readRecords }: EtcdDatabase, isNeeded: KeyTest): ReadSteps<RecordIndex> {
+function* indexRecords(
+  { firstRevision, readRecords }: EtcdDatabase,
+  isNeeded: KeyTest,
+  decrypt: Decrypt,
+): ReadSteps<RecordIndex> {
   const offsets: number[] = [];
   const lengths: number[] = [];
   // Hashes take less memory than keys. A collision only selects one more key.
@@ -83,7 +101,7 @@ function* indexRecords({ firstRevision, readRecords }: EtcdDatabase, isNeeded: K
   const lastRevision = yield* readRecords(({ revision, subRevision, key: binaryKey, stored, offset, bytes }) => {
     const key = decodeKeyText(binaryKey);
     if (subRevision === 0 && revision > firstRevision) {
-      const timeMs = stored && mayShowTime(key) ? findKubernetesWriteTimeMs(stored.value) : undefined;
+      const timeMs = stored && mayShowTime(key) ? findKubernetesWriteTimeMs(decrypt(key, stored.value)) : undefined;
       if (timeMs !== undefined) timesMsByRevision.set(revision, timeMs);
       if (stored === undefined) leaseExpiries.add(revision);
     }
@@ -94,7 +112,8 @@ function* indexRecords({ firstRevision, readRecords }: EtcdDatabase, isNeeded: K
     hashes.push(hashKey(key));
     if (stored === undefined ? isTransientKey(key) : !isNeeded(key)) return;
     selectedHashes.add(hashes.at(-1));
-    if (stored && isContainerKey(key) && decodeObjectMetadata(stored.value)?.deletedAt) terminatingContainers.add(key);
+    if (stored && isContainerKey(key) && decodeObjectMetadata(decrypt(key, stored.value))?.deletedAt)
+      terminatingContainers.add(key);
     else terminatingContainers.delete(key);
   });
   const isSelected = (_: number, position: number) => selectedHashes.has(hashes[position]);
@@ -115,8 +134,8 @@ function mayShowTime(key: string): boolean {
   return /\/(?:leases|events)\//.test(key) || findResourcePrefix(key) === undefined;
 }
 
-function* trackRecords(index: RecordIndex, needsValue: KeyTest): ReadSteps<DeletionTracker> {
-  const tracker = new DeletionTracker(needsValue);
+function* trackRecords(index: RecordIndex, needsValue: KeyTest, decrypt: Decrypt): ReadSteps<DeletionTracker> {
+  const tracker = new DeletionTracker(needsValue, decrypt);
   const values = new Map<BinaryKey, Uint8Array>();
   const apply = ({ key: binaryKey, stored }: KeyRecord): KeyChange => {
     const [key, before = null] = [decodeKeyText(binaryKey), values.get(binaryKey)];

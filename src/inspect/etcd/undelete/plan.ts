@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { JsonObject } from '../../../lib/json.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { isKubernetesSecret } from '../format/secrets.ts';
+import { findEncryptionKey } from '../kubernetes/decode-object.ts';
 import { formatYamlDocument, quoteYamlString } from '../kubernetes/to-yaml.ts';
 import type { Deletion, DeletionHistory } from './deletions.ts';
 import { buildManifest, hasDuplicateEntries, rankForApply } from './manifest.ts';
@@ -20,7 +21,7 @@ import {
   isRecreatedByController,
   readObject,
 } from './stored-object.ts';
-import { formatTransactions } from './transactions.ts';
+import { formatTransactions, getStoredValue } from './transactions.ts';
 
 export interface UndeletePlan {
   readonly format: 'kubectl' | 'etcdctl';
@@ -55,6 +56,7 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
     }
     plan.written.push(deletion);
     if (!chosenSet.has(deletion)) addRemark(plan, 'needed', deletion);
+    if (isRaw && findEncryptionKey(getStoredValue(deletion))) addRemark(plan, 'still-encrypted', deletion);
     if (deletion.isPossiblyOutdated) addRemark(plan, 'possibly-outdated', deletion);
     if (deletion.mayNeverHaveExisted) addRemark(plan, 'possibly-never-existed', deletion);
     for (const key of isRaw ? [] : listRequiredKeys(deletion)) {
@@ -72,6 +74,14 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
     addManifests(plan, history, request.output);
   }
   return plan;
+}
+
+/** Lists the deletions that the user wants written, and whose keys an EncryptionConfiguration should have. */
+export function listNeedingKeys({ written, remarks }: UndeletePlan, includesSecrets: boolean): readonly Deletion[] {
+  return [...written, ...(remarks.get('encrypted') ?? [])].filter(
+    ({ key, value }) =>
+      value && !findEncryptionKey(value)?.isInKms && (includesSecrets || !isKubernetesSecret(key, value)),
+  );
 }
 
 function addRemark({ remarks }: UndeletePlan, code: Remark, deletion: Deletion): void {

@@ -12,7 +12,9 @@ export const REMARKS = {
     'Left out: %.\nThey were deleted before their namespace or CRD. To write them too, add --since TIME, such as 1h.',
   'needs-secrets': 'Left out: %.\nTo write Secrets, add --secrets.',
   encrypted:
-    'Left out: %.\nThey are encrypted. If the API server still has the key, put them into etcd last: repeat this\ncommand with their --prefix, such as /registry/secrets/, and another --output.',
+    'Left out: %.\nThey are encrypted. To write them, use --secrets and --encryption-config FILE, the file of the API server.\nWith a KMS, only the ciphertext can be restored, and Kubernetes may delete it again or fail to read it.\nFor that, repeat this command with their --prefix, such as /registry/secrets/, and another --output.',
+  'still-encrypted':
+    'Still encrypted: %.\nPut them into etcd last. Kubernetes deletes them again if their owner or service account has a new UID.\nIf the API server no longer has the key, listing their kind fails until you remove them with etcdctl del.\nUnless the key is in a KMS, select them by name or --namespace instead, with --encryption-config FILE.',
   undecodable: 'Left out: %.\nraft cannot write them for kubectl. To write them for etcdctl, use --prefix.',
   'unknown-value': 'Left out: %.\nTheir values are unknown. Add a backup from before the deletion: --backup FILE.',
   'binary-key': 'Left out: %.\nTheir keys are not UTF-8. Read them with etcdctl from a restored backup.',

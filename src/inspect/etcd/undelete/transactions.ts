@@ -13,7 +13,7 @@ export function formatTransactions(deletions: readonly Deletion[], path: string)
   const batches: Deletion[][] = [];
   let batchBytes = 0;
   for (const deletion of deletions) {
-    const bytes = 2 * Buffer.byteLength(deletion.key) + (deletion.value?.length ?? 0);
+    const bytes = 2 * Buffer.byteLength(deletion.key) + getStoredValue(deletion).length;
     if (batches.length === 0 || batches.at(-1)?.length === OPERATIONS_MAX || batchBytes + bytes > BYTES_MAX) {
       batches.push([]);
       batchBytes = 0;
@@ -25,7 +25,7 @@ export function formatTransactions(deletions: readonly Deletion[], path: string)
     for (const batch of batches) {
       const conditions = batch.map(({ key }) => `create(${quoteBytes(encodeUtf8(key))}) = "0"\n`);
       const puts = batch.map(
-        ({ key, value = EMPTY_BYTES }) => `put -- ${quoteBytes(encodeUtf8(key))} ${quoteBytes(value)}\n`,
+        (each) => `put -- ${quoteBytes(encodeUtf8(each.key))} ${quoteBytes(getStoredValue(each))}\n`,
       );
       yield `${conditions.join('')}\n${puts.join('')}\n\n`;
     }
@@ -36,6 +36,11 @@ export function formatTransactions(deletions: readonly Deletion[], path: string)
       ? `etcdctl txn < ${quoteShellArg(path)}`
       : `awk -v txn='etcdctl txn' '{ print | txn } /^$/ && ++n % 3 == 0 { close(txn) }' < ${quoteShellArg(path)}`;
   return { chunks: formatBatches(), command };
+}
+
+/** A value that was encrypted at rest must not go back into etcd as plaintext. */
+export function getStoredValue({ ciphertext, value }: Deletion): Uint8Array {
+  return ciphertext ?? value ?? EMPTY_BYTES;
 }
 
 /** Quotes bytes as a string of Go, in printable ASCII. */
