@@ -1,5 +1,6 @@
 // The errors of `raft log blame` that suggest what the user may have meant.
 
+import { RootFinder } from '../../inspect/etcd/kubernetes/key-roots.ts';
 import { readDeletions } from '../../inspect/etcd/undelete/deletions.ts';
 import { hasKubectlName, isContainerKey, parseObjectKey } from '../../inspect/etcd/undelete/object-key.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
@@ -44,13 +45,16 @@ export async function createNoChangeError(
 ): Promise<RaftError> {
   const log = formatLog(logName, flags);
   const source = createLogSource(location);
+  const finder = new RootFinder();
+  const needsValue = (each: string, value?: Uint8Array) => {
+    if (value !== undefined) finder.observe(each, value);
+    return false;
+  };
   // A compaction of etcd keeps the last value of each key. If the state is unknown, the general message is still true.
-  const state = openHistory(location)
-    ? await readStateAt(location, { needsValue: () => false }).catch(() => {})
-    : undefined;
+  const state = openHistory(location) ? await readStateAt(location, { needsValue }).catch(() => {}) : undefined;
   let isKubernetes = false;
   for (const item of state?.items ?? []) {
-    isKubernetes ||= parseObjectKey(item.key) !== undefined;
+    isKubernetes ||= parseObjectKey(item.key, finder.roots) !== undefined;
     if (item.key !== key) continue;
     const message = `"${key}" exists, and was last written at revision ${item.revision}. etcd has compacted its history.`;
     const suggestion = `raft log state ${log} --value ${quoteShellArg(key)}`;
@@ -67,9 +71,9 @@ export async function createNoChangeError(
 
 /** Suggests the existing and deleted Kubernetes objects that have a name such as `deployment/api`, or just `api`. */
 async function suggestObjectKeys(location: LogLocation, log: string, name: string): Promise<readonly string[]> {
-  const { existing, deletions } = await readDeletions(createLogSource(location), isContainerKey);
+  const { existing, deletions, roots } = await readDeletions(createLogSource(location), isContainerKey);
   const keys = [...new Set([...existing.keys(), ...deletions.map(({ key }) => key)])].filter((key) => {
-    const object = parseObjectKey(key);
+    const object = parseObjectKey(key, roots);
     return object !== undefined && (name.includes('/') ? hasKubectlName(object, name) : object.name === name);
   });
   const omittedCount = keys.length - SUGGESTED_KEYS_MAX;

@@ -95,8 +95,11 @@ export interface ForeignClock {
 export interface ForeignReplayOptions {
   /** Whether the replay knows every key: it starts at the first entry with an empty state, or from a saved state. */
   readonly isComplete: boolean;
-  /** Selects the keys whose changes and full values the caller needs. Other long values may be kept as fingerprints. */
-  readonly needsValue: (key: string) => boolean;
+  /**
+   * Selects the keys whose changes and full values the caller needs. Other long values may be kept as fingerprints.
+   * A replay of etcd also passes each value that it is about to store.
+   */
+  readonly needsValue: (key: string, value?: Uint8Array) => boolean;
 }
 
 export function isValueNeeded(item: NamespacedKey, { needsValue }: ForeignReplayOptions): boolean {

@@ -6,6 +6,7 @@ import { quoteValue } from '../../../lib/text/quote.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignMember, ForeignPayload, RequestedChange } from '../../model/foreign-entry.ts';
 import { formatKubernetesValue, summarizeKubernetesValue } from '../kubernetes/describe-object.ts';
+import { findResourcePrefix } from '../kubernetes/key-roots.ts';
 import {
   AlarmRequest,
   AuthPermission,
@@ -238,13 +239,6 @@ function summarizePut(put: ProtoMessage): RequestSummary {
       },
     ],
   };
-}
-
-/** Matches a resource prefix of Kubernetes or OpenShift, such as `/registry/pods/`. Custom resources have an API group. */
-const RESOURCE_PREFIX_PATTERN = /^\/(?:registry|kubernetes\.io|openshift\.io)\/(?:[^/]*\.[^/]*\/)?[^/]+\//;
-
-export function findResourcePrefix(key: string): string | undefined {
-  return RESOURCE_PREFIX_PATTERN.exec(key)?.[0];
 }
 
 function summarizeDelete(deleteRange: ProtoMessage): RequestSummary {

@@ -8,8 +8,8 @@ import type { ObjectMetadata } from '../../model/kubernetes-write.ts';
 import { getKeyPrefix, type PrefixOptions } from '../../model/tally.ts';
 import type { KeyRecord } from '../history/records.ts';
 import { decodeObjectMetadata, findWritingManager, nameProgram } from '../kubernetes/find-writer.ts';
+import { findResourcePrefix, RootFinder } from '../kubernetes/key-roots.ts';
 import { decodeKeyText } from '../store/effects.ts';
-import { findResourcePrefix } from './describe-entry.ts';
 
 /** Counts the records of the `key` bucket, which must be added in the order of their revisions. */
 export class KeyUsageCounter {
@@ -20,6 +20,7 @@ export class KeyUsageCounter {
   readonly #heaviestKeys = new HeavyHitters(STATS_NAMES_MAX);
   /** For each key: the size of its current record, and the number of the program that wrote it. */
   readonly #currentRecords = new KeyTable();
+  readonly #finder = new RootFinder();
   readonly #recentObjects = new Map<string, ObjectMetadata>();
 
   constructor(options: PrefixOptions) {
@@ -28,7 +29,8 @@ export class KeyUsageCounter {
 
   add({ key: binaryKey, stored, bytes }: KeyRecord): void {
     const key = decodeKeyText(binaryKey);
-    const resource = findResourcePrefix(key);
+    if (stored !== undefined) this.#finder.observe(key, stored.value);
+    const resource = findResourcePrefix(key, this.#finder.roots);
     const namespace = resource === undefined ? '' : findNamespace(key, resource);
     const program = this.#programs.getNumber(this.#findProgram(key, stored) ?? '');
     const row = this.#currentRecords.getRow(binaryKey);

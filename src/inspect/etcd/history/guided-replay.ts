@@ -58,13 +58,13 @@ export class GuidedReplay {
   readonly keys: PastKeyStore;
   readonly #lenientReplay: EtcdReplay;
   readonly #present: Present;
-  readonly #needsFullValue: (key: BinaryKey) => boolean;
+  readonly #needsFullValue: (key: BinaryKey, value?: Uint8Array) => boolean;
   /** For each revision from `#firstExpected` on, the sum of the hashes of its changes. */
   readonly #expectedHashes: number[] = [];
   #firstExpected = 0;
   #exactReplay: EtcdReplay | undefined;
 
-  constructor(keys: PastKeyStore, present: Present, needsFullValue: (key: BinaryKey) => boolean) {
+  constructor(keys: PastKeyStore, present: Present, needsFullValue: (key: BinaryKey, value?: Uint8Array) => boolean) {
     this.keys = keys;
     this.#lenientReplay = new EtcdReplay({ keys, permissions: present.permissions });
     this.#present = present;
@@ -85,7 +85,8 @@ export class GuidedReplay {
     const { revision } = this.keys;
     const result = this.#lenientReplay.apply(request);
     let hash = 0;
-    for (const { key, after } of result.changes) hash += hashChange(key, after, this.#needsFullValue(key));
+    for (const { key, after } of result.changes)
+      hash += hashChange(key, after, this.#needsFullValue(key, after?.value));
     if (result.changes.length === 0 || hash === this.#expectedHashes[revision + 1 - this.#firstExpected]) return result;
     for (const { key, before } of result.changes.toReversed()) {
       if (before === undefined) this.keys.delete(key);

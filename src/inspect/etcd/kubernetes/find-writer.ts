@@ -2,12 +2,12 @@
 // ("manager") owns which fields, not who wrote last: a deletion, a binding or the removal of a field leaves no entry.
 // So only the difference between the entries of two versions shows the writer.
 
-import { decodeUtf8 } from '../../../lib/bytes.ts';
+import { decodeUtf8, startsWith } from '../../../lib/bytes.ts';
 import { isRecord, tryParseJson } from '../../../lib/json.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 import type { ManagerEntry, ObjectMetadata } from '../../model/kubernetes-write.ts';
-import { decodeEnvelope, OPEN_BRACE } from './decode-object.ts';
-import { AnyObject, LeaseSpec, ManagedFields, ObjectMeta, Timestamp } from './messages.ts';
+import { decodeEnvelope, OPEN_BRACE, PROTOBUF_PREFIX } from './decode-object.ts';
+import { AnyObject, Envelope, LeaseSpec, ManagedFields, ObjectMeta, Timestamp } from './messages.ts';
 
 /**
  * Returns the entry of the manager that turned `before` into `after`, or undefined if they do not prove one. `before`
@@ -46,6 +46,24 @@ export function decodeObjectMetadata(value: Uint8Array): ObjectMetadata | undefi
   if (envelope === undefined) return undefined;
   const object = new FieldReader(envelope.body);
   return object.readFieldNumber() === AnyObject.metadata ? readProtobufMetadata(object, envelope.kind) : undefined;
+}
+
+/** Whether the deletion of an object has begun. It is fast enough to run for every value. */
+export function isTerminatingObject(value: Uint8Array): boolean {
+  if (value[0] === OPEN_BRACE) {
+    const text = Buffer.from(value.buffer, value.byteOffset, value.length);
+    return text.includes('"deletionTimestamp"') && Boolean(parseJsonMetadata(value)?.deletedAt);
+  }
+  if (!startsWith(value, PROTOBUF_PREFIX)) return false;
+  let reader = new FieldReader(value, PROTOBUF_PREFIX.length);
+  for (const wanted of [Envelope.raw, AnyObject.metadata, ObjectMeta.deletionTimestamp]) {
+    for (let field = reader.readFieldNumber(); field !== wanted; field = reader.readFieldNumber()) {
+      if (field === 0) return false;
+      reader.skip();
+    }
+    reader = reader.readMessage();
+  }
+  return true;
 }
 
 function readProtobufMetadata(object: FieldReader, kind: string): ObjectMetadata {

@@ -9,6 +9,7 @@ import { decodeKeyVersion, REVISION_KEY_BYTES } from '../format/revisions.ts';
 import { decodeRecord, type KeyRecord } from '../history/records.ts';
 import { isDamagedObject } from '../kubernetes/check-object.ts';
 import { PROTOBUF_PREFIX } from '../kubernetes/decode-object.ts';
+import { RootFinder } from '../kubernetes/key-roots.ts';
 import type { RecordCopy, SourceFile, Stretch } from './evidence.ts';
 import { decodePosition, getRevision, isAdjacent, type Position, type Span } from './positions.ts';
 
@@ -33,6 +34,7 @@ export interface KeyLeaf {
 export class LeafDecoder {
   /** Other programs use keys below `/registry/` too, and their values are no objects. */
   isKubernetes = false;
+  readonly #finder = new RootFinder();
   readonly #file: SourceFile;
   /** One string for all records of a key. */
   readonly #keys = new Map<BinaryKey, BinaryKey>();
@@ -102,8 +104,9 @@ export class LeafDecoder {
     this.isKubernetes ||= startsWith(value, PROTOBUF_PREFIX);
     if (place.end > page.intactBytes) return 'unreadable';
     if (isFollowedByForeignBytes(page.bytes, place)) return 'suspect';
+    this.#finder.observe(key, value);
     if (value.length === 0 || !mayBeZeroed(value, page.bytes, place)) return 'plain';
-    const isDamaged = this.isKubernetes ? isDamagedObject(key, value) : undefined;
+    const isDamaged = this.isKubernetes ? isDamagedObject(key, value, this.#finder.roots) : undefined;
     // Each object of Kubernetes in protobuf ends with a zero, so only more than one is a sign of damage.
     if (isDamaged === false && value.at(-2) !== 0 && !hasZeroedSector(value.subarray(0, -1), page.bytes))
       return 'plain';

@@ -12,6 +12,7 @@ import { runFileParser } from '../../log/foreign/server-files.ts';
 import type { OnProgress } from '../../log/progress.ts';
 import { toKeyBytes } from '../format/request.ts';
 import { isDamagedObject } from '../kubernetes/check-object.ts';
+import { RootFinder } from '../kubernetes/key-roots.ts';
 import { formatObjectName, parseObjectKey } from '../undelete/object-key.ts';
 import { encodeRecord, layOutBuckets, REPLACED_LEASE_TTL_SECONDS } from './backup.ts';
 import type { Doubt, KeyVerdict } from './evidence.ts';
@@ -93,14 +94,16 @@ export async function salvage(inputs: readonly Remains[], options: SalvageOption
   for (const { record } of chosen)
     if (record.lease !== 0n && !leases.has(record.lease)) leases.set(record.lease, BigInt(REPLACED_LEASE_TTL_SECONDS));
   const onProgress = beginPhase('Writing');
+  const finder = new RootFinder();
   function* readRecords(): Generator<BoltPair> {
     let doneBytes = 0;
     for (const [i, verdict] of chosen.entries()) {
       const { record } = verdict;
       const value = values.readValue(record);
+      finder.observe(record.key, value);
       // One object that does not decode makes the API server fail to list any of its kind.
       const mayBeDamaged = findings.isKubernetes && record.quality !== 'checksummed';
-      if (mayBeDamaged && isDamagedObject(record.key, value)) unreadable.add(verdict);
+      if (mayBeDamaged && isDamagedObject(record.key, value, finder.roots)) unreadable.add(verdict);
       else yield encodeRecord(record, value);
       doneBytes += value.length;
       onProgress(doneBytes, (doneBytes * chosen.length) / (i + 1));
@@ -113,7 +116,11 @@ export async function salvage(inputs: readonly Remains[], options: SalvageOption
   const isDoubtful = (verdict: KeyVerdict) => verdict.doubts.length > 0 || unreadable.has(verdict);
   const doubtfulKeys = verdicts.filter(isDoubtful).map((verdict) => {
     const doubts = unreadable.has(verdict) ? [...verdict.doubts, 'unreadable' as const] : verdict.doubts;
-    return { ...describeKey(verdict, findings), doubts, kept: !unreadable.has(verdict) && !isDropped(verdict) };
+    return {
+      ...describeKey(verdict, findings, finder.roots),
+      doubts,
+      kept: !unreadable.has(verdict) && !isDropped(verdict),
+    };
   });
   const intact = verdicts.filter((verdict) => !isDoubtful(verdict));
   const exposed = intact.filter(
@@ -124,7 +131,7 @@ export async function salvage(inputs: readonly Remains[], options: SalvageOption
     certainCount: intact.length - exposed.length,
     exposedCount: exposed.length,
     *listExposedKeys() {
-      for (const verdict of exposed) yield describeKey(verdict, findings);
+      for (const verdict of exposed) yield describeKey(verdict, findings, finder.roots);
     },
     uncheckedCount: intact.filter(({ record, isInSeveralFiles }) => record.quality === 'plain' && !isInSeveralFiles)
       .length,
@@ -160,10 +167,11 @@ function summarize({ revision, holes, accounts, accountsRevision = revision, ...
 function describeKey(
   { record }: KeyVerdict,
   { revision: lastRevision }: Findings,
+  roots: readonly string[],
 ): Omit<DoubtfulKey, 'doubts' | 'kept'> {
   const bytes = Buffer.from(toKeyBytes(record.key));
   const key = bytes.toString();
-  const object = parseObjectKey(key);
+  const object = parseObjectKey(key, roots);
   const revision = getRevision(record.position);
   return {
     key,

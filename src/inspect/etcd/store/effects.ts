@@ -11,13 +11,14 @@ import {
 } from '../../model/foreign-replay.ts';
 import type { KeyStateItem } from '../../model/key-state.ts';
 import type { KubernetesWrite } from '../../model/kubernetes-write.ts';
-import { findResourcePrefix, formatEtcdId } from '../format/describe-entry.ts';
+import { formatEtcdId } from '../format/describe-entry.ts';
 import { type BinaryKey, decodeEtcdRequest, toBinaryKey, toKeyBytes } from '../format/request.ts';
 import { EtcdClock, RequestOrigins } from '../format/request-id.ts';
 import { isKubernetesSecret } from '../format/secrets.ts';
 import type { GuidedReplay } from '../history/guided-replay.ts';
 import { describeObjectDiff, summarizeKubernetesValue } from '../kubernetes/describe-object.ts';
 import { decodeObjectMetadata, findWritingManager, nameProgram } from '../kubernetes/find-writer.ts';
+import { findResourcePrefix } from '../kubernetes/key-roots.ts';
 import { maskKubernetesObject } from '../kubernetes/mask-object.ts';
 import { KeyStore, type StoreChange, type StoredKey, UNKNOWN_VALUE } from './key-store.ts';
 import { PartialKeyStore } from './partial-store.ts';
@@ -52,7 +53,7 @@ export class EtcdEffectReplay implements ForeignReplay {
   }
 
   static create({ isComplete, needsValue }: ForeignReplayOptions): EtcdEffectReplay {
-    const needsValueOfKey = (key: BinaryKey) => needsValue(decodeKeyText(key));
+    const needsValueOfKey = (key: BinaryKey, value?: Uint8Array) => needsValue(decodeKeyText(key), value);
     return new EtcdEffectReplay(
       isComplete
         ? new EtcdReplay({ keys: new KeyStore(needsValueOfKey), permissions: new AuthStore() })

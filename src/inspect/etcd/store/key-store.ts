@@ -43,10 +43,10 @@ export class KeyStore {
   readonly #items = new Map<BinaryKey, StoredKey>();
   readonly #sortedKeys = new SortedKeys();
   readonly #keysByLease = new Map<bigint, Set<BinaryKey>>();
-  readonly #needsFullValue: (key: BinaryKey) => boolean;
+  readonly #needsFullValue: (key: BinaryKey, value: Uint8Array) => boolean;
 
   /** `needsFullValue` selects the keys whose values are stored in full. Other long values become a fingerprint. */
-  constructor(needsFullValue: (key: BinaryKey) => boolean = () => true) {
+  constructor(needsFullValue: (key: BinaryKey, value: Uint8Array) => boolean = () => true) {
     this.#needsFullValue = needsFullValue;
   }
 
@@ -82,7 +82,7 @@ export class KeyStore {
     const { target, operator, value, key } = condition;
     const items = this.#listItemsInRange(condition);
     if (target === 'value') {
-      const expected = this.#toStoredForm(value, this.#needsFullValue(key));
+      const expected = this.#toStoredForm(value, this.#needsFullValue(key, value));
       return items.length > 0 && items.every((item) => matchesComparison(compareBytes(item.value, expected), operator));
     }
     return (items.length === 0 ? [NONEXISTENT_KEY_FIELDS] : items).every((item) =>
@@ -99,7 +99,7 @@ export class KeyStore {
 
   put(key: BinaryKey, value: Uint8Array, lease: bigint, revision: number): StoreChange {
     const before = this.#items.get(key);
-    const needsFullValue = this.#needsFullValue(key);
+    const needsFullValue = this.#needsFullValue(key, value);
     const stored = {
       value: !needsFullValue && value === before?.value ? value : this.#toStoredForm(value, needsFullValue),
       createRevision: before?.createRevision ?? revision,

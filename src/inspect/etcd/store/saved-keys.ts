@@ -30,11 +30,11 @@ export interface PastMoment {
  */
 export function* readSavedKeys(
   database: EtcdDatabase,
-  needsValueOf: (key: string) => boolean,
+  needsValueOf: (key: string, value?: Uint8Array) => boolean,
   reread: RereadValue,
   moment?: PastMoment,
 ): ReadSteps<SavedReplay | undefined> {
-  const needsValue = (key: BinaryKey) => needsValueOf(decodeUtf8(toKeyBytes(key)));
+  const needsValue = (key: BinaryKey, value?: Uint8Array) => needsValueOf(decodeUtf8(toKeyBytes(key)), value);
   const { revision = Number.POSITIVE_INFINITY, index, term = 0n } = moment ?? {};
   if (revision < database.firstRevision) return undefined;
   const keys = new PastKeyStore(needsValue);

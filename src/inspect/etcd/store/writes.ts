@@ -2,7 +2,6 @@ import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 import type { EntryWrites, ForeignMember, KeyWrite, LogEntry, WritesExtractor } from '../../model/foreign-entry.ts';
 import type { ObjectMetadata } from '../../model/kubernetes-write.ts';
-import { findResourcePrefix } from '../format/describe-entry.ts';
 import {
   DeleteRangeRequest,
   Header,
@@ -15,6 +14,7 @@ import {
 import { decodeEtcdRequest, decodeNonV3RequestId } from '../format/request.ts';
 import { RequestOrigins } from '../format/request-id.ts';
 import { decodeObjectMetadata, findWritingManager, nameProgram } from '../kubernetes/find-writer.ts';
+import { findResourcePrefix, RootFinder } from '../kubernetes/key-roots.ts';
 
 /**
  * Creates a function that extracts the writes and the client of each etcd entry. The client is the first of these
@@ -25,12 +25,13 @@ export function createEtcdWritesExtractor(members: readonly ForeignMember[]): Wr
   const origins = new RequestOrigins();
   for (const member of members) origins.addMember(member);
   const programs = new ProgramTracker();
+  const finder = new RootFinder();
   let nextIndex = 0n;
   return (entry) => {
     // An entry that is damaged or not selected may have changed any object.
     if (entry.index !== nextIndex) programs.clear();
     nextIndex = entry.index + 1n;
-    const request = new WriteRequestReader(entry.command);
+    const request = new WriteRequestReader(entry.command, finder);
     if (!request.isWrite) return extractFromOtherEntry(entry, origins);
     const client = programs.observe(request) || request.user || describeReceivingMember(origins, request.id);
     return { kind: 'command', client, changes: request.changes };
@@ -92,8 +93,10 @@ class WriteRequestReader {
   user = '';
   id = 0n;
   readonly isWrite: boolean;
+  readonly #finder: RootFinder;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, finder: RootFinder) {
+    this.#finder = finder;
     const request = new FieldReader(bytes);
     let hasOperation = false;
     for (let field = request.readFieldNumber(); field !== 0; field = request.readFieldNumber()) {
@@ -148,8 +151,9 @@ class WriteRequestReader {
       else put.skip();
     }
     this.firstPutValue ??= value;
+    if (value !== undefined) this.#finder.observe(key, value);
     const valueBytes = keepsValue ? undefined : (value?.length ?? 0);
-    this.changes.push({ op: 'put', key, group: findResourcePrefix(key), valueBytes });
+    this.changes.push({ op: 'put', key, group: findResourcePrefix(key, this.#finder.roots), valueBytes });
   }
 
   #readDelete(range: FieldReader): void {
@@ -162,7 +166,9 @@ class WriteRequestReader {
         range.skip();
       }
     }
-    this.changes.push(isRange ? { op: 'delete-range', key } : { op: 'delete', key, group: findResourcePrefix(key) });
+    this.changes.push(
+      isRange ? { op: 'delete-range', key } : { op: 'delete', key, group: findResourcePrefix(key, this.#finder.roots) },
+    );
   }
 }
 

@@ -1,8 +1,10 @@
 // What the key of a Kubernetes object reveals without its value, which may be unknown or encrypted.
 
-import { findResourcePrefix } from '../format/describe-entry.ts';
+import { findResourcePrefix, findRoot } from '../kubernetes/key-roots.ts';
 
 export interface ObjectKey {
+  /** The API server's --etcd-prefix, such as `/registry`. */
+  readonly root: string;
   /** The plural name, such as `deployments`. */
   readonly resource: string;
   /** The API group of a custom resource. The keys of most built-in kinds have none. */
@@ -22,19 +24,21 @@ const RESOURCES_BY_DIRECTORY = new Map([
 ]);
 
 /** Returns undefined if Kubernetes does not store an object under this key. */
-export function parseObjectKey(key: string): ObjectKey | undefined {
-  const prefix = /^\/[^/]+\/services\/(?:specs|endpoints)\//.exec(key)?.[0] ?? findResourcePrefix(key);
-  if (prefix === undefined) return undefined;
-  const [, root, ...directories] = prefix.slice(0, -1).split('/');
+export function parseObjectKey(key: string, roots?: readonly string[]): ObjectKey | undefined {
+  const [ownRoot, resourcePrefix] = [findRoot(key, roots), findResourcePrefix(key, roots)];
+  if (ownRoot === undefined || resourcePrefix === undefined) return undefined;
+  const services = /^\/services\/(?:specs|endpoints)\//.exec(key.slice(ownRoot.length))?.[0];
+  const prefix = services === undefined ? resourcePrefix : ownRoot + services;
+  const directories = prefix.slice(ownRoot.length + 1, -1).split('/');
   const [name = '', namespace] = key.slice(prefix.length).split('/').reverse();
   const resource = RESOURCES_BY_DIRECTORY.get(directories.join('/')) ?? directories.at(-1) ?? '';
   const group = directories.find((directory) => directory.includes('.'));
-  const base = root === 'openshift.io' ? '/kubernetes.io' : `/${root}`;
+  const root = ownRoot === '/openshift.io' ? '/kubernetes.io' : ownRoot;
   const containerKeys = [
-    ...(namespace === undefined ? [] : [`${base}/namespaces/${namespace}`]),
-    ...(group === undefined ? [] : [`${base}/apiextensions.k8s.io/customresourcedefinitions/${resource}.${group}`]),
+    ...(namespace === undefined ? [] : [`${root}/namespaces/${namespace}`]),
+    ...(group === undefined ? [] : [`${root}/apiextensions.k8s.io/customresourcedefinitions/${resource}.${group}`]),
   ];
-  return { resource, group, namespace, name, containerKeys };
+  return { root, resource, group, namespace, name, containerKeys };
 }
 
 /** A custom resource can have the plural `namespaces` too, as those of Azure's Service Bus do. */
@@ -47,9 +51,9 @@ export function isContainer(object: ObjectKey | undefined): boolean {
   return isNamespace(object) || object?.resource === 'customresourcedefinitions';
 }
 
-/** Like `isContainer`, but it rules out most keys without parsing them. */
+/** Whether the key would be that of a container under some root. */
 export function isContainerKey(key: string): boolean {
-  return /\/(?:namespaces|customresourcedefinitions)\//.test(key) && isContainer(parseObjectKey(key));
+  return /\/(?:namespaces|customresourcedefinitions)\/[^/]+$/.test(key);
 }
 
 export function isCustomResource(object: ObjectKey | undefined): boolean {
@@ -62,9 +66,9 @@ const TRANSIENT_RESOURCES = new Set(
   csinodes csistoragecapacities resourceslices`.split(/\s+/),
 );
 
-export function isTransientKey(key: string): boolean {
-  const prefix = findResourcePrefix(key);
-  return prefix !== undefined && TRANSIENT_RESOURCES.has(prefix.slice(prefix.indexOf('/', 1) + 1, -1));
+export function isTransientKey(key: string, roots: readonly string[]): boolean {
+  const prefix = findResourcePrefix(key, roots)?.slice(findRoot(key, roots)?.length);
+  return prefix !== undefined && TRANSIENT_RESOURCES.has(prefix.slice(1, -1));
 }
 
 const RESOURCES_BY_SHORT_NAME = new Map(

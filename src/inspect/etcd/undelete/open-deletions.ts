@@ -6,29 +6,30 @@ import { readBoltMeta } from '../../../logfmt/containers/bbolt-pages.ts';
 import { readAhead } from '../../../logfmt/read-ahead.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import { runFileParser } from '../../log/foreign/server-files.ts';
-import type { ReplaySource } from '../../log/replay/log-replay.ts';
-import type { Decrypt } from '../../model/foreign-replay.ts';
+import type { ReplayReadOptions, ReplaySource } from '../../log/replay/log-replay.ts';
 import { hashKey } from '../../model/key-table.ts';
 import { createUnreadableFileError } from '../database-file.ts';
-import { findResourcePrefix } from '../format/describe-entry.ts';
 import type { BinaryKey } from '../format/request.ts';
 import type { EtcdDatabase, KeyRecord } from '../history/records.ts';
 import { decodeRecordAt, describeCompleteness } from '../history/revision-log.ts';
 import { findKubernetesWriteTimeMs } from '../kubernetes/describe-object.ts';
-import { decodeObjectMetadata } from '../kubernetes/find-writer.ts';
+import { isTerminatingObject } from '../kubernetes/find-writer.ts';
+import { findResourcePrefix, RootFinder } from '../kubernetes/key-roots.ts';
 import type { EtcdMember } from '../member.ts';
 import { decodeKeyText } from '../store/effects.ts';
 import {
-  type DeletionOptions,
   type DeletionReader,
   DeletionTracker,
   type KeyChange,
   readDeletions,
+  type TrackerOptions,
 } from './deletions.ts';
 import { isContainerKey, isTransientKey, parseObjectKey } from './object-key.ts';
 import { isNeededIfExisting, type UndeleteRequest } from './select.ts';
 
 type KeyTest = (key: string) => boolean;
+
+type IndexOptions = TrackerOptions & { readonly finder: RootFinder };
 
 interface RecordIndex {
   /** The offsets are valid only while the file is at this transaction. */
@@ -49,34 +50,39 @@ export async function openDeletions(
   source: ReplaySource,
   member: EtcdMember,
   request: UndeleteRequest,
-  options: DeletionOptions,
+  options: ReplayReadOptions & Pick<TrackerOptions, 'decrypt'>,
 ): Promise<DeletionReader> {
-  return (
-    (await openSavedDeletions(member, request, options.decrypt)) ??
-    ((needsValue) => readDeletions(source, needsValue, options))
-  );
+  const shared = { ...options, finder: new RootFinder() };
+  const saved = await openSavedDeletions(member, request, shared);
+  if (saved !== undefined) return saved;
+  const { trust, report } = await member.judgeDatabase();
+  const databaseEnd = trust === 'sound' && !(await member.mayMixHistories()) ? report : undefined;
+  return (needsValue) => readDeletions(source, needsValue, { ...shared, databaseEnd });
 }
 
 /** Returns undefined unless the member is a single sound database or backup. */
 async function openSavedDeletions(
   member: EtcdMember,
   request: UndeleteRequest,
-  decrypt: Decrypt = (_, value) => value,
+  options: IndexOptions,
 ): Promise<DeletionReader | undefined> {
   const { log, database, backups } = member;
   if (log !== undefined || backups.length > 0) return undefined;
-  const readIndex = (isNeeded: KeyTest) => database.read((contents) => indexRecords(contents, isNeeded, decrypt));
+  const readIndex = (isNeeded: KeyTest) => database.read((contents) => indexRecords(contents, isNeeded, options));
   const isNeeded = (key: string) => isNeededIfExisting(key, request);
   const first = await readIndex(isNeeded);
   // The objects in a terminating container count as deleted, and their records can precede the one that shows it.
   const isTerminating = (key: string) => first?.terminatingContainers.has(key);
   const index = first?.terminatingContainers.size
-    ? await readIndex((key) => isNeeded(key) || parseObjectKey(key)?.containerKeys.some(isTerminating) === true)
+    ? await readIndex(
+        (key) => isNeeded(key) || parseObjectKey(key, options.finder.roots)?.containerKeys.some(isTerminating) === true,
+      )
     : first;
   if (index === undefined || (await member.judgeDatabase()).trust !== 'sound') return undefined;
   return async (needsValue) => {
     const history = await runFileParser(database.path, function* () {
-      const tracker = yield* readAhead(trackRecords(index, needsValue, decrypt));
+      const tracker = new DeletionTracker(needsValue, options);
+      yield* readAhead(trackRecords(index, tracker));
       return (yield* readBoltMeta())?.transactionId === index.transactionId ? tracker.finish() : undefined;
     });
     if (history === undefined) throw createUnreadableFileError(database.name);
@@ -87,7 +93,7 @@ async function openSavedDeletions(
 function* indexRecords(
   { firstRevision, readRecords }: EtcdDatabase,
   isNeeded: KeyTest,
-  decrypt: Decrypt,
+  { decrypt, finder }: IndexOptions,
 ): ReadSteps<RecordIndex> {
   const offsets: number[] = [];
   const lengths: number[] = [];
@@ -100,8 +106,10 @@ function* indexRecords(
   const terminatingContainers = new Set<string>();
   const lastRevision = yield* readRecords(({ revision, subRevision, key: binaryKey, stored, offset, bytes }) => {
     const key = decodeKeyText(binaryKey);
+    const value = stored && (decrypt?.(key, stored.value) ?? stored.value);
+    if (value !== undefined) finder.observe(key, value);
     if (subRevision === 0 && revision > firstRevision) {
-      const timeMs = stored && mayShowTime(key) ? findKubernetesWriteTimeMs(decrypt(key, stored.value)) : undefined;
+      const timeMs = value && mayShowTime(key) ? findKubernetesWriteTimeMs(value) : undefined;
       if (timeMs !== undefined) timesMsByRevision.set(revision, timeMs);
       if (stored === undefined) leaseExpiries.add(revision);
     }
@@ -110,10 +118,10 @@ function* indexRecords(
     offsets.push(offset);
     lengths.push(bytes);
     hashes.push(hashKey(key));
-    if (stored === undefined ? isTransientKey(key) : !isNeeded(key)) return;
+    const isTerminating = value !== undefined && isTerminatingObject(value);
+    if (stored === undefined ? isTransientKey(key, finder.roots) : !isTerminating && !isNeeded(key)) return;
     selectedHashes.add(hashes.at(-1));
-    if (stored && isContainerKey(key) && decodeObjectMetadata(decrypt(key, stored.value))?.deletedAt)
-      terminatingContainers.add(key);
+    if (isTerminating && isContainerKey(key)) terminatingContainers.add(key);
     else terminatingContainers.delete(key);
   });
   const isSelected = (_: number, position: number) => selectedHashes.has(hashes[position]);
@@ -134,13 +142,13 @@ function mayShowTime(key: string): boolean {
   return /\/(?:leases|events)\//.test(key) || findResourcePrefix(key) === undefined;
 }
 
-function* trackRecords(index: RecordIndex, needsValue: KeyTest, decrypt: Decrypt): ReadSteps<DeletionTracker> {
-  const tracker = new DeletionTracker(needsValue, decrypt);
+function* trackRecords(index: RecordIndex, tracker: DeletionTracker): ReadSteps<void> {
   const values = new Map<BinaryKey, Uint8Array>();
   const apply = ({ key: binaryKey, stored }: KeyRecord): KeyChange => {
     const [key, before = null] = [decodeKeyText(binaryKey), values.get(binaryKey)];
     // A view would keep the surrounding pages in memory.
-    if (stored !== undefined) values.set(binaryKey, needsValue(key) ? new Uint8Array(stored.value) : EMPTY_BYTES);
+    if (stored !== undefined)
+      values.set(binaryKey, tracker.screenValue(key, stored.value) ? new Uint8Array(stored.value) : EMPTY_BYTES);
     else values.delete(binaryKey);
     return { key, before, after: values.get(binaryKey) ?? null };
   };
@@ -163,5 +171,4 @@ function* trackRecords(index: RecordIndex, needsValue: KeyTest, decrypt: Decrypt
     const time = timeMs === undefined ? undefined : ({ timeMs, precision: 'about' } as const);
     tracker.add({ changes, revision, time, isLeaseExpiry: index.leaseExpiries.has(revision) });
   }
-  return tracker;
 }
