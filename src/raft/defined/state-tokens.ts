@@ -3,7 +3,7 @@
 // by two paths as one object. See "Defined machines" in docs/internals/format.md.
 
 import { Buffer } from 'node:buffer';
-import { RaftError } from '../../lib/errors.ts';
+import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { classifyObject, formatSpecialNumber, isJsonNumber, type ObjectKind } from './value-json.ts';
 
 /** A JSON primitive, stored as it is, or a tag with an argument, such as `["map",2]`. */
@@ -15,12 +15,27 @@ const HOLE = Symbol('hole');
 /** A `Map` has at most 2^24 entries, and a state may have more objects than that. */
 const IDS_PER_MAP = 2 ** 23;
 
-/** The state must not change until the last token is read. Throws `bad-request` if a value cannot be stored. */
+/** An error shows at most this many steps of a path, and this many characters of a key. */
+const PATH_STEPS_MAX = 20;
+const KEY_LENGTH_MAX = 60;
+
+/** A container whose items are being read. The key and the value of a pair count as one item each. */
+interface Cursor {
+  readonly container: object;
+  readonly items: Iterator<unknown>;
+  position: number;
+}
+
+/**
+ * The state must not change until the last token is read. Throws `bad-request` if a value cannot be stored. The
+ * message begins with the value's path, such as `state.jobs.get(7).run`.
+ */
 export function* generateTokens(state: unknown): Generator<Token, void> {
   const ids = new ObjectIds();
-  const stack: Iterator<unknown>[] = [[state].values()];
-  for (let items = stack.at(-1); items !== undefined; items = stack.at(-1)) {
-    const { done, value } = items.next();
+  const stack: Cursor[] = [{ container: [state], items: [state].values(), position: -1 }];
+  for (let cursor = stack.at(-1); cursor !== undefined; cursor = stack.at(-1)) {
+    const { done, value } = cursor.items.next();
+    cursor.position++;
     if (done === true) stack.pop();
     else if (typeof value === 'string' || typeof value === 'boolean' || value === null) yield value;
     else if (typeof value === 'number') yield isJsonNumber(value) ? value : ['number', formatSpecialNumber(value)];
@@ -29,9 +44,32 @@ export function* generateTokens(state: unknown): Generator<Token, void> {
     else if (value === HOLE) yield ['hole'];
     else {
       const id = ids.findOrAdd(value);
-      yield id === undefined ? openObject(value, classifyObject(value), stack) : ['ref', id];
+      yield id === undefined ? openObject(value, classifyAt(value, stack), stack) : ['ref', id];
     }
   }
+}
+
+function classifyAt(value: NonNullable<unknown>, stack: readonly Cursor[]): ObjectKind {
+  try {
+    return classifyObject(value);
+  } catch (error) {
+    const steps = stack.slice(1).slice(-PATH_STEPS_MAX).map(formatStep);
+    const path = `state${steps.length < stack.length - 1 ? '…' : ''}${steps.join('')}`;
+    throw new RaftError('bad-request', `${path}: ${getErrorMessage(error)}`, { cause: error });
+  }
+}
+
+function formatStep({ container, position }: Cursor): string {
+  const kind = classifyObject(container);
+  if (kind === 'array') return `[${position}]`;
+  if (kind === 'set') return `.values()[${position}]`;
+  const pair = Math.floor(position / 2);
+  if (position % 2 === 0) return `.keys()[${pair}]`;
+  const key = (kind === 'map' ? [...(container as Map<unknown, unknown>).keys()] : Object.keys(container))[pair];
+  if (typeof key === 'object') return `.values()[${pair}]`;
+  const name = String(key).length > KEY_LENGTH_MAX ? `${String(key).slice(0, KEY_LENGTH_MAX)}…` : String(key);
+  if (kind === 'map') return `.get(${typeof key === 'string' ? JSON.stringify(name) : name})`;
+  return /^[A-Za-z_$][\w$]*$/.test(name) ? `.${name}` : `[${JSON.stringify(name)}]`;
 }
 
 /** Numbers the objects in the order of their first appearance, from 0. */
@@ -52,7 +90,7 @@ class ObjectIds {
 }
 
 /** Returns the token of an object, and pushes the items of a container on `stack`. */
-function openObject(value: object, kind: ObjectKind, stack: Iterator<unknown>[]): Token {
+function openObject(value: object, kind: ObjectKind, stack: Cursor[]): Token {
   switch (kind) {
     case 'date':
       return [kind, (value as Date).toJSON()];
@@ -60,18 +98,18 @@ function openObject(value: object, kind: ObjectKind, stack: Iterator<unknown>[])
     case 'buffer':
       return [kind, Buffer.from(value as Uint8Array).toString('base64')];
     case 'array':
-      stack.push(generateSlots(value as unknown[]));
+      stack.push({ container: value, items: generateSlots(value as unknown[]), position: -1 });
       return [kind, (value as unknown[]).length];
     case 'set':
-      stack.push((value as Set<unknown>).values());
+      stack.push({ container: value, items: (value as Set<unknown>).values(), position: -1 });
       return [kind, (value as Set<unknown>).size];
     case 'map':
-      stack.push(generateKeysAndValues(value as Map<unknown, unknown>));
+      stack.push({ container: value, items: generateKeysAndValues(value as Map<unknown, unknown>), position: -1 });
       return [kind, (value as Map<unknown, unknown>).size];
     case 'object':
     case 'dictionary': {
       const keys = Object.keys(value);
-      stack.push(generateProperties(value, keys));
+      stack.push({ container: value, items: generateProperties(value, keys), position: -1 });
       return [kind, keys.length];
     }
   }
