@@ -67,6 +67,11 @@ export class SessionMachine {
     return this.commandSet !== undefined;
   }
 
+  /** False for the machines of this package, whose commands are known to be fast. */
+  get hasUserCode(): boolean {
+    return this.#machine[MACHINE_NAME] === undefined || this.commandSet !== undefined;
+  }
+
   /** Whether a restorable snapshot can be taken now. */
   get canSnapshot(): boolean {
     return this.#format1Sessions === undefined && this.#supportsSnapshots;

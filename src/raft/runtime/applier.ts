@@ -16,6 +16,7 @@ import { Waiters, type WaitLimits } from './waiting.ts';
 /** Entries are applied in batches of at most this size, so that other work is not delayed. */
 const APPLY_BYTES_MAX = 256 * 1024;
 const APPLY_ENTRIES_MAX = 512;
+const APPLY_MS_MAX = 10;
 
 /** The bytes that an entry takes in the log in addition to its command. */
 const ENTRY_OVERHEAD_BYTES = 24;
@@ -66,6 +67,7 @@ export class Applier {
   #position: AppliedPosition;
   #learnerOrigins: LearnerOrigins;
   #appliedBytes = 0;
+  #applyTimeMs = 0;
   #commitIndex: LogIndex;
   #isApplying = false;
   #isStopped = false;
@@ -108,6 +110,11 @@ export class Applier {
   /** The bytes of log applied since this process started. */
   get appliedBytes(): number {
     return this.#appliedBytes;
+  }
+
+  /** The time spent on applying entries to a user's machine since this process started. */
+  get applyTimeMs(): number {
+    return this.#applyTimeMs;
   }
 
   get unappliedCount(): number {
@@ -200,11 +207,17 @@ export class Applier {
   /** Applies one batch of `entries` and returns the remaining ones. */
   #applyBatch(entries: readonly Entry[]): readonly Entry[] {
     let bytes = 0;
+    const startedAtMs = this.#machine.hasUserCode ? this.#clock.nowMs() : undefined;
+    const earlierTimeMs = this.#applyTimeMs;
     for (const [appliedCount, entry] of entries.entries()) {
-      const isBatchFull = appliedCount === APPLY_ENTRIES_MAX || bytes > APPLY_BYTES_MAX;
+      const isBatchFull =
+        appliedCount === APPLY_ENTRIES_MAX ||
+        bytes > APPLY_BYTES_MAX ||
+        this.#applyTimeMs - earlierTimeMs >= APPLY_MS_MAX;
       if (isBatchFull || this.#blockingReaderCount > 0) return entries.slice(appliedCount);
       this.#applyEntry(entry);
       bytes += entry.command.length;
+      if (startedAtMs !== undefined) this.#applyTimeMs = earlierTimeMs + this.#clock.nowMs() - startedAtMs;
     }
     return [];
   }
