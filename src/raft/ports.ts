@@ -78,6 +78,13 @@ export interface SnapshotStore {
 export interface SaveOptions {
   /** Returns how many snapshots to retain, including the new one. Called before older snapshots are deleted. */
   kept(): number;
+  /**
+   * Set for an extra snapshot, which only shortens a restart: it does not count toward `kept`, allows no compaction,
+   * and is deleted by the next snapshot. `logBytes` is the size of the log since the last regular snapshot.
+   */
+  readonly extra?: { readonly logBytes: number };
+  /** Whether a peer is receiving an older snapshot, so that the extra ones must stay for now. */
+  isSending?(): boolean;
   /** Called between two writes, to leave time for other work. */
   readonly pause?: () => Promise<void>;
 }
@@ -107,6 +114,8 @@ export interface RecoveredState {
   readonly commitHint: LogIndex;
   /** The newest snapshot, if there is one. The log may overlap it. */
   readonly snapshot: Snapshot | undefined;
+  /** The `SaveOptions.extra` with which `snapshot` was saved. */
+  readonly extra?: SaveOptions['extra'] | undefined;
   /** The number of starts with this data directory, including this one. Durable before the node sends anything. */
   readonly startCount: number;
   /** Messages about repairs during the start, such as a truncated torn tail and where its bytes were saved. */

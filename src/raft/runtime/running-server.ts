@@ -123,6 +123,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       freeSpace: new FreeSpace(storage, logger),
       logBytesMin: options.snapshotLogBytesMin ?? SNAPSHOT_LOG_BYTES_MIN,
       lastSnapshotBytes: recovered.snapshot?.bytes ?? 0,
+      earlierLogBytes: recovered.extra?.logBytes,
     });
     this.#peerRequests = new PeerRequests({
       ...sharedDeps,
@@ -344,6 +345,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     if (reason === null) {
       await this.#fileCheck.runBeforeStop();
       await this.#logMaintenance.saveCommitHint();
+      await this.#snapshotter.takeFinal();
     }
     try {
       await storage.store.close();

@@ -26,6 +26,7 @@ export const SNAPSHOT_DIRECTORY = 'snapshots';
 const INDEX_DIGITS = 20;
 const SEGMENT_NAME_PATTERN = /^([0-9]{20})\.log$/;
 const SNAPSHOT_NAME_PATTERN = /^([0-9]{20})\.snapshot$/;
+const EXTRA_MARK_PATTERN = /^([0-9]{20})-([0-9]+)\.extra$/;
 const INSTALLING_NAME_PATTERN = /^([0-9]{20})\.installing$/;
 
 export function getSegmentPath(firstIndex: LogIndex): string {
@@ -35,6 +36,22 @@ export function getSegmentPath(firstIndex: LogIndex): string {
 /** `index` is the last log index that the snapshot covers. */
 export function getSnapshotPath(index: LogIndex): string {
   return `${SNAPSHOT_DIRECTORY}/${padIndex(index)}.snapshot`;
+}
+
+/** An empty file that marks the snapshot at `index` as an extra one: see `SaveOptions.extra`. */
+export interface ExtraMark {
+  readonly index: LogIndex;
+  readonly logBytes: number;
+}
+
+export function getExtraMarkPath({ index, logBytes }: ExtraMark): string {
+  return `${SNAPSHOT_DIRECTORY}/${padIndex(index)}-${logBytes}.extra`;
+}
+
+export function parseExtraMark(name: string): ExtraMark | undefined {
+  const match = EXTRA_MARK_PATTERN.exec(name);
+  const index = parseMatchedIndex(match);
+  return index === undefined ? undefined : { index, logBytes: Number(match?.[2]) };
 }
 
 /** Returns the path of a leader's snapshot that is still being received. */

@@ -82,6 +82,7 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
     configurations,
     commitHint: commitIndex,
     snapshot,
+    extra: snapshot && (await snapshots.findExtraMark(snapshot.info.index)),
     warnings,
   };
   const store = new DurableStore({ disk, identity, log, commitHint, peerMemory, outdatedMark, snapshots, lock }, state);

@@ -8,11 +8,14 @@ import type { SavedSnapshot, SaveOptions, SnapshotStore } from '../ports.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import { ROOT_DIRECTORY } from './disk-path.ts';
 import {
+  type ExtraMark,
+  getExtraMarkPath,
   getIncomingSnapshotPath,
   getInstallingSnapshotPath,
   getReceivedSnapshotPath,
   getSnapshotPath,
   isIncomingSnapshot,
+  parseExtraMark,
   parseInstallingName,
   parseSnapshotName,
   SNAPSHOT_DIRECTORY,
@@ -97,12 +100,14 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   async save(info: SnapshotInfo, chunks: Iterable<Uint8Array>, options: SaveOptions): Promise<SavedSnapshot> {
-    const { pause } = options;
+    const { pause, extra } = options;
     return await this.#trackWrite(async () => {
       const temporaryPath = `${getSnapshotPath(info.index)}.new`;
       let fileBytes: number;
       try {
         fileBytes = await this.#writeAndVerify(temporaryPath, encodeSnapshot(info, chunks), pause);
+        if (extra !== undefined)
+          await (await this.#openOrCreate(getExtraMarkPath({ ...extra, index: info.index }))).close();
       } catch (error) {
         // Delete the partial file, which may have filled the disk.
         await this.#disk.unlink(temporaryPath).catch(() => {});
@@ -110,14 +115,13 @@ export class SnapshotFiles implements SnapshotStore {
       }
       await this.#disk.rename(temporaryPath, getSnapshotPath(info.index));
       await this.#disk.fsyncDir(SNAPSHOT_DIRECTORY);
-      // Neither count nor delete newer files. One may be a leader's snapshot that has just been installed, or a damaged
-      // one that was skipped at startup.
-      const indexes = (await this.#listIndexes()).filter((index) => index <= info.index);
-      const retainCount = options.kept();
-      for (const oldIndex of indexes.slice(0, -retainCount)) await this.#disk.unlink(getSnapshotPath(oldIndex));
-      // The log may be compacted through `coveredThrough`, the index of the oldest retained snapshot.
-      return { bytes: fileBytes, coveredThrough: indexes.at(-retainCount) ?? INDEX_ZERO };
+      return { bytes: fileBytes, coveredThrough: await this.#deleteOlder(info.index, options) };
     });
+  }
+
+  async findExtraMark(index: LogIndex): Promise<ExtraMark | undefined> {
+    const names = await this.#disk.list(SNAPSHOT_DIRECTORY);
+    return names.map(parseExtraMark).find((mark) => mark?.index === index);
   }
 
   async receive(index: LogIndex, offset: number, data: Uint8Array): Promise<void> {
@@ -157,6 +161,27 @@ export class SnapshotFiles implements SnapshotStore {
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.allSettled(this.#pendingWrites);
+  }
+
+  /** Deletes the snapshots that the one at `newIndex` supersedes. Returns `SavedSnapshot.coveredThrough`. */
+  async #deleteOlder(newIndex: LogIndex, options: SaveOptions): Promise<LogIndex> {
+    const names = await this.#disk.list(SNAPSHOT_DIRECTORY);
+    const marks = names.flatMap((name) => parseExtraMark(name) ?? []);
+    // Neither count nor delete newer files. One may be a leader's snapshot that has just been installed, or a damaged
+    // one that was skipped at startup.
+    const older = names.flatMap((name) => parseSnapshotName(name) ?? []).filter((index) => index < newIndex);
+    // A mark before a regular snapshot is void: release 0.3.0 ignores marks, and may have compacted the log up to it.
+    const regularCount = older.findLastIndex((index) => marks.every((mark) => mark.index !== index)) + 1;
+    if (options.isSending?.() !== true) {
+      for (const index of older.slice(regularCount)) await this.#disk.unlink(getSnapshotPath(index));
+      for (const mark of marks)
+        if (mark.index !== newIndex || options.extra === undefined) await this.#disk.unlink(getExtraMarkPath(mark));
+    }
+    if (options.extra !== undefined) return INDEX_ZERO;
+    const regular = [...older.slice(0, regularCount), newIndex];
+    const retainCount = options.kept();
+    for (const index of regular.slice(0, -retainCount)) await this.#disk.unlink(getSnapshotPath(index));
+    return regular.at(-retainCount) ?? INDEX_ZERO;
   }
 
   /** Returns the size of the file. */

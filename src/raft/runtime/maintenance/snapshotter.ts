@@ -18,10 +18,17 @@ const RETAINED_SNAPSHOTS = 2;
 const PAUSE_RATIO = 3;
 const PAUSE_MS_MAX = 50;
 
+/** An extra snapshot is due after this much apply time, or later if the state is large and so slow to encode. */
+const EXTRA_APPLY_MS_MIN = 3_000;
+const EXTRA_BYTES_PER_APPLY_MS = 2_000;
+
+/** After an `only` snapshot, no other is retained. For `extra`, see `SaveOptions.extra`. */
+type SnapshotKind = 'regular' | 'only' | 'extra';
+
 export interface SnapshotterDeps {
   readonly core: CoreState;
   readonly driver: Pick<CoreDriver, 'enqueue'>;
-  readonly applier: Pick<Applier, 'appliedBytes' | 'position' | 'copyBlockingSnapshot'>;
+  readonly applier: Pick<Applier, 'appliedBytes' | 'applyTimeMs' | 'position' | 'copyBlockingSnapshot'>;
   readonly machine: Pick<SessionMachine, 'canSnapshot' | 'isSnapshotBlocking' | 'snapshot' | 'stateBytes'>;
   readonly snapshots: SnapshotStore;
   readonly freeSpace: FreeSpace;
@@ -31,6 +38,8 @@ export interface SnapshotterDeps {
   /** The usual minimum of log bytes between two snapshots. A large state raises it, and low disk space lowers it. */
   readonly logBytesMin: number;
   readonly lastSnapshotBytes: number;
+  /** If the node started from an extra snapshot, the bytes of log between the last regular one and that. */
+  readonly earlierLogBytes?: number | undefined;
 }
 
 /**
@@ -38,11 +47,15 @@ export interface SnapshotterDeps {
  *
  * On a small or almost full disk, it takes snapshots more often and retains only one. It keeps a reserve of disk
  * space for the next snapshot and some log growth, because only a snapshot allows log space to be freed.
+ *
+ * A defined machine also gets extra snapshots, so that a restart replays little through code that may have changed.
  */
 export class Snapshotter {
   readonly #deps: SnapshotterDeps;
   #lastSnapshotBytes: number;
-  #appliedBytesAtSnapshot = 0;
+  #appliedBytesAtSnapshot: number;
+  #applyTimeMsAtSnapshot = 0;
+  #isExtraRequested = false;
   /** The index of the last snapshot saved here, which the core learns slightly later. */
   #savedIndex = INDEX_ZERO;
   #isSaving = false;
@@ -56,6 +69,7 @@ export class Snapshotter {
   constructor(deps: SnapshotterDeps) {
     this.#deps = deps;
     this.#lastSnapshotBytes = deps.lastSnapshotBytes;
+    this.#appliedBytesAtSnapshot = -(deps.earlierLogBytes ?? 0);
   }
 
   /**
@@ -110,17 +124,22 @@ export class Snapshotter {
 
   /** Takes a snapshot if one is due. Must not be called while an entry is being applied. */
   takeIfDue(): void {
-    const { core, machine, logBytesMin } = this.#deps;
-    if (this.#isSaving || this.#hasFailed || !machine.canSnapshot) return;
-    if (this.#needsReplacement) return this.#startSnapshot(false);
-    const newLogBytes = this.#getLogBytesSinceSnapshot();
-    if (newLogBytes === 0) return;
-    const intervalBytes = computeSnapshotIntervalBytes(machine.stateBytes ?? this.#lastSnapshotBytes, logBytesMin);
-    // On a tight disk, take the snapshot early: once the new log reaches half of the spare space.
-    const halfSpareBytes = this.spareBytes / 2;
-    if (newLogBytes < Math.min(intervalBytes, halfSpareBytes)) return;
-    if (!this.#hasMembers() || isSendingSnapshot(core)) return;
-    this.#startSnapshot(halfSpareBytes < intervalBytes);
+    if (this.#isSaving || this.#hasFailed || this.#isStopped || !this.#deps.machine.canSnapshot) return;
+    if (this.#needsReplacement) return this.#startSnapshot('regular');
+    const kind = this.#findDueKind();
+    if (kind !== undefined && this.#hasMembers() && !this.#isSending()) this.#startSnapshot(kind);
+  }
+
+  /** Makes an extra snapshot due. May be called while an entry is being applied. */
+  requestExtra(): void {
+    this.#isExtraRequested = true;
+  }
+
+  /** Saves an extra snapshot after `stop`. Never rejects: without the snapshot, the next start replays the log. */
+  async takeFinal(): Promise<void> {
+    if (!this.#deps.machine.isSnapshotBlocking) return;
+    await this.#lastSave;
+    if (this.#hasMembers() && this.#canTakeExtra()) await this.#takeSnapshot('extra');
   }
 
   /** Makes a snapshot due because the newest is damaged or missing, even if a peer was receiving it. */
@@ -137,7 +156,7 @@ export class Snapshotter {
     while (this.#isSaving) await this.#lastSave;
     if (applier.position.index < index || !this.#hasMembers()) throw createError('the node has not caught up yet');
     this.#needsReplacement = true;
-    this.#startSnapshot(false);
+    this.#startSnapshot('regular');
     await this.#lastSave;
     if (this.#needsReplacement) throw createError("no snapshot could be saved: see the node's output");
   }
@@ -152,8 +171,34 @@ export class Snapshotter {
     return this.#deps.applier.position.configuration.configuration.voters.length > 0;
   }
 
-  #startSnapshot(isLowOnSpace: boolean): void {
-    this.#lastSave = this.#takeSnapshot(isLowOnSpace);
+  #isSending(): boolean {
+    return !this.#isStopped && isSendingSnapshot(this.#deps.core);
+  }
+
+  #findDueKind(): SnapshotKind | undefined {
+    const { applier, machine, logBytesMin } = this.#deps;
+    const newLogBytes = this.#getLogBytesSinceSnapshot();
+    if (newLogBytes === 0) return undefined;
+    const intervalBytes = computeSnapshotIntervalBytes(machine.stateBytes ?? this.#lastSnapshotBytes, logBytesMin);
+    // On a tight disk, take the snapshot early: once the new log reaches half of the spare space.
+    const halfSpareBytes = this.spareBytes / 2;
+    if (newLogBytes >= Math.min(intervalBytes, halfSpareBytes))
+      return halfSpareBytes < intervalBytes ? 'only' : 'regular';
+    const intervalMs = Math.max(EXTRA_APPLY_MS_MIN, this.#lastSnapshotBytes / EXTRA_BYTES_PER_APPLY_MS);
+    const isExtraDue = this.#isExtraRequested || applier.applyTimeMs - this.#applyTimeMsAtSnapshot >= intervalMs;
+    return isExtraDue && this.#canTakeExtra() ? 'extra' : undefined;
+  }
+
+  #canTakeExtra(): boolean {
+    const { core, applier, machine } = this.#deps;
+    if (!machine.isSnapshotBlocking) return false;
+    const isNewer = applier.position.index > Math.max(core.snapshot?.index ?? 0, this.#savedIndex);
+    // An extra snapshot frees no log, so it must leave room for the next regular one.
+    return isNewer && this.spareBytes > this.#lastSnapshotBytes + this.#getLogBytesSinceSnapshot();
+  }
+
+  #startSnapshot(kind: SnapshotKind): void {
+    this.#lastSave = this.#takeSnapshot(kind);
   }
 
   /** Returns the index of the snapshot that should be on disk, or zero if the node could not replace it right now. */
@@ -170,10 +215,13 @@ export class Snapshotter {
   }
 
   /** Saves a snapshot of the state as it is at the time of the call. */
-  async #takeSnapshot(isLowOnSpace: boolean): Promise<void> {
-    const { core, applier, machine, clusterId, snapshots, freeSpace, clock, logger, driver } = this.#deps;
+  async #takeSnapshot(kind: SnapshotKind): Promise<void> {
+    const { applier, machine, clusterId, snapshots, freeSpace, clock, logger, driver } = this.#deps;
     const { position, appliedBytes } = applier;
+    const logBytes = this.#getLogBytesSinceSnapshot();
     this.#isSaving = true;
+    this.#isExtraRequested = false;
+    this.#applyTimeMsAtSnapshot = applier.applyTimeMs;
     try {
       const state = machine.snapshot();
       if (state === undefined) return;
@@ -181,13 +229,15 @@ export class Snapshotter {
       const snapshot = { clusterId, ...position };
       const { bytes, coveredThrough } = await snapshots.save(snapshot, chunks, {
         // How many snapshots to retain. A callback, because a peer may start receiving the old snapshot meanwhile.
-        kept: () => (isLowOnSpace && !isSendingSnapshot(core) ? 1 : RETAINED_SNAPSHOTS),
+        kept: () => (kind === 'only' && !this.#isSending() ? 1 : RETAINED_SNAPSHOTS),
+        isSending: () => this.#isSending(),
+        ...(kind === 'extra' ? { extra: { logBytes } } : {}),
         ...(this.#isStopped ? {} : { pause: createPacer(clock) }),
       });
-      this.#needsReplacement = false;
+      if (kind !== 'extra') this.#needsReplacement = false;
       this.#savedIndex = position.index;
       this.#lastSnapshotBytes = bytes;
-      this.#appliedBytesAtSnapshot = appliedBytes;
+      if (kind !== 'extra') this.#appliedBytesAtSnapshot = appliedBytes;
       await freeSpace.measure();
       logger.info(`saved a snapshot at index ${position.index}: ${bytes} bytes`);
       driver.enqueue({ type: 'snapshotSaved', snapshot, coveredThrough });

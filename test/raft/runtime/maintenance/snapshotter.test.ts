@@ -15,7 +15,7 @@ const APPLIED_INDEX = logIndex(9);
 function createSnapshotter(core: CoreState, snapshots: Partial<SnapshotStore>, canSnapshot = true) {
   const logger = { info: vi.fn(), warn: vi.fn() };
   const position = { ...createInitialPosition(core.configuration), index: APPLIED_INDEX };
-  const applier = { appliedBytes: 0, position, copyBlockingSnapshot: unused };
+  const applier = { appliedBytes: 0, applyTimeMs: 0, position, copyBlockingSnapshot: unused };
   const snapshotter = new Snapshotter({
     core,
     driver: { enqueue: () => {} },
