@@ -76,6 +76,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly #fileCheck: FileCheck;
   readonly #scrubber: Scrubber;
   readonly #stateBytesMax: number;
+  #machineVersion: number | undefined;
   #cancelPeriodicTasks: readonly (() => void)[] = [];
 
   constructor(deps: RunningServerDeps) {
@@ -115,6 +116,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       getLeader: () => getLeaderHint(core),
     });
     this.#deps = deps;
+    this.#machineVersion = machine.commandSet?.version;
     this.#driver = driver;
     this.#applier = applier;
     this.#pending = pending;
@@ -294,6 +296,10 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   onEntryApplied(entry: Entry, result: ApplyResult): void {
     this.#deps.recorder.recordAppliedEntry(entry.command.length);
     this.machineService.applied(entry.index);
+    const version = this.#deps.machine.commandSet?.version;
+    // With a snapshot, a restart needs neither the migration nor the previous version's code.
+    if ((version ?? 0) > (this.#machineVersion ?? 0)) this.#snapshotter.requestExtra();
+    this.#machineVersion = version;
     this.#pending.onEntryApplied(entry.index, result);
   }
 
