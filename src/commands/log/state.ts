@@ -69,14 +69,14 @@ defineMachine.`;
     }),
     prefix: Flags.string({ description: 'Show only keys with this prefix.', helpValue: 'PREFIX' }),
     value: Flags.string({
-      description: 'Print only the value of this key, byte for byte.',
+      description: 'Print only the value of this key: byte for byte, unless you add --format.',
       helpValue: 'KEY',
       exclusive: ['prefix', 'json'],
     }),
     format: Flags.option({
       description: 'Print Kubernetes objects as kubectl does.',
       options: ['yaml'] as const,
-      exclusive: ['value', 'json', 'machine'],
+      exclusive: ['json', 'machine'],
     })(),
     ...replayMachineFlag,
     ...backupFlag,
@@ -184,6 +184,7 @@ defineMachine.`;
   }
 
   async #writeValue(item: KeyStateItem, flags: StateFlags): Promise<void> {
+    if (flags.format === 'yaml') return await this.#writeYaml([item], flags);
     const { key, namespace } = item;
     const masker = this.createMasker(flags);
     if (item.isSecret === true && masker.isMaskingOn)
@@ -209,6 +210,7 @@ interface StateFlags extends WalDirFlag {
   readonly dir?: string | undefined;
   readonly prefix?: string | undefined;
   readonly value?: string | undefined;
+  readonly format?: 'yaml' | undefined;
 }
 
 /** A prefix matches the namespace only if it contains all of it, so that `d` does not select everything in `default`. */
