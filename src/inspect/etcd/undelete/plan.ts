@@ -1,45 +1,77 @@
 // Decides what to write for the chosen deletions, and which commands bring it back.
 
 import { isDeepStrictEqual } from 'node:util';
+import { createUsageError } from '../../../lib/errors.ts';
 import type { JsonObject } from '../../../lib/json.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { isKubernetesSecret } from '../format/secrets.ts';
 import { findEncryptionKey } from '../kubernetes/decode-object.ts';
 import { formatYamlDocument, quoteYamlString } from '../kubernetes/to-yaml.ts';
 import type { Deletion, DeletionHistory } from './deletions.ts';
+import { formatRollbackCommand, isHelmRecordKey, listUninstalledReleases, resetReleaseStatus } from './helm.ts';
+import { formatManagersCommand, formatManagersComment } from './managers.ts';
 import { buildManifest, hasDuplicateEntries, rankForApply } from './manifest.ts';
-import { isCustomResource } from './object-key.ts';
+import { isContainer, isCustomResource, type ObjectKey } from './object-key.ts';
 import type { Remark } from './remarks.ts';
-import { chooseLastDeletions, isNamed, type UndeleteRequest } from './select.ts';
+import { chooseLastDeletions, findAmbiguousName, isNamed, type UndeleteRequest } from './select.ts';
 import {
   findBuiltInKind,
   findController,
-  findField,
   findOwners,
+  formatResource,
   hasFinished,
   isPlainDefaultAccount,
   isRecreatedByController,
+  isTerminating,
   readObject,
 } from './stored-object.ts';
 import { formatTransactions, getStoredValue } from './transactions.ts';
+import {
+  findVolumeName,
+  formatRetainCommand,
+  isReclaimed,
+  listVolumesAtRisk,
+  planBinding,
+  readStorage,
+  type Storage,
+} from './volumes.ts';
 
 export interface UndeletePlan {
   readonly format: 'kubectl' | 'etcdctl';
   readonly written: Deletion[];
   readonly remarks: Map<Remark, Deletion[]>;
+  /** The request that acts on a remark. */
+  readonly alternatives: Map<Remark, UndeleteRequest>;
   readonly files: { readonly path: string; readonly chunks: Iterable<string> }[];
   readonly commands: string[];
 }
 
-type PlanRequest = UndeleteRequest & { readonly output: string; readonly secrets?: boolean | undefined };
+type PlanRequest = UndeleteRequest & { readonly output: string };
+
+interface Document {
+  readonly deletion: Deletion;
+  readonly object: JsonObject;
+  readonly manifest: JsonObject;
+  readonly unknownFields: readonly string[];
+}
 
 /** Keys and prefixes are written as they are stored. Otherwise, Kubernetes objects are written for kubectl. */
 export function planUndelete(history: DeletionHistory, selected: readonly Deletion[], request: PlanRequest) {
+  const { name, namespaces } = findAmbiguousName(selected, request.names) ?? {};
+  if (namespaces)
+    throw createUsageError(`Several namespaces had ${name}: ${namespaces.join(', ')}. Add --namespace NAME.`);
   const { chosen, earlier } = chooseLastDeletions(selected, request);
   const isRaw =
     request.prefix !== undefined || chosen.every(({ key, object }) => !object || request.names.includes(key));
   const format = isRaw ? 'etcdctl' : 'kubectl';
-  const plan: UndeletePlan = { format, written: [], remarks: new Map(), files: [], commands: [] };
+  const plan: UndeletePlan = {
+    format,
+    written: [],
+    remarks: new Map(),
+    alternatives: new Map(),
+    files: [],
+    commands: [],
+  };
   for (const deletion of earlier) if (!isRecreatedByController(deletion)) addRemark(plan, 'deleted-earlier', deletion);
   const lastDeletions = new Map(history.deletions.map((each) => [each.key, each]));
   const wanted = new Map(chosen.map((each) => [each.key, each]));
@@ -49,12 +81,14 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
     const existing = history.existing.get(deletion.key);
     // Server-side apply adds the settings to the account that Kubernetes has created in the meantime.
     const isReplaced = existing !== undefined && (isRaw || !isPlainDefaultAccount(readObject(existing.value).object));
-    const omission = isReplaced ? 'exists-again' : findOmission(deletion, request, isRaw);
+    const mayReplace = !isRaw && isNamed(deletion, request.names);
+    const omission = isReplaced && !mayReplace ? 'exists-again' : findOmission(deletion, request, isRaw);
     if (omission !== undefined) {
       addRemark(plan, omission, deletion);
       continue;
     }
     plan.written.push(deletion);
+    if (isReplaced) addRemark(plan, 'overwrites', deletion);
     if (!chosenSet.has(deletion)) addRemark(plan, 'needed', deletion);
     if (isRaw && findEncryptionKey(getStoredValue(deletion))) addRemark(plan, 'still-encrypted', deletion);
     if (deletion.isPossiblyOutdated) addRemark(plan, 'possibly-outdated', deletion);
@@ -65,14 +99,8 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
     }
   }
   if (plan.written.length === 0) return plan;
-  if (isRaw) {
-    const { chunks, command } = formatTransactions(plan.written, request.output);
-    plan.files.push({ path: request.output, chunks });
-    plan.commands.push(command);
-  } else {
-    plan.commands.push(...listWaitCommands(plan.written));
-    addManifests(plan, history, request.output);
-  }
+  if (isRaw) addTransactions(plan, history, request.output);
+  else addManifests(plan, history, request.output);
   return plan;
 }
 
@@ -84,7 +112,7 @@ export function listNeedingKeys({ written, remarks }: UndeletePlan, includesSecr
   );
 }
 
-function addRemark({ remarks }: UndeletePlan, code: Remark, deletion: Deletion): void {
+export function addRemark({ remarks }: UndeletePlan, code: Remark, deletion: Deletion): void {
   if (!remarks.has(code)) remarks.set(code, []);
   remarks.get(code)?.push(deletion);
 }
@@ -96,7 +124,7 @@ function listRequiredKeys(deletion: Deletion): readonly string[] {
 
 function findVolumeKey({ key, object, value }: Deletion): string | undefined {
   if (object?.resource !== 'persistentvolumeclaims') return undefined;
-  const name = findField(readObject(value).object, 'spec', 'volumeName');
+  const name = findVolumeName(readObject(value).object);
   return name === undefined ? undefined : `${key.slice(0, key.indexOf('/', 1))}/persistentvolumes/${name}`;
 }
 
@@ -104,6 +132,9 @@ function findOmission(deletion: Deletion, { names, secrets }: PlanRequest, isRaw
   const { key, value, lastValue } = deletion;
   if (value === undefined) return 'unknown-value';
   const secretOmission = secrets !== true && isKubernetesSecret(key, value) ? 'needs-secrets' : undefined;
+  // One key that still exists would fail the transaction for all others.
+  const isLingering = isTerminating(deletion) && !deletion.container && !isContainer(deletion.object);
+  if (isRaw && isLingering && !names.includes(key)) return 'still-exists';
   // The replay has keys only as text, in which this character replaces the bytes that are not UTF-8.
   if (isRaw) return key.includes('\ufffd') ? 'binary-key' : secretOmission;
   const { object, problem } = readObject(deletion.object && value);
@@ -113,80 +144,139 @@ function findOmission(deletion: Deletion, { names, secrets }: PlanRequest, isRaw
   // An operator would create these with a new password, or with an empty volume.
   const hasData = ['Secret', 'PersistentVolumeClaim'].includes(findBuiltInKind(object) ?? '');
   if (findController(object) !== undefined && !hasData) return 'owned-by-operator';
-  if (isReclaimed(object)) return 'storage-deleted';
+  if (!isTerminating(deletion) && isReclaimed(readObject(lastValue).object)) return 'storage-deleted';
   // A Job that fails while its namespace is terminating has only lost its pods.
   const hasSucceeded = hasFinished(readObject(lastValue).object, ['Complete', 'SuccessCriteriaMet']);
   if (hasSucceeded || hasFinished(object, ['Succeeded', 'Failed', 'FailureTarget'])) return 'finished';
   return deletion.isPossiblyOutdated && findBuiltInKind(object) === 'Job' ? 'possibly-finished' : secretOmission;
 }
 
-function isReclaimed(volume: JsonObject | undefined): boolean {
-  return findField(volume, 'spec', 'persistentVolumeReclaimPolicy') === 'Delete';
+function addTransactions(plan: UndeletePlan, history: DeletionHistory, output: string): void {
+  const { chunks, command } = formatTransactions(plan.written, output);
+  protectVolumes(plan, readStorage(history), plan.written.filter(isTerminating));
+  plan.files.push({ path: output, chunks });
+  plan.commands.push(command);
 }
 
 function addManifests(plan: UndeletePlan, history: DeletionHistory, output: string): void {
-  const documents = plan.written.map((deletion) => {
-    const { object = {}, unknownFields = [] } = readObject(deletion.value);
-    const manifest = buildManifest(object);
-    if (findOwners(object).length > 0) addRemark(plan, 'owner-removed', deletion);
-    if (findBuiltInKind(object) === 'Job') addRemark(plan, 'starts-again', deletion);
-    if (findBuiltInKind(object) === 'Service' && !isDeepStrictEqual(object.spec, manifest.spec))
-      addRemark(plan, 'new-address', deletion);
-    if (isCustomResource(deletion.object) && !isDeepStrictEqual(object.status ?? {}, manifest.status ?? {}))
-      addRemark(plan, 'status-removed', deletion);
-    if (hasDuplicateEntries(manifest)) addRemark(plan, 'duplicate-entries', deletion);
-    if (unknownFields.length > 0) addRemark(plan, 'unknown-fields', deletion);
-    if (!planVolumeBinding(plan, history, deletion)) Reflect.deleteProperty(manifest.spec ?? {}, 'volumeName');
-    const comments = [
-      ...(deletion.isPossiblyOutdated ? ['# Possibly outdated: later changes may be missing from the history.\n'] : []),
-      ...unknownFields.map((path) => `# The field ${quoteYamlString(path)} is missing: raft does not know it.\n`),
-    ];
-    return { manifest, text: `---\n${comments.join('')}${formatYamlDocument(manifest)}` };
-  });
+  const documents = plan.written.map((deletion) => buildDocument(plan, deletion));
   documents.sort((a, b) => rankForApply(a.manifest) - rankForApply(b.manifest));
+  const storage = readStorage(history);
+  const { bindings, replacedClaims } = bindClaims(plan, storage, documents);
+  const terminating = listAwaited(plan, history);
+  const claims = plan.written.filter(({ object }) => object?.resource === 'persistentvolumeclaims');
+  protectVolumes(plan, storage, [...claims, ...terminating]);
+  for (const { object } of replacedClaims)
+    if (object) plan.commands.push(`kubectl delete --wait=false ${formatTarget(object)}`);
+  for (const deletion of terminating) addRemark(plan, 'terminating', deletion);
+  for (const { object } of [...replacedClaims, ...terminating])
+    if (object) plan.commands.push(`kubectl wait --for=delete --timeout=10m ${formatTarget(object)}`);
+  plan.commands.push(...bindings);
+  const rollbacks = reviveReleases(plan, history, documents);
   const definitions = documents.filter(({ manifest }) => findBuiltInKind(manifest) === 'CustomResourceDefinition');
   const others = documents.filter((document) => !definitions.includes(document));
-  const definitionsPath = others.length === 0 ? output : output.replace(/(?:\.ya?ml)?$/, '.crds$&');
-  for (const [path, part] of [[definitionsPath, definitions] as const, [output, others] as const]) {
-    if (part.length === 0) continue;
-    plan.files.push({ path, chunks: part.map(({ text }) => text) });
-    // Any other way to apply overwrites the last-applied-configuration, which breaks the user's next `kubectl apply`.
-    plan.commands.push(`kubectl apply --server-side --field-manager=undelete -f ${quoteShellArg(path)}`);
-    if (part === definitions) plan.commands.push(`kubectl wait --for=condition=established -f ${quoteShellArg(path)}`);
+  if (definitions.length > 0) {
+    const path = others.length === 0 ? output : output.replace(/(?:\.ya?ml)?$/, '.crds$&');
+    addFile(plan, path, definitions);
+    plan.commands.push(`kubectl wait --for=condition=established -f ${quoteShellArg(path)}`);
   }
+  if (others.length > 0) addFile(plan, output, others);
+  plan.commands.push(...rollbacks);
+}
+
+function buildDocument(plan: UndeletePlan, deletion: Deletion): Document {
+  const { object = {}, unknownFields = [] } = readObject(deletion.value);
+  const manifest = buildManifest(object);
+  if (findOwners(object).length > 0) addRemark(plan, 'owner-removed', deletion);
+  if (findBuiltInKind(object) === 'Job') addRemark(plan, 'starts-again', deletion);
+  if (findBuiltInKind(object) === 'Service' && !isDeepStrictEqual(object.spec, manifest.spec))
+    addRemark(plan, 'new-address', deletion);
+  if (hasDuplicateEntries(manifest)) addRemark(plan, 'duplicate-entries', deletion);
+  if (unknownFields.length > 0) addRemark(plan, 'unknown-fields', deletion);
+  // A volume that is set to Retain while it is terminating keeps that policy.
+  if (isReclaimed(object) && (isTerminating(deletion) || !isReclaimed(readObject(deletion.lastValue).object)))
+    Object.assign(manifest.spec as JsonObject, { persistentVolumeReclaimPolicy: 'Retain' });
+  return { deletion, object, manifest, unknownFields };
+}
+
+function addFile(plan: UndeletePlan, path: string, documents: readonly Document[]): void {
+  let hasManagers = false;
+  const chunks = documents.map(({ deletion, object, manifest, unknownFields }) => {
+    const comments = [
+      ...(deletion.isPossiblyOutdated ? ['# Possibly outdated: later changes may be missing from the history.\n'] : []),
+      ...unknownFields.map((field) => `# The field ${quoteYamlString(field)} is missing: raft does not know it.\n`),
+    ];
+    if (isCustomResource(deletion.object) && !isDeepStrictEqual(object.status ?? {}, manifest.status ?? {})) {
+      addRemark(plan, 'status-removed', deletion);
+      comments.push(formatYamlDocument({ 'The status was': object.status }).replace(/.*\n/g, '# $&'));
+    }
+    const managers = formatManagersComment(object, manifest);
+    if (managers === undefined) addRemark(plan, 'managers-lost', deletion);
+    else if (managers !== '') hasManagers = true;
+    return `---\n${comments.join('')}${formatYamlDocument(manifest)}${managers ?? ''}`;
+  });
+  plan.files.push({ path, chunks });
+  const force = plan.remarks.has('overwrites') ? ' --force-conflicts' : '';
+  // Any other way to apply overwrites the last-applied-configuration, which breaks the user's next `kubectl apply`.
+  plan.commands.push(`kubectl apply --server-side --field-manager=undelete${force} -f ${quoteShellArg(path)}`);
+  if (hasManagers) plan.commands.push(formatManagersCommand(path));
 }
 
 /** What is applied to a terminating object is deleted with it. Waiting for a container covers its contents. */
-function listWaitCommands(written: readonly Deletion[]): readonly string[] {
-  const terminating = new Set(written.filter(({ end }) => !Number.isFinite(end)));
-  return [...terminating].flatMap(({ object, container }) => {
-    if (object === undefined || (container !== undefined && terminating.has(container))) return [];
-    const { resource, group, name, namespace } = object;
-    const target = [`${resource}${group ? `.${group}` : ''}/${name}`, ...(namespace ? ['-n', namespace] : [])];
-    return `kubectl wait --for=delete --timeout=10m ${target.map(quoteShellArg).join(' ')}`;
-  });
+function listAwaited({ written }: UndeletePlan, { deletions }: DeletionHistory): readonly Deletion[] {
+  const keys = new Set(written.map(({ key }) => key));
+  const terminating = new Set(deletions.filter((each) => isTerminating(each) && keys.has(each.key)));
+  return [...terminating].filter(({ container }) => container === undefined || !terminating.has(container));
 }
 
-/** Adds the command that lets a claim bind its volume again. Returns false if the claim needs a new volume. */
-function planVolumeBinding(plan: UndeletePlan, { existing }: DeletionHistory, claim: Deletion): boolean {
-  const key = findVolumeKey(claim);
-  if (key === undefined || plan.written.some((each) => each.key === key)) return true;
-  const volume = readObject(existing.get(key)?.value).object;
-  const [uid, namespace, name] = ['uid', 'namespace', 'name'].map((each) => findField(volume?.spec, 'claimRef', each));
-  if (volume !== undefined && name === undefined) return true;
-  // The uid can differ, because the volume may have belonged to a later claim of the same name.
-  if (namespace !== claim.object?.namespace || name !== claim.object?.name) {
-    addRemark(plan, 'volume-lost', claim);
-    return false;
+function formatTarget(object: ObjectKey): string {
+  const namespaceFlag = object.namespace === undefined ? [] : ['-n', object.namespace];
+  return [`${formatResource(object)}/${object.name}`, ...namespaceFlag].map(quoteShellArg).join(' ');
+}
+
+function protectVolumes(plan: UndeletePlan, storage: Storage, deletions: readonly Deletion[]): void {
+  const protectedNames = new Set<string>();
+  for (const deletion of deletions) {
+    const names = listVolumesAtRisk(storage, deletion).filter((name) => !protectedNames.has(name));
+    if (names.length > 0) addRemark(plan, 'volume-at-risk', deletion);
+    for (const name of names) protectedNames.add(name);
   }
-  if (typeof uid !== 'string') return true;
-  if (isReclaimed(volume)) addRemark(plan, 'volume-at-risk', claim);
-  // The test keeps the command from taking the volume from a claim that has bound it since.
-  const patch = JSON.stringify([
-    { op: 'test', path: '/spec/claimRef/uid', value: uid },
-    { op: 'remove', path: '/spec/claimRef/uid' },
-  ]);
-  const volumeName = key.slice(key.lastIndexOf('/') + 1);
-  plan.commands.push(`kubectl patch pv ${quoteShellArg(volumeName)} --type=json -p ${quoteShellArg(patch)}`);
-  return true;
+  plan.commands.push(...[...protectedNames].map(formatRetainCommand));
+}
+
+/** A claim cannot change its volume, so one that exists again with another volume has to be deleted first. */
+function bindClaims(plan: UndeletePlan, storage: Storage, documents: readonly Document[]) {
+  const bindings: string[] = [];
+  const replacedClaims: Deletion[] = [];
+  const writtenKeys = new Set<string | undefined>(plan.written.map(({ key }) => key));
+  for (const { deletion, manifest } of documents) {
+    const volumeName = findVolumeName(manifest);
+    if (volumeName === undefined) continue;
+    const existsAgain = plan.remarks.get('overwrites')?.includes(deletion);
+    if (existsAgain && findVolumeName(storage.claimsByKey.get(deletion.key)) === volumeName) continue;
+    const commands = writtenKeys.has(findVolumeKey(deletion)) ? [] : planBinding(storage, deletion, volumeName);
+    if (commands === undefined) {
+      addRemark(plan, 'volume-lost', deletion);
+      Reflect.deleteProperty(manifest.spec as JsonObject, 'volumeName');
+    } else if (existsAgain) {
+      addRemark(plan, 'claim-replaced', deletion);
+      replacedClaims.push(deletion);
+    }
+    bindings.push(...(commands ?? []));
+  }
+  return { bindings, replacedClaims };
+}
+
+/** Returns the commands for the releases that cannot be repaired in the file, as after `--keep-history`. */
+function reviveReleases(plan: UndeletePlan, { existing }: DeletionHistory, documents: readonly Document[]) {
+  const deletions = new Map(documents.map(({ manifest, deletion }) => [manifest, deletion]));
+  const records = [...existing]
+    .filter(([key]) => isHelmRecordKey(key))
+    .map(([, { value }]) => readObject(value).object ?? {});
+  return listUninstalledReleases([...deletions.keys()], records).flatMap((release) => {
+    const deletion = deletions.get(release.record);
+    if (deletion === undefined || !resetReleaseStatus(release)) return formatRollbackCommand(release);
+    addRemark(plan, 'release-reset', deletion);
+    return [];
+  });
 }

@@ -8,6 +8,7 @@ export const REMARKS = {
   finished: 'Left out: %.\nThey had finished. To rerun one, pass its name.',
   'possibly-finished': 'Left out: %.\nThey may have finished during a gap in the history. To rerun one, pass its name.',
   'exists-again': 'Left out: %.\nThey exist again. raft log blame shows their earlier values.',
+  'still-exists': 'Left out: %.\nThey are still terminating. To write them for kubectl, pass their names as KIND/NAME.',
   'deleted-earlier':
     'Left out: %.\nThey were deleted before their namespace or CRD. To write them too, add --since TIME, such as 1h.',
   'needs-secrets': 'Left out: %.\nTo write Secrets, add --secrets.',
@@ -26,17 +27,40 @@ export const REMARKS = {
   'unknown-fields': 'Incomplete: %.\nThey had fields that raft does not know. Comments in the file list them.',
   'owner-removed': 'Without owner references: %.\nDeleting the owner will no longer delete them.',
   'status-removed':
-    'Without status: %.\nIf an operator needs the old one, read it from before the deletion (--json shows the keys):\nraft log state DATA --at TIME --prefix KEY --format yaml',
+    'Without status: %.\nTheir operator may run them again, even if they had finished. To prevent that, remove them from the file.\nComments in the file have the old status.',
+  'managers-lost':
+    'Without their field managers: %.\nThe next server-side apply needs --force-conflicts, and does not remove fields.',
+  'release-reset':
+    'Changed: %.\nHelm had marked these releases for uninstalling. The file undoes that, so that Helm can upgrade them.',
   'duplicate-entries':
     'Repeated list items: %.\nIf kubectl rejects them for "duplicate entries", run kubectl create -f on the same file.',
   'new-address': 'New addresses: %.\nUpdate the DNS records and firewalls that have the old IPs or node ports.',
   'starts-again': 'Not finished: %.\nThese Jobs start from the beginning. To prevent that, remove them from the file.',
   'volume-lost':
     'New volumes: %.\nThe old ones are deleted, in use, or not in these files. Check with kubectl get pv.\nIf they are gone, restore the data from a backup of the storage.',
-  'volume-at-risk': 'At risk: %.\nTheir volumes have the reclaim policy Delete. Check that the storage still exists.',
+  'volume-at-risk':
+    'At risk: %.\nTheir volumes may be erased as soon as the claims are gone. The first commands set them to Retain:\nrun those now, before any pod stops. If a claim is already gone, check that its storage still exists.',
+  terminating:
+    'Still terminating: %.\nKubernetes cannot cancel that, so the commands wait. The wait hangs while an object has a finalizer,\na volume has a claim, or a pod uses a claim. Once its volume is retained, scale that workload to 0.',
+  overwrites:
+    'Will be overwritten: %.\nThey exist again. Fields that only the new objects have will stay.\nIf kubectl rejects one as immutable, delete it and apply the file again.',
+  'claim-replaced':
+    'Will be deleted first: %.\nThe new claims cannot change to the old volumes. Their own volumes are retained.\nPause whatever recreates the claims, and scale their workloads to 0.',
+  'cluster-wide': 'Left out: %.\nThese cluster-wide objects were deleted at about the same time.',
+  older: 'Possibly unrelated: %.\nThey are in the file, but were deleted well before the others, perhaps on purpose.',
+  'deleted-repeatedly':
+    'Deleted more than once: %.\nThe file has the later values, which may be empty or regenerated replacements.',
 } as const;
 
 export type Remark = keyof typeof REMARKS;
+
+/** How the command for a remark is introduced, and the label in the name of its output file. */
+export const ALTERNATIVES: Partial<Record<Remark, { readonly intro: string; readonly label: string }>> = {
+  'exists-again': { intro: 'To overwrite objects with their old versions, name them:', label: 'old' },
+  'cluster-wide': { intro: 'To write them too:', label: 'cluster' },
+  older: { intro: 'To leave them out, use this instead:', label: 'recent' },
+  'deleted-repeatedly': { intro: 'For the earlier deletion, use this instead:', label: 'earlier' },
+};
 
 /** What holds for a file for etcdctl, or for one for kubectl with objects of these resources. */
 export const GENERAL_REMARKS = {
@@ -46,6 +70,7 @@ export const GENERAL_REMARKS = {
     persistentvolumeclaims:
       'etcd does not store the contents of volumes. Unless a volume was retained, restore it from a backup of the storage.',
   },
+  webhooks: 'If an object is rejected because a webhook is down, repeat the apply and what follows it later.',
   etcdctl: [
     'All keys get new revisions, and no leases.',
     'If a key already exists, its transaction prints FAILURE and writes nothing.',

@@ -3,8 +3,10 @@
 import { createUsageError } from '../../../lib/errors.ts';
 import { decodeObjectMetadata } from '../kubernetes/find-writer.ts';
 import type { Deletion, DeletionHistory, DeletionReader } from './deletions.ts';
+import { isHelmRecordKey } from './helm.ts';
 import { hasKubectlName, isContainer, isContainerKey, isNamespace, parseObjectKey } from './object-key.ts';
 import { findOwners, isRecreatedByController, readObject } from './stored-object.ts';
+import { isStorageKey } from './volumes.ts';
 
 export interface UndeleteRequest {
   /** Objects such as `deployment/api`, or keys. */
@@ -13,22 +15,49 @@ export interface UndeleteRequest {
   readonly prefix?: string | undefined;
   readonly since?: Date | undefined;
   readonly until?: Date | undefined;
+  /** How many of the last deletions of each key to skip. */
+  readonly earlier?: number | undefined;
+  readonly secrets?: boolean | undefined;
   readonly output?: string | undefined;
+}
+
+/** Without a selector, a request would restore everything that was ever deleted. */
+export function hasSelector({ names, namespace, prefix, since }: UndeleteRequest): boolean {
+  return names.length > 0 || (namespace ?? prefix ?? since) !== undefined;
 }
 
 /** Reads the history twice, so that only the values that the request needs are in memory. Errors: `usage`, `damaged`. */
 export async function readSelected(readDeletions: DeletionReader, request: UndeleteRequest) {
-  // Only its value shows that the deletion of an object began before `until`.
-  const candidates = selectInScope(await readDeletions(isContainerKey), { ...request, until: undefined });
-  const needed = candidates.filter(({ object }) => object !== undefined || request.output !== undefined);
-  const keys = new Set(needed.map(({ key }) => key));
+  const keys = listNeededKeys(await readDeletions(isContainerKey), request);
   const history = await readDeletions((key) => keys.has(key) || isNeededIfExisting(key, request));
-  return { history, selected: selectByName(selectInScope(history, request), request.names) };
+  return { history, selected: selectDeletions(history, request) };
 }
 
-/** A container or a named object may be terminating, which only its value shows. A claim may need its volume. */
-export function isNeededIfExisting(key: string, { names }: UndeleteRequest): boolean {
-  if (isContainerKey(key) || key.includes('/persistentvolumes/')) return true;
+function listNeededKeys(history: DeletionHistory, request: UndeleteRequest): ReadonlySet<string> {
+  // Only its value shows that the deletion of an object began before `until`.
+  const candidates = selectInScope(history, { ...request, until: undefined });
+  const clusterWide = history.deletions.filter(({ object }) => object && object.namespace === undefined);
+  const needed =
+    request.output === undefined ? candidates.filter(({ object }) => object) : [...candidates, ...clusterWide];
+  return new Set(needed.map(({ key }) => key));
+}
+
+export function selectDeletions(history: DeletionHistory, request: UndeleteRequest): readonly Deletion[] {
+  const counts = new Map<string, number>();
+  const newestFirst = selectByName(selectInScope(history, request), request.names).toReversed();
+  const kept = newestFirst.filter(({ key }) => {
+    const laterCount = counts.get(key) ?? 0;
+    counts.set(key, laterCount + 1);
+    return laterCount >= (request.earlier ?? 0);
+  });
+  return kept.reverse();
+}
+
+/** A plan also depends on storage and on Helm's records. A named object may have been overwritten instead. */
+export function isNeededIfExisting(key: string, { names, namespace, output }: UndeleteRequest): boolean {
+  if (isContainerKey(key) || isStorageKey(key)) return true;
+  if (output !== undefined && isHelmRecordKey(key) && (!namespace || key.includes(`/${namespace}/`))) return true;
+  if (names.includes(key)) return true;
   const mayBeNamed = names.some((name) => key.endsWith(name.slice(name.lastIndexOf('/') + 1)));
   return mayBeNamed && isNamed({ key, object: parseObjectKey(key) }, names);
 }
@@ -82,6 +111,14 @@ export function listUnmatchedNames(selected: readonly Deletion[], names: readonl
   return names.filter((name) => !selected.some((each) => hasName(each, name) || hasName(each.container ?? each, name)));
 }
 
+export function listExistingKeys({ existing }: DeletionHistory, { names, namespace }: UndeleteRequest) {
+  return [...existing.keys()].filter((key) => {
+    const object = parseObjectKey(key);
+    const isInNamespace = namespace === undefined || namespace === (object?.namespace ?? namespace);
+    return names.includes(key) || (isInNamespace && isNamed({ key, object }, names));
+  });
+}
+
 /** Whether the user asks for this very object, and not for its kind or its namespace. */
 export function isNamed(deletion: Pick<Deletion, 'key' | 'object'>, names: readonly string[]): boolean {
   return names.some((name) => name.includes('/') && hasName(deletion, name));
@@ -93,7 +130,7 @@ function hasName({ key, object }: Pick<Deletion, 'key' | 'object'>, name: string
 
 /**
  * Chooses the last deletion of each key. If a namespace was deleted, objects that were deleted before it were probably
- * meant to go, so they need a name or `--since`. Errors: `usage`.
+ * meant to go, so they need a name or `--since`.
  */
 export function chooseLastDeletions(selected: readonly Deletion[], { names, since }: UndeleteRequest) {
   const containers = selected.map((each) => each.container ?? each).filter(({ object }) => isContainer(object));
@@ -106,10 +143,14 @@ export function chooseLastDeletions(selected: readonly Deletion[], { names, sinc
     deletion.object?.containerKeys.some((key) => deletion.end < (lastContainers.get(key)?.start.earliest ?? 0)) ===
       true;
   const last = [...new Map(selected.map((each) => [each.key, each])).values()];
-  for (const name of names) {
-    const namespaces = new Set(last.filter((each) => isNamed(each, [name])).map(({ object }) => object?.namespace));
-    if (namespaces.size > 1)
-      throw createUsageError(`Several namespaces had ${name}: ${[...namespaces].join(', ')}. Add --namespace NAME.`);
-  }
   return { chosen: last.filter((each) => !isEarlier(each)), earlier: last.filter(isEarlier) };
+}
+
+/** Finds a name that selects objects in several namespaces. */
+export function findAmbiguousName(selected: readonly Deletion[], names: readonly string[]) {
+  for (const name of names) {
+    const namespaces = new Set(selected.filter((each) => isNamed(each, [name])).map(({ object }) => object?.namespace));
+    if (namespaces.size > 1) return { name, namespaces: [...namespaces] };
+  }
+  return undefined;
 }

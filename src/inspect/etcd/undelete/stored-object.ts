@@ -3,11 +3,20 @@
 import { isRecord, type JsonObject } from '../../../lib/json.ts';
 import { toKubectlObject } from '../kubernetes/to-yaml.ts';
 import type { Deletion } from './deletions.ts';
+import type { ObjectKey } from './object-key.ts';
 
 type Decoded = { object?: JsonObject | undefined; unknownFields?: readonly string[]; problem?: string };
 
 export function readObject(value: Uint8Array | undefined): Decoded {
   return value === undefined ? {} : toKubectlObject(value);
+}
+
+export function isTerminating({ end }: Deletion): boolean {
+  return !Number.isFinite(end);
+}
+
+export function formatResource({ resource, group }: ObjectKey): string {
+  return group === undefined ? resource : `${resource}.${group}`;
 }
 
 export function findField(json: unknown, ...path: readonly string[]): unknown {
