@@ -4,8 +4,8 @@ import { findEncryptionKey } from '../../inspect/etcd/kubernetes/decode-object.t
 import type { Deletion, DeletionHistory } from '../../inspect/etcd/undelete/deletions.ts';
 import { formatObjectName } from '../../inspect/etcd/undelete/object-key.ts';
 import type { UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
-import { GENERAL_REMARKS, REMARKS, type Remark } from '../../inspect/etcd/undelete/remarks.ts';
-import { readObject } from '../../inspect/etcd/undelete/stored-object.ts';
+import { ALTERNATIVES, GENERAL_REMARKS, REMARKS, type Remark } from '../../inspect/etcd/undelete/remarks.ts';
+import { isTerminating, readObject } from '../../inspect/etcd/undelete/stored-object.ts';
 import { getStoredValue } from '../../inspect/etcd/undelete/transactions.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
@@ -41,7 +41,7 @@ export function* listDeletions(
       time: timeMs === undefined ? null : formatUtcTime(timeMs),
       timeIs: timeMs === undefined ? null : start.timeMs === undefined ? precision : 'about',
       deletedWith: container?.key ?? null,
-      isTerminating: !Number.isFinite(deletion.end),
+      isTerminating: isTerminating(deletion),
       existsAgain: existing.has(key),
       isValueKnown: deletion.isValueKnown,
       isPossiblyOutdated: deletion.isPossiblyOutdated,
@@ -77,27 +77,38 @@ function describeEncryptionKeys(deletions: readonly Deletion[]): string {
   return `They need the ${[...labels].join(' and the ')}.`;
 }
 
-export function renderPlan({ format, written, remarks, files, commands }: UndeletePlan): string {
+export function renderPlan(
+  { format, written, remarks, files, commands }: UndeletePlan,
+  history: DeletionHistory,
+  alternatives: ReadonlyMap<Remark, string>,
+): string {
   const lines = Object.entries(REMARKS).flatMap(([code, text]) => {
     const deletions = (remarks.get(code as Remark) ?? []).toSorted((a, b) => rankName(a) - rankName(b));
     const rest = deletions.length > NAMES_MAX ? [`and ${deletions.length - NAMES_MAX} more`] : [];
     const names = [...deletions.slice(0, NAMES_MAX).map(formatName), ...rest].join(', ');
     const [heading = '', ...advice] = text.split('\n');
     if (code === 'encrypted' || code === 'still-encrypted') advice.push(describeEncryptionKeys(deletions));
+    const command = alternatives.get(code as Remark);
+    if (command !== undefined) advice.push(ALTERNATIVES[code as Remark]?.intro ?? '', `  ${command}`);
     return names === '' ? [] : [heading.replace('%', () => names), ...advice.map((line) => `  ${line}`)];
   });
+  let summary: readonly string[] = [];
   if (files.length > 0) {
     const count = pluralize(written.length, format === 'kubectl' ? 'object' : 'key');
     const applicable = Object.entries(GENERAL_REMARKS.kubectl).flatMap(([resources, text]) =>
       written.some(({ object }) => resources.split(' ').includes(object?.resource ?? '')) ? text : [],
     );
-    lines.unshift(`Wrote ${count} to ${files.map(({ path }) => path).join(' and ')}.`, '');
+    const table = [
+      formatColumns('deleted', 'what'),
+      ...Array.from(listDeletions(written, history, false), ({ line }) => line),
+    ];
+    summary = [`Wrote ${count} to ${files.map(({ path }) => path).join(' and ')}.`, '', ...table, ''];
     lines.push(
-      ...(format === 'kubectl' ? applicable : GENERAL_REMARKS.etcdctl),
+      ...(format === 'kubectl' ? [...applicable, GENERAL_REMARKS.webhooks] : GENERAL_REMARKS.etcdctl),
       '',
       'To restore them, run:',
       ...commands.map((command) => `  ${command}`),
     );
   }
-  return lines.map(escapeControlCharacters).join('\n').replace('\n\n\n', '\n\n');
+  return [...summary, ...lines].map(escapeControlCharacters).join('\n').replace('\n\n\n', '\n\n');
 }

@@ -2,14 +2,18 @@ import { rm } from 'node:fs/promises';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { leadingArgument, optionalArgument } from '../../cli/flags/arguments.ts';
+import { integerFlag } from '../../cli/flags/flags.ts';
 import { createTimeFlag, describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { chooseInstalledLog } from '../../cli/log/choose-log.ts';
 import { encryptionFlag, loadKeyring } from '../../cli/log/encryption-flag.ts';
 import { LogCommand } from '../../cli/log/log-command.ts';
+import { adviseOnExistingKey, formatAlternatives } from '../../cli/log/undelete-advice.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
+import type { Deletion, DeletionHistory } from '../../inspect/etcd/undelete/deletions.ts';
 import type { UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
+import type { UndeleteRequest } from '../../inspect/etcd/undelete/select.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import { openHistory } from '../../inspect/log/locate.ts';
 import { createLogProgress } from '../../inspect/log/progress.ts';
@@ -17,6 +21,8 @@ import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { createWriteError } from '../../lib/fs-errors.ts';
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+
+const NAME_ADVICE = 'Name a Kubernetes object as KIND/NAME, such as deployment/api.';
 
 const HISTORY_ADVICE = [
   'To look further back, add a backup from before the deletion: --backup FILE',
@@ -57,6 +63,12 @@ cluster is modified.`;
     prefix: Flags.string({ description: 'Only keys with this prefix.', helpValue: 'PREFIX' }),
     since: createTimeFlag('Only deletions since this time: 2026-12-21T14:05:00Z, 14:05 (today) or 15m (ago).'),
     until: createTimeFlag('Only deletions up to this time.', { isEnd: true }),
+    earlier: integerFlag({
+      description: 'Skip the last N deletions of each key.',
+      helpValue: 'N',
+      min: 1,
+      max: Number.MAX_SAFE_INTEGER,
+    }),
     output: Flags.string({
       char: 'o',
       description: 'Write to this new file (mode 0600).',
@@ -70,10 +82,12 @@ cluster is modified.`;
 
   async run(): Promise<void> {
     const { args, argv, flags } = await this.parse(LogUndelete);
-    const { namespace, prefix, since, until, output } = flags;
+    const { prefix, since, until, output } = flags;
     const request = { ...flags, names: argv.slice(1).map(String) };
-    const isChosen = request.names.length > 0 || (namespace ?? prefix) !== undefined;
-    if (output !== undefined && !isChosen && since === undefined)
+    const { hasSelector, listExistingKeys, listUnmatchedNames, readSelected } = await import(
+      '../../inspect/etcd/undelete/select.ts'
+    );
+    if (output !== undefined && !hasSelector(request))
       throw createUsageError('Choose what to write: KIND/NAME, a key, --namespace, --prefix or --since.');
     if (output === '-') throw createUsageError('--output needs a file name.');
     const keyring = await loadKeyring(flags);
@@ -86,9 +100,9 @@ cluster is modified.`;
         suggestions: [`raft log blame KEY ${quoteShellArg(log)}   # shows the earlier values of a key`],
       });
     this.note(describeTimeFlags({ since, until }));
-    const { listUnmatchedNames, readSelected, selectListed } = await import('../../inspect/etcd/undelete/select.ts');
     const { listNeedingKeys, planUndelete } = await import('../../inspect/etcd/undelete/plan.ts');
-    const { formatColumns, listDeletions, renderPlan } = await import('../../cli/log/undelete-lines.ts');
+    const { reviewSelection } = await import('../../inspect/etcd/undelete/accident.ts');
+    const { renderPlan } = await import('../../cli/log/undelete-lines.ts');
     const { openDeletions } = await import('../../inspect/etcd/undelete/open-deletions.ts');
     const { openMember } = await import('../../inspect/etcd/member.ts');
     const member = openMember(location);
@@ -103,31 +117,46 @@ cluster is modified.`;
     this.note(history.note);
     if (history.deletions.some((each) => each.isLeaseExpiry && !each.object && each.key.startsWith(prefix ?? '')))
       this.note('Keys that may have expired with their lease are left out, unless you name them.');
-    const unmatched = listUnmatchedNames(selected, request.names).join(', ');
-    if (unmatched !== '')
-      throw new RaftError('answered-no', `The known history of ${log} has no deletion of ${unmatched}.`, {
-        suggestions: ['Name a Kubernetes object as KIND/NAME, such as deployment/api.', ...HISTORY_ADVICE],
-      });
-    if (output === undefined || selected.length === 0) {
-      const listed = selectListed(selected, request.names);
-      const rows = [...listDeletions(listed, history, !isChosen && !this.jsonEnabled())];
-      if (rows.length > 0 && !this.jsonEnabled()) this.print(formatColumns('deleted', 'what'));
-      for (const { json, line } of rows) await this.writeResult(json, () => line);
-      if (!this.jsonEnabled() && rows.some(({ json }) => json.timeIs === 'about' || json.timeIs === 'after'))
-        this.note('~ marks an estimated time. > means at some point after that time.');
-      const choice = isChosen || since !== undefined ? '' : 'name what you need and ';
-      if (rows.length > 0 && !this.jsonEnabled())
-        this.note(`Nothing was restored. To get a file that you can apply, ${choice}add --output FILE.`);
-      if (rows.length > 0) return;
-      throw new RaftError('answered-no', `The known history of ${log} has no such deletion.`, {
-        suggestions: HISTORY_ADVICE,
+    const unmatched = listUnmatchedNames(selected, request.names);
+    if (unmatched.length > 0) {
+      const { readOldVersions } = await import('../../inspect/etcd/undelete/overwritten.ts');
+      const keys = listExistingKeys(history, { ...request, names: unmatched });
+      const versions = await readOldVersions(source, new Set(keys), keyring?.decrypt);
+      const advice = keys.flatMap((key) => adviseOnExistingKey(key, versions.get(key), { log, flags }));
+      throw new RaftError('answered-no', `The known history of ${log} has no deletion of ${unmatched.join(', ')}.`, {
+        suggestions: keys.length === 0 ? [NAME_ADVICE, ...HISTORY_ADVICE] : [...advice, ...HISTORY_ADVICE],
       });
     }
+    if (output === undefined || selected.length === 0) return await this.#printList(log, history, selected, request);
     const plan = planUndelete(history, selected, { ...request, output });
     keyring?.throwIfEncrypted(listNeedingKeys(plan, flags.secrets));
     await writeFiles(plan);
-    this.printResult(toJsonPlan(plan), () => renderPlan(plan));
+    reviewSelection({ plan, history, request });
+    const alternatives = formatAlternatives(plan, { log, flags });
+    this.printResult({ ...toJsonPlan(plan), alternatives: Object.fromEntries(alternatives) }, () =>
+      renderPlan(plan, history, alternatives),
+    );
     if (plan.files.length === 0) throw new RaftError('answered-no', `Nothing is left to write to ${output}.`);
+  }
+
+  async #printList(log: string, history: DeletionHistory, selected: readonly Deletion[], request: UndeleteRequest) {
+    const { hasSelector, selectListed } = await import('../../inspect/etcd/undelete/select.ts');
+    const { formatColumns, listDeletions } = await import('../../cli/log/undelete-lines.ts');
+    const isGrouped = !hasSelector({ ...request, since: undefined }) && !this.jsonEnabled();
+    const rows = [...listDeletions(selectListed(selected, request.names), history, isGrouped)];
+    if (rows.length === 0)
+      throw new RaftError('answered-no', `The known history of ${log} has no such deletion.`, {
+        suggestions: [...HISTORY_ADVICE, 'If something was overwritten instead, pass its KIND/NAME or its key.'],
+      });
+    if (!this.jsonEnabled()) this.print(formatColumns('deleted', 'what'));
+    for (const { json, line } of rows) await this.writeResult(json, () => line);
+    if (this.jsonEnabled()) return;
+    if (rows.some(({ json }) => json.timeIs === 'about' || json.timeIs === 'after'))
+      this.note('~ marks an estimated time. > means at some point after that time.');
+    if (selected.some(({ object, end }) => object?.resource === 'persistentvolumeclaims' && !Number.isFinite(end)))
+      this.note('Do not stop the pods of a terminating claim yet: that can erase its volume.');
+    const choice = hasSelector(request) ? '' : 'name what you need and ';
+    this.note(`Nothing was restored. To get a file that you can apply, ${choice}add --output FILE.`);
   }
 }
 

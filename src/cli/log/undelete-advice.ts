@@ -1,0 +1,72 @@
+// The `raft` commands that `raft log undelete` suggests. They read the same sources as the user's own command.
+
+import { existsSync } from 'node:fs';
+import { extname } from 'node:path';
+import type { OldVersion } from '../../inspect/etcd/undelete/overwritten.ts';
+import type { UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
+import { ALTERNATIVES, type Remark } from '../../inspect/etcd/undelete/remarks.ts';
+import type { UndeleteRequest } from '../../inspect/etcd/undelete/select.ts';
+import { formatUtcTime } from '../../lib/sys/format-time.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
+
+type FlagValues = Readonly<Record<string, unknown>>;
+
+export interface Invocation {
+  readonly log: string;
+  readonly flags: FlagValues;
+}
+
+/** The sources that `state` and `blame` read too. */
+const HISTORY_FLAGS = ['wal-dir', 'backup', 'encryption-config'];
+const SOURCE_FLAGS = [...HISTORY_FLAGS, 'member', 'etcd-prefix'];
+
+export function formatAlternatives(plan: UndeletePlan, invocation: Invocation): ReadonlyMap<Remark, string> {
+  const commands = new Map<Remark, string>();
+  for (const [remark, request] of plan.alternatives) {
+    const output = findFreePath(request.output ?? '', ALTERNATIVES[remark]?.label ?? remark);
+    commands.set(remark, formatUndeleteCommand({ ...request, output }, invocation));
+  }
+  return commands;
+}
+
+function formatUndeleteCommand(request: UndeleteRequest, { log, flags }: Invocation): string {
+  const { names, namespace, prefix, earlier, secrets, output } = request;
+  const since = request.since && formatUtcTime(request.since.getTime()).replace('.000Z', 'Z');
+  const until = request.until && formatUtcTime(request.until.getTime()).replace('.999Z', 'Z');
+  const selection = { namespace, prefix, since, until, earlier, secrets, output };
+  return formatCommand('undelete', [log, ...names], { ...pickFlags(flags, SOURCE_FLAGS), ...selection });
+}
+
+/** Advises on a key that exists, and of which no deletion is known. */
+export function adviseOnExistingKey(key: string, version: OldVersion | undefined, { log, flags }: Invocation) {
+  if (version === undefined) return [`${key} exists. These files do not show the version before its last change.`];
+  const sources = pickFlags(flags, HISTORY_FLAGS);
+  const format = version.isObject ? 'yaml' : undefined;
+  return [
+    `${key} exists, but was overwritten. To print its previous version:`,
+    formatCommand('state', [log], { ...sources, ...version.moment, value: key, format, secrets: true }),
+    'To list all its changes:',
+    formatCommand('blame', [key, log], sources),
+  ];
+}
+
+function pickFlags(flags: FlagValues, names: readonly string[]): FlagValues {
+  return Object.fromEntries(names.map((name) => [name, flags[name]]));
+}
+
+function formatCommand(command: string, args: readonly string[], flags: FlagValues): string {
+  const options = Object.entries(flags).flatMap(([name, values]) =>
+    [values ?? []].flat().flatMap((value) => (value === true ? `--${name}` : [`--${name}`, String(value)])),
+  );
+  const words = args.some((arg) => /^-./.test(arg)) ? [...options, '--', ...args] : [...args, ...options];
+  return `raft log ${command} ${words.map(quoteShellArg).join(' ')}`;
+}
+
+/** undelete never overwrites a file. */
+function findFreePath(path: string, label: string): string {
+  const extension = extname(path);
+  for (let number = 1; ; number++) {
+    const candidate = `${path.slice(0, path.length - extension.length)}-${label}${number > 1 ? number : ''}${extension}`;
+    if (!existsSync(candidate)) return candidate;
+  }
+}

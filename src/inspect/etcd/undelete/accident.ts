@@ -1,0 +1,158 @@
+// Flags select keys, but the user means one accident. This points out where the two may differ, each time with a request
+// that corrects it. Most times are estimates, so a request is offered only after it has been tried on the history.
+
+import type { Deletion, DeletionHistory } from './deletions.ts';
+import { isHelmRecordKey } from './helm.ts';
+import { formatObjectName, isContainer, isNamespace } from './object-key.ts';
+import { addRemark, type UndeletePlan } from './plan.ts';
+import type { Remark } from './remarks.ts';
+import {
+  chooseLastDeletions,
+  findAmbiguousName,
+  hasSelector,
+  isNamed,
+  listUnmatchedNames,
+  selectDeletions,
+  type UndeleteRequest,
+} from './select.ts';
+import { formatResource, isRecreatedByController, readObject } from './stored-object.ts';
+import { isReclaimed } from './volumes.ts';
+
+/** A longer pause separates two accidents. An estimated time can be off by ten seconds, the period of a lease. */
+const PAUSE_MS_MAX = 30_000;
+
+/** Stands in for that pause in data without times. */
+const PAUSE_ENTRIES_MAX = 100;
+
+/** Nobody can review a command with more names, and trying it would be slow. */
+const NAMES_MAX = 200;
+
+interface Context {
+  readonly plan: UndeletePlan;
+  readonly history: DeletionHistory;
+  readonly request: UndeleteRequest;
+}
+
+type RequestChange = Partial<UndeleteRequest>;
+
+export function reviewSelection(context: Context): void {
+  const { written, remarks } = context.plan;
+  const needed = new Set(remarks.get('needed'));
+  const chosen = written.filter((each) => !needed.has(each));
+  const recent = reviewOlderDeletions(context, chosen);
+  reviewRepeatedDeletions(context, chosen);
+  if (context.plan.format === 'etcdctl') return;
+  reviewClusterWide(context, recent);
+  reviewReplacements(context);
+}
+
+/** Returns the deletions after the last long pause. */
+function reviewOlderDeletions(context: Context, chosen: readonly Deletion[]): readonly Deletion[] {
+  const { plan, history, request } = context;
+  // Helm deletes its records last, possibly after a long wait for hooks and pods.
+  const causes = chosen.map(getCause).filter(({ key }) => !isHelmRecordKey(key));
+  causes.sort((a, b) => a.start.latest - b.start.latest);
+  const first = causes.findLast((each, i) => !isClose(history, causes[i - 1] ?? each, each)) ?? causes[0];
+  if (first === undefined) return chosen;
+  const isLongBefore = (cause: Deletion) => cause.start.latest < first.start.latest && !isClose(history, cause, first);
+  const isOlder = (each: Deletion) => isLongBefore(getCause(each)) && !isNamed(each, request.names);
+  const [older, recent] = [chosen.filter(isOlder), chosen.filter((each) => !isOlder(each))];
+  if (older.length === 0) return chosen;
+  for (const deletion of older) addRemark(plan, 'older', deletion);
+  const { since } = findTimeRange(history, recent);
+  const changes = since ? [{ since }, { since: new Date(since.getTime() + 1000) }] : [];
+  offer(context, 'older', [...changes, { names: listNames(plan, recent) }], recent, older);
+  return recent;
+}
+
+function reviewRepeatedDeletions(context: Context, chosen: readonly Deletion[]): void {
+  const { plan, history, request } = context;
+  const ends = new Map(chosen.map(({ key, end }) => [key, end]));
+  const earlier = history.deletions.filter((each) => !each.isLeaseExpiry && each.end < (ends.get(each.key) ?? 0));
+  const previous = [...new Map(earlier.map((each) => [each.key, each])).values()];
+  for (const deletion of previous) addRemark(plan, 'deleted-repeatedly', deletion);
+  const range = findTimeRange(history, previous);
+  const byCount = { since: undefined, earlier: (request.earlier ?? 0) + 1 };
+  const byTime = { since: request.since && range.since, until: range.until, earlier: undefined };
+  offer(context, 'deleted-repeatedly', [byTime, byCount, { ...byCount, names: listNames(plan, previous) }], previous);
+}
+
+function reviewClusterWide(context: Context, recent: readonly Deletion[]): void {
+  const { plan, history } = context;
+  const mentioned = new Set([...plan.written, ...[...plan.remarks.values()].flat()].map(({ key }) => key));
+  const moments = [...new Map(recent.map((each) => [estimateTimeMs(history, each) ?? each, each])).values()];
+  const candidates = history.deletions.filter((deletion) => {
+    const { key, object, lastValue } = deletion;
+    if (object === undefined || object.namespace !== undefined || isNamespace(object)) return false;
+    if (mentioned.has(key) || history.existing.has(key)) return false;
+    if (isRecreatedByController(deletion) || isReclaimed(readObject(lastValue).object)) return false;
+    return moments.some((each) => isClose(history, each, deletion));
+  });
+  const missing = [...new Map(candidates.map((each) => [each.key, each])).values()];
+  for (const deletion of missing) addRemark(plan, 'cluster-wide', deletion);
+  const byName = { names: listNames(plan, missing), since: undefined, until: undefined, earlier: undefined };
+  const byTime = { ...byName, ...findTimeRange(history, missing) };
+  const changes = [byName, byTime, { ...byName, earlier: 1 }, { ...byTime, names: [], namespace: undefined }];
+  offer(context, 'cluster-wide', changes, missing);
+}
+
+/** A deployment tool recreates everything but the data, so the request names Secrets and claims if there are any. */
+function reviewReplacements(context: Context): void {
+  const replaced = (context.plan.remarks.get('exists-again') ?? []).filter(
+    (each) => readObject(each.value).object && !isContainer(each.object) && !isRecreatedByController(each),
+  );
+  const secrets = replaced.filter(({ object }) => object?.resource === 'secrets');
+  const claims = replaced.filter(({ object }) => object?.resource === 'persistentvolumeclaims');
+  const wanted = secrets.length + claims.length > 0 ? [...secrets, ...claims] : replaced.slice(0, 1);
+  const change = { names: listNames(context.plan, wanted), ...(secrets.length > 0 && { secrets: true }) };
+  offer(context, 'exists-again', [change], wanted);
+}
+
+/** Attaches to the remark the first changed request that chooses all of `wanted`, and none of `unwanted`. */
+function offer(
+  { plan, history, request }: Context,
+  remark: Remark,
+  changes: readonly RequestChange[],
+  wanted: readonly Deletion[],
+  unwanted: readonly Deletion[] = [],
+): void {
+  for (const change of wanted.length > 0 ? changes : []) {
+    const changed = { ...request, ...change };
+    if (!hasSelector(changed) || changed.names.length > NAMES_MAX) continue;
+    const selected = selectDeletions(history, changed);
+    const chosen = new Set(chooseLastDeletions(selected, changed).chosen);
+    if (!wanted.every((each) => chosen.has(each)) || unwanted.some((each) => chosen.has(each))) continue;
+    if (findAmbiguousName(selected, changed.names) !== undefined) continue;
+    const unmatched = listUnmatchedNames(selected, changed.names);
+    plan.alternatives.set(remark, { ...changed, names: changed.names.filter((name) => !unmatched.includes(name)) });
+    return;
+  }
+}
+
+function listNames({ format }: UndeletePlan, deletions: readonly Deletion[]): readonly string[] {
+  return deletions.map(({ key, object }) =>
+    object && format === 'kubectl' ? `${formatResource(object)}/${formatObjectName(object)}` : key,
+  );
+}
+
+function getCause(deletion: Deletion): Deletion {
+  return deletion.container ?? deletion;
+}
+
+function estimateTimeMs({ times }: DeletionHistory, { start }: Deletion): number | undefined {
+  return start.timeMs ?? times.estimateTime(BigInt(start.earliest))?.timeMs;
+}
+
+function isClose(history: DeletionHistory, a: Deletion, b: Deletion): boolean {
+  const [aMs, bMs] = [estimateTimeMs(history, a), estimateTimeMs(history, b)];
+  if (aMs === undefined || bMs === undefined) return Math.abs(a.start.latest - b.start.latest) <= PAUSE_ENTRIES_MAX;
+  return Math.abs(aMs - bMs) <= PAUSE_MS_MAX;
+}
+
+/** The range covers whole seconds, as --since and --until do with a time that has no fraction. */
+function findTimeRange(history: DeletionHistory, deletions: readonly Deletion[]): { since?: Date; until?: Date } {
+  const timesMs = deletions.flatMap((each) => estimateTimeMs(history, getCause(each)) ?? []).sort((a, b) => a - b);
+  const [firstMs, lastMs] = [timesMs[0], timesMs.at(-1)];
+  if (firstMs === undefined || lastMs === undefined || !history.times.hasHints) return {};
+  return { since: new Date(firstMs - (firstMs % 1000)), until: new Date(lastMs - (lastMs % 1000) + 999) };
+}
