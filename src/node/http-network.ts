@@ -24,6 +24,7 @@ import {
 } from '../raft/machine/machine-name.ts';
 import { type NodeId, parseNodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
+import { toCodeStatus, toMachineCode } from '../raft/model/machine-versions.ts';
 import type { Connection, IdentifiedNode, Network, NetworkNode } from '../raft/ports.ts';
 import type { Server } from '../raft/server.ts';
 import type { FaultyLinks } from '../raft/transport/faulty-links.ts';
@@ -202,7 +203,7 @@ export class HttpNetwork implements Network {
     return isBlocked ? undefined : (url ?? undefined);
   }
 
-  #buildClientRoutes({ self, commands, timeouts }: NetworkNode) {
+  #buildClientRoutes({ self, commands, versions, timeouts }: NetworkNode) {
     const { machine, version, tls, healed, getWaitReason } = this.#options;
     const { clusterId, incarnation } = self;
     return createClientRoutes({
@@ -219,7 +220,7 @@ export class HttpNetwork implements Network {
         version,
         pid: process.pid,
         machine: machine ?? UNNAMED_MACHINE,
-        ...(commands && { commands }),
+        ...toCodeStatus({ commands, versions }),
       },
     });
   }
@@ -236,8 +237,8 @@ export class HttpNetwork implements Network {
     const result = await this.#peerProbe.fetchReport(url, { timeoutMs });
     if (result.type !== 'report')
       throw new RaftError('unreachable', `Node ${id} at ${url} does not report its status.`);
-    const { machine: peerMachine, commands } = result.report.status;
-    if (canMachinesMix(machine, peerMachine)) return { ...peer, commands };
+    const { machine: peerMachine } = result.report.status;
+    if (canMachinesMix(machine, peerMachine)) return { ...peer, ...toMachineCode(result.report.status) };
     throw new WrongMachineError(
       `Node ${id} runs ${describeMachine(peerMachine)}, but the cluster runs ${describeMachine(machine)}. Nothing was changed.`,
       suggestMachine(machine),

@@ -1,5 +1,5 @@
 import { createClient } from '../client/client.ts';
-import type { RaftClient } from '../client/client-types.ts';
+import type { CallOptions, RaftClient } from '../client/client-types.ts';
 import { createMachineCaller, type MachineCaller } from '../client/machine-client.ts';
 import { requirePresent } from '../lib/assert.ts';
 import { concatBytes, isBytes } from '../lib/bytes.ts';
@@ -12,7 +12,7 @@ import type { MachineDefinition } from '../raft/defined/definition.ts';
 import { KvMachine } from '../raft/kv/kv-machine.ts';
 import { CUSTOM_MACHINE } from '../raft/machine/machine-name.ts';
 import { INDEX_ZERO } from '../raft/model/brands.ts';
-import type { ServiceStatus } from '../raft/service.ts';
+import type { ServiceStatus, UpgradeResult } from '../raft/service.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
 import { Leadership, type LeaderTask } from './leadership.ts';
 import { LocalCaller } from './local-caller.ts';
@@ -41,6 +41,11 @@ export interface RaftNode {
    * tasks of two nodes can overlap. If something must happen only once, decide it in a replicated command.
    */
   whileLeader(task: LeaderTask): void;
+  /**
+   * Ends a rolling deployment, like `raft upgrade finish`: migrates the cluster to the newest version of the machine
+   * and of raft. It cannot be undone, and is safe to repeat. Errors: those of `RaftClient.finishUpgrade`.
+   */
+  finishUpgrade(options?: CallOptions): Promise<UpgradeResult>;
   /** Ends the tasks, waits for the calls in progress, hands over the leadership, and closes the data directory. */
   stop(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
@@ -124,6 +129,7 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
       return stopped;
     },
     status: () => getCurrent().server.status(),
+    finishUpgrade: (callOptions) => client.finishUpgrade(callOptions),
     whileLeader: (task) => leadership.add(task),
     stop,
     [Symbol.asyncDispose]: stop,

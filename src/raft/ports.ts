@@ -10,6 +10,7 @@ import type { LoggedConfiguration } from './core/quorum.ts';
 import type { LogIndex, NodeId, Term } from './model/brands.ts';
 import type { Member, PeerAddress, VoterGroups } from './model/configuration.ts';
 import type { Entry } from './model/entry.ts';
+import type { MachineCode } from './model/machine-versions.ts';
 import type { Snapshot, SnapshotInfo } from './model/snapshot.ts';
 import type { Timeouts } from './model/timing.ts';
 import type {
@@ -165,20 +166,17 @@ export interface LocalIdentity {
 }
 
 /** The identity that a node reports when its address is probed. */
-export interface IdentifiedNode extends LocalIdentity {
+export interface IdentifiedNode extends LocalIdentity, MachineCode {
   /** The highest feature level that the node supports: see `Hello.levelMax`. */
   readonly levelMax?: number;
-  readonly commands?: Hello['commands'];
 }
 
 /** The handshake header that a node sends with every message: its identity and progress. */
-export interface Hello extends LocalIdentity {
+export interface Hello extends LocalIdentity, MachineCode {
   /** The version of the data format. */
   readonly format: number;
   /** The name of the state machine; null if it has none. */
   readonly machine: string | null;
-  /** The names of the commands that the sender supports, if it runs a defined machine. */
-  readonly commands?: readonly string[] | undefined;
   /**
    * The `levelMax` of the release that created this data directory for a bootstrap. Undefined if the node joined, was
    * restored, or began with 0.3.0 or older.
@@ -264,13 +262,12 @@ export interface Network {
 }
 
 /** The view of the local node that a `Network` needs. */
-export interface NetworkNode {
+export interface NetworkNode extends MachineCode {
   readonly self: LocalIdentity;
   readonly name: string;
   /** The highest feature level that this version supports. */
   readonly levelMax: number;
   readonly bootstrapLevel?: Hello['bootstrapLevel'];
-  readonly commands?: Hello['commands'];
   /** Returns the cluster's feature level. A node that does not support that level cannot take part. */
   level(): number;
   readonly startCount: number;

@@ -281,7 +281,7 @@ export class Server implements RaftService {
       name: this.#options.name,
       levelMax,
       bootstrapLevel: openedStore.bootstrapLevel,
-      commands: machine.commandSet?.names,
+      ...machine.commandSet?.code,
       level: () => this.#runningServer?.clusterLevel.current ?? snapshot?.info.level ?? 0,
       memory: peerMemory,
       startCount: recovered.startCount,

@@ -140,9 +140,9 @@ export interface RaftService {
    */
   transferLeadership(target: NodeId | null, options?: RequestOptions): Promise<TransferResult>;
   /**
-   * Raises the cluster's feature level to the highest that the leader's version supports. Older versions can no
-   * longer take part afterward. Errors: `not-leader`; `unsupported` if a member is not running or runs an older
-   * version; `outcome-unknown`.
+   * Raises the cluster's feature level, and then the version of a defined machine, to the highest that the leader
+   * supports. Older versions can no longer take part afterward. Errors: `not-leader`; `unsupported` if a member is not
+   * running or runs an older version; `machine-error` if `migrate` fails; `outcome-unknown`.
    */
   finishUpgrade(options?: RequestOptions): Promise<UpgradeResult>;
   /** Reads a page of committed entries from this node's log. Needs no leader. Errors: `compacted`. */
@@ -189,8 +189,10 @@ export interface ReservationResult {
 /** The result of `finishUpgrade`. `level` is the cluster's feature level afterward. */
 export interface UpgradeResult {
   readonly level: number;
-  /** Whether this call raised the level. */
+  /** Whether this call raised the level or the machine's version. */
   readonly isRaised: boolean;
+  /** The version of a defined machine afterward, if it is above 1. */
+  readonly machineVersion?: number;
 }
 
 /** The result of a command. A retry in a session gets the result of the attempt that was applied. */
@@ -303,6 +305,8 @@ export interface ServiceStatus {
   readonly level?: number;
   /** The highest feature level that this node's version supports. */
   readonly levelMax?: number;
+  /** The version of a defined machine that is in effect, as far as this node has applied the log. */
+  readonly machineVersion?: number;
   readonly members: readonly ServiceMember[];
   readonly configuration: ServiceConfiguration;
 }

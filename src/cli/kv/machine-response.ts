@@ -12,6 +12,8 @@ import { isDefinedName, UNNAMED_MACHINE } from '../../raft/machine/machine-name.
 export function throwIfRejected(client: RaftClient, response: Uint8Array, kind: 'command' | 'query'): void {
   const message = findKvErrorMessage(response);
   if (message === undefined) return;
+  if (runsDefinedMachine(client) && getField(tryParseJsonBytes(response), 'isUnsupported') === true)
+    throw new RaftError('unsupported', message);
   // A defined machine's handler may have changed the state before it threw, so do not call that "refused".
   const text = runsDefinedMachine(client) ? message : `The state machine refused the ${kind}: ${message}.`;
   throw new RaftError('machine-error', text);

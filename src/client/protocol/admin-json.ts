@@ -74,7 +74,8 @@ export function parseUpgradeResponse(body: Uint8Array): UpgradeResult {
   const json = tryParseJsonBytes(body);
   const level = getField(json, 'level');
   if (typeof level !== 'number') throw createNotRaftNodeError();
-  return { level, isRaised: getField(json, 'isRaised') === true };
+  const [isRaised, machineVersion] = [getField(json, 'isRaised') === true, getField(json, 'machineVersion')];
+  return { level, isRaised, ...(typeof machineVersion === 'number' && { machineVersion }) };
 }
 
 /**

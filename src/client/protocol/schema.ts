@@ -3,6 +3,7 @@
 import type { ErrorBody } from '../../net/http/error-body.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import type { LogIndex, NodeId, Term } from '../../raft/model/brands.ts';
+import type { MachineCodeStatus } from '../../raft/model/machine-versions.ts';
 import type { ServiceConfiguration, ServiceMember, ServiceStatus } from '../../raft/service.ts';
 import type { ServiceStats } from '../../raft/stats.ts';
 
@@ -20,7 +21,7 @@ export type Json<T> = T extends NodeId
  * meaning. Version 0.1.0 supports only feature level 0, and omits `level` (the cluster's feature level) and `levelMax`
  * (the highest level that the node supports).
  */
-export interface NodeStatus extends Json<ServiceStatus> {
+export interface NodeStatus extends Json<ServiceStatus>, MachineCodeStatus {
   readonly clusterId: string;
   /** The random id of the node's data directory. It changes if the node loses its data. */
   readonly incarnation: string;
@@ -28,8 +29,6 @@ export interface NodeStatus extends Json<ServiceStatus> {
   readonly pid: number;
   /** The name of the state machine. */
   readonly machine: string;
-  /** For a defined machine: the names of the commands that this node supports. Nodes can differ during an upgrade. */
-  readonly commands?: readonly string[];
 }
 
 export type MemberStatus = Json<ServiceMember>;

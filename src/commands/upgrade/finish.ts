@@ -7,7 +7,8 @@ export class UpgradeFinish extends BaseCommand {
 
   static override description =
     prose`Until you run this, you can roll back to the old version. Once new features are enabled, older versions cannot
-read the data. The exit code is 78 if there are features to enable and a member is not running the new version.`;
+read the data. The exit code is 78 if there are features to enable and a member is not running the new version. This
+also migrates your own state machine to its newest version; if that fails, the state is unchanged and the exit code is 2.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -18,11 +19,12 @@ read the data. The exit code is 78 if there are features to enable and a member 
 
   async run(): Promise<void> {
     const { flags } = await this.parse(UpgradeFinish);
-    // `level` is the cluster's feature level, and `isRaised` whether this call raised it.
-    const { level, isRaised } = await withClient(flags, (client) => client.finishUpgrade());
+    const result = await withClient(flags, (client) => client.finishUpgrade());
+    const { isRaised, machineVersion } = result;
     const text = isRaised
       ? 'The upgrade is finished. Older versions can no longer run in this cluster.'
       : 'Nothing to finish: all features of this version are enabled.';
-    this.printResult({ level, isRaised }, () => text);
+    const versionText = machineVersion === undefined ? '' : ` The state machine is at version ${machineVersion}.`;
+    this.printResult(result, () => text + versionText);
   }
 }

@@ -118,6 +118,15 @@ export interface UpgradeProgress {
   readonly heldBackBy: readonly string[];
   /** Each command of a defined machine that some members lack, with the names of those members. Absent if none. */
   readonly missingCommands?: readonly { readonly command: string; readonly nodes: readonly string[] }[];
+  /** Absent unless a member has a defined machine above version 1. */
+  readonly machine?: {
+    /** The version in effect. */
+    readonly version: number;
+    /** The newest version that any member has. */
+    readonly versionMax: number;
+    /** Names of the members that keep the cluster below `versionMax`: they lack it or do not respond. */
+    readonly heldBackBy: readonly string[];
+  };
 }
 
 /** The stable identifier of a kind of problem, for scripts. */

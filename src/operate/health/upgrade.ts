@@ -3,6 +3,7 @@
 
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
+import { findCommands, getNewestVersion, toMachineCode } from '../../raft/model/machine-versions.ts';
 import { getNodeLabel } from './describe-overview.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import { listMemberNodes } from './observation.ts';
@@ -18,15 +19,29 @@ export function computeUpgradeProgress(observation: Observation): UpgradeProgres
   const memberNodes = listMemberNodes(observation);
   const blocksUpgrade = ({ report }: ObservedNode) => report === null || getLevelMax(report.status) < levelMax;
   const heldBackBy = level === levelMax ? [] : memberNodes.filter(blocksUpgrade);
+  const machine = computeMachineProgress(memberNodes);
   const missingCommands = listMissingCommands(
     memberNodes.filter(({ report }) => report?.status.machine === membershipSource?.machine),
+    machine?.version ?? 1,
   );
-  const progress = { level, levelMax, heldBackBy: heldBackBy.map(({ name }) => name) };
+  const progress = { level, levelMax, heldBackBy: heldBackBy.map(({ name }) => name), ...(machine && { machine }) };
   return missingCommands.length === 0 ? progress : { ...progress, missingCommands };
 }
 
-function listMissingCommands(members: readonly ObservedNode[]): NonNullable<UpgradeProgress['missingCommands']> {
-  const getCommands = ({ report }: ObservedNode) => report?.status.commands ?? [];
+function computeMachineProgress(members: readonly ObservedNode[]): UpgradeProgress['machine'] {
+  const getNewest = ({ report }: ObservedNode) => getNewestVersion(toMachineCode(report?.status ?? {}));
+  const version = Math.max(0, ...members.map(({ report }) => report?.status.machineVersion ?? 0));
+  const versionMax = Math.max(...members.map(getNewest));
+  if (version === 0 || versionMax === 1) return undefined;
+  const heldBackBy = version === versionMax ? [] : members.filter((node) => getNewest(node) < versionMax);
+  return { version, versionMax, heldBackBy: heldBackBy.map(({ name }) => name) };
+}
+
+function listMissingCommands(
+  members: readonly ObservedNode[],
+  version: number,
+): NonNullable<UpgradeProgress['missingCommands']> {
+  const getCommands = ({ report }: ObservedNode) => findCommands(toMachineCode(report?.status ?? {}), version) ?? [];
   return [...new Set(members.flatMap(getCommands))].flatMap((command) => {
     const nodes = members.filter((node) => !getCommands(node).includes(command)).map(({ name }) => name);
     return nodes.length === 0 ? [] : [{ command, nodes }];
@@ -42,15 +57,30 @@ type UpgradeOverview = Pick<ClusterOverview, 'nodes' | 'upgrade' | 'leader' | 'c
 
 /** Whether the nodes run different versions of raft or of their machine, or new features are not enabled yet. */
 export function isUpgrading({ nodes, upgrade, leader }: UpgradeOverview): boolean {
-  if (upgrade.missingCommands !== undefined) return true;
+  if (upgrade.missingCommands !== undefined || isMachineUpgrading(upgrade)) return true;
   return groupNamesByVersion(nodes).size > 1 || (leader !== null && upgrade.level !== upgrade.levelMax);
+}
+
+function isMachineUpgrading({ machine }: UpgradeProgress): boolean {
+  return machine?.version !== machine?.versionMax;
 }
 
 /** Returns lines with each node's version and what the upgrade waits for. The last may be a command to run. */
 export function describeUpgrade(overview: UpgradeOverview): readonly string[] {
   const missing = overview.upgrade.missingCommands?.map(({ command, nodes }) => `${command} on ${nodes.join(', ')}`);
   const note = `The members run different versions of the state machine. Missing commands: ${missing?.join('; ')}.`;
-  return [...(missing === undefined ? [] : [note]), ...describeVersions(overview)];
+  return [...(missing === undefined ? [] : [note]), ...describeVersions(overview), ...describeMachineVersion(overview)];
+}
+
+function describeMachineVersion({ upgrade, leader }: UpgradeOverview): readonly string[] {
+  if (upgrade.machine === undefined) return [];
+  const { version, versionMax, heldBackBy } = upgrade.machine;
+  const current = `The state machine is at version ${version}.`;
+  if (version === versionMax) return [current];
+  const unfinished = `${current} The upgrade to version ${versionMax} is not finished`;
+  if (heldBackBy.length > 0) return [`${unfinished}: it waits for ${heldBackBy.join(', ')}.`];
+  if (leader === null) return [`${unfinished}.`];
+  return [`${unfinished}:`, '  raft upgrade finish   # migrates the state; cannot be undone'];
 }
 
 function describeVersions(overview: UpgradeOverview): readonly string[] {
@@ -79,6 +109,8 @@ function describeVersions(overview: UpgradeOverview): readonly string[] {
     ...formatCondition(listCutOffFromLeader(overview), 'reaches the leader', 'reach the leader'),
   ];
   if (conditions.length > 0) return [`${versionText}. New features stay off until ${conditions.join(' and ')}.`];
+  // One command finishes both upgrades, and `describeMachineVersion` shows it.
+  if (isMachineUpgrading(upgrade)) return [`${versionText}. Its new features are still off.`];
   return [
     // All members support a higher level: after an upgrade, or if the first leader failed before it raised the level.
     `${versionText}. Its new features are still off:`,

@@ -151,10 +151,8 @@ export function listVersions(definition: UntypedDefinition): readonly [UntypedDe
 }
 
 export function summarizeCode(definition: UntypedDefinition): MachineCode {
-  const definitions = listVersions(definition);
   return buildMachineCode(
-    getVersion(definitions[0]),
-    definitions.map(({ commands }) => Object.keys(commands)),
+    listVersions(definition).map((each) => ({ version: getVersion(each), commands: Object.keys(each.commands) })),
   );
 }
 

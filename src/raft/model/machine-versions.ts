@@ -7,10 +7,37 @@ export interface MachineCode {
   readonly versions?: { readonly oldest: number; readonly changes: readonly (readonly string[])[] } | undefined;
 }
 
-/** `nameLists` has the commands of each version, from `oldest` on. */
-export function buildMachineCode(oldest: number, nameLists: readonly (readonly string[])[]): MachineCode {
-  const changes = nameLists.slice(1).map((names, i) => toggleNames(nameLists[i] ?? [], names));
-  return { commands: nameLists[0], ...(oldest + changes.length > 1 && { versions: { oldest, changes } }) };
+/** A version of a defined machine, with the names of its commands. */
+export interface MachineVersion {
+  readonly version: number;
+  readonly commands: readonly string[];
+}
+
+/** `versions` are consecutive, oldest first. */
+export function buildMachineCode(versions: readonly MachineVersion[]): MachineCode {
+  const { version: oldest = 1, commands } = versions[0] ?? {};
+  const changes = versions.slice(1).map((next, i) => toggleNames(versions[i]?.commands ?? [], next.commands));
+  return { commands, ...(oldest + changes.length > 1 && { versions: { oldest, changes } }) };
+}
+
+/** How a node's status shows its `MachineCode`. */
+export interface MachineCodeStatus {
+  /** For a defined machine: the names of the commands that this node supports. Nodes can differ during an upgrade. */
+  readonly commands?: readonly string[];
+  /** The versions of that machine that this node has, oldest first. Absent if there is only version 1. */
+  readonly machineVersions?: readonly MachineVersion[];
+}
+
+export function toCodeStatus(code: MachineCode): MachineCodeStatus {
+  if (code.versions === undefined) return code.commands === undefined ? {} : { commands: code.commands };
+  const machineVersions: MachineVersion[] = [];
+  for (let version = code.versions.oldest; version <= getNewestVersion(code); version++)
+    machineVersions.push({ version, commands: findCommands(code, version) ?? [] });
+  return { commands: [...new Set(machineVersions.flatMap(({ commands }) => commands))], machineVersions };
+}
+
+export function toMachineCode({ commands, machineVersions }: MachineCodeStatus): MachineCode {
+  return machineVersions === undefined ? { commands } : buildMachineCode(machineVersions);
 }
 
 export function getNewestVersion({ versions }: MachineCode): number {
@@ -22,6 +49,11 @@ export function findCommands(code: MachineCode, version: number): readonly strin
   const { oldest, changes } = code.versions ?? { oldest: 1, changes: [] };
   if (version < oldest || version > getNewestVersion(code)) return undefined;
   return changes.slice(0, version - oldest).reduce(toggleNames, code.commands ?? []);
+}
+
+export function hasCommands(code: MachineCode, version: number, names: readonly string[]): boolean {
+  const commands = findCommands(code, version);
+  return names.every((name) => commands?.includes(name));
 }
 
 function toggleNames(names: readonly string[], toggled: readonly string[]): readonly string[] {

@@ -49,7 +49,10 @@ export interface ClientRequestsDeps {
   readonly machine: SessionMachine;
   readonly pending: PendingRequests;
   readonly clock: Clock;
-  readonly clusterLevel: Pick<ClusterLevel, 'current' | 'enabledCommands' | 'supportsCommand' | 'requireSupport'>;
+  readonly clusterLevel: Pick<
+    ClusterLevel,
+    'current' | 'enabledCommands' | 'migration' | 'supportsCommand' | 'requireSupport'
+  >;
   readonly machineService: Pick<MachineService, 'needsScreening' | 'screen' | 'listReservedIds'>;
   readonly sharedReads: Pick<SharedReads, 'join'>;
   readonly stateBytesMax: number;
@@ -109,7 +112,8 @@ export class ClientRequests {
         .screen(command, options)
         .then((screened) => this.submitCommand(screened, { ...options, lacksAdmin: false }));
     const request = { command, place, caller };
-    if (this.#deps.core.role !== 'leader') return this.#sendToLeader([request], options, {}).then(getFirstResult);
+    if (this.#deps.core.role !== 'leader' || clusterLevel.migration?.holdsCommands === true)
+      return this.#sendToLeader([request], options, {}).then(getFirstResult);
     return this.#propose(request, this.#toWaitLimits(options)).catch((error: unknown) => {
       if (toRaftError(error).code !== 'not-leader' || forwarded === true) throw error;
       return this.#sendToLeader([request], options, { expectsLeaderChange: true }).then(getFirstResult);
@@ -324,6 +328,8 @@ export class ClientRequests {
   }
 
   async #proposeSeries(commands: readonly ClientCommand[], limits: WaitLimits): Promise<SeriesResult> {
+    const { migration } = this.#deps.clusterLevel;
+    if (migration?.holdsCommands === true) await migration.waitUntilReleased(limits);
     const pendingResults: Promise<CommandResult>[] = [];
     const results: CommandResult[] = [];
     try {

@@ -1,18 +1,24 @@
 // The cluster's feature level is the version of the rules by which all nodes apply entries. A log entry raises it.
 // Similarly, a log entry (an enablement) enables a command of a defined machine once all members implement it.
+// `Migration` raises the version of that machine.
 
 import { createNotUpgradedError, describeLaggingNodes, RaftError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { CommandSet, VersionChange, VersionedCommands } from '../built-in-machine.ts';
 import { isConfigurationCommitted } from '../core/configuration-log.ts';
 import type { CoreState } from '../core/state.ts';
 import type { SessionMachine } from '../machine/session-machine.ts';
 import type { LogIndex, NodeId } from '../model/brands.ts';
 import { getQuorumSize, listAllMembers } from '../model/configuration.ts';
 import { encodePayload, type WritablePayload } from '../model/entry.ts';
+import { MACHINE_VERSION_LEVEL } from '../model/level.ts';
+import { findCommands, getNewestVersion, hasCommands, type MachineCode } from '../model/machine-versions.ts';
 import { deriveTimeouts } from '../model/timing.ts';
 import type { Clock, Hello } from '../ports.ts';
 import type { RequestOptions, UpgradeResult } from '../service.ts';
 import type { Applier } from './applier.ts';
 import type { CoreDriver } from './core-driver.ts';
+import { Migration } from './migration.ts';
 import type { PendingRequests } from './pending-requests.ts';
 import { createRejectionError, getLeaderHint } from './rejection-errors.ts';
 import { pollUntil, toWaitLimits, type WaitLimits } from './waiting.ts';
@@ -33,6 +39,7 @@ export interface ClusterLevelDeps extends Pick<Hello, 'bootstrapLevel'> {
   readonly applier: Pick<Applier, 'level' | 'lastApplied' | 'waitUntilApplied'>;
   readonly machine: Pick<SessionMachine, 'neededLevel' | 'commandSet'>;
   readonly clock: Clock;
+  readonly logger: Logger;
   /** The display name of this node. */
   readonly name: string;
   /** Returns an index that covers everything committed before the call. */
@@ -40,9 +47,8 @@ export interface ClusterLevelDeps extends Pick<Hello, 'bootstrapLevel'> {
 }
 
 /** A member's highest supported level, commands and display name, and when it last reported them. */
-interface PeerVersion extends Pick<Hello, 'bootstrapLevel'> {
+interface PeerVersion extends MachineCode, Pick<Hello, 'bootstrapLevel'> {
   readonly levelMax: number;
-  readonly commands: readonly string[] | undefined;
   readonly name: string | undefined;
   readonly lastHelloAtMs: number;
 }
@@ -53,6 +59,8 @@ interface PeerVersion extends Pick<Hello, 'bootstrapLevel'> {
  * cluster does so on request, and until then the upgrade can be rolled back.
  */
 export class ClusterLevel {
+  /** Set for a defined machine. */
+  readonly migration: Migration | undefined;
   readonly #deps: ClusterLevelDeps;
   readonly #peerVersions = new Map<NodeId, PeerVersion>();
   /** Whether a member has reported an older version, which means that this is an upgrade and not a new cluster. */
@@ -62,6 +70,19 @@ export class ClusterLevel {
 
   constructor(deps: ClusterLevelDeps) {
     this.#deps = deps;
+    const { commandSet } = deps.machine;
+    this.migration =
+      commandSet &&
+      new Migration({
+        ...deps,
+        commandSet,
+        propose: (change) => this.#proposeChange(commandSet, change),
+        requireMembersHave: ({ version, names }) => {
+          if (!hasCommands(commandSet.code, version, names)) throw createNotUpgradedError([deps.name]);
+          const { lacking } = this.#findLaggingMembers((peer) => hasCommands(peer, version, names));
+          if (lacking.length > 0) throw createNotUpgradedError(lacking);
+        },
+      });
   }
 
   /** The cluster's feature level, according to the entries that this node has applied. */
@@ -69,9 +90,10 @@ export class ClusterLevel {
     return this.#deps.applier.level;
   }
 
-  /** The commands of a defined machine that the log has enabled. Every member must implement them. */
-  get enabledCommands(): readonly string[] {
-    return [...(this.#deps.machine.commandSet?.enabled ?? [])];
+  /** The version and commands of a defined machine that the log has enabled, if any. Every member must have them. */
+  get enabledCommands(): VersionedCommands | undefined {
+    const { commandSet } = this.#deps.machine;
+    return commandSet?.enabled.size ? { version: commandSet.version, names: [...commandSet.enabled] } : undefined;
   }
 
   get #levelMax(): number {
@@ -84,8 +106,9 @@ export class ClusterLevel {
   }
 
   /** Records the highest level that a member supports. Version 0.1.0 reports none, which means level 0. */
-  onHello({ id, levelMax = 0, bootstrapLevel, name, commands }: Hello): void {
-    this.#peerVersions.set(id, { levelMax, bootstrapLevel, name, commands, lastHelloAtMs: this.#deps.clock.nowMs() });
+  onHello({ id, levelMax = 0, bootstrapLevel, name, commands, versions }: Hello): void {
+    const lastHelloAtMs = this.#deps.clock.nowMs();
+    this.#peerVersions.set(id, { levelMax, bootstrapLevel, name, commands, versions, lastHelloAtMs });
     if (levelMax < this.#levelMax) this.#hasSeenOlderVersion = true;
     void this.raiseIfNewCluster();
     this.enableCommands();
@@ -94,9 +117,7 @@ export class ClusterLevel {
   /** Whether the applied log allows `command`: by the feature level or, for a defined machine, by an enablement. */
   supportsCommand(command: Uint8Array): boolean {
     const { machine } = this.#deps;
-    const { commandSet } = machine;
-    if (commandSet === undefined) return machine.neededLevel(command) <= this.current;
-    return commandSet.enabled.size === commandSet.names.length || commandSet.enabled.has(commandSet.getName(command));
+    return machine.commandSet?.supports(command) ?? machine.neededLevel(command) <= this.current;
   }
 
   /** Waits briefly for `supportsCommand` to become true. Throws `unsupported`, with upgrade advice, if it does not. */
@@ -105,7 +126,7 @@ export class ClusterLevel {
     const level = machine.neededLevel(command);
     // A node that has just started may not have applied the entry that raised the level.
     await applier.waitUntilApplied(await readIndex(options), toWaitLimits(options, core.options));
-    if (machine.commandSet !== undefined) return await this.#requireEnabled(machine.commandSet.getName(command));
+    if (machine.commandSet !== undefined) return await this.#requireEnabled(machine.commandSet, command);
     // In a new cluster, the leader is about to raise the level.
     await this.#pollUntilApplied(
       () => this.current >= level || this.#findUpgradeBlocker(level) !== undefined,
@@ -120,27 +141,45 @@ export class ClusterLevel {
     );
   }
 
-  /**
-   * Raises the feature level to the highest that this version supports. Errors: `not-leader`; `unsupported` if a
-   * member is not running, or runs an older version than another member.
-   */
+  /** Implements `RaftService.finishUpgrade`. */
   async finishUpgrade(limits: WaitLimits): Promise<UpgradeResult> {
-    const { core, clock, name } = this.#deps;
+    const isRaised = await this.#raiseLevelAndVersion(limits);
+    const machineVersion = this.#deps.machine.commandSet?.version ?? 1;
+    return { level: this.current, isRaised, ...(machineVersion > 1 && { machineVersion }) };
+  }
+
+  /** Returns whether there was anything to raise. */
+  async #raiseLevelAndVersion(limits: WaitLimits): Promise<boolean> {
+    const { core, applier, machine, clock, name, readIndex } = this.#deps;
     const level = this.#levelMax;
     if (core.role !== 'leader') throw createRejectionError('not-leader', getLeaderHint(core));
-    // A peer runs a newer version, so this node is the one that still needs the upgrade.
-    if ([...this.#peerVersions.values()].some(({ levelMax }) => levelMax > level)) throw createNotUpgradedError([name]);
-    if (this.current >= level) return { level: this.current, isRaised: false };
+    const newestVersion = getNewestVersion(machine.commandSet?.code ?? {});
+    const isBehindPeer =
+      [...this.#peerVersions.values()].some(({ levelMax }) => levelMax > level) ||
+      this.#findLaggingMembers((peer) => getNewestVersion(peer) <= newestVersion).lacking.length > 0;
+    if (isBehindPeer) throw createNotUpgradedError([name]);
+    // Until a new leader has applied the entries of earlier terms, it does not know the version.
+    if (newestVersion > 1) await applier.waitUntilApplied(await readIndex({}), limits);
+    const isFinished = () => this.current >= level && this.#findNextVersion() === undefined;
     // A member may have just been stopped or replaced, so wait for a fresh `Hello` from each.
     const startedAtMs = clock.nowMs();
-    const canRaise = () => !this.#isRaising && this.#findUpgradeBlocker(level, startedAtMs) === undefined;
-    await pollUntil(clock, () => this.current >= level || canRaise(), HELLO_TIMEOUT_MS);
-    // A new cluster may have raised its level during the wait.
-    if (this.current >= level) return { level: this.current, isRaised: false };
-    const blocker = this.#findUpgradeBlocker(level, startedAtMs);
+    const findBlocker = () => this.#findUpgradeBlocker(level, startedAtMs, this.#findNextVersion());
+    await pollUntil(clock, () => isFinished() || (!this.#isRaising && findBlocker() === undefined), HELLO_TIMEOUT_MS);
+    if (isFinished()) return false;
+    const blocker = findBlocker();
     if (blocker !== undefined) throw blocker;
-    await this.#raise(limits);
-    return { level: this.current, isRaised: true };
+    if (this.current < level) await this.#raise(limits);
+    const target = this.#findNextVersion();
+    if (target !== undefined) await this.migration?.run(target, limits.signal);
+    return true;
+  }
+
+  /** Returns this node's newest version of a defined machine, unless that is in effect. */
+  #findNextVersion(): VersionedCommands | undefined {
+    const { commandSet } = this.#deps.machine;
+    if (commandSet === undefined || this.#levelMax < MACHINE_VERSION_LEVEL) return undefined;
+    const version = getNewestVersion(commandSet.code);
+    return version > commandSet.version ? { version, names: findCommands(commandSet.code, version) ?? [] } : undefined;
   }
 
   /** On a new cluster's leader, raises the feature level once all members are running. */
@@ -182,13 +221,23 @@ export class ClusterLevel {
     if (commandSet === undefined || commandSet.enabled.size === commandSet.names.length || this.#isEnabling) return;
     // Until a new leader has applied the entries of earlier terms, it does not know what is enabled.
     if (core.role !== 'leader' || applier.lastApplied < core.termStartIndex || !isConfigurationCommitted(core)) return;
-    const names = commandSet.names.filter((name) => {
+    // An enablement would cancel a prepared upgrade.
+    if (this.migration?.holdsCommands === true) return;
+    const version = this.#chooseVersion(commandSet);
+    const names = (findCommands(commandSet.code, version) ?? []).filter((name) => {
       if (commandSet.enabled.has(name)) return false;
-      const { lacking, unresponsive } = this.#findLaggingMembers(({ commands }) => commands?.includes(name));
+      const { lacking, unresponsive } = this.#findLaggingMembers((peer) => hasCommands(peer, version, [name]));
       return lacking.length === 0 && (unresponsive.length === 0 || commandSet.enabled.size === 0);
     });
-    if (names.length > 0)
-      void this.#proposeEnablement(commandSet.encodeChange({ step: 'enable', version: commandSet.version, names }));
+    if (names.length > 0) void this.#proposeEnablement(commandSet, { version, names });
+  }
+
+  /** Returns the version in effect. A new cluster starts at the newest version that no running member lacks. */
+  #chooseVersion(commandSet: CommandSet): number {
+    if (commandSet.enabled.size > 0) return commandSet.version;
+    let version = getNewestVersion(commandSet.code);
+    while (this.#findLaggingMembers((peer) => getNewestVersion(peer) >= version).lacking.length > 0) version--;
+    return version;
   }
 
   async #raise(limits: WaitLimits): Promise<void> {
@@ -200,18 +249,26 @@ export class ClusterLevel {
     }
   }
 
-  async #proposeEnablement(command: Uint8Array): Promise<void> {
+  async #proposeEnablement(commandSet: CommandSet, enabled: VersionedCommands): Promise<void> {
     this.#isEnabling = true;
-    const timeMs = this.#deps.clock.wallMs();
     // A timer calls `enableCommands` again if the proposal fails.
-    await this.#propose({ kind: 'command', timeMs, command }, this.#backgroundLimits).catch(() => {});
+    await this.#proposeChange(commandSet, { step: 'enable', ...enabled }).catch(() => {});
     this.#isEnabling = false;
   }
 
-  async #requireEnabled(name: string): Promise<void> {
-    const { machine } = this.#deps;
-    const isEnabled = () => machine.commandSet?.enabled.has(name) === true;
-    const findLagging = () => this.#findLaggingMembers(({ commands }) => commands?.includes(name));
+  #proposeChange(commandSet: CommandSet, change: VersionChange): Promise<void> {
+    const command = commandSet.encodeChange(change);
+    return this.#propose({ kind: 'command', timeMs: this.#deps.clock.wallMs(), command }, this.#backgroundLimits);
+  }
+
+  async #requireEnabled(commandSet: CommandSet, command: Uint8Array): Promise<void> {
+    const name = commandSet.getName(command);
+    const isEnabled = () => {
+      commandSet.requireInEffect(command);
+      return commandSet.supports(command);
+    };
+    const findLagging = () =>
+      this.#findLaggingMembers((peer) => hasCommands(peer, this.#chooseVersion(commandSet), [name]));
     this.enableCommands();
     // If this node was just upgraded, it needs time to exchange hellos with its peers, including the leader.
     await this.#pollUntilApplied(() => isEnabled() || findLagging().lacking.length > 0, HELLO_TIMEOUT_MS);
@@ -236,15 +293,18 @@ export class ClusterLevel {
     await pending.trackCommand(limits, (proposalId) => driver.propose({ proposalId, command }));
   }
 
-  /** Returns an error that names the members that are too old for `level`, or not heard from since `heardSinceMs`. */
-  #findUpgradeBlocker(level: number, heardSinceMs?: number): RaftError | undefined {
-    const { lacking, unresponsive } = this.#findLaggingMembers(({ levelMax }) => levelMax >= level, heardSinceMs);
+  /** Returns an error that names the members that lack `level` or `target`, or are silent since `heardSinceMs`. */
+  #findUpgradeBlocker(level: number, heardSinceMs?: number, target?: VersionedCommands): RaftError | undefined {
+    const { lacking, unresponsive } = this.#findLaggingMembers(
+      (peer) => peer.levelMax >= level && (target === undefined || hasCommands(peer, target.version, target.names)),
+      heardSinceMs,
+    );
     return lacking.length + unresponsive.length === 0 ? undefined : createNotUpgradedError(lacking, unresponsive);
   }
 
   /** Names the other members that lack a feature, and those that have sent no hello since `heardSinceMs`. */
   #findLaggingMembers(
-    hasFeature: (version: PeerVersion) => boolean | undefined,
+    hasFeature: (version: PeerVersion) => boolean,
     heardSinceMs = this.#deps.clock.nowMs() - HELLO_TIMEOUT_MS,
   ): { readonly lacking: readonly string[]; readonly unresponsive: readonly string[] } {
     const { core } = this.#deps;
@@ -255,7 +315,7 @@ export class ClusterLevel {
       const version = this.#peerVersions.get(id);
       const name = version?.name ?? url ?? id;
       if (version === undefined || version.lastHelloAtMs < heardSinceMs) unresponsive.push(name);
-      else if (hasFeature(version) !== true) lacking.push(name);
+      else if (!hasFeature(version)) lacking.push(name);
     }
     return { lacking, unresponsive };
   }

@@ -3,9 +3,11 @@
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { throwIfWildcardUrl } from '../../lib/node-url.ts';
+import type { VersionedCommands } from '../built-in-machine.ts';
 import { hasReplacedDataDir } from '../core/abstention.ts';
 import type { CoreState } from '../core/state.ts';
 import { type Configuration, listAllMembers, type Member, type PeerAddress } from '../model/configuration.ts';
+import { findCommands } from '../model/machine-versions.ts';
 import type { Connection, IdentifiedNode, LocalIdentity, PeerMemory } from '../ports.ts';
 import type { MembershipRequest } from '../service.ts';
 import type { ClusterLevel } from './cluster-level.ts';
@@ -73,14 +75,18 @@ export async function identifyMembers(
   };
 }
 
-function requireEnabledCommands({ id, url }: PeerAddress, node: IdentifiedNode, enabled: readonly string[]): void {
-  const missingNames = enabled.filter((name) => node.commands?.includes(name) !== true);
+function requireEnabledCommands({ id, url }: PeerAddress, node: IdentifiedNode, enabled?: VersionedCommands): void {
+  if (enabled === undefined) return;
+  const commands = findCommands(node, enabled.version);
+  const missingNames = enabled.names.filter((name) => commands?.includes(name) !== true);
   if (missingNames.length === 0) return;
-  throw new RaftError(
-    'unsupported',
-    `Node ${id} ${describeLocation(url)} lacks a command that this cluster has enabled: ${missingNames.join(', ')}. Nothing was changed.`,
-    { suggestions: ['Upgrade that node, and add it again.'] },
-  );
+  const missing =
+    commands === undefined
+      ? `version ${enabled.version} of the state machine, which this cluster runs`
+      : `a command that this cluster has enabled: ${missingNames.join(', ')}`;
+  throw new RaftError('unsupported', `Node ${id} ${describeLocation(url)} lacks ${missing}. Nothing was changed.`, {
+    suggestions: ['Upgrade that node, and add it again.'],
+  });
 }
 
 function describeLocation(url: PeerAddress['url']): string {

@@ -150,6 +150,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       () => this.#logMaintenance.saveCommitHintIfChanged(),
       () => this.#snapshotter.checkSpace(),
       () => {
+        this.clusterLevel.migration?.concludeIfPrepared();
         this.clusterLevel.enableCommands();
         return this.clusterLevel.raiseIfNewCluster();
       },
@@ -181,7 +182,9 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   getStatus(): ServiceStatus {
     const { options, core, storage } = this.#deps;
     const { self, peerMemory } = storage;
-    return buildServerStatus({ name: options.name, core, self, peerMemory, applier: this.#applier });
+    const status = buildServerStatus({ name: options.name, core, self, peerMemory, applier: this.#applier });
+    const machineVersion = this.clusterLevel.enabledCommands?.version;
+    return machineVersion === undefined ? status : { ...status, machineVersion };
   }
 
   /** Implements `RaftService.readLog`. */
@@ -308,6 +311,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.localCalls.onBatchApplied();
     this.machineService.progressed();
     this.#snapshotter.takeIfDue();
+    this.clusterLevel.migration?.concludeIfPrepared();
     if (this.#applier.lastApplied === this.core.termStartIndex) void this.clusterLevel.raiseIfNewCluster();
   }
 

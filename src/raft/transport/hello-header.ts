@@ -54,11 +54,17 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
     [value.lastIndex, value.commitIndex, value.memberAt ?? 0].every((index) => isIntegerUpTo(index, INDEX_MAX)) &&
     (atStart === undefined || ['term', 'lastIndex'].every((key) => Number.isInteger(getField(atStart, key)))) &&
     (value.commands === undefined || Array.isArray(value.commands)) &&
+    (value.versions === undefined || areVersions(value.versions)) &&
     isOptionalClusterDescription(value.group) &&
     (value.comparison === undefined || isComparison(value.comparison)) &&
     Array.isArray(value.stateHashes) &&
     value.stateHashes.every((pair) => Array.isArray(pair) && pair.every(Number.isInteger))
   );
+}
+
+function areVersions(value: unknown): boolean {
+  const [oldest, changes] = [getField(value, 'oldest'), getField(value, 'changes')];
+  return Number.isSafeInteger(oldest) && Number(oldest) > 0 && Array.isArray(changes) && changes.every(Array.isArray);
 }
 
 function isOptionalClusterDescription(value: unknown): boolean {

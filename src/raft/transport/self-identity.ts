@@ -2,6 +2,7 @@
 // under the same identity.
 
 import { isWildcardUrl } from '../../lib/node-url.ts';
+import type { MachineCode } from '../model/machine-versions.ts';
 import type { Clock, Hello, NetworkNode } from '../ports.ts';
 import { HELLO_TEXT_LENGTH_MAX } from './hello-header.ts';
 import type { Greet } from './member-addresses.ts';
@@ -9,7 +10,8 @@ import type { Greet } from './member-addresses.ts';
 const HELLO_REUSE_MS = 1_000;
 
 interface SelfHelloOptions
-  extends Pick<NetworkNode, 'self' | 'name' | 'levelMax' | 'bootstrapLevel' | 'commands' | 'startCount' | 'progress'>,
+  extends MachineCode,
+    Pick<NetworkNode, 'self' | 'name' | 'levelMax' | 'bootstrapLevel' | 'startCount' | 'progress'>,
     Pick<Hello, 'format' | 'machine' | 'run'> {
   readonly clock: Clock;
 }
@@ -24,14 +26,21 @@ export class SelfHelloCache {
   #builtAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: SelfHelloOptions) {
-    const { self, startCount, format, machine, run, levelMax, bootstrapLevel, commands } = options;
+    const { self, startCount, format, machine, run, levelMax, bootstrapLevel, commands, versions } = options;
     const { id, clusterId, incarnation } = self;
     const name = options.name.slice(0, HELLO_TEXT_LENGTH_MAX);
     const node = { id, clusterId, incarnation, format, machine, startCount, run, name, levelMax, bootstrapLevel };
     const progress = options.progress();
     const atStart = { term: progress.term, lastIndex: progress.lastIndex };
     this.#options = options;
-    this.#hello = { ...node, ...(commands && { commands }), url: null, ...progress, atStart };
+    this.#hello = {
+      ...node,
+      ...(commands && { commands }),
+      ...(versions && { versions }),
+      url: null,
+      ...progress,
+      atStart,
+    };
   }
 
   /** Returns the current hello. It is the same object until it changes, so that a stream can tell when to resend it. */

@@ -318,7 +318,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     tag: 'cluster',
     summary: 'Finish an upgrade. Only the leader accepts this.',
     response: toJsonContent(schemas.upgradeResult),
-    errors: ['not-leader', 'unsupported', 'outcome-unknown'],
+    errors: ['not-leader', 'unreachable', 'unsupported', 'machine-error', 'outcome-unknown'],
   },
   'POST /raft/reserve': {
     id: 'reserveStop',

@@ -12,6 +12,7 @@ import type {
 import type { Denial } from '../../../lib/denial.ts';
 import type { ErrorBody } from '../../../net/http/error-body.ts';
 import type { LockState } from '../../../raft/model/lock.ts';
+import type { MachineVersion } from '../../../raft/model/machine-versions.ts';
 import type { ReservationRequest, ReservationResult, TransferResult, UpgradeResult } from '../../../raft/service.ts';
 import type { Latency, LinkStats, PeerStats, RecentLatency, ServiceEvent, ServiceStats } from '../../../raft/stats.ts';
 import {
@@ -89,6 +90,8 @@ export const nodeStatus = object<NodeStatus>({
   logTimeMs: optional(integer),
   machine: string,
   commands: optional(array(string)),
+  machineVersion: optional(integer),
+  machineVersions: optional(array(object<MachineVersion>({ version: integer, commands: array(string) }))),
   isMember: optional(boolean),
   isOutdated: boolean,
   outdatedBy: optional(id),
@@ -265,7 +268,11 @@ export const reservationResult = object<ReservationResult>({
   unready: array(id),
 });
 
-export const upgradeResult = object<UpgradeResult>({ level: integer, isRaised: boolean });
+export const upgradeResult = object<UpgradeResult>({
+  level: integer,
+  isRaised: boolean,
+  machineVersion: optional(integer),
+});
 
 /** The named schemas. Generated clients use these keys as type names. */
 export const SCHEMAS = {

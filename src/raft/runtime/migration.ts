@@ -1,0 +1,120 @@
+// Takes a defined machine to a higher version. The leader appends `prepare`, holds back commands, tries the migration,
+// and logs the outcome: an enablement of the new version, or else of the old one. So a replay never decides again,
+// perhaps with a corrected `migrate`, whether the upgrade happened. See docs/internals/decisions/0031-machine-versions.md.
+
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { CommandSet, VersionChange, VersionedCommands } from '../built-in-machine.ts';
+import type { CoreState } from '../core/state.ts';
+import { logIndex } from '../model/brands.ts';
+import { getNewestVersion } from '../model/machine-versions.ts';
+import type { Applier } from './applier.ts';
+import { createRejectionError, getLeaderHint } from './rejection-errors.ts';
+import type { WaitLimits } from './waiting.ts';
+
+/** A large state can take much longer to migrate than a request usually waits. */
+const MIGRATION_WAIT_MS = 600_000;
+
+export interface MigrationDeps {
+  readonly core: CoreState;
+  readonly applier: Pick<Applier, 'lastApplied' | 'waitUntilApplied'>;
+  readonly commandSet: CommandSet;
+  readonly logger: Logger;
+  /** Resolves when this node has applied the change. */
+  propose(change: VersionChange): Promise<void>;
+  /** Throws if a member, this node included, is known to lack `target`. */
+  requireMembersHave(target: VersionedCommands): void;
+}
+
+export class Migration {
+  readonly #deps: MigrationDeps;
+  #isPreparing = false;
+  #isConcluding = false;
+  /** The last failure. A slow attempt can cost the leadership, so repeating it in each term might never end. */
+  #failure: { readonly prepared: VersionedCommands; readonly error: RaftError } | undefined;
+
+  constructor(deps: MigrationDeps) {
+    this.#deps = deps;
+  }
+
+  /** Whether the leader should append no command. One that slips through is safe, but cancels the upgrade. */
+  get holdsCommands(): boolean {
+    const { core, applier, commandSet } = this.#deps;
+    if (core.role !== 'leader') return false;
+    if (this.#isPreparing || commandSet.prepared !== undefined) return true;
+    // The entries of earlier terms may end with a `prepare`.
+    return applier.lastApplied < core.termStartIndex && commandSet.version < getNewestVersion(commandSet.code);
+  }
+
+  /** Errors: those of `Applier.waitUntilApplied`, which all allow a retry. */
+  async waitUntilReleased(limits: WaitLimits): Promise<void> {
+    while (this.holdsCommands) await this.#waitForEntry(limits);
+  }
+
+  /** Resolves once `target` is in effect, even under a later leader. Errors: those of `RaftService.finishUpgrade`. */
+  async run(target: VersionedCommands, signal: AbortSignal | undefined): Promise<void> {
+    const { core, commandSet } = this.#deps;
+    const earlierFailure = this.#failure;
+    if (!this.#isPreparing && commandSet.prepared === undefined) await this.#prepare(target);
+    while (this.#isPreparing || commandSet.prepared !== undefined)
+      await this.#waitForEntry({ timeoutMs: MIGRATION_WAIT_MS, signal }).catch((cause: unknown) => {
+        throw new RaftError('outcome-unknown', 'The upgrade has begun, and may still finish.', {
+          suggestions: ['raft upgrade finish   # is safe to repeat'],
+          cause,
+        });
+      });
+    if (commandSet.version >= target.version) return;
+    if (this.#failure !== undefined && this.#failure !== earlierFailure) throw this.#failure.error;
+    // Another leader has cancelled the upgrade. This code makes the client try again.
+    throw createRejectionError('not-leader', getLeaderHint(core));
+  }
+
+  /** On the leader, logs the outcome of a prepared upgrade, whichever leader began it. */
+  concludeIfPrepared(): void {
+    const { core, applier, commandSet, propose } = this.#deps;
+    const { prepared } = commandSet;
+    if (prepared === undefined || this.#isConcluding) return;
+    if (core.role !== 'leader' || applier.lastApplied < core.log.lastIndex) return;
+    const outcome = this.#tryMigration(prepared)
+      ? prepared
+      : { version: commandSet.version, names: [...commandSet.enabled] };
+    this.#isConcluding = true;
+    // A timer calls this method again if the proposal fails.
+    void propose({ step: 'enable', ...outcome })
+      .catch(() => {})
+      .then(() => {
+        this.#isConcluding = false;
+      });
+  }
+
+  async #prepare(target: VersionedCommands): Promise<void> {
+    this.#isPreparing = true;
+    try {
+      await this.#deps.propose({ step: 'prepare', ...target });
+    } finally {
+      this.#isPreparing = false;
+    }
+  }
+
+  #tryMigration(prepared: VersionedCommands): boolean {
+    const { commandSet, logger, requireMembersHave } = this.#deps;
+    if (this.#failure?.prepared === prepared) return false;
+    try {
+      requireMembersHave(prepared);
+      logger.info(`migrating the state to version ${prepared.version}`);
+      commandSet.tryMigration();
+      return true;
+    } catch (thrown) {
+      const { code, message, cause } = toRaftError(thrown);
+      const consequence = `The cluster stays at version ${commandSet.version}, and its state is unchanged.`;
+      this.#failure = { prepared, error: new RaftError(code, message, { suggestions: [consequence], cause }) };
+      logger.warn([message, consequence, Object(cause).stack].filter(Boolean).join('\n'));
+      return false;
+    }
+  }
+
+  #waitForEntry(limits: WaitLimits): Promise<void> {
+    const { applier } = this.#deps;
+    return applier.waitUntilApplied(logIndex(applier.lastApplied + 1), limits);
+  }
+}
