@@ -61,7 +61,9 @@ export function isTerminatingObject(value: Uint8Array): boolean {
       if (field === 0) return false;
       reader.skip();
     }
-    reader = reader.readMessage();
+    const message = reader.readMessage();
+    if (!reader.isValid) return false;
+    reader = message;
   }
   return true;
 }
