@@ -45,14 +45,17 @@ export function* listDeletions(
       existsAgain: existing.has(key),
       isValueKnown: deletion.isValueKnown,
       isPossiblyOutdated: deletion.isPossiblyOutdated,
+      ...(deletion.freePage && { freePage: deletion.freePage }),
       ...(deletion.mayNeverHaveExisted && { mayNeverHaveExisted: true }),
     };
     const countMembers = (test: (member: Deletion) => boolean, text: string) =>
       members.some(test) && `${members.filter(test).length} ${text}`;
     const marks = [
       members.length > 0 && `with ${pluralize(members.length, 'object')}`,
+      countMembers((each) => each.freePage !== undefined, 'from free pages'),
+      deletion.freePage && `${deletion.freePage} version from a free page`,
       countMembers((each) => each.isPossiblyOutdated, 'possibly outdated') ||
-        (json.isPossiblyOutdated && 'possibly outdated'),
+        (json.isPossiblyOutdated && !deletion.freePage && 'possibly outdated'),
       countMembers((each) => !each.isValueKnown, 'with unknown values') || (!json.isValueKnown && 'value unknown'),
       deletion.mayNeverHaveExisted && 'may never have existed',
       json.isTerminating && 'still terminating',

@@ -9,10 +9,12 @@ import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { chooseInstalledLog } from '../../cli/log/choose-log.ts';
 import { encryptionFlag, loadKeyring } from '../../cli/log/encryption-flag.ts';
 import { LogCommand } from '../../cli/log/log-command.ts';
+import { locateMember, memberFlag } from '../../cli/log/member-flag.ts';
 import { adviseOnExistingKey, formatAlternatives } from '../../cli/log/undelete-advice.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import type { Deletion, DeletionHistory } from '../../inspect/etcd/undelete/deletions.ts';
 import type { UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
+import { MORE_SOURCES } from '../../inspect/etcd/undelete/remarks.ts';
 import type { UndeleteRequest } from '../../inspect/etcd/undelete/select.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import { openHistory } from '../../inspect/log/locate.ts';
@@ -35,7 +37,8 @@ export class LogUndelete extends LogCommand {
   static override description =
     prose`LOG is a single etcd data directory or backup. In a terminal, it defaults to the installed etcd.
 
-Finds deletions in the log, the database's old revisions, and any backups. Transient Kubernetes objects, such
+Finds deletions in the log, the database's old revisions, and any backups. Values that a compaction has removed
+are taken from the database's free pages, if they are still there. Transient Kubernetes objects, such
 as Events and Leases, are always omitted. Objects that controllers recreate are omitted unless you name them. With
 --output, writes the selected objects as they were before deletion began, reports any that it skips, and prints the
 kubectl commands that restore the rest. If you select by etcd key or --prefix, the file is input for etcdctl txn
@@ -48,6 +51,7 @@ cluster is modified.`;
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --since 14:00',
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --namespace shop --secrets --output shop.yaml',
     '<%= config.bin %> <%= command.id %> /var/lib/etcd deployment/api --backup backup.db --output api.yaml',
+    '<%= config.bin %> <%= command.id %> cp1 --member cp2 --member cp3 --namespace shop --output shop.yaml',
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --prefix config/ --output config.txn',
   ];
 
@@ -76,6 +80,7 @@ cluster is modified.`;
     }),
     secrets: Flags.boolean({ description: 'Also write Kubernetes Secrets.' }),
     ...encryptionFlag,
+    ...memberFlag,
     ...backupFlag,
     ...walDirFlag,
   };
@@ -106,10 +111,11 @@ cluster is modified.`;
     const { openDeletions } = await import('../../inspect/etcd/undelete/open-deletions.ts');
     const { openMember } = await import('../../inspect/etcd/member.ts');
     const member = openMember(location);
+    const otherMembers = (await Promise.all((flags.member ?? []).map(locateMember))).map(openMember);
     const { history, selected } = await withThroughputBar('Replaying', async ({ update }) => {
       const progress = await createLogProgress(location, update);
       return await readSelected(
-        await openDeletions(source, member, request, { progress, decrypt: keyring?.decrypt }),
+        await openDeletions(source, member, request, { progress, otherMembers, decrypt: keyring?.decrypt }),
         request,
       );
     });
@@ -155,6 +161,7 @@ cluster is modified.`;
       this.note('~ marks an estimated time. > means at some point after that time.');
     if (selected.some(({ object, end }) => object?.resource === 'persistentvolumeclaims' && !Number.isFinite(end)))
       this.note('Do not stop the pods of a terminating claim yet: that can erase its volume.');
+    if (selected.some(({ isValueKnown }) => !isValueKnown)) this.note(`Some values are unknown. ${MORE_SOURCES}`);
     const choice = hasSelector(request) ? '' : 'name what you need and ';
     this.note(`Nothing was restored. To get a file that you can apply, ${choice}add --output FILE.`);
   }

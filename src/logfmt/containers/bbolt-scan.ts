@@ -4,6 +4,7 @@
 import { getUint32, getUint64 } from '../../lib/bytes.ts';
 import { FileWindow, type ReadSteps } from '../window.ts';
 import {
+  type BoltItem,
   type BoltPage,
   BRANCH_FLAG,
   decodeBoltPage,
@@ -60,6 +61,21 @@ export function* scanBoltPages(
     while (ownPages * pageSize < length && !hasPageHeader(bytes, ownPages * pageSize, id + ownPages)) ownPages++;
     if (page.type !== 'damaged') onPage({ id, page, bytes, intactBytes: Math.min(ownPages * pageSize, view.length) });
   }
+}
+
+/**
+ * Whether bbolt has reused a page within an item whose start is intact. Each write begins with a page header, and none
+ * has covered that start, so the first reused page has a header.
+ */
+export function isOverwritten(
+  { id, bytes }: FoundPage,
+  { key, value, valueOffset }: BoltItem,
+  pageSize: number,
+): boolean {
+  const firstId = Math.max(id + 1, Math.floor((valueOffset - key.length) / pageSize));
+  for (let next = firstId; next * pageSize < valueOffset + value.length; next++)
+    if (hasPageHeader(bytes, (next - id) * pageSize, next)) return true;
+  return false;
 }
 
 function hasPageHeader(bytes: Uint8Array, offset: number, id: number): boolean {

@@ -122,7 +122,7 @@ interface RecordPlace {
   readonly next: BoltItem | undefined;
 }
 
-function decodeValidRecord({ key, value }: BoltItem) {
+export function decodeValidRecord({ key, value }: BoltItem) {
   if (decodeKeyVersion(value) === undefined) return undefined;
   const record = decodeRecord(key, value, 0);
   return isValidRecord(record) ? record : undefined;
@@ -150,7 +150,7 @@ function mayBeZeroed(value: Uint8Array, page: Uint8Array, { end, next }: RecordP
 }
 
 /** `value` is a view of `page`. */
-function hasZeroedSector(value: Uint8Array, page: Uint8Array): boolean {
+export function hasZeroedSector(value: Uint8Array, page: Uint8Array): boolean {
   const start = value.byteOffset - page.byteOffset;
   for (let at = Math.ceil(start / SECTOR_BYTES) * SECTOR_BYTES; at < start + value.length; at += SECTOR_BYTES)
     if (page[at] === 0 && page.subarray(at, at + SECTOR_BYTES).every((byte) => byte === 0)) return true;

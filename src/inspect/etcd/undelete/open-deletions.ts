@@ -24,7 +24,9 @@ import {
   readDeletions,
   type TrackerOptions,
 } from './deletions.ts';
+import { addFreePages } from './free-pages.ts';
 import { isContainerKey, isTransientKey, parseObjectKey } from './object-key.ts';
+import { requireSameCluster } from './other-members.ts';
 import { isNeededIfExisting, type UndeleteRequest } from './select.ts';
 
 type KeyTest = (key: string) => boolean;
@@ -45,19 +47,23 @@ interface RecordIndex {
   readonly terminatingContainers: ReadonlySet<string>;
 }
 
-/** Errors: `damaged`, `too-large`. */
+/** Errors: `damaged`, `too-large`, `usage`. */
 export async function openDeletions(
   source: ReplaySource,
   member: EtcdMember,
   request: UndeleteRequest,
-  options: ReplayReadOptions & Pick<TrackerOptions, 'decrypt'>,
+  options: ReplayReadOptions & Pick<TrackerOptions, 'decrypt'> & { readonly otherMembers?: readonly EtcdMember[] },
 ): Promise<DeletionReader> {
+  const { otherMembers = [] } = options;
+  await requireSameCluster(member, otherMembers);
   const shared = { ...options, finder: new RootFinder() };
   const saved = await openSavedDeletions(member, request, shared);
   if (saved !== undefined) return saved;
   const { trust, report } = await member.judgeDatabase();
-  const databaseEnd = trust === 'sound' && !(await member.mayMixHistories()) ? report : undefined;
-  return (needsValue) => readDeletions(source, needsValue, { ...shared, databaseEnd });
+  const isMixed = await member.mayMixHistories();
+  const databaseEnd = trust === 'sound' && !isMixed ? report : undefined;
+  const files = isMixed ? [] : [...[member, ...otherMembers].map(({ database }) => database), ...member.backups];
+  return addFreePages((needsValue) => readDeletions(source, needsValue, { ...shared, databaseEnd }), files, options);
 }
 
 /** Returns undefined unless the member is a single sound database or backup. */

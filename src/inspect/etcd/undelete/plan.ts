@@ -91,6 +91,8 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
     if (isReplaced) addRemark(plan, 'overwrites', deletion);
     if (!chosenSet.has(deletion)) addRemark(plan, 'needed', deletion);
     if (isRaw && findEncryptionKey(getStoredValue(deletion))) addRemark(plan, 'still-encrypted', deletion);
+    if (deletion.freePage) addRemark(plan, 'free-page', deletion);
+    if (deletion.freePage && deletion.freePage !== 'last') addRemark(plan, `${deletion.freePage}-version`, deletion);
     if (deletion.isPossiblyOutdated) addRemark(plan, 'possibly-outdated', deletion);
     if (deletion.mayNeverHaveExisted) addRemark(plan, 'possibly-never-existed', deletion);
     for (const key of isRaw ? [] : listRequiredKeys(deletion)) {
@@ -203,6 +205,7 @@ function addFile(plan: UndeletePlan, path: string, documents: readonly Document[
   let hasManagers = false;
   const chunks = documents.map(({ deletion, object, manifest, unknownFields }) => {
     const comments = [
+      ...(deletion.freePage ? [`# From a free page: ${deletion.freePage} version.\n`] : []),
       ...(deletion.isPossiblyOutdated ? ['# Possibly outdated: later changes may be missing from the history.\n'] : []),
       ...unknownFields.map((field) => `# The field ${quoteYamlString(field)} is missing: raft does not know it.\n`),
     ];

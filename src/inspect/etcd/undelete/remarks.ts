@@ -1,3 +1,9 @@
+export const MORE_SOURCES = `Copy the data of the other members now, and add each copy: --member PATH.
+Or add a backup from before the deletion: --backup FILE. You may have one in these places:
+  k3s      /var/lib/rancher/k3s/server/db/snapshots
+  RKE2     /var/lib/rancher/rke2/server/db/snapshots
+  kubeadm  /etc/kubernetes/tmp/kubeadm-backup-etcd-*/etcd/member/snap/db, after an upgrade`;
+
 /** Why a deleted key is not written, or how it differs. `%` stands for the names. The codes appear in JSON. */
 export const REMARKS = {
   needed: 'Added: %.\nThey were deleted too, and the chosen objects need them.',
@@ -17,11 +23,17 @@ export const REMARKS = {
   'still-encrypted':
     'Still encrypted: %.\nPut them into etcd last. Kubernetes deletes them again if their owner or service account has a new UID.\nIf the API server no longer has the key, listing their kind fails until you remove them with etcdctl del.\nUnless the key is in a KMS, select them by name or --namespace instead, with --encryption-config FILE.',
   undecodable: 'Left out: %.\nraft cannot write them for kubectl. To write them for etcdctl, use --prefix.',
-  'unknown-value': 'Left out: %.\nTheir values are unknown. Add a backup from before the deletion: --backup FILE.',
+  'unknown-value': `Left out: %.\nTheir values are unknown. ${MORE_SOURCES}`,
   'binary-key': 'Left out: %.\nTheir keys are not UTF-8. Read them with etcdctl from a restored backup.',
   'storage-deleted':
     'Left out: %.\nTheir reclaim policy was Delete. If a volume still has its storage, pass its name.\nApply it before its claim.',
-  'possibly-outdated': 'Possibly outdated: %.\nThe history has a gap. Review them first, or add a later --backup.',
+  'free-page':
+    'From free pages: %.\nA compaction had removed them. Their values have no checksums, so review them first.',
+  'older-version':
+    'Older versions: %.\nThey changed again before they were deleted. Another --member or a --backup may have the last version.',
+  'unconfirmed-version': 'Unconfirmed: %.\nThey may be damaged or outdated, or may have been deleted earlier.',
+  'possibly-outdated':
+    'Possibly outdated: %.\nTheir history is incomplete. Review them first, or add a later --backup.',
   'possibly-never-existed':
     'May never have existed: %.\nThe requests that wrote them may have failed. Review them first.',
   'unknown-fields': 'Incomplete: %.\nThey had fields that raft does not know. Comments in the file list them.',

@@ -1,0 +1,19 @@
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { unpackFixture } from '../../support/unpack-fixture.ts';
+import { raft } from './runner.ts';
+
+it('names other sources for unknown values, and marks those from the free pages of a member', async () => {
+  const [own, other] = [temporaryDirectory(), temporaryDirectory()];
+  for (const directory of [own, other]) unpackFixture('etcd/compacted-deletes.tar.br', directory);
+  rmSync(join(own, 'member/snap/db'));
+  const args = ['log', 'undelete', own, '--namespace', 'shop'];
+  expect((await raft(args)).stderr).toMatch(/--member PATH.*k3s.*rke2.*kubeadm-backup-etcd/s);
+  const output = join(own, 'shop.yaml');
+  const { stdout } = await raft([...args, '--member', other, '--output', output]);
+  expect(stdout).toContain('configmap shop/long, last version from a free page');
+  expect(stdout).toContain('Unconfirmed: configmap shop/blind.');
+  expect(readFileSync(output, 'utf8')).toContain('# From a free page: last version.');
+});
