@@ -65,6 +65,10 @@ cluster is modified.`;
   static override flags = {
     namespace: Flags.string({ char: 'n', description: 'Only this namespace and its objects.', helpValue: 'NAME' }),
     prefix: Flags.string({ description: 'Only keys with this prefix.', helpValue: 'PREFIX' }),
+    'etcd-prefix': Flags.string({
+      description: 'If Kubernetes clusters share this etcd, only the one with this prefix.',
+      helpValue: 'PREFIX',
+    }),
     since: createTimeFlag('Only deletions since this time: 2026-12-21T14:05:00Z, 14:05 (today) or 15m (ago).'),
     until: createTimeFlag('Only deletions up to this time.', { isEnd: true }),
     earlier: integerFlag({
@@ -112,7 +116,7 @@ cluster is modified.`;
     const { openMember } = await import('../../inspect/etcd/member.ts');
     const member = openMember(location);
     const otherMembers = (await Promise.all((flags.member ?? []).map(locateMember))).map(openMember);
-    const { history, selected } = await withThroughputBar('Replaying', async ({ update }) => {
+    const found = await withThroughputBar('Replaying', async ({ update }) => {
       const progress = await createLogProgress(location, update);
       return await readSelected(
         await openDeletions(source, member, request, { progress, otherMembers, decrypt: keyring?.decrypt }),
@@ -120,7 +124,10 @@ cluster is modified.`;
       );
     });
     await this.checkSources(location);
+    const { keepOneCluster } = await import('../../inspect/etcd/undelete/one-cluster.ts');
+    const { history, selected, note } = keepOneCluster(found, request, flags['etcd-prefix']);
     this.note(history.note);
+    this.note(note);
     if (history.deletions.some((each) => each.isLeaseExpiry && !each.object && each.key.startsWith(prefix ?? '')))
       this.note('Keys that may have expired with their lease are left out, unless you name them.');
     const unmatched = listUnmatchedNames(selected, request.names);

@@ -6,6 +6,7 @@
 import { findOwnValue, isRecord } from '../../../lib/json.ts';
 import type { KubernetesWrite } from '../../model/kubernetes-write.ts';
 import { parseSeconds } from './find-writer.ts';
+import { findRoot } from './key-roots.ts';
 
 export interface AuditUser {
   /** The user who authenticated. */
@@ -170,9 +171,11 @@ function isKeyInResource(
   key: string,
   { apiGroup = '', resource = '', namespace }: AuditEvent['objectRef'] & {},
 ): boolean {
-  const directory = key.slice(key.indexOf('/', 1) + 1, key.lastIndexOf('/'));
+  const directory = key.slice(findRoot(key)?.length, key.lastIndexOf('/'));
+  // A key alone does not show where an unusual root ends.
+  const isIn = (path: string) => (findRoot(key) ? directory === `/${path}` : directory.endsWith(`/${path}`));
   const suffix = namespace === undefined || resource === 'namespaces' ? '' : `/${namespace}`;
-  if (directory === `${apiGroup}/${resource}${suffix}`) return true;
+  if (isIn(`${apiGroup}/${resource}${suffix}`)) return true;
   const isBuiltIn = /^[^.]*$|\.(?:k8s|openshift)\.io$/.test(apiGroup);
-  return isBuiltIn && directory === `${findOwnValue(DIRECTORIES_BY_RESOURCE, resource) ?? resource}${suffix}`;
+  return isBuiltIn && isIn(`${findOwnValue(DIRECTORIES_BY_RESOURCE, resource) ?? resource}${suffix}`);
 }

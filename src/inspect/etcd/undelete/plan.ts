@@ -109,8 +109,8 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
 /** Lists the deletions that the user wants written, and whose keys an EncryptionConfiguration should have. */
 export function listNeedingKeys({ written, remarks }: UndeletePlan, includesSecrets: boolean): readonly Deletion[] {
   return [...written, ...(remarks.get('encrypted') ?? [])].filter(
-    ({ key, value }) =>
-      value && !findEncryptionKey(value)?.isInKms && (includesSecrets || !isKubernetesSecret(key, value)),
+    ({ object, value }) =>
+      value && !findEncryptionKey(value)?.isInKms && (includesSecrets || object?.resource !== 'secrets'),
   );
 }
 
@@ -124,10 +124,10 @@ function listRequiredKeys(deletion: Deletion): readonly string[] {
   return [...(deletion.object?.containerKeys ?? []), findVolumeKey(deletion)].filter((key) => key !== undefined);
 }
 
-function findVolumeKey({ key, object, value }: Deletion): string | undefined {
+function findVolumeKey({ object, value }: Deletion): string | undefined {
   if (object?.resource !== 'persistentvolumeclaims') return undefined;
   const name = findVolumeName(readObject(value).object);
-  return name === undefined ? undefined : `${key.slice(0, key.indexOf('/', 1))}/persistentvolumes/${name}`;
+  return name === undefined ? undefined : `${object?.root}/persistentvolumes/${name}`;
 }
 
 function findOmission(deletion: Deletion, { names, secrets }: PlanRequest, isRaw: boolean): Remark | undefined {

@@ -58,8 +58,7 @@ export function isNeededIfExisting(key: string, { names, namespace, output }: Un
   if (isContainerKey(key) || isStorageKey(key)) return true;
   if (output !== undefined && isHelmRecordKey(key) && (!namespace || key.includes(`/${namespace}/`))) return true;
   if (names.includes(key)) return true;
-  const mayBeNamed = names.some((name) => key.endsWith(name.slice(name.lastIndexOf('/') + 1)));
-  return mayBeNamed && isNamed({ key, object: parseObjectKey(key) }, names);
+  return names.some((name) => name.includes('/') && key.endsWith(name.slice(name.lastIndexOf('/'))));
 }
 
 function selectInScope({ deletions, times }: DeletionHistory, request: UndeleteRequest): readonly Deletion[] {
@@ -111,9 +110,9 @@ export function listUnmatchedNames(selected: readonly Deletion[], names: readonl
   return names.filter((name) => !selected.some((each) => hasName(each, name) || hasName(each.container ?? each, name)));
 }
 
-export function listExistingKeys({ existing }: DeletionHistory, { names, namespace }: UndeleteRequest) {
+export function listExistingKeys({ existing, roots }: DeletionHistory, { names, namespace }: UndeleteRequest) {
   return [...existing.keys()].filter((key) => {
-    const object = parseObjectKey(key);
+    const object = parseObjectKey(key, roots);
     const isInNamespace = namespace === undefined || namespace === (object?.namespace ?? namespace);
     return names.includes(key) || (isInNamespace && isNamed({ key, object }, names));
   });

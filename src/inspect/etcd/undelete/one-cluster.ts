@@ -1,0 +1,42 @@
+// Several Kubernetes clusters can share an etcd, each under its own root. A file for kubectl must not mix them.
+
+import { createUsageError } from '../../../lib/errors.ts';
+import { USUAL_ROOTS } from '../kubernetes/key-roots.ts';
+import type { Deletion, DeletionHistory } from './deletions.ts';
+import { parseObjectKey } from './object-key.ts';
+import type { UndeleteRequest } from './select.ts';
+
+interface Selection {
+  readonly history: DeletionHistory;
+  readonly selected: readonly Deletion[];
+  readonly note?: string | undefined;
+}
+
+/** Without `etcdPrefix`, a usual root is preferred. Errors: `usage`. */
+export function keepOneCluster(
+  { history, selected }: Selection,
+  request: UndeleteRequest,
+  etcdPrefix?: string,
+): Selection {
+  if (etcdPrefix !== undefined)
+    return keepRoot({ history, selected }, `/${etcdPrefix}/`.replace(/\/+/g, '/').slice(0, -1));
+  const isByKey = request.prefix !== undefined || selected.every(({ key }) => request.names.includes(key));
+  if (isByKey || history.roots.length === USUAL_ROOTS.length) return { history, selected };
+  const roots = [...new Set(selected.flatMap(({ object }) => object?.root ?? []))];
+  if (roots.length < 2)
+    return roots[0] === undefined ? { history, selected } : keepRoot({ history, selected }, roots[0]);
+  const note = `Several clusters have such deletions: ${roots.map((root) => root || '/').join(', ')}. Choose one with --etcd-prefix PREFIX.`;
+  if (request.output === undefined) return { history, selected, note };
+  const usual = roots.find((root) => USUAL_ROOTS.includes(root));
+  if (usual === undefined) throw createUsageError(note);
+  return { ...keepRoot({ history, selected }, usual), note: `${note} Using ${usual}.` };
+}
+
+function keepRoot({ history, selected }: Selection, root: string): Selection {
+  const isKept = ({ key }: { key: string }) => (parseObjectKey(key, history.roots)?.root ?? root) === root;
+  const existing = new Map([...history.existing].filter(([key]) => isKept({ key })));
+  return {
+    history: { ...history, deletions: history.deletions.filter(isKept), existing },
+    selected: selected.filter(isKept),
+  };
+}
