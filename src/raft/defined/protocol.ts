@@ -4,7 +4,7 @@
 import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import type { VersionChange } from '../built-in-machine.ts';
-import { formatValue, parseValue } from './value-json.ts';
+import { formatInput, formatValue, parseValue } from './value-json.ts';
 
 /** A command or query. */
 export interface Call {
@@ -33,7 +33,7 @@ const VERSION_ENTRY_PATTERN = /^([\w-]+):(?:enable|(prepare|version) (\d+)) ([\w
 
 /** Throws `bad-request` if the input cannot be encoded. */
 export function encodeCall(machineName: string, name: string, input: unknown): Uint8Array {
-  return encodeUtf8(input === undefined ? `${machineName}.${name}` : `${machineName}.${name} ${formatValue(input)}`);
+  return encodeUtf8(input === undefined ? `${machineName}.${name}` : `${machineName}.${name} ${formatInput(input)}`);
 }
 
 export function parseCall(text: string): Call | undefined {

@@ -14,6 +14,20 @@ export function formatValue(value: unknown): string {
   return JSON.stringify(toTaggedJson(value));
 }
 
+/**
+ * Like `formatValue`, but also accepts objects that inherit nothing, such as Fastify's `request.params`. Results cannot
+ * follow: a command that returns such an object must answer as it always has.
+ */
+export function formatInput(input: unknown): string {
+  return JSON.stringify(toTaggedJson(input, (value) => (hasEmptyPrototype(value) ? 'object' : classifyObject(value))));
+}
+
+function hasEmptyPrototype(value: unknown): boolean {
+  const prototype = Object.getPrototypeOf(value);
+  if (prototype === null) return true;
+  return !('constructor' in prototype) && Reflect.ownKeys(prototype).length === 0 && hasEmptyPrototype(prototype);
+}
+
 /** Throws `bad-request` if the text is not an encoded value. */
 export function parseValue(text: string): unknown {
   try {
@@ -28,15 +42,15 @@ export function parseValue(text: string): unknown {
 }
 
 /** Converts a value to one that `JSON.stringify` encodes without loss. Throws `bad-request` if that is impossible. */
-export function toTaggedJson(value: unknown, depth = 0): unknown {
+export function toTaggedJson(value: unknown, classify = classifyObject, depth = 0): unknown {
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value;
   if (typeof value === 'number') return isJsonNumber(value) ? value : { $number: formatSpecialNumber(value) };
   if (typeof value === 'bigint') return { $bigint: String(value) };
   if (value === undefined) return { $undefined: true };
   if (depth === DEPTH_MAX) throw createTooDeepError();
-  const convert = (item: unknown) => toTaggedJson(item, depth + 1);
+  const convert = (item: unknown) => toTaggedJson(item, classify, depth + 1);
   const convertPair = ([key, item]: readonly [unknown, unknown]) => [convert(key), convert(item)];
-  switch (classifyObject(value)) {
+  switch (classify(value)) {
     case 'array':
       return Array.from(value as unknown[], convert);
     case 'map':
@@ -137,6 +151,8 @@ export function classifyObject(value: NonNullable<unknown>): ObjectKind {
   const prototype = Object.getPrototypeOf(value);
   const kind = KINDS_BY_PROTOTYPE.get(prototype);
   if (kind !== undefined) return kind;
+  // Fake timers replace the global `Date` with a subclass.
+  if (prototype === Date.prototype) return 'date';
   const className = prototype.constructor?.name;
   const [namedKind, isGenuine] = KINDS_BY_CLASS_NAME.get(className) ?? [];
   if (namedKind !== undefined && isGenuine?.(value) === true) return namedKind;

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { decodeDefinedSnapshot, encodeDefinedSnapshot } from '../../../src/raft/defined/defined-snapshot.ts';
-import { formatValue, parseValue } from '../../../src/raft/defined/value-json.ts';
+import { formatInput, formatValue, parseValue } from '../../../src/raft/defined/value-json.ts';
 
 const encodeState = (state: unknown) =>
   concatBytes([...encodeDefinedSnapshot({ machineName: 'm', nowMs: 5, enabledCommands: ['a'], state })]);
@@ -52,6 +52,14 @@ describe('inputs and results', () => {
     expect(() => formatValue(cycle)).toThrow('contains itself');
     expect(() => formatValue({ run() {} })).toThrow('type Function');
     expect(() => formatValue(new (class Jobs extends Map {})())).toThrow('type Jobs');
+  });
+
+  it('may have an empty prototype, but only as inputs', () => {
+    const createParams = (inherited = {}) =>
+      Object.assign(Object.create(Object.assign(Object.create(null), inherited)), { seat: 'a1' });
+    expect(formatInput([{ params: createParams() }])).toBe('[{"params":{"seat":"a1"}}]');
+    expect(() => formatInput(createParams({ row: 1 }))).toThrow('cannot be stored');
+    expect(() => formatValue(createParams())).toThrow('cannot be stored');
   });
 
   it('may come from another realm', () => {
