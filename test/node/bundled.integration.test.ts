@@ -52,6 +52,22 @@ it('can be required', async () => {
   await expectToRun('main.cjs', directory);
 });
 
+it('runs in a vm context, as under Jest', async () => {
+  const directory = createApplication();
+  const prelude = `
+    import * as raft from 'raft-toolkit';
+    import console from 'node:console';
+    const machine = { apply: () => Buffer.from('a'), query() {}, snapshot: () => Buffer.from('b'), restore() {} };
+    const node = await raft.startNode({ machine, dataDir: 'plain', listen: '127.0.0.1:0' });
+    await node.client.command('a', { timeoutMs: 60000 });
+    await node.stop();`;
+  writeFileSync(join(directory, 'main.mjs'), prelude + PROGRAM);
+  await expectToRun('main.mjs', directory, [
+    '--experimental-vm-modules',
+    join(ROOT, 'test/support/run-in-context.mjs'),
+  ]);
+});
+
 function createApplication(): string {
   const directory = temporaryDirectory();
   writeFileSync(join(directory, 'package.json'), '{ "version": "9.9.9" }');
@@ -60,7 +76,7 @@ function createApplication(): string {
   return directory;
 }
 
-async function expectToRun(file: string, cwd: string): Promise<void> {
-  const { stdout } = await execa(process.execPath, [file], { cwd, timeout: 100_000 });
+async function expectToRun(file: string, cwd: string, nodeArgs: readonly string[] = []): Promise<void> {
+  const { stdout } = await execa(process.execPath, [...nodeArgs, file], { cwd, timeout: 100_000 });
   expect(stdout).toBe(`2 ${version} ${version}`);
 }

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { findOwnValue } from '../../lib/json.ts';
@@ -258,7 +259,7 @@ function runHandler(handle: () => unknown): Uint8Array {
   try {
     const result = handle();
     // `encodeResult` throws for a promise. If that promise later rejects, it must not crash the process.
-    if (result instanceof Promise) result.catch(() => {});
+    if (types.isPromise(result)) result.catch(() => {});
     return encodeResult(result);
   } catch (error) {
     if (isResourceError(error)) throw error;
@@ -285,7 +286,7 @@ function validateInput(commandName: string, input: unknown, schema: InputSchema)
     // Any error code other than `bad-request` would tell the caller that the command may have been applied.
     throw reject(`made its schema throw: ${getErrorMessage(error)}`);
   }
-  if (result instanceof Promise) {
+  if (types.isPromise(result)) {
     result.catch(() => {});
     throw reject('cannot be checked, because its schema is asynchronous');
   }

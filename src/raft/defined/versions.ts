@@ -1,5 +1,6 @@
 // A definition and the chain of its `previous` ones. Their version numbers are consecutive.
 
+import { types } from 'node:util';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { describeMachine, WrongMachineError } from '../machine/machine-name.ts';
 import { getVersion, listVersions, type UntypedDefinition } from './definition.ts';
@@ -38,7 +39,7 @@ export function migrateState(state: unknown, from: number, target: UntypedDefini
       if (migrate === undefined) continue;
       const result = migrate(migrated);
       // `copyState` throws for a promise. If that promise later rejects, it must not crash the process.
-      if (result instanceof Promise) result.catch(() => {});
+      if (types.isPromise(result)) result.catch(() => {});
       if (typeof result !== 'object' || result === null) throw new Error('migrate must return the new state.');
       migrated = copyState(result);
     }
