@@ -5,7 +5,7 @@ import type { NodeReport } from '../client/protocol/schema.ts';
 import { requirePresent } from '../lib/assert.ts';
 import type { RaftError } from '../lib/errors.ts';
 import { LINK_FAULTS_POLL_MS, NO_LINK_FAULTS, parseLinkFaults } from '../lib/link-faults.ts';
-import type { Logger } from '../lib/logger.ts';
+import { createSafeLogger, type Logger } from '../lib/logger.ts';
 import { pluralize } from '../lib/text/pluralize.ts';
 import { formatTlsFlag } from '../lib/text/quote.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
@@ -24,6 +24,7 @@ import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
 import { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { createSystemServer } from './create-server.ts';
 import { openDataDirectory, openDataDisk, readNodeIdentity, requireLogMatchesMachine } from './data-directory.ts';
+import { HandlerMonitor } from './handler-monitor.ts';
 import { HttpNetwork } from './http-network.ts';
 import { fetchClusterStatus } from './join/cluster-status.ts';
 import { findPendingJoin, type Obstacle } from './join/decide-step.ts';
@@ -99,7 +100,9 @@ export async function openNode(options: NodeOptions): Promise<RunningNode> {
 async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): Promise<RunningNode> {
   const tls = loadNodeTls(options.tls, options);
   let hadEntries = false;
-  const server = createNodeServer(options, disk, lock, {
+  const monitor = new HandlerMonitor(createSafeLogger(options.logger));
+  const stateMachine = options.createMachine?.(monitor.wrap) ?? createBuiltInMachine(options.machine);
+  const server = createNodeServer(options, stateMachine, disk, lock, {
     credentials: tls?.credentials,
     onStoreOpened: ({ recovered }) => {
       hadEntries = recovered.lastIndex > 0;
@@ -130,6 +133,7 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
     server.connect(network);
     const url = await network.listen();
     await lock.update({ url });
+    monitor.watchUntil(server.stopped);
     await server.start();
     const ownUrl = upgradeScheme(options.advertise ?? url, options.tls);
     const joining = await startJoin(options, { server, disk, url: ownUrl, credentials: tls?.credentials, hadEntries });
@@ -210,6 +214,7 @@ async function startJoin(options: NodeOptions, node: StartedNode): Promise<Pick<
 
 function createNodeServer(
   options: NodeOptions,
+  machine: ServerOptions['machine'],
   disk: Disk,
   lock: HeldLock,
   { credentials, onStoreOpened }: Pick<StartedNode, 'credentials'> & { onStoreOpened(store: OpenedStore): void },
@@ -223,7 +228,7 @@ function createNodeServer(
   return createSystemServer({
     id,
     name,
-    machine: options.createMachine?.() ?? createBuiltInMachine(options.machine),
+    machine,
     dataDir: directory,
     onRoleChange: options.onRoleChange,
     logger,

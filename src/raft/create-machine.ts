@@ -2,6 +2,7 @@ import { getErrorMessage, RaftError } from '../lib/errors.ts';
 import type { BuiltInMachine } from './built-in-machine.ts';
 import { DefinedMachine } from './defined/defined-machine.ts';
 import { assertDefinition, listVersions, type UntypedDefinition } from './defined/definition.ts';
+import { type HandlerWrapper, wrapHandlers } from './defined/wrap-handlers.ts';
 import { KvMachine } from './kv/kv-machine.ts';
 import { EchoMachine } from './machine/echo-machine.ts';
 import { MACHINE_NAMES } from './machine/machine-name.ts';
@@ -13,8 +14,11 @@ export interface MachineType {
   readonly name: string;
   /** Set for a machine from `defineMachine`. */
   readonly definition?: UntypedDefinition;
-  /** Despite its name, `BuiltInMachine` fits any machine: it only adds optional hooks to `StateMachine`. */
-  create(): BuiltInMachine;
+  /**
+   * Despite its name, `BuiltInMachine` fits any machine: it only adds optional hooks to `StateMachine`. Only a defined
+   * machine uses `wrap`.
+   */
+  create(wrap?: HandlerWrapper): BuiltInMachine;
 }
 
 /** Throws `usage` for an unknown name. */
@@ -38,7 +42,7 @@ export function getBuiltInType(name: string): MachineType {
 /** Throws `usage` if the definition is invalid, or if its initial state cannot be stored. */
 export function toDefinedType(definition: unknown): Required<MachineType> {
   assertDefinition(definition);
-  const create = () => new DefinedMachine(definition);
+  const create = (wrap?: HandlerWrapper) => new DefinedMachine(wrap ? wrapHandlers(definition, wrap) : definition);
   try {
     const states = listVersions(definition).map((version) => new DefinedMachine(version).state);
     if (states.some((state) => typeof state !== 'object' || state === null))
