@@ -33,6 +33,7 @@ export { LocalHub } from './node/local-hub.ts';
 export type { MachineWatches } from './node/machine-watches.ts';
 export { type MachineNode, type RaftNode, startNode } from './node/start-node.ts';
 export type { StartNodeOptions } from './node/start-options.ts';
+export { type TestMachine, type TestMachineOptions, testMachine } from './node/test-machine/test-machine.ts';
 export type { CoreEvent, Role } from './raft/core/effects.ts';
 export {
   type CommandContext,

@@ -2,7 +2,16 @@
 // the rest of the block (4 bytes), block number (4), length (4), content. Block 0 is the `SnapshotInfo` as JSON, and
 // the others hold the state. An empty block ends the file, so that truncation is detected.
 
-import { areBytesEqual, concatBytes, decodeUtf8, EMPTY_BYTES, encodeUtf8, getUint32, setUint32 } from '../lib/bytes.ts';
+import {
+  areBytesEqual,
+  concatBytes,
+  decodeUtf8,
+  EMPTY_BYTES,
+  encodeUtf8,
+  getUint32,
+  setUint32,
+  startsWith,
+} from '../lib/bytes.ts';
 import { createOtherVersionError } from '../lib/errors.ts';
 import { isRecord, type JsonObject } from '../lib/json.ts';
 import { isWallTime } from '../lib/time.ts';
@@ -39,6 +48,22 @@ export async function readSnapshot(read: ReadFile): Promise<Snapshot | undefined
   const [infoBlock, ...state] = blocks;
   if (fileBytes === undefined || infoBlock === undefined) return undefined;
   return { info: decodeInfo(infoBlock), state: concatBytes(state), bytes: fileBytes };
+}
+
+/** Like `readSnapshot`, for a file that is in memory. */
+export function decodeSnapshot(file: Uint8Array): Snapshot | undefined {
+  if (!startsWith(file, SNAPSHOT_MAGIC)) return undefined;
+  const blocks: Uint8Array[] = [];
+  let position = SNAPSHOT_MAGIC.length;
+  while (blocks.at(-1)?.length !== 0) {
+    const end = position + BLOCK_HEADER_BYTES + (decodeBlockLength(file.subarray(position)) ?? 0);
+    const content = decodeBlock(blocks.length, file.subarray(position, end));
+    if (content === undefined) return undefined;
+    blocks.push(content);
+    position = end;
+  }
+  const [infoBlock, ...state] = blocks.slice(0, -1);
+  return infoBlock && { info: decodeInfo(infoBlock), state: concatBytes(state), bytes: position };
 }
 
 /** Verifies a snapshot file like `readSnapshot`, but does not keep the state in memory. */

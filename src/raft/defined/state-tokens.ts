@@ -20,7 +20,7 @@ const PATH_STEPS_MAX = 20;
 const KEY_LENGTH_MAX = 60;
 
 /** A container whose items are being read. The key and the value of a pair count as one item each. */
-interface Cursor {
+export interface Cursor {
   readonly container: object;
   readonly items: Iterator<unknown>;
   position: number;
@@ -30,7 +30,7 @@ interface Cursor {
  * The state must not change until the last token is read. Throws `bad-request` if a value cannot be stored. The
  * message begins with the value's path, such as `state.jobs.get(7).run`.
  */
-export function* generateTokens(state: unknown): Generator<Token, void> {
+export function* generateTokens(state: unknown, rootName = 'state'): Generator<Token, void> {
   const ids = new ObjectIds();
   const stack: Cursor[] = [{ container: [state], items: [state].values(), position: -1 }];
   for (let cursor = stack.at(-1); cursor !== undefined; cursor = stack.at(-1)) {
@@ -44,19 +44,22 @@ export function* generateTokens(state: unknown): Generator<Token, void> {
     else if (value === HOLE) yield ['hole'];
     else {
       const id = ids.findOrAdd(value);
-      yield id === undefined ? openObject(value, classifyAt(value, stack), stack) : ['ref', id];
+      yield id === undefined ? openObject(value, classifyAt(value, rootName, stack), stack) : ['ref', id];
     }
   }
 }
 
-function classifyAt(value: NonNullable<unknown>, stack: readonly Cursor[]): ObjectKind {
+function classifyAt(value: NonNullable<unknown>, rootName: string, stack: readonly Cursor[]): ObjectKind {
   try {
     return classifyObject(value);
   } catch (error) {
-    const steps = stack.slice(1).slice(-PATH_STEPS_MAX).map(formatStep);
-    const path = `state${steps.length < stack.length - 1 ? '…' : ''}${steps.join('')}`;
-    throw new RaftError('bad-request', `${path}: ${getErrorMessage(error)}`, { cause: error });
+    throw new RaftError('bad-request', `${formatPath(rootName, stack)}: ${getErrorMessage(error)}`, { cause: error });
   }
+}
+
+export function formatPath(rootName: string, stack: readonly Cursor[]): string {
+  const steps = stack.slice(1).slice(-PATH_STEPS_MAX).map(formatStep);
+  return `${rootName}${steps.length < stack.length - 1 ? '…' : ''}${steps.join('')}`;
 }
 
 function formatStep({ container, position }: Cursor): string {
@@ -90,7 +93,7 @@ class ObjectIds {
 }
 
 /** Returns the token of an object, and pushes the items of a container on `stack`. */
-function openObject(value: object, kind: ObjectKind, stack: Cursor[]): Token {
+export function openObject(value: object, kind: ObjectKind, stack: Cursor[]): Token {
   switch (kind) {
     case 'date':
       return [kind, (value as Date).toJSON()];

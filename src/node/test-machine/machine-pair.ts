@@ -1,0 +1,147 @@
+// Two copies of a defined machine: one like a node that keeps running, and one like a node that restarts before every
+// call. A correct machine cannot tell them apart.
+
+import { areBytesEqual, concatBytes, decodeUtf8 } from '../../lib/bytes.ts';
+import { getErrorMessage, RaftError } from '../../lib/errors.ts';
+import { toDefinedType } from '../../raft/create-machine.ts';
+import { DefinedMachine } from '../../raft/defined/defined-machine.ts';
+import { decodeDefinedSnapshot } from '../../raft/defined/defined-snapshot.ts';
+import type { UntypedDefinition } from '../../raft/defined/definition.ts';
+import { generateTokens } from '../../raft/defined/state-tokens.ts';
+import { formatValue, parseValue } from '../../raft/defined/value-json.ts';
+import { type Handler, wrapHandlers } from '../../raft/defined/wrap-handlers.ts';
+import { findDifference } from './find-difference.ts';
+import { type ForbiddenCall, trapGlobals } from './trap-globals.ts';
+
+/** What one run of a handler did. */
+interface Run {
+  readonly handler: Handler;
+  forbiddenCall?: ForbiddenCall;
+  result?: unknown;
+  thrown?: { readonly error: unknown };
+}
+
+export class MachinePair {
+  readonly #running: DefinedMachine;
+  readonly #restarted: DefinedMachine;
+  /** The last valid snapshot of `#restarted`. */
+  #saved: Uint8Array;
+  #runs: Run[] = [];
+
+  /** Starts from the initial state, or migrates `snapshot` to the newest version. */
+  constructor(definition: UntypedDefinition, snapshot: Uint8Array | undefined) {
+    toDefinedType(definition);
+    const observed = wrapHandlers(definition, (handler) => observe(handler, (run) => this.#runs.push(run)));
+    this.#running = new DefinedMachine(observed);
+    this.#restarted = new DefinedMachine(observed);
+    this.#saved = this.#checkStates();
+    if (snapshot === undefined) return;
+    this.#runs = [];
+    for (const machine of [this.#running, this.#restarted]) {
+      machine.restore(snapshot);
+      machine.migrateToNewest();
+    }
+    this.#saved = this.#checkStates();
+  }
+
+  copyState(): unknown {
+    return decodeDefinedSnapshot(this.#saved).state;
+  }
+
+  /** Makes the same call on both copies. If it reveals a mistake, undoes the call and throws `usage`. */
+  call(send: (machine: DefinedMachine) => Uint8Array): { readonly response: Uint8Array } & Pick<Run, 'thrown'> {
+    this.#runs = [];
+    this.#restarted.restore(this.#saved);
+    try {
+      const [response, otherResponse] = [send(this.#running), send(this.#restarted)];
+      const saved = this.#checkStates();
+      const [run] = this.#runs;
+      if (run !== undefined) this.#checkEffects(run, saved);
+      if (!areBytesEqual(response, otherResponse))
+        this.#requireEqual('response', parseValue(decodeUtf8(response)), parseValue(decodeUtf8(otherResponse)));
+      this.#saved = saved;
+      return { ...run, response };
+    } catch (error) {
+      if (this.#runs.length > 0) this.#running.restore(this.#saved);
+      throw error;
+    }
+  }
+
+  /** Checks that the last runs were deterministic, and left states that can be stored. Returns the next snapshot. */
+  #checkStates(): Uint8Array {
+    for (const { handler, forbiddenCall } of this.#runs) {
+      if (forbiddenCall === undefined) continue;
+      const { name, stack } = forbiddenCall;
+      const problem = `calls ${name}, which differs between nodes. Use the now or index of a command, or an input.`;
+      throw new RaftError('usage', `${handler.label} ${problem}${formatFrames(stack)}`);
+    }
+    const [running, restarted] = [this.#save(this.#running), this.#save(this.#restarted)];
+    if (!areBytesEqual(running, restarted)) this.#requireEqual('state', this.#running.state, this.#restarted.state);
+    return restarted;
+  }
+
+  #save(machine: DefinedMachine): Uint8Array {
+    try {
+      return concatBytes([...machine.snapshot()]);
+    } catch (error) {
+      throw this.#createMistake(`left a state that cannot be saved: ${getErrorMessage(error)}`);
+    }
+  }
+
+  #checkEffects({ handler, result, thrown }: Run, saved: Uint8Array): void {
+    try {
+      // Only the encoder of states names the path, and only that of results refuses a cycle.
+      Array.from(generateTokens(result, 'result'));
+      formatValue(result);
+    } catch (error) {
+      throw this.#createMistake(`returned a result that cannot be sent: ${getErrorMessage(error)}`);
+    }
+    if ((handler.kind === 'command' && thrown === undefined) || areBytesEqual(saved, this.#saved)) return;
+    const path = findDifference('state', this.copyState(), this.#restarted.state);
+    if (path === undefined) return;
+    if (handler.kind === 'query')
+      throw this.#createMistake(`changed ${path}. A query runs on one node, so it must sort or change only copies.`);
+    // The thrown message stays out of this one, so that a test that expects it does not pass.
+    const frames = formatFrames(String(Object(thrown?.error).stack));
+    const problem = `changed ${path} and then threw. A node keeps the change, so validate first.${frames}`;
+    throw this.#createMistake(problem, thrown?.error);
+  }
+
+  #requireEqual(rootName: string, running: unknown, restarted: unknown): void {
+    const path = findDifference(rootName, running, restarted);
+    if (path === undefined) return;
+    throw this.#createMistake(
+      `is not deterministic: ${path} differs between two copies of the machine. Look for a variable or object outside the state, a random value, or something that snapshots do not preserve.`,
+    );
+  }
+
+  #createMistake(problem: string, cause?: unknown): RaftError {
+    const subjects = new Set(this.#runs.map(({ handler }) => handler.label));
+    return new RaftError('usage', `${subjects.size === 1 ? [...subjects][0] : 'The machine'} ${problem}`, { cause });
+  }
+}
+
+function observe(handler: Handler, onRun: (run: Run) => void): Handler['run'] {
+  // Node can only update the imports of all its modules at once, which makes a test's mocks of them outlive the test.
+  // So do it only for a suspect. Other random values show as a difference between the copies.
+  const mayImportRandom = /\brandom(Bytes|FillSync|Int|UUID)\b/.test(String(handler.run));
+  return function (this: unknown, ...args) {
+    const run: Run = { handler };
+    onRun(run);
+    const release = trapGlobals((call) => (run.forbiddenCall ??= call), mayImportRandom);
+    try {
+      run.result = handler.run.apply(this, args);
+      return run.result;
+    } catch (error) {
+      run.thrown = { error };
+      throw error;
+    } finally {
+      release();
+    }
+  };
+}
+
+/** Returns the first frames of a stack, each after a line break. The very first may be in a library. */
+function formatFrames(stack: string): string {
+  return (stack.match(/\n\s+at .*/g) ?? []).slice(0, 3).join('');
+}

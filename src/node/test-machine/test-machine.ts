@@ -1,0 +1,105 @@
+import { readFileSync } from 'node:fs';
+import type { MachineCaller } from '../../client/machine-client.ts';
+import { createUsageError, isError, RaftError } from '../../lib/errors.ts';
+import { createReadError } from '../../lib/fs-errors.ts';
+import { decodeSnapshot } from '../../logfmt/snapshot.ts';
+import type { DefinedMachine } from '../../raft/defined/defined-machine.ts';
+import { decodeDefinedSnapshot } from '../../raft/defined/defined-snapshot.ts';
+import { assertDefinition, type MachineDefinition } from '../../raft/defined/definition.ts';
+import { decodeResponse, encodeCall } from '../../raft/defined/protocol.ts';
+import { describeMismatch, findSnapshotMachine, UNNAMED_MACHINE } from '../../raft/machine/machine-name.ts';
+import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
+import { INDEX_ZERO, logIndex } from '../../raft/model/brands.ts';
+import { LEVEL_MAX } from '../../raft/model/level.ts';
+import { validateClientCommand } from '../../raft/runtime/validation.ts';
+import { MachinePair } from './machine-pair.ts';
+
+export interface TestMachineOptions {
+  /** A file from `raft snapshot save` to start from. The state of an earlier version is migrated. */
+  readonly snapshot?: string | URL | undefined;
+}
+
+export interface TestMachine<State, Commands, Queries> extends MachineCaller<Commands, Queries> {
+  /** A copy of the current state. */
+  readonly state: State;
+  /** The `now` of the next command. It starts at the snapshot's or at `Date.now()`, and only `advance` changes it. */
+  readonly now: number;
+  advance(ms: number): void;
+}
+
+/**
+ * Runs a machine in memory, without ports or timers. Calls answer as on a node, but reject with `usage` if they reveal
+ * a mistake that would harm a cluster. Throws `usage` for such a mistake in `state()` or `migrate`. With a snapshot,
+ * also throws `no-such-file`, `damaged`, `configuration`, or `machine-error` if the migration fails.
+ *
+ * @example
+ * ```ts
+ * const seats = testMachine(machine);
+ * await seats.commands.hold('a1');
+ * seats.advance(600_000);
+ * assert.equal(await seats.commands.expire(), 1);
+ * ```
+ */
+export function testMachine<State, Commands, Queries>(
+  machine: MachineDefinition<State, Commands, Queries>,
+  options?: TestMachineOptions,
+): TestMachine<State, Commands, Queries>;
+export function testMachine(machine: unknown, options?: TestMachineOptions): TestMachine<unknown, object, object> {
+  assertDefinition(machine);
+  const start = options?.snapshot === undefined ? undefined : readStart(options.snapshot, machine.name);
+  const pair = new MachinePair(machine, start?.machineSnapshot);
+  let { index, nowMs } = start ?? { index: INDEX_ZERO, nowMs: Date.now() };
+  const createCalls = (handlers: object, send: (request: Uint8Array) => unknown) =>
+    Object.fromEntries(
+      Object.keys(handlers).map((name) => [
+        name,
+        async (input: unknown) => send(encodeCall(machine.name, name, input)),
+      ]),
+    );
+  return {
+    commands: createCalls(machine.commands, (command) => {
+      validateClientCommand(command, undefined);
+      index = logIndex(index + 1);
+      return callPair(pair, (copy) => copy.apply(index, copy.correctCommand(command), LEVEL_MAX, nowMs));
+    }),
+    queries: createCalls(machine.queries ?? {}, (query) => callPair(pair, (copy) => copy.query(query))),
+    get state() {
+      return pair.copyState();
+    },
+    get now() {
+      return nowMs;
+    },
+    advance(ms) {
+      if (!Number.isSafeInteger(ms) || ms < 0)
+        throw createUsageError('advance needs a whole number of milliseconds, 0 or more.');
+      nowMs += ms;
+    },
+  };
+}
+
+function callPair(pair: MachinePair, send: (copy: DefinedMachine) => Uint8Array): unknown {
+  const { response, thrown } = pair.call(send);
+  try {
+    return decodeResponse(response);
+  } catch (error) {
+    // There is no node whose log could show the stack.
+    if (isError(thrown?.error)) Object(error).cause.stack = thrown.error.stack;
+    throw error;
+  }
+}
+
+function readStart(file: string | URL, machineName: string) {
+  let bytes: Uint8Array;
+  try {
+    bytes = readFileSync(file);
+  } catch (error) {
+    throw createReadError(String(file), error);
+  }
+  const snapshot = decodeSnapshot(bytes);
+  if (snapshot === undefined) throw new RaftError('damaged', `${file} is not a snapshot, or is damaged.`);
+  const { machineSnapshot } = decodeSessionSnapshot(snapshot.state);
+  const owner = findSnapshotMachine(machineSnapshot) ?? UNNAMED_MACHINE;
+  if (owner !== machineName)
+    throw new RaftError('configuration', `${file} is ${describeMismatch(owner, machineName, 'for')}.`);
+  return { machineSnapshot, index: snapshot.info.index, nowMs: decodeDefinedSnapshot(machineSnapshot).nowMs };
+}

@@ -1,0 +1,70 @@
+import crypto from 'node:crypto';
+import { syncBuiltinESMExports } from 'node:module';
+import { performance as nodePerformance } from 'node:perf_hooks';
+
+/** A use of the clock or of random numbers. */
+export interface ForbiddenCall {
+  /** Such as `Date.now()`. */
+  readonly name: string;
+  /** The stack, from the caller on. */
+  readonly stack: string;
+}
+
+/** Looks the objects up each time, because fake timers replace them. */
+function listForbiddenMethods(): readonly (readonly [ownerName: string, owner: object, keys: readonly string[]])[] {
+  return [
+    ['Math', Math, ['random']],
+    ['performance', performance, ['now']],
+    ['performance', nodePerformance, ['now']],
+    ['process.hrtime', process.hrtime, ['bigint']],
+    ['process', process, ['hrtime', 'uptime']],
+    ['crypto', crypto, ['randomBytes', 'randomFillSync', 'randomInt', 'randomUUID']],
+    ['crypto', crypto.webcrypto, ['getRandomValues', 'randomUUID']],
+  ];
+}
+
+/**
+ * Reports each use of the clock or of random numbers until the returned function is called. The calls still succeed:
+ * a handler could catch an exception. `includesImports` extends this to `import { randomInt } from 'node:crypto'`.
+ */
+export function trapGlobals(report: (call: ForbiddenCall) => void, includesImports: boolean): () => void {
+  const reportCall = (name: string, trap: (...args: never) => unknown) => {
+    const trace = new Error();
+    Error.captureStackTrace(trace, trap);
+    report({ name, stack: String(trace.stack) });
+  };
+  const createTrap = (name: string) =>
+    function trap(target: () => unknown, receiver: unknown, args: unknown[]): unknown {
+      reportCall(name, trap);
+      return Reflect.apply(target, receiver, args);
+    };
+  const now = new Proxy(Date.now, { apply: createTrap('Date.now()') });
+  // Leave the real `Date` alone: test runners use it to timestamp a handler's `console.log`.
+  const trappedDate = new Proxy(Date, {
+    get: (target, key) => (key === 'now' ? now : Reflect.get(target, key)),
+    apply: createTrap('Date()'),
+    construct: function trap(target, args, newTarget): object {
+      if (args.length === 0) reportCall('new Date()', trap);
+      return Reflect.construct(target, args, newTarget);
+    },
+  });
+  const undoSteps = [replaceProperty(globalThis, 'Date', trappedDate)];
+  for (const [ownerName, owner, keys] of listForbiddenMethods()) {
+    for (const key of keys) {
+      const trapped = new Proxy(Reflect.get(owner, key), { apply: createTrap(`${ownerName}.${key}()`) });
+      undoSteps.unshift(replaceProperty(owner, key, trapped));
+    }
+  }
+  if (includesImports) syncBuiltinESMExports();
+  return () => {
+    for (const undo of undoSteps) undo();
+    if (includesImports) syncBuiltinESMExports();
+  };
+}
+
+/** Returns a function that undoes the change. A property that the runtime protects stays as it is. */
+function replaceProperty(owner: object, key: string, value: unknown): () => void {
+  const original = Object.getOwnPropertyDescriptor(owner, key);
+  Reflect.defineProperty(owner, key, { value, configurable: true, writable: true });
+  return () => (original ? Reflect.defineProperty(owner, key, original) : Reflect.deleteProperty(owner, key));
+}

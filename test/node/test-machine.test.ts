@@ -1,0 +1,147 @@
+import { randomInt, randomUUID } from 'node:crypto';
+import { truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
+import { defineMachine, logIndex, nodeId, testMachine } from '../../src/index.ts';
+import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
+import { toDefinedType } from '../../src/raft/create-machine.ts';
+import { SessionMachine } from '../../src/raft/machine/session-machine.ts';
+import { createInitialPosition } from '../../src/raft/runtime/applier.ts';
+import { seatsV1, seatsV2, seatsV3 } from '../support/seats.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+
+const createState = () => ({ names: ['Zoe', 'Amy'], items: new Map<string, unknown>() });
+
+/** Runs `run` as a command or as a query. */
+const createSubject = (run: (state: ReturnType<typeof createState>) => unknown) =>
+  testMachine(defineMachine({ name: 'm', state: createState, commands: { run }, queries: { run } }));
+
+const failure = (text: string, code = 'usage') =>
+  expect.objectContaining({ code, message: expect.stringContaining(text) });
+
+const THIS_FILE_FIRST = /^.*\n +at .*test-machine\.test\.ts:\d+/;
+
+describe('a correct machine', () => {
+  it('has types, and a clock that only advance moves, also under fake timers', async () => {
+    vi.useFakeTimers({ now: 1_000 });
+    onTestFinished(() => void vi.useRealTimers());
+    const holds = testMachine(
+      defineMachine({
+        name: 'holds',
+        state: () => ({ until: new Date(0) }),
+        commands: { hold: (state, ms: number, { now }) => (state.until = new Date(now + ms)) },
+      }),
+    );
+    expectTypeOf(holds.commands.hold).parameter(0).toEqualTypeOf<number>();
+    expect((await holds.commands.hold(5)).getTime()).toBe(1_005);
+    vi.advanceTimersByTime(7);
+    holds.advance(600);
+    await holds.commands.hold(5);
+    expect([holds.state.until.getTime(), holds.now, Date.now()]).toEqual([1_605, 1_600, 1_007]);
+    expect(() => holds.advance(-1)).toThrow(failure('0 or more'));
+    await expect(createSubject(() => Date.now()).commands.run()).rejects.toEqual(failure('calls Date.now()'));
+  });
+
+  it('may store constants and cycles', async () => {
+    const tier = Object.freeze({ price: 1 });
+    const { commands } = createSubject((state) => state.items.set(`k${state.items.size}`, { tier, state }).size);
+    expect(await Promise.all([commands.run(), commands.run(), commands.run()])).toEqual([1, 2, 3]);
+  });
+
+  it('may throw before it changes anything', async () => {
+    await expect(createSubject(() => expect.unreachable('sold')).commands.run()).rejects.toMatchObject({
+      code: 'machine-error',
+      cause: { stack: expect.stringContaining('unreachable') },
+    });
+  });
+});
+
+describe('a mistake', () => {
+  it.for<[string, () => unknown]>([
+    ['Date.now()', () => Date.now()],
+    ['new Date()', () => new Date()],
+    ['Date()', () => Date()],
+    ['Math.random()', () => Math.random()],
+    ['performance.now()', () => performance.now()],
+    ['process.hrtime.bigint()', () => process.hrtime.bigint()],
+    ['crypto.randomUUID()', () => crypto.randomUUID()],
+    ['crypto.getRandomValues()', () => crypto.getRandomValues(new Uint8Array(1))],
+    ['crypto.randomInt()', () => randomInt(1)],
+  ])('is %s, with its line', async ([name, run]) => {
+    const listGlobals = () => [Date, Math.random, performance.now, process.hrtime, crypto.randomUUID, randomInt];
+    const globals = listGlobals();
+    const { commands, queries } = createSubject(run);
+    await expect(commands.run()).rejects.toEqual(failure(`The command m.run calls ${name}`));
+    await expect(queries.run()).rejects.toThrow(THIS_FILE_FIRST);
+    expect(listGlobals()).toEqual(globals);
+  });
+
+  let counter = 0;
+  const createId = () => randomUUID();
+  class Seat {}
+
+  it.for<[string, Parameters<typeof createSubject>[0]]>([
+    ['state.items.get("a").id differs', (state) => void state.items.set('a', { id: counter++ })],
+    ['response.result.id differs', () => ({ id: createId() })],
+    ['state.items.get("a")[0]: A value of type Seat', (state) => void state.items.set('a', [new Seat()])],
+    ['result.seat: A value of type Seat', () => ({ seat: new Seat() })],
+    ['changed state.items.get("a") and then threw', (state) => state.items.set('a', 1) && BigInt('x')],
+    ['changed state.names[1] and then threw', (state) => state.names.pop() && BigInt('x')],
+  ])('is reported as %s, and undone', async ([text, run]) => {
+    const subject = createSubject(run);
+    for (const _attempt of [1, 2]) await expect(subject.commands.run()).rejects.toEqual(failure(text));
+    expect(subject.state).toEqual(createState());
+  });
+
+  it('is a query that sorts the state', async () => {
+    const { queries } = createSubject((state) => state.names.sort());
+    await expect(queries.run()).rejects.toEqual(failure('The query m.run changed state.names[0].'));
+  });
+
+  it('is an answer that a restart changes', async () => {
+    const tier = {};
+    const { commands } = createSubject(({ items }) => items.get('a') === tier || void items.set('a', tier));
+    await commands.run();
+    await expect(commands.run()).rejects.toEqual(failure('response.result differs'));
+  });
+
+  it.for<[string, () => unknown]>([
+    ['calls Date.now()', () => Date.now()],
+    ['state.value differs', () => counter++],
+    ['state.value: A value of type Seat', () => new Seat()],
+  ])('in state() or migrate is reported as %s', ([text, getValue]) => {
+    const state = () => ({ ...seatsV2.state(), value: getValue() });
+    expect(() => testMachine({ ...seatsV2, state })).toThrow(text);
+    const migrating = { ...seatsV2, migrate: state };
+    expect(() => testMachine(migrating, { snapshot: saveSnapshot() })).toThrow(text);
+  });
+});
+
+describe('a snapshot', () => {
+  it('is migrated, and continues at its index and time', async () => {
+    const seats = testMachine(seatsV3, { snapshot: saveSnapshot() });
+    expect([await seats.commands.buy(6), await seats.commands.buy(1)]).toEqual([false, 2]);
+    expect([[...seats.state.orders.keys()], await seats.queries.credit(), seats.now]).toEqual([[2, 4], 1, 5_000]);
+  });
+
+  it("is refused if it is another machine's, damaged or missing", () => {
+    const snapshot = saveSnapshot();
+    expect(() => testMachine({ ...seatsV1, name: 'other' }, { snapshot })).toThrow(failure('seats', 'configuration'));
+    truncateSync(snapshot, 100);
+    expect(() => testMachine(seatsV1, { snapshot })).toThrow(failure(snapshot, 'damaged'));
+    expect(() => testMachine(seatsV1, { snapshot: `${snapshot}x` })).toThrow(failure(snapshot, 'no-such-file'));
+  });
+});
+
+/** Saves version 1 with one order. */
+function saveSnapshot(): string {
+  const machine = new SessionMachine(toDefinedType(seatsV1).create());
+  machine.apply(logIndex(1), Buffer.from('seats:enable buy clear'));
+  machine.apply(logIndex(2), Buffer.from('seats.buy 6'), 2, 5_000);
+  const voters = [{ id: nodeId('1'), url: null, incarnation: null }];
+  const position = createInitialPosition({ voters, oldVoters: null, learners: [] });
+  const info = { ...position, clusterId: 'test', index: logIndex(2) };
+  const file = join(temporaryDirectory(), 'seats.snap');
+  writeFileSync(file, Buffer.concat([...encodeSnapshot(info, machine.snapshot() ?? [])]));
+  return file;
+}
