@@ -269,10 +269,12 @@ export class Server implements RaftService {
     for (const warning of recovered.warnings) this.#options.logger.warn(warning);
     peerMemory.onSaveFailure = (warning) => this.#options.logger.warn(warning);
     const { levelMax = LEVEL_MAX } = this.#options;
-    const core = restoreCore({ ...this.#options, levelMax }, recovered, self, members);
+    const machine = new SessionMachine(this.#options.machine);
+    // A new member may no longer have the version of the machine that the first entries need.
+    const startsPeersFromSnapshot = machine.commandSet?.code.versions !== undefined;
+    const core = restoreCore({ ...this.#options, levelMax, startsPeersFromSnapshot }, recovered, self, members);
     // `outdatedBy` is set if this node was found to run on an older copy of its data.
     if (core.outdatedBy !== undefined) this.#options.logger.warn(describeOutdatedData(this.#options.dataDir));
-    const machine = new SessionMachine(this.#options.machine);
     const { snapshot } = recovered;
     if (snapshot !== undefined) machine.restore(snapshot.state, snapshot.info.index);
     const stateHashes = new StateHashes(machine, this.#options.logger);

@@ -26,7 +26,7 @@ export function replicateToAll(draft: Draft): void {
 export function replicateTo(draft: Draft, peer: NodeId, progress: PeerProgress): void {
   const { state } = draft;
   while (progress.nextIndex <= state.log.lastIndex && maySendAppend(state, progress)) {
-    if (progress.nextIndex <= state.log.baseIndex) {
+    if (needsSnapshot(state, progress)) {
       sendSnapshotChunk(draft, peer, progress);
       return;
     }
@@ -50,6 +50,12 @@ export function receiveLogRead(draft: Draft, peer: NodeId, entries: readonly Ent
     sendNextEntries(draft, peer, progress, entries);
   }
   replicateTo(draft, peer, progress);
+}
+
+function needsSnapshot({ log, snapshot, options }: CoreState, { nextIndex }: PeerProgress): boolean {
+  return (
+    nextIndex <= log.baseIndex || (nextIndex === 1 && snapshot !== null && options.startsPeersFromSnapshot === true)
+  );
 }
 
 /**

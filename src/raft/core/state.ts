@@ -35,6 +35,8 @@ export interface CoreOptions {
   readonly requestTimeoutMs: number;
   /** The maximum number of in-flight AppendEntries to one peer, not counting heartbeats. */
   readonly appendsInFlightMax: number;
+  /** Whether a peer with an empty log gets the newest snapshot, even if this node still has all entries. */
+  readonly startsPeersFromSnapshot?: boolean;
   /** The id of the first request. It differs on each start, so that responses to an earlier process are ignored. */
   readonly firstRequestId: number;
   readonly limits: CoreLimits;
