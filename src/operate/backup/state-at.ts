@@ -6,6 +6,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
+import { WrongMachineError } from '../../raft/machine/machine-name.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import {
   type BackupListing,
@@ -72,7 +73,10 @@ async function replayTo<T>(
         replay.apply(file, await readEntriesFile(file), Math.min(index, file.last));
       }
       const result = getResult(replay);
-      await replayToNextHash(replay, chain);
+      await replayToNextHash(replay, chain).catch((error: unknown) => {
+        // The code of that moment must suffice to restore it, even if the entries after it need a later version.
+        if (!(error instanceof WrongMachineError)) throw error;
+      });
       return result;
     } catch (error) {
       const damageError = returnIfDamaged(error);
