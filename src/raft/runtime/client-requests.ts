@@ -327,13 +327,22 @@ export class ClientRequests {
     );
   }
 
-  async #proposeSeries(commands: readonly ClientCommand[], limits: WaitLimits): Promise<SeriesResult> {
-    const { migration } = this.#deps.clusterLevel;
+  async #proposeSeries(
+    commands: readonly ClientCommand[],
+    limits: WaitLimits,
+    checkedVersion?: number,
+  ): Promise<SeriesResult> {
+    const { machine, clusterLevel } = this.#deps;
+    const { migration } = clusterLevel;
     if (migration?.holdsCommands === true) await migration.waitUntilReleased(limits);
     const pendingResults: Promise<CommandResult>[] = [];
     const results: CommandResult[] = [];
     try {
-      for (const command of commands) pendingResults.push(this.#propose(command, limits, pendingResults.length > 0));
+      for (const command of commands) {
+        // The command has waited through a migration, so other schemas apply now.
+        if (machine.commandSet?.version !== checkedVersion) machine.correctCommand(command.command, false);
+        pendingResults.push(this.#propose(command, limits, pendingResults.length > 0));
+      }
     } catch (error) {
       pendingResults.push(Promise.reject(error));
     }
@@ -374,12 +383,13 @@ export class ClientRequests {
     retryState: RetryState,
   ): Promise<SeriesResult> {
     const firstCommand = requirePresent(commands[0], 'first command');
+    const checkedVersion = this.#deps.machine.commandSet?.version;
     const attempt = (limits: WaitLimits) =>
       (options.isBatched === true ? this.#tryForwardInBatch(firstCommand, limits) : undefined) ??
       this.#runOrForward<SeriesResult>(
         options,
         limits,
-        () => this.#proposeSeries(commands, limits),
+        () => this.#proposeSeries(commands, limits, checkedVersion),
         (leader, signal) => {
           const send = (abortSignal: AbortSignal) =>
             this.#deps.connection.forward.commands(leader, commands, abortSignal);

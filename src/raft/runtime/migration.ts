@@ -28,6 +28,8 @@ export interface MigrationDeps {
 
 export class Migration {
   readonly #deps: MigrationDeps;
+  /** An upgrade in the node's initial snapshot is cancelled: a restore may have been meant to undo it. */
+  readonly #preparedAtStart: VersionedCommands | undefined;
   #isPreparing = false;
   #isConcluding = false;
   /** The last failure. A slow attempt can cost the leadership, so repeating it in each term might never end. */
@@ -35,6 +37,7 @@ export class Migration {
 
   constructor(deps: MigrationDeps) {
     this.#deps = deps;
+    this.#preparedAtStart = deps.commandSet.prepared;
   }
 
   /** Whether the leader should append no command. One that slips through is safe, but cancels the upgrade. */
@@ -65,7 +68,7 @@ export class Migration {
       });
     if (commandSet.version >= target.version) return;
     if (this.#failure !== undefined && this.#failure !== earlierFailure) throw this.#failure.error;
-    // Another leader has cancelled the upgrade. This code makes the client try again.
+    // The upgrade was cancelled, usually by another leader. This code makes the client try again.
     throw createRejectionError('not-leader', getLeaderHint(core));
   }
 
@@ -98,7 +101,7 @@ export class Migration {
 
   #tryMigration(prepared: VersionedCommands): boolean {
     const { commandSet, logger, requireMembersHave } = this.#deps;
-    if (this.#failure?.prepared === prepared) return false;
+    if (prepared === this.#preparedAtStart || prepared === this.#failure?.prepared) return false;
     try {
       requireMembersHave(prepared);
       logger.info(`migrating the state to version ${prepared.version}`);

@@ -1,0 +1,195 @@
+import { describe, expect, it } from 'vitest';
+import { requirePresent } from '../../../src/lib/assert.ts';
+import { encodeUtf8 } from '../../../src/lib/bytes.ts';
+import { toDefinedType } from '../../../src/raft/create-machine.ts';
+import { decodeResponse } from '../../../src/raft/defined/protocol.ts';
+import { decodeSessionId, type SessionPlace } from '../../../src/raft/model/session-command.ts';
+import { SimCluster } from '../../../src/testing/sim/cluster.ts';
+import { getNodeStatus, type SimNode } from '../../../src/testing/sim/node.ts';
+import { seatsV1, seatsV2, seatsV3 } from '../../support/seats.ts';
+import { outcomeOf, serverOf } from '../../support/sim-scenario.ts';
+
+/** Starts as many of three nodes as there are definitions. */
+async function startCluster(...definitions: object[]) {
+  const codes = new Map<SimNode, object | undefined>();
+  const cluster = new SimCluster({
+    seed: 1,
+    size: 3,
+    network: { delayMsMin: 1, delayMsMax: 2, lossProbability: 0 },
+    diskMsMax: 1,
+    limits: {},
+    createMachine: (_, node) => toDefinedType(codes.get(node)).create(),
+  });
+  const settle = () => cluster.clock.run(cluster.clock.nowMs() + 4_000);
+  const restart = (node: SimNode, definition: object | undefined) => {
+    codes.set(node, definition);
+    cluster.kill(node);
+    if (definition !== undefined) cluster.start(node);
+  };
+  const deploy = async (definition: object | undefined, nodes = cluster.nodes) => {
+    for (const node of nodes) restart(node, definition);
+    await settle();
+  };
+  for (const [i, node] of cluster.nodes.entries()) restart(node, definitions[i]);
+  await settle();
+  const getLeader = () => requirePresent(cluster.findLeader(), 'a leader');
+  const send = (text: string, place?: SessionPlace, node = getLeader()) =>
+    serverOf(node)
+      .command(encodeUtf8(text), { place })
+      .then(({ response }) => decodeResponse(response));
+  return {
+    cluster,
+    settle,
+    deploy,
+    getLeader,
+    send,
+    getFollower: () =>
+      requirePresent(
+        cluster.nodes.find((node) => node !== getLeader()),
+        'a follower',
+      ),
+    call: (...args: Parameters<typeof send>) => outcomeOf(cluster, send(...args)),
+    query: (text: string) =>
+      outcomeOf(cluster, serverOf(getLeader()).query(encodeUtf8(text), 'linearizable').then(decodeResponse)),
+    finish: () => outcomeOf(cluster, serverOf(getLeader()).finishUpgrade()),
+    listVersions: () => cluster.nodes.map((node) => getNodeStatus(node)?.machineVersion),
+    /** Stops once the leader has applied `prepare`, before the outcome reaches any disk. */
+    prepare: async () => {
+      const { length } = cluster.applied;
+      serverOf(getLeader())
+        .finishUpgrade()
+        .catch(() => {});
+      await cluster.clock.run(cluster.clock.nowMs() + 4_000, () => cluster.applied.length > length);
+    },
+  };
+}
+
+async function startRollout(next: object, first: object = seatsV1) {
+  const rollout = await startCluster(first, first, first);
+  expect(await rollout.call('buy 6')).toBe(1);
+  await rollout.deploy(next);
+  return rollout;
+}
+
+const allowOnly = (...inputs: unknown[]) => ({
+  buy: {
+    '~standard': { validate: (input: unknown) => (inputs.includes(input) ? {} : { issues: [{ message: 'no' }] }) },
+  },
+});
+
+describe('a new cluster', () => {
+  it('starts at the newest version with only a majority', async () => {
+    const { call, listVersions } = await startCluster(seatsV3, seatsV3);
+    expect(await call('refund')).toBe(101);
+    expect(listVersions()).toEqual([3, 3, undefined]);
+  });
+
+  it('starts at a version that all running members have', async () => {
+    for (const codes of [
+      [seatsV1, seatsV3, seatsV2],
+      [seatsV3, seatsV2, seatsV1],
+    ])
+      expect((await startCluster(...codes)).listVersions()).toEqual([1, 1, 1]);
+  });
+});
+
+describe('an upgrade', () => {
+  it('runs the old version until it is finished, and can cross two versions', async () => {
+    const { call, query, finish } = await startRollout(seatsV3);
+    expect([await call('buy 6'), await call('refund'), await query('credit')]).toEqual([
+      2,
+      'unsupported',
+      'unsupported',
+    ]);
+    expect(await finish()).toMatchObject({ isRaised: true, machineVersion: 3 });
+    expect([await call('buy 6'), await call('refund'), await query('credit')]).toEqual([false, 3, 3]);
+    expect(await finish()).toMatchObject({ isRaised: false, machineVersion: 3 });
+  });
+
+  it.each([
+    ['has the old code', seatsV1],
+    ['is down', undefined],
+  ])('is refused if a member %s', async (_, code) => {
+    const { deploy, getFollower, finish } = await startRollout(seatsV2);
+    await deploy(code, [getFollower()]);
+    expect(await finish()).toBe('unsupported');
+  });
+
+  it('is refused by a leader with the old code', async () => {
+    const { deploy, getFollower, finish } = await startRollout(seatsV1);
+    await deploy(seatsV2, [getFollower()]);
+    expect(await finish()).toBe('unsupported');
+  });
+
+  it.each([
+    [
+      'throws',
+      (old: { orders: Map<number, number> }) => {
+        old.orders.clear();
+        throw new Error('A bug');
+      },
+    ],
+    ['returns what cannot be stored', () => ({ run: () => {} })],
+    ['returns nothing', () => {}],
+  ])('changes nothing if migrate %s, even in a replay with other code', async (_, migrate) => {
+    const { call, deploy, finish, query, listVersions } = await startRollout({ ...seatsV2, migrate });
+    expect(await finish()).toBe('machine-error');
+    expect(await call('buy 6')).toBe(2);
+    for (const code of [seatsV1, seatsV2]) {
+      await deploy(code);
+      expect(listVersions()).toEqual([1, 1, 1]);
+    }
+    await finish();
+    expect(await query('credit')).toBe(2);
+  });
+
+  it('holds back commands, and gives them to the new version', async () => {
+    const { cluster, send, prepare } = await startRollout({ ...seatsV3, schemas: allowOnly(1, 6) });
+    await prepare();
+    const calls = ['buy 6', 'clear', 'buy 2', 'buy 1'].map((text) => send(text).catch(({ code }) => code));
+    expect(await outcomeOf(cluster, Promise.all(calls))).toEqual([false, 'unsupported', 'bad-request', 2]);
+  });
+
+  it('accepts a new input once it is finished, even on a follower that has not heard of that', async () => {
+    const first = { ...seatsV1, schemas: allowOnly(6) };
+    const { call, finish, getFollower } = await startRollout({ ...seatsV2, previous: first }, first);
+    expect(await call('buy 1', undefined, getFollower())).toBe('bad-request');
+    await finish();
+    expect(getNodeStatus(getFollower())?.machineVersion).toBe(1);
+    expect(await call('buy 1', undefined, getFollower())).toBe(2);
+  });
+
+  it.each([
+    ['buy 6', 2],
+    ['clear', undefined],
+  ])('gives a retry of %j its first response', async (text, response) => {
+    const { call, finish, getLeader } = await startRollout(seatsV3);
+    const openedAt = serverOf(getLeader()).status().lastApplied;
+    const place = { session: decodeSessionId(new Uint8Array(16).fill(1)), sequence: 1, acknowledgedBelow: 1, openedAt };
+    expect(await call(text, place)).toBe(response);
+    await finish();
+    expect(await call(text, place)).toBe(response);
+  });
+
+  it.each([
+    ['finished by the next leader', seatsV2, 2],
+    ['cancelled by a rollback', seatsV1, 1],
+  ])('is %s after a crash in migrate', async (_, code, version) => {
+    const { call, deploy, prepare, listVersions } = await startRollout(seatsV2);
+    await prepare();
+    await deploy(code);
+    expect(await call('buy 1')).toBe(2);
+    expect(listVersions()).toEqual([version, version, version]);
+  });
+
+  it('leaves nodes that need only the new version', async () => {
+    const { deploy, finish, settle, query, getFollower } = await startRollout(seatsV2);
+    await finish();
+    await settle();
+    await deploy({ ...seatsV2, previous: undefined });
+    expect(await query('credit')).toBe(1);
+    const follower = getFollower();
+    await deploy(seatsV1, [follower]);
+    expect(follower.failure).toMatchObject({ code: 'configuration' });
+  });
+});
