@@ -4,6 +4,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { blocksOf, readDocument } from '../docs/markdown.ts';
 import { patient } from '../e2e/commands/runner.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -84,6 +85,17 @@ it('runs a server from strict TypeScript', async () => {
   await run(join(ROOT, 'node_modules/.bin/tsc'), [...flags, ...types, 'typed.mts']);
 
   expect((await run(process.execPath, ['typed.mjs', 'typed-data'])).stdout).toBe('olleh');
+});
+
+it("runs the manual's commands on the sample etcd files", async () => {
+  const readExample = (page: string) =>
+    blocksOf(readDocument(page)).find(({ text }) => text.includes('examples/etcd'))?.text;
+  // The package is installed for one project here.
+  const script = readExample('docs/guides/etcd.md')?.replace(' --global', '') ?? '';
+  const { stdout } = await run('sh', ['-c', `PATH=node_modules/.bin:$PATH\n${script}`]);
+
+  expect(stdout).toMatch(/namespace shop, with 21 objects.*Wrote 21 objects.*DAMAGED.*Wrote example\.db/s);
+  expect(script.split('\n')).toEqual(expect.arrayContaining(String(readExample('README.md')).split('\n')));
 });
 
 it('runs a cluster with the installed raft command', async () => {

@@ -1,14 +1,12 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { brotliDecompressSync } from 'node:zlib';
+import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { jsonLines, raft } from './runner.ts';
 
-const WAL = brotliDecompressSync(
-  readFileSync(join(import.meta.dirname, '../../fixtures/etcd/namespace-deleted.wal.br')),
-);
+const WAL = gunzipSync(readFileSync(join(import.meta.dirname, '../../../examples/etcd/namespace-deleted.wal.gz')));
 
 function undelete(...args: readonly string[]) {
   const directory = temporaryDirectory();

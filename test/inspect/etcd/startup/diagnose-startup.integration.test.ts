@@ -166,14 +166,15 @@ it('warns that etcd 3.6 allows only one learner', async () => {
   expect(await listUpgradeWarnings(learners.slice(1), files)).toEqual([]);
 });
 
+const FREED_TWICE = join(import.meta.dirname, '../../../../examples/etcd/damaged.db');
+
 it('a page that is twice in the free list is damage', async () => {
-  const path = join(FIXTURES, 'freed-twice.db');
-  expect((await checkStateFile(path, path))?.report.problems.join()).toContain('already freed');
+  expect((await checkStateFile(FREED_TWICE, FREED_TWICE))?.report.problems.join()).toContain('already freed');
 });
 
 it('etcd starts with a page twice in the free list, and fails later', async () => {
   await using dir = await TempDir.make();
-  const database = readFileSync(join(FIXTURES, 'freed-twice.db'));
+  const database = readFileSync(FREED_TWICE);
   const writer = new WalWriter().begin(0x9b472c7096ce5b18n).snapshot(0, 0);
   for (let index = 1; index <= 200; index++) writer.entry(index, 1, new Uint8Array());
   await dir.write(WAL, writer.state(1, 200).file());
