@@ -8,6 +8,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { maxBigInt } from '../../lib/math.ts';
 import { BaseCommand } from '../base-command.ts';
 import { addBackups } from './backup-flag.ts';
+import type { EncryptionFlag } from './encryption-flag.ts';
 import { findEtcdDatabase, findLog, type ResolvedLog } from './find-log.ts';
 import { chooseLogFinder, type WalDirFlag } from './wal-dir-flag.ts';
 
@@ -27,7 +28,7 @@ export const secretsFlags = {
   }),
 };
 
-interface SecretsFlags {
+interface SecretsFlags extends EncryptionFlag {
   readonly secrets?: boolean;
   readonly mask: boolean;
 }
@@ -97,9 +98,10 @@ export abstract class LogCommand extends BaseCommand {
       this.note(`This includes entries after index ${commitIndex}, which are not known to be committed.`);
   }
 
-  /** Text for people is masked unless `--secrets` is given. Output for programs is masked only with `--mask`. */
-  protected createMasker({ secrets = false, mask }: SecretsFlags, isForPrograms = this.jsonEnabled()): SecretMasker {
-    return new SecretMasker(mask || (!isForPrograms && !secrets));
+  /** Text for people and decrypted output are masked unless `--secrets` is given; other output only with `--mask`. */
+  protected createMasker(flags: SecretsFlags, isForPrograms = this.jsonEnabled()): SecretMasker {
+    const isMaskedByDefault = !isForPrograms || flags['encryption-config'] !== undefined;
+    return new SecretMasker(flags.mask || (isMaskedByDefault && !flags.secrets));
   }
 
   protected warnIfSecretsShown({ secrets = false }: SecretsFlags, { hasShownSecret }: SecretMasker): void {

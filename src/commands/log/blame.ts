@@ -8,6 +8,7 @@ import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { createNoChangeError, explainSwappedArguments } from '../../cli/log/blame-errors.ts';
 import { formatKvValue, isForeignChange, KeyChangeRenderer } from '../../cli/log/change-lines.ts';
 import { chooseLog } from '../../cli/log/choose-log.ts';
+import { encryptionFlag, loadKeyring } from '../../cli/log/encryption-flag.ts';
 import { logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
@@ -49,6 +50,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
     }),
     ...backupFlag,
     ...walDirFlag,
+    ...encryptionFlag,
     ...secretsFlags,
     ...dirFlags,
   };
@@ -63,6 +65,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
       throw await explainSwappedArguments(error, key, logName, flags);
     });
     const masker = this.createMasker(flags);
+    const keyring = await loadKeyring(flags);
     const audit = flags['audit-log'] && (await this.#readAuditLogs(flags['audit-log'], key));
     let unnamedCount = 0;
     let lastIndex = '0';
@@ -72,6 +75,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
         writerStatus,
         progress,
         secrets: masker,
+        decrypt: keyring?.decryptSelected,
       });
       await this.checkSources(location);
       if (keyHistory.note) this.note(keyHistory.note);
@@ -101,6 +105,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
     else if (unnamedCount > 0 && !this.jsonEnabled())
       this.note('Kubernetes records users only in its audit log. To see who made each change, add --audit-log FILE.');
     this.warnIfSecretsShown(flags, masker);
+    keyring?.throwIfEncrypted();
     if (hasFoundChange) return;
     // No replayed entry changed the key, but a value or a held lock may date from before the replay began.
     const currentItem = history.getFinalState();

@@ -5,6 +5,7 @@ import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { chooseLog } from '../../cli/log/choose-log.ts';
+import { encryptionFlag, loadKeyring } from '../../cli/log/encryption-flag.ts';
 import { defineLogArgument, getReadablePath } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import {
@@ -16,6 +17,7 @@ import {
 import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
 import { formatItemLine, formatStateHeading, renderObjects, toJsonItem } from '../../cli/log/state-lines.ts';
 import { type WalDirFlag, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
+import type { Keyring } from '../../inspect/etcd/encryption/keyring.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import { collectItems } from '../../inspect/log/foreign/bounded-memory.ts';
 import type { LogLocation } from '../../inspect/log/locate.ts';
@@ -81,6 +83,7 @@ defineMachine.`;
     ...replayMachineFlag,
     ...backupFlag,
     ...walDirFlag,
+    ...encryptionFlag,
     ...secretsFlags,
     ...dirFlags,
   };
@@ -91,13 +94,14 @@ defineMachine.`;
     const machine = await loadReplayMachine(flags.machine);
     if (machine !== undefined) return await this.#printMachineState(log, flags, machine);
     const { prefix = '', value: requestedKey } = flags;
+    const keyring = await loadKeyring(flags);
     const state = await this.#readKeys(log, flags);
     const { index, term, objects = [], commitIndex } = state;
     const allItems = collectItems(state.items);
-    if (requestedKey !== undefined) return await this.#writeValue(findItem(requestedKey, allItems), flags);
+    if (requestedKey !== undefined) return await this.#writeValue(findItem(requestedKey, allItems), flags, keyring);
     const masker = this.createMasker(flags);
     const selectedItems = allItems.filter((item) => hasPrefix(item, prefix));
-    if (flags.format === 'yaml') return await this.#writeYaml(selectedItems, flags);
+    if (flags.format === 'yaml') return await this.#writeYaml(selectedItems, flags, keyring);
     const selectedObjects = objects.filter(({ name, namespace }) => hasPrefix({ key: name, namespace }, prefix));
     const headingJson = {
       type: 'state',
@@ -110,7 +114,8 @@ defineMachine.`;
     this.printResult({ ...headingJson, ...(objects.length === 0 ? {} : { objects: selectedObjects }) }, () =>
       formatStateHeading(state, allItems.length, prefix, selectedItems.length),
     );
-    for (const item of selectedItems) {
+    for (const stored of selectedItems) {
+      const item = keyring?.decryptItem(stored) ?? stored;
       const value = masker.maskValue(item);
       await this.writeResult({ type: 'item', ...toJsonItem(item, value) }, () => formatItemLine(item, value));
     }
@@ -118,6 +123,7 @@ defineMachine.`;
     if (allItems.length + objects.length === 0 && state.rows?.size)
       this.note(`To see what else the backup contains: raft log stats ${quoteShellArg(log)}`);
     this.warnIfSecretsShown(flags, masker);
+    keyring?.throwIfEncrypted();
   }
 
   async #readKeys(log: string, flags: StateFlags): Promise<KeyState & { readonly commitIndex: bigint }> {
@@ -136,16 +142,18 @@ defineMachine.`;
     });
   }
 
-  async #writeYaml(items: readonly KeyStateItem[], flags: StateFlags): Promise<void> {
+  async #writeYaml(items: readonly KeyStateItem[], flags: StateFlags, keyring?: Keyring): Promise<void> {
     const { formatItemAsYaml } = await import('../../cli/log/state-yaml.ts');
     const masker = this.createMasker(flags);
     let hasWritten = false;
-    for (const item of items) {
+    for (const stored of items) {
+      const item = keyring?.decryptItem(stored) ?? stored;
       const { text, warning } = formatItemAsYaml(item, masker, process.stdout.isTTY || flags.mask);
       await this.write(text);
       this.note(warning);
       hasWritten ||= text !== '';
     }
+    keyring?.throwIfEncrypted();
     if (!hasWritten) throw new RaftError('answered-no', 'There is no object to print.');
   }
 
@@ -183,8 +191,10 @@ defineMachine.`;
     return { ...state, commitIndex };
   }
 
-  async #writeValue(item: KeyStateItem, flags: StateFlags): Promise<void> {
-    if (flags.format === 'yaml') return await this.#writeYaml([item], flags);
+  async #writeValue(stored: KeyStateItem, flags: StateFlags, keyring?: Keyring): Promise<void> {
+    if (flags.format === 'yaml') return await this.#writeYaml([stored], flags, keyring);
+    const item = keyring?.decryptItem(stored) ?? stored;
+    keyring?.throwIfEncrypted();
     const { key, namespace } = item;
     const masker = this.createMasker(flags);
     if (item.isSecret === true && masker.isMaskingOn)

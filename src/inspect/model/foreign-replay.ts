@@ -31,6 +31,8 @@ export interface ForeignChange extends NamespacedKey {
   /** An unconfirmed assumption behind the change, such as `the key existed`. A later change can confirm it. */
   readonly assumption?: string | undefined;
   describe(mask?: ValueMask): ChangeDescription;
+  /** Returns the change between the plaintexts, which count as secrets. Only for etcd. */
+  toDecrypted?(decrypt: Decrypt): ForeignChange;
 }
 
 /** Returns the plaintext of a key's value, or the value itself if it is not encrypted or cannot be decrypted. */

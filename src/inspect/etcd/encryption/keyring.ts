@@ -2,10 +2,11 @@
 
 import { type CipherGCMTypes, createDecipheriv } from 'node:crypto';
 import { xsalsa20poly1305 } from '@noble/ciphers/salsa.js';
-import { concatBytes, encodeUtf8, startsWith } from '../../../lib/bytes.ts';
+import { concatBytes, encodeUtf8, startsWith, toBytes } from '../../../lib/bytes.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import type { Decrypt } from '../../model/foreign-replay.ts';
+import type { KeyStateItem } from '../../model/key-state.ts';
 import { CBOR_PREFIX, decodeStoredObject, findEncryptionKey } from '../kubernetes/decode-object.ts';
 
 interface Provider {
@@ -27,9 +28,17 @@ export interface EncryptionKey {
   readonly secret: Uint8Array;
 }
 
+interface StoredValue {
+  readonly key: string;
+  readonly value: Uint8Array | undefined;
+}
+
 export class Keyring {
   readonly #path: string;
   readonly #keys: readonly (EncryptionKey & { readonly prefix: Uint8Array })[];
+
+  /** One value for each key that `decryptSelected` has lacked. */
+  readonly #failures = new Map<string, StoredValue>();
 
   constructor(path: string, keys: readonly EncryptionKey[]) {
     this.#path = path;
@@ -48,8 +57,23 @@ export class Keyring {
     return value;
   };
 
+  /** Like `decrypt`, but notes a failure for `throwIfEncrypted`, so that the other values can be printed first. */
+  readonly decryptSelected: Decrypt = (key, stored) => {
+    const value = this.decrypt(key, stored);
+    const needed = findEncryptionKey(value);
+    if (needed !== undefined) this.#failures.set(needed.label, { key, value });
+    return value;
+  };
+
+  /** Whatever the cluster encrypts counts as a secret, even if it is not a Secret. */
+  decryptItem(item: KeyStateItem): KeyStateItem {
+    const stored = toBytes(item.value);
+    const value = this.decryptSelected(item.key, stored);
+    return value === stored ? item : { ...item, value, isSecret: true };
+  }
+
   /** Takes results of `decrypt`, and names each key that they still need. Errors: `configuration`. */
-  throwIfEncrypted(items: Iterable<{ readonly key: string; readonly value: Uint8Array | undefined }>): void {
+  throwIfEncrypted(items: Iterable<StoredValue> = this.#failures.values()): void {
     const sentences = new Map<string, string>();
     const suggestions = new Set<string>();
     for (const { key, value } of items) {

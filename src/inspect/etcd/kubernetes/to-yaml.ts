@@ -24,7 +24,8 @@ export type KubectlObject =
 
 /** `revision` is the key's mod revision, which Kubernetes shows as `resourceVersion`. */
 export function toKubectlObject(value: Uint8Array, revision?: number): KubectlObject {
-  if (startsWith(value, ENCRYPTED_PREFIX)) return { problem: 'encrypted', reason: 'Kubernetes has encrypted it' };
+  if (startsWith(value, ENCRYPTED_PREFIX))
+    return { problem: 'encrypted', reason: 'Kubernetes has encrypted it, and --encryption-config must supply its key' };
   if (startsWith(value, CBOR_PREFIX)) return { problem: 'cbor', reason: 'it is stored as CBOR' };
   const envelope = decodeEnvelope(value);
   if (envelope !== undefined && !hasType(`${envelope.apiVersion}.${envelope.kind}`))

@@ -153,6 +153,14 @@ function toForeignChange(
       return [oldValue, newValue].some((value) => value !== null && isKubernetesSecret(decodeKeyText(key), value));
     },
     maskParts: maskKubernetesObject,
+    toDecrypted(decrypt) {
+      const [plainBefore, plainAfter] = [before, after].map(
+        (each) => each && { ...each, value: decrypt(this.key, each.value) },
+      );
+      if ((plainBefore?.value ?? null) === oldValue && (plainAfter?.value ?? null) === newValue) return this;
+      const plain = { ...change, before: plainBefore, after: plainAfter };
+      return { ...toForeignChange(plain, { reasonSuffix, caveat, isGuarded }), isSecret: true };
+    },
     // Describe lazily: only a few changes are shown, and decoding an object is slow.
     describe: (mask = (value) => value) => {
       if (isUnknown) return { text: '', suffix: UNKNOWN_CHANGE_TEXT };

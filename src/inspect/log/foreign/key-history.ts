@@ -85,8 +85,12 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
   }
 
   /** Builds a blame row. Its description and values are lazy getters, because they are slow to compute. */
-  toKeyChange({ index, term, op, namespace, effect, change, revision }: ChangeAttempt, key: string): ForeignKeyChange {
-    const { secrets, decodesValues = false } = this.#options;
+  toKeyChange(
+    { index, term, op, namespace, effect, change: stored, revision }: ChangeAttempt,
+    key: string,
+  ): ForeignKeyChange {
+    const { secrets, decrypt, decodesValues = false } = this.#options;
+    const change = (decrypt && stored?.toDecrypted?.(decrypt)) ?? stored;
     const time = index === 0n ? effect.time : this.#times.estimateTime(index);
     const isSecret = change?.maskParts === undefined ? this.#secretKeys.has(key) : change.isSecret === true;
     const shouldMaskValues = secrets?.isMaskingOn === true && isSecret;

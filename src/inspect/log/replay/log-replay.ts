@@ -2,7 +2,7 @@
 
 import type { Position } from '../../../logfmt/frame.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
-import type { ForeignChange, TimeHint } from '../../model/foreign-replay.ts';
+import type { Decrypt, ForeignChange, TimeHint } from '../../model/foreign-replay.ts';
 import type { KeyState, KeyStateItem, StateObject } from '../../model/key-state.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import type { SegmentItem } from '../log-file.ts';
@@ -136,6 +136,7 @@ export interface RecorderOptions {
   readonly key?: string | undefined;
   /** The policy for masking secrets. By default, values are shown unmasked. */
   readonly secrets?: SecretMasker | undefined;
+  readonly decrypt?: Decrypt | undefined;
   /** Whether to decode binary values, such as Kubernetes objects, so that people can compare them. */
   readonly decodesValues?: boolean;
 }

@@ -2,6 +2,7 @@ import type { SecretMasker } from '../../log/entry/secrets.ts';
 import type { RecordedChange } from '../../log/replay/change-window.ts';
 import type { LockChange } from '../../log/replay/lock-changes.ts';
 import type { ChangeSink, KeyChange, ReplayReadOptions, ReplaySource } from '../../log/replay/log-replay.ts';
+import type { Decrypt } from '../../model/foreign-replay.ts';
 import type { KeyStateItem } from '../../model/key-state.ts';
 
 /** The changes of one key, oldest first. */
@@ -22,6 +23,7 @@ export interface KeyHistory {
 export interface KeyHistoryOptions extends ReplayReadOptions {
   /** Controls the masking of secrets. Default: no masking. */
   readonly secrets?: SecretMasker | undefined;
+  readonly decrypt?: Decrypt | undefined;
 }
 
 /**
@@ -31,10 +33,10 @@ export interface KeyHistoryOptions extends ReplayReadOptions {
 export async function readKeyHistory(
   source: ReplaySource,
   key: string,
-  { secrets, ...options }: KeyHistoryOptions = {},
+  { secrets, decrypt, ...options }: KeyHistoryOptions = {},
 ): Promise<KeyHistory> {
   const replay = await source.replay({ ...options, goal: 'changes', key, includesSavedRevisions: true });
-  const recorder = replay.createRecorder({ key, secrets });
+  const recorder = replay.createRecorder({ key, secrets, decrypt });
   const pendingChanges: RecordedChange<unknown>[] = [];
   const sink: ChangeSink<unknown> = {
     add: (change) => pendingChanges.push(change),
