@@ -98,6 +98,13 @@ describe('a mistake', () => {
     await expect(queries.run()).rejects.toEqual(failure('The query m.run changed state.names[0].'));
   });
 
+  it('is a count that is kept outside the state', async () => {
+    const handlers = { commands: { add: () => void counter++ }, queries: { count: () => counter } };
+    const { commands, queries } = testMachine(defineMachine({ name: 'm', state: createState, ...handlers }));
+    await commands.add();
+    await expect(queries.count()).rejects.toEqual(failure('The query m.count is not deterministic'));
+  });
+
   it('is an answer that a restart changes', async () => {
     const tier = {};
     const { commands } = createSubject(({ items }) => items.get('a') === tier || void items.set('a', tier));

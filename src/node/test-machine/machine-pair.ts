@@ -21,12 +21,16 @@ interface Run {
   thrown?: { readonly error: unknown };
 }
 
+/** Makes one call on a copy, and returns the response. */
+export type Send = (machine: DefinedMachine) => Uint8Array;
+
 export class MachinePair {
   readonly #running: DefinedMachine;
   readonly #restarted: DefinedMachine;
   /** The last valid snapshot of `#restarted`. */
   #saved: Uint8Array;
   #runs: Run[] = [];
+  #lastCommand: { readonly before: Uint8Array; readonly send: Send } | undefined;
 
   /** Starts from the initial state, or migrates `snapshot` to the newest version. */
   constructor(definition: UntypedDefinition, snapshot: Uint8Array | undefined) {
@@ -49,22 +53,34 @@ export class MachinePair {
   }
 
   /** Makes the same call on both copies. If it reveals a mistake, undoes the call and throws `usage`. */
-  call(send: (machine: DefinedMachine) => Uint8Array): { readonly response: Uint8Array } & Pick<Run, 'thrown'> {
+  call(send: Send): { readonly response: Uint8Array } & Pick<Run, 'thrown'> {
     this.#runs = [];
-    this.#restarted.restore(this.#saved);
     try {
-      const [response, otherResponse] = [send(this.#running), send(this.#restarted)];
+      const response = send(this.#running);
+      this.#restart();
+      const otherResponse = send(this.#restarted);
       const saved = this.#checkStates();
       const [run] = this.#runs;
       if (run !== undefined) this.#checkEffects(run, saved);
       if (!areBytesEqual(response, otherResponse))
         this.#requireEqual('response', parseValue(decodeUtf8(response)), parseValue(decodeUtf8(otherResponse)));
+      if (run?.handler.kind === 'command') this.#lastCommand = { before: this.#saved, send };
       this.#saved = saved;
       return { ...run, response };
     } catch (error) {
       if (this.#runs.length > 0) this.#running.restore(this.#saved);
       throw error;
     }
+  }
+
+  /** Repeats the last command first, as a replay would. Any effect outside the state then sets the copies apart. */
+  #restart(): void {
+    if (this.#lastCommand !== undefined) {
+      this.#restarted.restore(this.#lastCommand.before);
+      this.#lastCommand.send(this.#restarted);
+      this.#runs.pop();
+    }
+    this.#restarted.restore(this.#saved);
   }
 
   /** Checks that the last runs were deterministic, and left states that can be stored. Returns the next snapshot. */

@@ -3,7 +3,6 @@ import type { MachineCaller } from '../../client/machine-client.ts';
 import { createUsageError, isError, RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { decodeSnapshot } from '../../logfmt/snapshot.ts';
-import type { DefinedMachine } from '../../raft/defined/defined-machine.ts';
 import { decodeDefinedSnapshot } from '../../raft/defined/defined-snapshot.ts';
 import { assertDefinition, type MachineDefinition } from '../../raft/defined/definition.ts';
 import { decodeResponse, encodeCall } from '../../raft/defined/protocol.ts';
@@ -12,7 +11,7 @@ import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import { INDEX_ZERO, logIndex } from '../../raft/model/brands.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import { validateClientCommand } from '../../raft/runtime/validation.ts';
-import { MachinePair } from './machine-pair.ts';
+import { MachinePair, type Send } from './machine-pair.ts';
 
 export interface TestMachineOptions {
   /** A file from `raft snapshot save` to start from. The state of an earlier version is migrated. */
@@ -60,7 +59,8 @@ export function testMachine(machine: unknown, options?: TestMachineOptions): Tes
     commands: createCalls(machine.commands, (command) => {
       validateClientCommand(command, undefined);
       index = logIndex(index + 1);
-      return callPair(pair, (copy) => copy.apply(index, copy.correctCommand(command), LEVEL_MAX, nowMs));
+      const entry = { index, nowMs };
+      return callPair(pair, (copy) => copy.apply(entry.index, copy.correctCommand(command), LEVEL_MAX, entry.nowMs));
     }),
     queries: createCalls(machine.queries ?? {}, (query) => callPair(pair, (copy) => copy.query(query))),
     get state() {
@@ -77,7 +77,7 @@ export function testMachine(machine: unknown, options?: TestMachineOptions): Tes
   };
 }
 
-function callPair(pair: MachinePair, send: (copy: DefinedMachine) => Uint8Array): unknown {
+function callPair(pair: MachinePair, send: Send): unknown {
   const { response, thrown } = pair.call(send);
   try {
     return decodeResponse(response);
