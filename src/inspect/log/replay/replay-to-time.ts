@@ -40,7 +40,9 @@ export async function startReplayToTime(
     stopIndex > lastTimestampedIndex
       ? `The entries from index ${lastTimestampedIndex + 1n} to ${stopIndex} have no timestamp, and may be after this time.`
       : undefined;
-  if (replay.startTimeMs <= time.getTime()) return { replay, at: stopIndex, note: timeCaveat };
+  // A snapshot records the highest timestamp so far, which stays too high if a leader's clock was ever ahead.
+  const isAfterSnapshot = replay.startTimeMs <= time.getTime() || lastTimestampedIndex >= replay.startIndex;
+  if (isAfterSnapshot) return { replay, at: stopIndex, note: timeCaveat };
   throw new RaftError(
     'unsupported',
     `The state at this time is unknown: a snapshot has replaced the log up to index ${replay.startIndex}, which is later.`,

@@ -69,5 +69,8 @@ describe('the state at a time', () => {
     const location = await logOf(dir, [noopAt(20)], 7);
     expect(await startReplayToTime(location, at(10))).toMatchObject({ at: 6n });
     await expect(startReplayToTime(location, at(9))).rejects.toMatchObject({ code: 'unsupported' });
+    // The snapshot's time came from a clock that was ahead.
+    const corrected = await logOf(dir, [noopAt(2), noopAt(4)], 7);
+    expect(await startReplayToTime(corrected, at(3))).toMatchObject({ at: 7n });
   });
 });
