@@ -48,6 +48,10 @@ export interface CommandSet {
   readonly enabled: ReadonlySet<string>;
   /** The upgrade that the last entry has announced. A command or an enablement ends it. */
   readonly prepared: VersionedCommands | undefined;
+  /** The lowest `now` that the next command can get. */
+  readonly nowMs: number;
+  /** Whether a command is the one that sets `nowMs` back. It needs a feature level instead of an enablement. */
+  isNowReset(command: Uint8Array): boolean;
   /** Returns the name of a command that `correctCommand` has accepted. */
   getName(command: Uint8Array): string;
   /** Whether such a command may enter the log. */

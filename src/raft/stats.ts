@@ -31,6 +31,8 @@ export interface ServiceStats {
   /** The number of leases in the key-value store. */
   readonly leases?: number;
   readonly locks?: LockSummary;
+  /** The `now` of a defined machine's last command, as Unix time. Releases up to 0.3.0 omit it. */
+  readonly machineNowMs?: number;
   /** The peers whose state machine has diverged from this node's. */
   readonly differences: readonly StateDifference[];
   /** Per-second throughput and commit latency for the last minute, oldest first. */

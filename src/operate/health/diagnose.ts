@@ -51,6 +51,7 @@ const RULES: readonly HealthRule[] = [
   availabilityRules.findNodesNotAdded,
   dataRules.findDivergedStates,
   clockRules.findClockSkew,
+  clockRules.findStuckNow,
   addressRules.findExpiringCertificates,
   addressRules.findNodesOutOfReach,
   machineRules.findUnnamedMachines,

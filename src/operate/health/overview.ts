@@ -178,6 +178,7 @@ export type ProblemCode =
   // A member's state machine has no name, so it cannot be compared with those of the other members.
   | 'machine-unnamed'
   | 'clock-differs'
+  | 'now-ahead'
   | 'certificate-expires'
   | 'quota-near'
   // An etcd database needs defragmenting.

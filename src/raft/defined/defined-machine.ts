@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../lib/bytes.ts';
+import { areBytesEqual, decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { findOwnValue } from '../../lib/json.ts';
 import {
@@ -13,6 +13,7 @@ import {
 import { isResourceError } from '../machine/apply-error.ts';
 import { describeMachine, WrongMachineError } from '../machine/machine-name.ts';
 import type { LogIndex } from '../model/brands.ts';
+import { MACHINE_VERSION_LEVEL } from '../model/level.ts';
 import { decodeDefinedSnapshot, encodeDefinedSnapshot } from './defined-snapshot.ts';
 import { getVersion, type InputSchema, listVersions, summarizeCode, type UntypedDefinition } from './definition.ts';
 import {
@@ -21,6 +22,7 @@ import {
   encodeThrown,
   encodeUnsupported,
   encodeVersionEntry,
+  formatNowReset,
   getCallName,
   parseCall,
   parseInput,
@@ -35,6 +37,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
   readonly code: CommandSet['code'];
   readonly getName = getCallName;
   readonly #newest: UntypedDefinition;
+  readonly #nowReset: Uint8Array;
   /** The version in effect. */
   #definition: UntypedDefinition;
   #names: readonly string[];
@@ -46,6 +49,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
 
   constructor(definition: UntypedDefinition) {
     this.#newest = definition;
+    this.#nowReset = encodeUtf8(formatNowReset(definition.name));
     this.#definition = definition;
     this.#names = Object.keys(definition.commands);
     this.#state = copyState(definition.state());
@@ -69,6 +73,10 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     return this.#upgrade?.prepared;
   }
 
+  get nowMs(): number {
+    return this.#nowMs;
+  }
+
   /** The live state, for the log tools. */
   get state(): unknown {
     return this.#state;
@@ -76,6 +84,11 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
 
   /** Adds the machine's name to a command before it enters the log. Throws if the command or its input is invalid. */
   correctCommand(command: Uint8Array): Uint8Array {
+    if (this.isNowReset(command)) {
+      // The first command of a log must be an enablement.
+      if (this.#enabledCommands.size > 0) return command;
+      throw new RaftError('unsupported', 'This node has not applied any command yet. Nothing was done.');
+    }
     const { name: machineName } = this.#definition;
     const call = this.#parseRequest(command, 'command');
     try {
@@ -87,6 +100,14 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     }
     const qualifiedName = `${machineName}.${call.name}`;
     return encodeUtf8(call.inputText === undefined ? qualifiedName : `${qualifiedName} ${call.inputText.trimEnd()}`);
+  }
+
+  isNowReset(command: Uint8Array): boolean {
+    return areBytesEqual(command, this.#nowReset);
+  }
+
+  neededLevel(command: Uint8Array): number {
+    return this.isNowReset(command) ? MACHINE_VERSION_LEVEL : 0;
   }
 
   supports(command: Uint8Array): boolean {
@@ -121,6 +142,10 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
   }
 
   apply(index: LogIndex, command: Uint8Array, _level?: number, timeMs = 0): Uint8Array {
+    if (this.isNowReset(command)) {
+      this.#nowMs = timeMs;
+      return encodeResult({ now: timeMs });
+    }
     const text = decodeUtf8(command);
     const call = parseCall(text);
     this.#nowMs = Math.max(this.#nowMs, timeMs);

@@ -23,7 +23,7 @@ export interface VersionEntry extends VersionChange {
 /** The name of a machine, command or query in a definition. */
 const NAME = '[A-Za-z][\\w-]{0,63}';
 export const NAME_PATTERN = new RegExp(`^${NAME}$`);
-const COMMAND_HEAD_PATTERN = new RegExp(`^${NAME}(?:\\.${NAME}|:(?:enable|prepare|version))(?= |$)`);
+const COMMAND_HEAD_PATTERN = new RegExp(`^${NAME}(?:\\.${NAME}|:(?:enable|prepare|version|reset-now))(?= |$)`);
 
 /** The maximum length of `MACHINE.NAME` at the start of a command, including the space after it. */
 const CALL_HEAD_BYTES = 130;
@@ -67,6 +67,11 @@ export function parseVersionEntry(text: string): VersionEntry | undefined {
   if (machineName === undefined || names === undefined) return undefined;
   const step = word === 'prepare' ? 'prepare' : 'enable';
   return { machineName, step, version: Number(version), names: names.split(' ') };
+}
+
+/** Returns the command by which an admin sets a machine's `now` back to the time of the command's entry. */
+export function formatNowReset(machineName: string): string {
+  return `${machineName}:reset-now`;
 }
 
 /** Returns the name of the defined machine that wrote a log, if any. Such a log's first command is an enablement. */

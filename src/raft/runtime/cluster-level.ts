@@ -117,7 +117,8 @@ export class ClusterLevel {
   /** Whether the applied log allows `command`: by the feature level or, for a defined machine, by an enablement. */
   supportsCommand(command: Uint8Array): boolean {
     const { machine } = this.#deps;
-    return machine.commandSet?.supports(command) ?? machine.neededLevel(command) <= this.current;
+    const level = machine.neededLevel(command);
+    return level > 0 ? level <= this.current : (machine.commandSet?.supports(command) ?? true);
   }
 
   /** Waits briefly for `supportsCommand` to become true. Throws `unsupported`, with upgrade advice, if it does not. */
@@ -126,7 +127,7 @@ export class ClusterLevel {
     const level = machine.neededLevel(command);
     // A node that has just started may not have applied the entry that raised the level.
     await applier.waitUntilApplied(await readIndex(options), toWaitLimits(options, core.options));
-    if (machine.commandSet !== undefined) return await this.#requireEnabled(machine.commandSet, command);
+    if (level === 0 && machine.commandSet !== undefined) return await this.#requireEnabled(machine.commandSet, command);
     // In a new cluster, the leader is about to raise the level.
     await this.#pollUntilApplied(
       () => this.current >= level || this.#findUpgradeBlocker(level) !== undefined,

@@ -243,6 +243,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       differences: stateHashes.differences,
       watches: this.watches.count,
       ...this.machineService.getStats(),
+      ...(machine.commandSet && { machineNowMs: machine.commandSet.nowMs }),
       ...(links === undefined ? {} : { links }),
       ...(stateBytes === undefined ? {} : { state: { bytes: stateBytes, bytesMax: this.#stateBytesMax } }),
     };
@@ -375,8 +376,10 @@ function createDefaultService(machine: SessionMachine, host: MachineHost): Machi
     maintain: async () => {},
     query: async (query, consistency, options) =>
       consistency === 'stale' ? machine.query(query) : await host.read(query, options),
-    needsScreening: () => false,
-    screen: async (command) => command,
+    needsScreening: (command) => machine.commandSet?.isNowReset(command) === true,
+    screen: async () => {
+      throw new RaftError('not-permitted', 'Setting now back needs the admin role. Nothing was done.');
+    },
     reserveStop: async () => {
       throw new RaftError('unsupported', 'Reservations need the key-value store.');
     },

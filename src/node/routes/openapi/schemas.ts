@@ -172,6 +172,7 @@ const serviceStats = object<ServiceStats>({
   links: optional(array(linkStats)),
   watches: optional(integer),
   leases: optional(integer),
+  machineNowMs: optional(integer),
   locks: optional(object({ count: integer, first: array(lockState) })),
   electionTimeoutMs: optional(number),
   differences: array(object({ id: string, after: integer, through: integer })),

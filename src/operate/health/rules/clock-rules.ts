@@ -1,11 +1,17 @@
 import { formatDuration } from '../../../lib/text/format.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { DAY_MS, MINUTE_MS } from '../../../lib/time.ts';
+import { formatNowReset } from '../../../raft/defined/protocol.ts';
+import { MACHINE_VERSION_LEVEL } from '../../../raft/model/level.ts';
 import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../finding.ts';
 import type { Observation, ObservedNode } from '../observation.ts';
-import { type ClockOffset, computeMinClockSkewMs } from '../observation.ts';
+import { type ClockOffset, computeMinClockSkewMs, isRunning, listMemberNodes } from '../observation.ts';
 
 /** Largest skew that is not reported. Synchronized clocks differ by a few milliseconds. */
 const CLOCK_SKEW_MS_MAX = 1_000;
+
+/** A `now` that is ahead by less recovers before anyone could act. */
+const NOW_AHEAD_MS_MAX = MINUTE_MS;
 
 type NodeWithClock = ObservedNode & { readonly clock: ClockOffset };
 
@@ -38,6 +44,27 @@ export function findClocksRejectingCertificates({ atMs, nodes }: Observation): r
     const message = `The clock of ${node.name} is far ${direction}: it refuses a certificate that is valid ${preposition} ${day}.`;
     return [{ code: 'clock-differs', nodes: [node], message, suggestions: [suggestClockCheck([node])] }];
   });
+}
+
+/** Reports a defined machine whose `now` is ahead of every clock. A clock that is still ahead would undo a reset. */
+export function findStuckNow(observation: Observation): readonly Finding[] {
+  const reports = listMemberNodes(observation)
+    .filter(isRunning)
+    .map(({ report }) => report);
+  // A lagging node may not have applied the reset yet.
+  const [newest] = reports
+    .filter(({ stats }) => stats.machineNowMs !== undefined)
+    .sort((a, b) => b.status.lastApplied - a.status.lastApplied);
+  if (newest?.stats.machineNowMs === undefined) return [];
+  const aheadMs = newest.stats.machineNowMs - Math.max(...reports.map(({ stats }) => stats.atMs));
+  if (aheadMs <= NOW_AHEAD_MS_MAX) return [];
+  const { machine, level = 0 } = newest.status;
+  const message = `The "now" of commands is ${formatDuration(aheadMs)} ahead of every node's clock. It stands still until the clocks catch up, so nothing expires.`;
+  const suggestions = [
+    ...(level < MACHINE_VERSION_LEVEL ? ['raft upgrade finish   # needed first; cannot be undone'] : []),
+    `raft command ${quoteShellArg(formatNowReset(machine))}   # sets it back to the leader's clock`,
+  ];
+  return [{ code: 'now-ahead', nodes: [], message, suggestions }];
 }
 
 function areInSync(a: NodeWithClock, b: NodeWithClock): boolean {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { diagnose } from '../../../../src/operate/health/diagnose.ts';
 import { buildObservation, estimateClockOffset } from '../../../../src/operate/health/observation.ts';
-import { threeNodes } from '../reports.ts';
+import { statsWith, threeNodes } from '../reports.ts';
 
 interface Read {
   /** How far the clock of the node is ahead; null if it is down. */
@@ -104,4 +104,25 @@ it('a clock that is far off is found by the code of the rejection, without its m
     { message: 'The clock of node-2 is far ahead: it refuses a certificate that is valid until 2036-12-21.' },
   ]);
   expect(diagnoseAt(Date.UTC(2036, 11, 20, 1))).toMatchObject([{ code: 'certificate-refused' }]);
+});
+
+describe('a now that is ahead', () => {
+  const { atMs } = statsWith();
+  const ahead = (level: number) => ({ status: { machine: 'seats', level }, stats: { machineNowMs: atMs + 3_600_000 } });
+  const suggest = (changes: Parameters<typeof threeNodes>[0]) =>
+    diagnose(buildObservation(threeNodes(changes), { knownNodes: [] }, 0), { isLocal: false })
+      .find(({ code }) => code === 'now-ahead')
+      ?.suggestions.map((text) => text.split('   #')[0]);
+
+  it('is reported with the way out', () => {
+    expect(suggest({ 1: ahead(3) })).toEqual(['raft command seats:reset-now']);
+    expect(suggest({ 1: ahead(2) })).toEqual(['raft upgrade finish', 'raft command seats:reset-now']);
+  });
+
+  it('is not reported while a clock is as far ahead, or if only a lagging node has it', () => {
+    expect(suggest({ 1: ahead(3), 2: { stats: { atMs: atMs + 3_600_000 } } })).toBeUndefined();
+    expect(
+      suggest({ 1: ahead(3), 2: { status: { lastApplied: 1e9 }, stats: { machineNowMs: atMs } } }),
+    ).toBeUndefined();
+  });
 });
