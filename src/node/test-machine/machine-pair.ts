@@ -157,7 +157,7 @@ function observe(handler: Handler, onRun: (run: Run) => void): Handler['run'] {
   };
 }
 
-/** Returns the first frames of a stack, each after a line break. The very first may be in a library. */
+/** Returns the first frames that have a line, each after a line break. The very first may be in a library. */
 function formatFrames(stack: string): string {
-  return (stack.match(/\n\s+at .*/g) ?? []).slice(0, 3).join('');
+  return (stack.match(/\n\s+at .*:\d+.*/g) ?? []).slice(0, 3).join('');
 }
