@@ -39,30 +39,29 @@ export function reviewSelection(context: Context): void {
   const { written, remarks } = context.plan;
   const needed = new Set(remarks.get('needed'));
   const chosen = written.filter((each) => !needed.has(each));
-  const recent = reviewOlderDeletions(context, chosen);
+  reviewOlderDeletions(context, chosen);
   reviewRepeatedDeletions(context, chosen);
   if (context.plan.format === 'etcdctl') return;
-  reviewClusterWide(context, recent);
+  reviewClusterWide(context, chosen);
   reviewReplacements(context);
 }
 
-/** Returns the deletions after the last long pause. */
-function reviewOlderDeletions(context: Context, chosen: readonly Deletion[]): readonly Deletion[] {
+/** Takes the deletions after the last long pause for the accident. */
+function reviewOlderDeletions(context: Context, chosen: readonly Deletion[]): void {
   const { plan, history, request } = context;
   // Helm deletes its records last, possibly after a long wait for hooks and pods.
   const causes = chosen.map(getCause).filter(({ key }) => !isHelmRecordKey(key));
   causes.sort((a, b) => a.start.latest - b.start.latest);
   const first = causes.findLast((each, i) => !isClose(history, causes[i - 1] ?? each, each)) ?? causes[0];
-  if (first === undefined) return chosen;
+  if (first === undefined) return;
   const isLongBefore = (cause: Deletion) => cause.start.latest < first.start.latest && !isClose(history, cause, first);
   const isOlder = (each: Deletion) => isLongBefore(getCause(each)) && !isNamed(each, request.names);
   const [older, recent] = [chosen.filter(isOlder), chosen.filter((each) => !isOlder(each))];
-  if (older.length === 0) return chosen;
+  if (older.length === 0) return;
   for (const deletion of older) addRemark(plan, 'older', deletion);
   const { since } = findTimeRange(history, recent);
   const changes = since ? [{ since }, { since: new Date(since.getTime() + 1000) }] : [];
   offer(context, 'older', [...changes, { names: listNames(plan, recent) }], recent, older);
-  return recent;
 }
 
 function reviewRepeatedDeletions(context: Context, chosen: readonly Deletion[]): void {
@@ -77,10 +76,10 @@ function reviewRepeatedDeletions(context: Context, chosen: readonly Deletion[]):
   offer(context, 'deleted-repeatedly', [byTime, byCount, { ...byCount, names: listNames(plan, previous) }], previous);
 }
 
-function reviewClusterWide(context: Context, recent: readonly Deletion[]): void {
+function reviewClusterWide(context: Context, chosen: readonly Deletion[]): void {
   const { plan, history } = context;
   const mentioned = new Set([...plan.written, ...[...plan.remarks.values()].flat()].map(({ key }) => key));
-  const moments = [...new Map(recent.map((each) => [estimateTimeMs(history, each) ?? each, each])).values()];
+  const moments = [...new Map(chosen.map((each) => [estimateTimeMs(history, each) ?? each, each])).values()];
   const candidates = history.deletions.filter((deletion) => {
     const { key, object, lastValue } = deletion;
     if (object === undefined || object.namespace !== undefined || isNamespace(object)) return false;
