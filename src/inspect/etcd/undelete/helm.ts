@@ -10,6 +10,8 @@ const RELEASE_BYTES_MAX = 64 * 1024 * 1024;
 
 export interface UninstalledRelease {
   readonly record: JsonObject;
+  /** One of the manifests that belong to the release. */
+  readonly member: JsonObject;
   readonly statusBefore: 'deployed' | 'failed';
 }
 
@@ -21,6 +23,8 @@ const findLabel = (object: JsonObject, name: string) => findField(object.metadat
 const findAnnotation = (object: JsonObject, name: string) => findField(object.metadata, 'annotations', name);
 const formatReleaseId = (record: JsonObject) =>
   `${findField(record.metadata, 'namespace')}/${findLabel(record, 'name')}`;
+const formatOwningReleaseId = (member: JsonObject) =>
+  ['namespace', 'name'].map((part) => findAnnotation(member, `meta.helm.sh/release-${part}`)).join('/');
 
 /** Lists the uninstalled releases that the manifests bring back. `existing` has the records that were not deleted. */
 export function listUninstalledReleases(
@@ -28,23 +32,18 @@ export function listUninstalledReleases(
   existing: readonly JsonObject[],
 ): readonly UninstalledRelease[] {
   // An object with a resource policy may have outlived a release that was uninstalled on purpose.
-  const restoredIds = new Set(
-    manifests
-      .filter((each) => findAnnotation(each, 'helm.sh/resource-policy') === undefined)
-      .map((each) =>
-        ['namespace', 'name'].map((part) => findAnnotation(each, `meta.helm.sh/release-${part}`)).join('/'),
-      ),
-  );
+  const members = manifests.filter((each) => findAnnotation(each, 'helm.sh/resource-policy') === undefined);
+  const membersById = new Map(members.map((each) => [formatOwningReleaseId(each), each]));
   const records = [...existing, ...manifests]
     .filter((each) => findLabel(each, 'owner') === 'helm')
     .sort((a, b) => Number(findLabel(a, 'version')) - Number(findLabel(b, 'version')));
   const deployedIds = new Set(records.filter((each) => findLabel(each, 'status') === 'deployed').map(formatReleaseId));
   return [...new Map(records.map((each) => [formatReleaseId(each), each]))].flatMap(([id, record]) => {
     const status = findLabel(record, 'status');
-    const isRestored = restoredIds.has(id) || (status === 'uninstalling' && manifests.includes(record));
+    const isRestored = membersById.has(id) || (status === 'uninstalling' && manifests.includes(record));
     if (!isRestored || (status !== 'uninstalling' && status !== 'uninstalled')) return [];
     // A revision that succeeds supersedes the one that was deployed.
-    return { record, statusBefore: deployedIds.has(id) ? 'failed' : 'deployed' };
+    return { record, member: membersById.get(id) ?? record, statusBefore: deployedIds.has(id) ? 'failed' : 'deployed' };
   });
 }
 

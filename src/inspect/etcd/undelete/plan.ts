@@ -102,7 +102,7 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
   }
   if (plan.written.length === 0) return plan;
   if (isRaw) addTransactions(plan, history, request.output);
-  else addManifests(plan, history, request.output);
+  else addManifests(plan, history, request);
   return plan;
 }
 
@@ -127,7 +127,7 @@ function listRequiredKeys(deletion: Deletion): readonly string[] {
 function findVolumeKey({ object, value }: Deletion): string | undefined {
   if (object?.resource !== 'persistentvolumeclaims') return undefined;
   const name = findVolumeName(readObject(value).object);
-  return name === undefined ? undefined : `${object?.root}/persistentvolumes/${name}`;
+  return name === undefined ? undefined : `${object.root}/persistentvolumes/${name}`;
 }
 
 function findOmission(deletion: Deletion, { names, secrets }: PlanRequest, isRaw: boolean): Remark | undefined {
@@ -160,18 +160,17 @@ function addTransactions(plan: UndeletePlan, history: DeletionHistory, output: s
   plan.commands.push(command);
 }
 
-function addManifests(plan: UndeletePlan, history: DeletionHistory, output: string): void {
+function addManifests(plan: UndeletePlan, history: DeletionHistory, { names, output }: PlanRequest): void {
   const documents = plan.written.map((deletion) => buildDocument(plan, deletion));
   documents.sort((a, b) => rankForApply(a.manifest) - rankForApply(b.manifest));
   const storage = readStorage(history);
-  const { bindings, replacedClaims } = bindClaims(plan, storage, documents);
+  const { bindings, deleteCommands } = bindClaims(plan, storage, documents);
   const terminating = listAwaited(plan, history);
   const claims = plan.written.filter(({ object }) => object?.resource === 'persistentvolumeclaims');
   protectVolumes(plan, storage, [...claims, ...terminating]);
-  for (const { object } of replacedClaims)
-    if (object) plan.commands.push(`kubectl delete --wait=false ${formatTarget(object)}`);
+  plan.commands.push(...deleteCommands);
   for (const deletion of terminating) addRemark(plan, 'terminating', deletion);
-  for (const { object } of [...replacedClaims, ...terminating])
+  for (const { object } of terminating)
     if (object) plan.commands.push(`kubectl wait --for=delete --timeout=10m ${formatTarget(object)}`);
   plan.commands.push(...bindings);
   const rollbacks = reviveReleases(plan, history, documents);
@@ -183,7 +182,8 @@ function addManifests(plan: UndeletePlan, history: DeletionHistory, output: stri
     plan.commands.push(`kubectl wait --for=condition=established -f ${quoteShellArg(path)}`);
   }
   if (others.length > 0) addFile(plan, output, others);
-  plan.commands.push(...rollbacks);
+  // A rollback would install a complete release for a user who has asked for a few objects.
+  if (names.length === 0) plan.commands.push(...rollbacks);
 }
 
 function buildDocument(plan: UndeletePlan, deletion: Deletion): Document {
@@ -250,24 +250,26 @@ function protectVolumes(plan: UndeletePlan, storage: Storage, deletions: readonl
 /** A claim cannot change its volume, so one that exists again with another volume has to be deleted first. */
 function bindClaims(plan: UndeletePlan, storage: Storage, documents: readonly Document[]) {
   const bindings: string[] = [];
-  const replacedClaims: Deletion[] = [];
+  const deleteCommands: string[] = [];
   const writtenKeys = new Set<string | undefined>(plan.written.map(({ key }) => key));
   for (const { deletion, manifest } of documents) {
     const volumeName = findVolumeName(manifest);
     if (volumeName === undefined) continue;
     const existsAgain = plan.remarks.get('overwrites')?.includes(deletion);
-    if (existsAgain && findVolumeName(storage.claimsByKey.get(deletion.key)) === volumeName) continue;
+    const newVolumeName = existsAgain ? findVolumeName(storage.claimsByKey.get(deletion.key)) : undefined;
+    if (newVolumeName === volumeName) continue;
     const commands = writtenKeys.has(findVolumeKey(deletion)) ? [] : planBinding(storage, deletion, volumeName);
     if (commands === undefined) {
       addRemark(plan, 'volume-lost', deletion);
       Reflect.deleteProperty(manifest.spec as JsonObject, 'volumeName');
-    } else if (existsAgain) {
+    } else if (newVolumeName !== undefined && deletion.object !== undefined) {
       addRemark(plan, 'claim-replaced', deletion);
-      replacedClaims.push(deletion);
+      // A shell continues a pasted block after an error, so the delete must depend on the patch.
+      deleteCommands.push(`${formatRetainCommand(newVolumeName)} && kubectl delete ${formatTarget(deletion.object)}`);
     }
     bindings.push(...(commands ?? []));
   }
-  return { bindings, replacedClaims };
+  return { bindings, deleteCommands };
 }
 
 /** Returns the commands for the releases that cannot be repaired in the file, as after `--keep-history`. */
@@ -277,9 +279,9 @@ function reviveReleases(plan: UndeletePlan, { existing }: DeletionHistory, docum
     .filter(([key]) => isHelmRecordKey(key))
     .map(([, { value }]) => readObject(value).object ?? {});
   return listUninstalledReleases([...deletions.keys()], records).flatMap((release) => {
-    const deletion = deletions.get(release.record);
-    if (deletion === undefined || !resetReleaseStatus(release)) return formatRollbackCommand(release);
-    addRemark(plan, 'release-reset', deletion);
-    return [];
+    const isReset = deletions.has(release.record) && resetReleaseStatus(release);
+    const deletion = deletions.get(isReset ? release.record : release.member);
+    if (deletion !== undefined) addRemark(plan, isReset ? 'release-reset' : 'release-uninstalled', deletion);
+    return isReset ? [] : formatRollbackCommand(release);
   });
 }

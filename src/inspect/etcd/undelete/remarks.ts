@@ -42,6 +42,8 @@ export const REMARKS = {
     'Without status: %.\nTheir operator may run them again, even if they had finished. To prevent that, remove them from the file.\nComments in the file have the old status.',
   'managers-lost':
     'Without their field managers: %.\nThe next server-side apply needs --force-conflicts, and does not remove fields.',
+  'release-uninstalled':
+    'In an uninstalled Helm release: %.\nHelm can upgrade it only after a rollback, which also undoes changes that were made without Helm.',
   'release-reset':
     'Changed: %.\nHelm had marked these releases for uninstalling. The file undoes that, so that Helm can upgrade them.',
   'duplicate-entries':
