@@ -7,8 +7,15 @@ import { reservePorts } from '../support/reserve-ports.ts';
 import type { Etcd } from './etcd.ts';
 import { runScript, type Shell, startJob } from './etcd-shell.ts';
 
+/** Only a controller removes this plugin's finalizers. */
+const WITHOUT_CONTROLLERS = '--disable-admission-plugins=StorageObjectInUseProtection';
+
 /** Starts a real API server without controllers, and returns a shell in which `kubectl` reaches it. */
-export async function startApiServer({ cwd, url }: Etcd, context: TestContext): Promise<Shell> {
+export async function startApiServer(
+  { cwd, url }: Etcd,
+  context: TestContext,
+  extraFlags = WITHOUT_CONTROLLERS,
+): Promise<Shell> {
   for (const program of ['kube-apiserver', 'kubectl']) requireProgram(program, context);
   const [port] = await reservePorts(1);
   const token = randomUUID();
@@ -30,11 +37,25 @@ export async function startApiServer({ cwd, url }: Etcd, context: TestContext): 
     `--etcd-servers=${url} --etcd-compaction-interval=0`,
     '--cert-dir=pki --token-auth-file=tokens.csv --anonymous-auth=false --service-cluster-ip-range=10.96.0.0/16',
     '--service-account-issuer=test --service-account-key-file=accounts.key --service-account-signing-key-file=accounts.key',
-    // No controller runs that would remove this plugin's finalizers.
-    '--disable-admission-plugins=StorageObjectInUseProtection',
+    extraFlags,
   ];
   const shell = { cwd, env: { KUBECONFIG: join(cwd, 'kubeconfig') } };
   const server = startJob(`kube-apiserver ${flags.join(' ')}`, shell);
   await server.waitUntil(async () => (await runScript('kubectl get --raw /readyz', shell)) === 'ok');
+  return shell;
+}
+
+/** Starts an API server, and the controllers that delete objects and bind claims. */
+export async function startControlPlane(etcd: Etcd, context: TestContext, apiServerFlags: string): Promise<Shell> {
+  requireProgram('kube-controller-manager', context);
+  const shell = await startApiServer(etcd, context, apiServerFlags);
+  const flags = [
+    '--kubeconfig=kubeconfig --secure-port=0 --leader-elect=false --flex-volume-plugin-dir=plugins',
+    '--controllers=garbagecollector,namespace,serviceaccount,persistentvolume-binder,pvc-protection,pv-protection',
+    // With one worker, the garbage collector handles objects in order.
+    '--concurrent-gc-syncs=1 --pvclaimbinder-sync-period=1s',
+  ];
+  const manager = startJob(`kube-controller-manager ${flags.join(' ')}`, shell);
+  await manager.waitUntil(async () => (await runScript('kubectl get serviceaccount default', shell)) !== '');
   return shell;
 }

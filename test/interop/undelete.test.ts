@@ -1,8 +1,9 @@
-import { copyFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { raft } from '../e2e/commands/runner.ts';
 import { eventually } from '../support/eventually.ts';
-import { startEtcd } from './etcd.ts';
+import { createEtcd, startEtcd } from './etcd.ts';
 import { put, readKeys } from './etcd-data.ts';
 import { readAdvice, runScript, type Shell } from './etcd-shell.ts';
 import { startApiServer } from './kube.ts';
@@ -34,6 +35,37 @@ it.for([3, 200])('etcdctl restores %i deleted keys', async (count, context) => {
   await etcd.start();
   await etcd.runClient(commands);
   expect(await readPairs()).toEqual(before);
+});
+
+it('the printed raft commands give an overwritten object and an earlier deletion', async (context) => {
+  const etcd = await createEtcd(context);
+  etcd.settings.ETCD_WAL_DIR = 'wal';
+  await etcd.start();
+  const putMap = (name: string, data: string, status = {}) =>
+    put(
+      etcd,
+      `/registry/configmaps/shop/${name}`,
+      JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name }, data, status }),
+    );
+  await putMap('a2', 'other');
+  for (const data of ['old', 'new']) {
+    await putMap('a', data);
+    await putMap('b', data);
+    await etcd.runClient('etcdctl del /registry/configmaps/shop/b');
+  }
+  await putMap('a', 'new', { isSeen: true });
+  await etcd.runClient('etcdctl compact --physical 9');
+  await etcd.stop();
+  const followAdvice = async (...args: readonly string[]) => {
+    const { stdout, stderr } = await raft(['log', 'undelete', 'data', '--wal-dir', 'wal', ...args], { cwd: etcd.cwd });
+    const [, command = ''] = /^ +raft (.*)/m.exec(stdout + stderr) ?? [];
+    return (await raft(command.split(' '), { cwd: etcd.cwd })).stdout;
+  };
+
+  expect((await followAdvice('cm/a')).match(/^data: .*/gm)).toEqual(['data: old']);
+  writeFileSync(join(etcd.cwd, 'b-earlier.yaml'), 'mine');
+  expect(await followAdvice('cm/b', '--output', 'b.yaml')).toMatch(/^deleted +what\n.* configmap shop\/b$/m);
+  expect(readFileSync(join(etcd.cwd, 'b-earlier2.yaml'), 'utf8')).toContain('data: old');
 });
 
 it('the API server serves the same objects after kubectl restores a deleted namespace', async (context) => {

@@ -1,5 +1,7 @@
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
+import { reviewSelection } from '../../../../src/inspect/etcd/undelete/accident.ts';
 import { readDeletions } from '../../../../src/inspect/etcd/undelete/deletions.ts';
 import { planUndelete } from '../../../../src/inspect/etcd/undelete/plan.ts';
 import { readSelected, type UndeleteRequest } from '../../../../src/inspect/etcd/undelete/select.ts';
@@ -28,11 +30,14 @@ async function plan(entries: readonly object[], flags: Partial<UndeleteRequest> 
     (needsValue) => readDeletions(source as unknown as ReplaySource, needsValue),
     request,
   );
-  const { written, remarks, files, commands } = planUndelete(history, selected, request);
+  const result = planUndelete(history, selected, request);
+  reviewSelection({ plan: result, history, request });
+  const { written, remarks, alternatives, files, commands } = result;
   const text = [...(files.at(-1)?.chunks ?? [])].join('');
   return {
     written: written.map(({ key }) => key),
     remarks: Object.fromEntries([...remarks].map(([code, deletions]) => [code, deletions.map(({ key }) => key)])),
+    alternatives,
     commands,
     text,
     readObjects: () => parseAllDocuments(text).map((each) => each.toJS()),
@@ -209,12 +214,13 @@ it.each([
 it('names what an operator controlled, and a status that is dropped', async () => {
   const [database, dump] = ['/registry/shop.io/databases/shop/a', '/registry/shop.io/dumps/shop/a'];
   const owned = (apiVersion: string) => ({ ownerReferences: [{ apiVersion, controller: true }] });
-  const { remarks } = await plan([
+  const { remarks, text } = await plan([
     put(database, encode('Database', { apiVersion: 'shop.io/v1', status: { id: 7 } })),
     put(dump, encode('Dump', { apiVersion: 'shop.io/v1' }, owned('shop.io/v1'))),
     put(JOB, encode('Job', {}, owned('batch/v1'))),
     ...[database, dump, JOB].map((key) => remove(key)),
   ]);
+  expect(text).toContain('# The status was:\n#   id: 7\n');
   expect(remarks).toEqual({
     'status-removed': [database],
     'owned-by-operator': [dump],
@@ -238,4 +244,141 @@ it('warns of a repeated variable, but not of a volume that is mounted twice', as
     remove(MAP_B),
   ]);
   expect(remarks).toEqual({ 'duplicate-entries': [MAP_A] });
+});
+
+const [CLAIM, VOLUME] = ['/registry/persistentvolumeclaims/shop/data', '/registry/persistentvolumes/pv'];
+const CLAIM_REF = { namespace: 'shop', name: 'data', uid: '1' };
+const putClaim = (metadata = {}, volumeName = 'pv') =>
+  put(CLAIM, encode('PersistentVolumeClaim', { spec: { volumeName } }, { ...CLAIM_REF, ...metadata }));
+const putVolume = (persistentVolumeReclaimPolicy: string, metadata = {}) =>
+  put(VOLUME, encode('PersistentVolume', { spec: { claimRef: CLAIM_REF, persistentVolumeReclaimPolicy } }, metadata));
+const createAndDelete = (key: string, value = encode('Any')) => [put(key, value), remove(key)];
+const toPatterns = (...patterns: readonly RegExp[]) => patterns.map((each) => expect.stringMatching(each));
+
+it.each([
+  ['its claim', [putClaim(TERMINATING)], []],
+  ['the volume itself', [putVolume('Delete', TERMINATING)], ['pv']],
+  ['the namespace of another object', [put(NAMESPACE, encode('Namespace', {}, TERMINATING))], ['cm/a']],
+  [
+    'the owner of its claim',
+    [putClaim({ ownerReferences: [{ uid: '7' }] }), put(JOB, encode('Job', {}, { uid: '7', ...TERMINATING }))],
+    [],
+  ],
+])('retains a volume before it waits for %s', async (_, entries, names) => {
+  const before = [putVolume('Delete'), putClaim(), put(MAP_A, encode('ConfigMap'))];
+  const { commands, text } = await plan([...before, ...entries], { namespace: 'shop', names });
+  expect(commands.slice(0, 2)).toEqual(toPatterns(/patch pv pv .*Retain/, /wait --for=delete/));
+  expect(text).not.toContain('Policy: Delete');
+});
+
+it('retains and binds the volume of a terminating claim, even if the files do not have the volume', async () => {
+  const { commands, text } = await plan([putClaim(), putClaim(TERMINATING)]);
+  expect(commands).toEqual(toPatterns(/pv pv .*Retain/, /wait/, /pv pv .*claimRef/, /apply/));
+  expect(text).toContain('volumeName: pv');
+});
+
+it('keeps a terminating object out of a transaction, which it would fail', async () => {
+  const { written } = await plan([...createAndDelete(MAP_A), putClaim(TERMINATING)], { prefix: '/' });
+  expect(written).toEqual([MAP_A]);
+});
+
+it.each([
+  ['another volume', 'Retain', 'new', [/pv new .*Retain/, /pv new .*Retain.* && kubectl delete /, /pv pv .*claimRef/]],
+  ['its old volume', 'Retain', 'pv', []],
+  ['the only volume that is left', undefined, 'new', [/pv new .*Retain/]],
+])('writes a named claim that exists again with %s', async (_, policy, volumeName, patterns) => {
+  const entries = [
+    ...(policy ? [putVolume(policy)] : []),
+    putClaim(),
+    remove(CLAIM),
+    putClaim({ uid: '2' }, volumeName),
+  ];
+  const { commands } = await plan(entries, (await plan(entries)).alternatives.get('exists-again'));
+  expect(commands).toEqual(toPatterns(...patterns, /apply .*--force-conflicts/));
+});
+
+it('gives each manager the fields that are restored', async () => {
+  const kept = { manager: "it's", fieldsV1: { 'f:spec': { 'f:a': {} } } };
+  const managedFields = [kept, { manager: 'operator', subresource: 'status', fieldsV1: { 'f:status': {} } }];
+  const fields = { apiVersion: 'batch/v1', spec: { a: 1 }, status: {} };
+  const value = encode('Job', fields, { namespace: 'shop', name: 'a', managedFields });
+  const { text } = await plan(createAndDelete(JOB, value));
+  const [, patch = ''] = /^# managers: job.batch\/a --namespace=shop '--patch=([^']*)'$/m.exec(text) ?? [];
+  expect(JSON.parse(patch)).toEqual({ metadata: { managedFields: [kept] } });
+});
+
+it.each([
+  ['a line break in its name', 'a\nb', 'helm'],
+  ['too many fields', 'a', 'x'.repeat(200_000)],
+])('says that it cannot restore the managers of an object with %s', async (_, name, manager) => {
+  const value = encode('Role', {}, { name, managedFields: [{ manager, fieldsV1: {} }] });
+  expect((await plan(createAndDelete(MAP_A, value))).remarks).toEqual({ 'managers-lost': [MAP_A] });
+});
+
+const getRecordKey = (version: number) => `/registry/secrets/shop/sh.helm.release.v1.web.v${version}`;
+const HELM_ANNOTATIONS = { 'meta.helm.sh/release-name': 'web', 'meta.helm.sh/release-namespace': 'shop' };
+
+function putRecord(version: number, status: string) {
+  const release = btoa(gzipSync(JSON.stringify({ info: { status } })).toString('base64'));
+  const labels = { owner: 'helm', name: 'web', version: String(version), status };
+  return put(getRecordKey(version), encode('Secret', { data: { release } }, { namespace: 'shop', labels }));
+}
+
+it.each([
+  ['superseded', 'deployed'],
+  ['deployed', 'failed'],
+])('undoes helm uninstall: the revision after a %s one was %s', async (previous, status) => {
+  const entries = [putRecord(9, previous), putRecord(10, 'uninstalling'), remove(getRecordKey(10))];
+  const [{ metadata, data }] = (await plan(entries, { namespace: 'shop', secrets: true })).readObjects();
+  const { info } = JSON.parse(gunzipSync(Buffer.from(atob(data.release), 'base64')).toString());
+  expect([metadata.labels.status, info.status]).toEqual([status, status]);
+});
+
+it.each([
+  [HELM_ANNOTATIONS, ['helm rollback --no-hooks web 2 -n shop']],
+  [{}, []],
+])('rolls back a release with a kept history only if its objects are restored', async (annotations, rollbacks) => {
+  const entries = [putRecord(2, 'uninstalled'), ...createAndDelete(MAP_A, encode('ConfigMap', {}, { annotations }))];
+  expect((await plan(entries)).commands.slice(1)).toEqual(rollbacks);
+  expect((await plan(entries, { names: ['cm/a'] })).commands).toHaveLength(1);
+});
+
+const tick = (seconds: number) => ({ effect: { changes: [], time: { timeMs: 1000 * seconds, precision: 'about' } } });
+
+it.each([
+  ['minutes apart', [tick(100)], [tick(110), tick(400)]],
+  ['at one time', [tick(100)], []],
+  ['without times', [], []],
+])('offers the earlier of two deletions %s', async (_, before, between) => {
+  const lose = (data: string) => createAndDelete(MAP_A, encode('ConfigMap', { data }));
+  const entries = [...before, ...lose('original'), ...between, ...lose('empty')];
+  const { text, alternatives } = await plan(entries);
+  expect(text).toContain('empty');
+  expect((await plan(entries, alternatives.get('deleted-repeatedly'))).text).toContain('original');
+});
+
+it('offers to leave out an older deletion, even if nothing was written in between', async () => {
+  const entries = [tick(100), ...createAndDelete(MAP_A), tick(400), ...createAndDelete(MAP_B)];
+  const { written, remarks, alternatives } = await plan(entries);
+  expect([written, remarks]).toEqual([[MAP_A, MAP_B], { older: [MAP_A] }]);
+  expect((await plan(entries, alternatives.get('older'))).written).toEqual([MAP_B]);
+});
+
+it('does not take the end of a slow helm uninstall for another accident', async () => {
+  const entries = [
+    tick(100),
+    putRecord(1, 'uninstalling'),
+    ...createAndDelete(MAP_A),
+    tick(400),
+    remove(getRecordKey(1)),
+  ];
+  expect((await plan(entries, { namespace: 'shop', secrets: true })).remarks.older).toBeUndefined();
+});
+
+it('offers only the cluster-wide objects that were deleted at the same time', async () => {
+  const [old, role] = ['/registry/clusterroles/old', '/registry/clusterroles/web'];
+  const entries = [tick(100), ...createAndDelete(old), tick(400), ...createAndDelete(role), ...createAndDelete(MAP_A)];
+  const { written, alternatives } = await plan(entries);
+  expect(written).toEqual([MAP_A]);
+  expect((await plan(entries, alternatives.get('cluster-wide'))).written).toEqual([role]);
 });
