@@ -151,7 +151,7 @@ export class LocalCaller implements CallTransport {
       }
     }
     const place = (await attempts.reserveSequences(session, deadline, /* count */ 1)).getPlace();
-    const options = { ...toRequestOptions(deadline, attempts.startAttempt(deadline)), place };
+    const options = { place, ...toRequestOptions(deadline, attempts.startAttempt(deadline)) };
     try {
       return { type: 'done', value: await server[LOCAL].command(command, options) };
     } catch (error) {

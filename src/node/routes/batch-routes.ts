@@ -29,7 +29,7 @@ export function createBatchRoutes(
       const options = toOptions(request);
       const place = requireSessionHeaders(request.headers);
       return ({ sequence, body }) =>
-        service.command(body, { ...options, place: { ...place, sequence } }).then(
+        service.command(body, { place: { ...place, sequence }, ...options }).then(
           ({ index, term, response }) => ({ status: 200, index, term, body: response }),
           (error: unknown) => toErrorOutcome(unwrapMachineError(error)),
         );

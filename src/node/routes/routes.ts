@@ -94,6 +94,14 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
       handle: (request) => handleQuery(service, request, toOptions(request), queryHeaders),
     },
     ...createBatchRoutes(service, toOptions),
+    // A follower fetches the leader's read index here for its snapshots and queries.
+    {
+      ...readRoute,
+      method: 'POST',
+      path: PATHS.readIndex,
+      role: 'peer',
+      handle: async (request) => buildJsonResponse(200, { index: await service.readIndex(toOptions(request)) }),
+    },
     // This route is on the fast path because clients find the leader with it, and then reuse the same connection.
     {
       ...readRoute,
@@ -107,15 +115,6 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
     createCommandsRoute(service, toOptions),
     ...createAdministrationRoutes(service, toOptionsWithSignal),
     createGetRoute(PATHS.snapshot, 'read', (request) => handleSnapshot(service, toOptionsWithSignal(request))),
-    // A follower fetches the leader's read index here, so that its snapshots and queries reflect every acknowledged command.
-    {
-      method: 'POST',
-      path: PATHS.readIndex,
-      role: 'peer',
-      bodyBytesMax: SMALL_BODY_BYTES_MAX,
-      handle: async (request: RouteRequest) =>
-        buildJsonResponse(200, { index: await service.readIndex(toOptionsWithSignal(request)) }),
-    },
     ...createKvRoutes(options),
     createGetRoute(PATHS.log, 'read', (request) => handleLog(service, requireSameCluster(node.clusterId, request))),
     createGetRoute(PATHS.stats, 'read', async () => {
