@@ -62,6 +62,7 @@ function validateExports(module: UserMachineModule): void {
     throw new Error('createMachine() must return a new machine each time, because each node needs its own.');
   if (typeof machine !== 'function') validateSnapshotMethods(machine);
   const commands = Array.from({ length: TRIAL_COMMAND_COUNT }, () => module.command(Math.random));
+  for (let i = 0; i < TRIAL_COMMAND_COUNT; i++) module.sampler?.drawQuery(Math.random);
   if (commands.some((command) => typeof command !== 'string' && !(command instanceof Uint8Array)))
     throw new Error('command() must return a string or bytes.');
 }

@@ -75,13 +75,20 @@ export interface MachineDefinition<State, Commands, Queries> {
         readonly [Name in keyof Commands]?: InputSchema<string extends Name ? unknown : HandlerInput<Commands[Name]>>;
       }>
     | undefined;
-  /** Returns a random input of a command, for `raft simulate` and `raft chaos`. `random` is like `Math.random`. */
+  /** Returns a random input of a command or query, for `raft simulate` and `raft chaos`. `random` is like `Math.random`. */
   readonly samples?:
-    | NoInfer<{
-        readonly [Name in keyof Commands]?: (
-          random: () => number,
-        ) => string extends Name ? unknown : HandlerInput<Commands[Name]>;
-      }>
+    | NoInfer<
+        {
+          readonly [Name in keyof Commands]?: (
+            random: () => number,
+          ) => string extends Name ? unknown : HandlerInput<Commands[Name]>;
+        } & {
+          // Untyped, so that a definition can spread another one and change the input of a query.
+          readonly [Name in keyof Queries as string extends Name ? never : Exclude<Name, keyof Commands>]?: (
+            random: () => number,
+          ) => unknown;
+        }
+      >
     | undefined;
 }
 
@@ -174,7 +181,8 @@ function findProblem(definition: unknown): string | undefined {
     if (typeof handler !== 'function') return `${key} is not a function`;
     if (handler.constructor.name === 'AsyncFunction') return `${key} is async, but must be synchronous`;
   }
-  for (const key of [...Object.keys(Object(schemas)), ...Object.keys(Object(samples))])
+  const commandSamples = Object.keys(Object(samples)).filter((key) => !Object.hasOwn(Object(queries), key));
+  for (const key of [...Object.keys(Object(schemas)), ...commandSamples])
     if (!Object.hasOwn(commands, key)) return `it has a schema or sample for ${key}, which is not a command`;
   for (const [key, schema] of Object.entries(Object(schemas)))
     if (typeof Object(schema)['~standard']?.validate !== 'function') return `schemas.${key} is not a Standard Schema`;

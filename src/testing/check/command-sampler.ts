@@ -1,9 +1,9 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, getErrorMessage } from '../../lib/errors.ts';
-import { findOwnValue } from '../../lib/json.ts';
+import { findOwnValue, isRecord } from '../../lib/json.ts';
 import { DefinedMachine } from '../../raft/defined/defined-machine.ts';
-import type { UntypedDefinition } from '../../raft/defined/definition.ts';
-import { encodeCall, getCallName } from '../../raft/defined/protocol.ts';
+import { listVersions, type UntypedDefinition } from '../../raft/defined/definition.ts';
+import { encodeCall, getCallName, parseCall, parseInput } from '../../raft/defined/protocol.ts';
 
 const DRAWS_MAX = 1_000;
 
@@ -21,6 +21,7 @@ export class CommandSampler {
   readonly counts: CommandCounts = {};
   readonly #definition: UntypedDefinition;
   readonly #validator: DefinedMachine;
+  #lastCommand: Uint8Array | undefined;
 
   constructor(definition: UntypedDefinition) {
     this.#definition = definition;
@@ -32,7 +33,7 @@ export class CommandSampler {
   draw(random: () => number): Uint8Array {
     let refusal = '';
     for (let i = 0; i < DRAWS_MAX; i++) {
-      const command = this.#drawUnchecked(random);
+      const command = drawCall(this.#definition, this.#definition.commands, random, () => pick(DEFAULT_INPUTS, random));
       try {
         // `correctCommand` normalizes the command, and throws if the schema refuses its input.
         return this.#validator.correctCommand(command);
@@ -46,7 +47,21 @@ export class CommandSampler {
     ]);
   }
 
+  /** Returns a query of any version; undefined if there is none. */
+  drawQuery(random: () => number): Uint8Array | undefined {
+    const versions = listVersions(this.#definition).filter(({ queries = {} }) => Object.keys(queries).length > 0);
+    if (versions.length === 0) return undefined;
+    const definition = pick(versions, random) ?? this.#definition;
+    return drawCall(definition, definition.queries ?? {}, random, () => {
+      // A query usually looks up an id or a name that a command has stored.
+      const call = this.#lastCommand && parseCall(decodeUtf8(this.#lastCommand));
+      const input = call && parseInput(call);
+      return pick([pick(DEFAULT_INPUTS, random), input, ...(isRecord(input) ? Object.values(input) : [])], random);
+    });
+  }
+
   countResponse(command: Uint8Array, response: Uint8Array): void {
+    this.#lastCommand = command;
     this.#count(command, JSON.parse(decodeUtf8(response)).ok === true ? 'succeeded' : 'threw');
   }
 
@@ -54,15 +69,23 @@ export class CommandSampler {
     const counts = findOwnValue(this.counts, getCallName(command));
     if (counts !== undefined) counts[outcome]++;
   }
+}
 
-  #drawUnchecked(random: () => number): Uint8Array {
-    const pick = <T>(choices: readonly T[]) => choices[Math.floor(random() * choices.length)];
-    const name = pick(Object.keys(this.counts)) ?? '';
-    const sample = findOwnValue(this.#definition.samples ?? {}, name) ?? (() => pick(DEFAULT_INPUTS));
-    try {
-      return encodeCall(this.#definition.name, name, sample(random));
-    } catch (error) {
-      throw createUsageError(`The sample function of ${name} threw an error: ${getErrorMessage(error)}`);
-    }
+function drawCall(
+  definition: UntypedDefinition,
+  handlers: object,
+  random: () => number,
+  drawDefaultInput: () => unknown,
+): Uint8Array {
+  const name = pick(Object.keys(handlers), random) ?? '';
+  const sample = findOwnValue(definition.samples ?? {}, name) ?? drawDefaultInput;
+  try {
+    return encodeCall(definition.name, name, sample(random));
+  } catch (error) {
+    throw createUsageError(`The sample function of ${name} threw an error: ${getErrorMessage(error)}`);
   }
+}
+
+function pick<T>(choices: readonly T[], random: () => number): T | undefined {
+  return choices[Math.floor(random() * choices.length)];
 }

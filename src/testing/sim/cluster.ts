@@ -49,6 +49,8 @@ export interface SimClusterOptions {
   onApplied?(applied: AppliedCommand): void;
   /** Called if hashing or capturing the state throws after a command. */
   onUnsavableState?(detail: string): void;
+  /** If given, the state is hashed around each query, and this is called if it has changed. */
+  readonly onMutatingQuery?: ((detail: string) => void) | undefined;
   /** Returns the state machine's content, to show in the report if two nodes diverge. */
   captureState?(machine: BuiltInMachine): Uint8Array | undefined;
   createMachine(release: number, node: SimNode): BuiltInMachine;
@@ -388,8 +390,25 @@ export class SimCluster {
         });
       return response;
     };
+    if (this.#options.onMutatingQuery !== undefined) reportMutatingQueries(machine, this.#options.onMutatingQuery);
     return machine;
   }
+}
+
+function reportMutatingQueries(machine: BuiltInMachine, report: (detail: string) => void): void {
+  const runQuery = machine.query.bind(machine);
+  const sessionMachine = new SessionMachine(machine);
+  machine.query = (query) => {
+    const hashBefore = sessionMachine.hash();
+    const response = runQuery(query);
+    const detail = `the query ${decodeUtf8(query)} changes the state`;
+    try {
+      if (sessionMachine.hash() !== hashBefore) report(detail);
+    } catch (error) {
+      report(`${detail}: ${getErrorMessage(error)}`);
+    }
+    return response;
+  };
 }
 
 /** Returns the path of a file whose content differs between `before` and `after`. A missing file counts as empty. */

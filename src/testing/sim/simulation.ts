@@ -38,7 +38,13 @@ import { type PlannedFault, planFaults } from './faults/fault-plan.ts';
 import { createReleaseChooser, createReleaseMachine, NEXT_RELEASE } from './faults/releases.ts';
 import type { SimNode } from './node.ts';
 import { generateRunConfig, type SimRunConfig } from './run-config.ts';
-import { captureState, createUserMachine, generateUserCommand, type UserMachineModule } from './user-machine.ts';
+import {
+  captureState,
+  createUserMachine,
+  generateUserCommand,
+  generateUserQuery,
+  type UserMachineModule,
+} from './user-machine.ts';
 import { classifyFailure, createNodeChooser, sendToNode } from './world/client-requests.ts';
 
 export interface SimulationOptions {
@@ -168,6 +174,7 @@ class Simulation implements LivenessContext {
       ],
       log: (node, text) => this.#log(`node${node.id}: ${text}`),
       onUnsavableState: (detail) => this.#failSafety('snapshots', detail),
+      onMutatingQuery: machine?.sampler && ((detail) => this.#failSafety('queries', detail)),
       onApplied: (applied) => {
         if (applied.index > this.#checks.lastApplied) {
           this.#hash.update(applied.command);
@@ -185,6 +192,7 @@ class Simulation implements LivenessContext {
       history: this.#history,
       checks: this.#checks,
       command: machine && ((prng: Prng) => generateUserCommand(machine, prng)),
+      query: machine && ((prng: Prng) => generateUserQuery(machine, prng)),
     };
     const edgeCaseClient = new EdgeCaseClient({
       ...clientOptions,

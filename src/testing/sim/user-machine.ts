@@ -24,6 +24,10 @@ export function generateUserCommand(userModule: UserMachineModule, prng: Prng): 
   return toBytes(userModule.command(createRandomFunction(prng)));
 }
 
+export function generateUserQuery({ sampler }: UserMachineModule, prng: Prng): Uint8Array | undefined {
+  return sampler?.drawQuery(createRandomFunction(prng));
+}
+
 /**
  * Creates the user's state machine for one process. In its code, `Date` reads the node's simulated clock and
  * `Math.random` is seeded. Both differ between nodes, as in production, yet each seed is reproducible.
@@ -38,6 +42,7 @@ export function createUserMachine(userModule: UserMachineModule, clock: Clock, s
       ? { apply: machineOrApply, query: (query: Uint8Array) => query }
       : machineOrApply;
   machine.apply = withSimulatedGlobals(machine.apply.bind(machine));
+  if (userModule.sampler !== undefined) machine.query = withSimulatedGlobals(machine.query.bind(machine));
   if (machine.snapshot !== undefined) machine.snapshot = withSimulatedGlobals(machine.snapshot.bind(machine));
   if (machine.restore !== undefined) machine.restore = withSimulatedGlobals(machine.restore.bind(machine));
   return machine;

@@ -5,10 +5,13 @@ import { expect, it } from 'vitest';
 
 const run = promisify(execFile);
 
-it('the simulator finds a leader that counts a refused AppendEntries as acknowledged', async () => {
-  const { stdout } = await run(process.execPath, ['--import', 'tsx', 'scripts/plant-bugs.ts', '11']);
+it.each([
+  ['11', 'a refused AppendEntries counts as acknowledged'],
+  ['67', 'a follower answers a query without a read index'],
+])('the simulator finds bug %s: %s', async (number, what) => {
+  const { stdout } = await run(process.execPath, ['--import', 'tsx', 'scripts/plant-bugs.ts', number]);
 
-  expect(stdout).toContain('| 11 | a refused AppendEntries counts as acknowledged |');
+  expect(stdout).toContain(`| ${number} | ${what} |`);
   expect(stdout).not.toContain('missed');
 });
 

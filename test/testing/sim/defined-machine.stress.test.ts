@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { toDefinedType } from '../../../src/raft/create-machine.ts';
+import { defineMachine } from '../../../src/raft/defined/definition.ts';
 import { CommandSampler } from '../../../src/testing/check/command-sampler.ts';
 import { simulate } from '../../../src/testing/sim/simulation.ts';
 import { queue } from '../../support/queue-machine.ts';
@@ -32,4 +33,21 @@ it.each([
   const add = (state: { jobs: Map<number, unknown> }) => void state.jobs.set(1, createValue());
 
   expect((await simulateDefinition({ commands: { add } })).violation?.detail).toMatch(detail);
+});
+
+it.each([
+  ['a field of a command', 'north', false],
+  ['its own sample', 'all', true],
+])('reports a query that sorts the state, given %s', async (_, wantedDesk, hasSample) => {
+  const line = defineMachine({
+    name: 'line',
+    state: (): number[] => [],
+    commands: { join: (users, { user }: { desk: string; user: number }) => users.push(user) },
+    queries: { list: (users, desk: string) => (desk === wantedDesk ? users.sort() : []) },
+    samples: { join: (random) => ({ desk: 'north', user: random() }), list: () => 'all' },
+  });
+
+  const { violation } = await simulateDefinition(hasSample ? line : { ...line, samples: { join: line.samples?.join } });
+
+  expect(violation?.detail).toBe(`the query line.list "${wantedDesk}" changes the state`);
 });

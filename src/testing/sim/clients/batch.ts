@@ -6,15 +6,37 @@ import { parseErrorBody } from '../../../net/http/error-body.ts';
 import type { ExchangeResult } from '../../../net/http/exchange.ts';
 import { buildErrorResponse } from '../../../net/http/route.ts';
 import type { SessionPlace } from '../../../raft/model/session-command.ts';
-import type { CommandResult } from '../../../raft/service.ts';
+import { type CommandResult, LOCAL } from '../../../raft/service.ts';
 import type { SimCluster } from '../cluster.ts';
 import type { SimNode } from '../node.ts';
 import { sendToNode } from '../world/client-requests.ts';
 import { serveRequest } from './forward.ts';
 
-/** Sends concurrent calls to one node, through the production code that batches and serves them. */
-export class SimBatch {
+/** Concurrent calls to one node. */
+export interface SimBatch {
   /** The batch's first sequence number. The cluster may discard its cached responses only below this number. */
+  readonly acknowledgedBelow: number;
+  command(command: Uint8Array, place: SessionPlace): Promise<CommandResult>;
+  query(query: Uint8Array): Promise<Uint8Array>;
+}
+
+/** Makes the calls as the node's own program does. */
+export function createLocalBatch(
+  cluster: SimCluster,
+  node: SimNode | undefined,
+  timeoutMs: number,
+  acknowledgedBelow: number,
+): SimBatch {
+  return {
+    acknowledgedBelow,
+    command: (command, place) =>
+      sendToNode(cluster, node, timeoutMs, async (server) => server[LOCAL].command(command, { place })),
+    query: (query) => sendToNode(cluster, node, timeoutMs, async (server) => server[LOCAL].query(query, {})),
+  };
+}
+
+/** Sends the calls as a client does, through the production code that batches and serves them. */
+export class RemoteBatch implements SimBatch {
   readonly acknowledgedBelow: number;
   readonly #batcher: CallBatcher;
   readonly #timeoutMs: number;

@@ -3,7 +3,7 @@ import { decodeUtf8, encodeUtf8 } from '../../../lib/bytes.ts';
 import { nextChance, nextInteger, type Prng } from '../../../lib/prng.ts';
 import { decodeSessionId, type SessionPlace } from '../../../raft/model/session-command.ts';
 import type { Server } from '../../../raft/server.ts';
-import type { CommandResult } from '../../../raft/service.ts';
+import { type CommandResult, LOCAL } from '../../../raft/service.ts';
 import type { Action, History, Outcome } from '../../check/history.ts';
 import type { SafetyChecks } from '../checks/safety.ts';
 import type { SimCluster } from '../cluster.ts';
@@ -11,7 +11,7 @@ import { NEXT_RELEASE, OLD_RELEASE } from '../faults/releases.ts';
 import type { SimNode } from '../node.ts';
 import type { ClientLoad } from '../run-config.ts';
 import { classifyFailure, createNodeChooser, sendToNode } from '../world/client-requests.ts';
-import { SimBatch } from './batch.ts';
+import { createLocalBatch, RemoteBatch, type SimBatch } from './batch.ts';
 
 const ATTEMPTS_MAX = 10;
 
@@ -23,6 +23,8 @@ export interface SimClientOptions {
   readonly prng: Prng;
   /** Generates commands for a user's state machine. Undefined for the key-value store. */
   readonly command?: ((prng: Prng) => Uint8Array) | undefined;
+  /** Generates queries for a user's state machine, if it defines any. */
+  readonly query?: ((prng: Prng) => Uint8Array | undefined) | undefined;
 }
 
 interface SentCommand {
@@ -58,6 +60,8 @@ export class SimClient {
     const { command, prng, load } = this.#options;
     while (!stopSignal.aborted) {
       await (command === undefined ? this.#sendRandomRequest() : this.#sendWithRetries(command(prng)));
+      const query = this.#options.query?.(prng);
+      if (query !== undefined) await this.#query(query).catch(classifyFailure);
       await this.#sleepUpTo(load.pauseMsMax);
     }
   }
@@ -95,7 +99,8 @@ export class SimClient {
   /** Starts several reads and writes at once, as a program with concurrent calls does. */
   async #sendBatch(): Promise<void> {
     const { cluster, prng, load } = this.#options;
-    const batch = new SimBatch(cluster, this.#chooseNode(), load.timeoutMs, this.#sequence + 1);
+    const target = [cluster, this.#chooseNode(), load.timeoutMs, this.#sequence + 1] as const;
+    const batch = this.#isLocalTurn ? createLocalBatch(...target) : new RemoteBatch(...target);
     const calls = Array.from({ length: nextInteger(prng, 2, 5) }, () => {
       const key = `key/${nextInteger(prng, 0, load.keyCount - 1)}`;
       return nextChance(prng, 0.5)
@@ -110,9 +115,7 @@ export class SimClient {
     const recordOutcome = this.#options.history.recordCall(this.#clientNumber, key, { type: 'get' });
     const checkLeaderWasConfirmed = this.#options.checks.beginRead();
     const query = encodeUtf8(JSON.stringify({ op: 'get', key }));
-    const response = await (
-      batch?.query(query) ?? this.#request((server) => server.query(query, 'linearizable'))
-    ).catch(classifyFailure);
+    const response = await (batch?.query(query) ?? this.#query(query)).catch(classifyFailure);
     if (typeof response === 'string') return false;
     checkLeaderWasConfirmed();
     const { value = null } = JSON.parse(decodeUtf8(response));
@@ -120,6 +123,17 @@ export class SimClient {
     this.#lastReadValues.set(key, value);
     this.responseCount++;
     return true;
+  }
+
+  /** Half of the time, the client acts as the node's own program, whose queries a follower answers itself. */
+  get #isLocalTurn(): boolean {
+    return this.responseCount % 2 === 1;
+  }
+
+  #query(query: Uint8Array): Promise<Uint8Array> {
+    return this.#request(async (server) =>
+      this.#isLocalTurn ? server[LOCAL].query(query, {}) : server.query(query, 'linearizable'),
+    );
   }
 
   async #write(key: string, action: Exclude<Action, { type: 'get' }>, batch?: SimBatch): Promise<void> {
