@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { startNode } from '../../src/index.ts';
 import queue from './queue.ts';
 
@@ -7,13 +6,10 @@ const node = await startNode({ machine: queue, dataDir: DATA, listen: LISTEN, pe
 for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => void node.stop());
 
 node.whileLeader(async (signal) => {
-  while (!signal.aborted) {
-    const job = await node.queries.first();
-    if (job === undefined) await sleep(100);
-    else {
-      const [id, payload] = job;
-      console.log(`job ${id}: ${payload}`);
-      await node.commands.finish(id);
-    }
+  for await (const job of node.watch.first(undefined, { signal })) {
+    if (job === undefined) continue;
+    const [id, payload] = job;
+    console.log(`job ${id}: ${payload}`);
+    await node.commands.finish(id);
   }
 });

@@ -8,5 +8,5 @@ export const list = defineMachine({
   name: 'list',
   state: (): Change[] => [],
   commands: { save: (changes, { key, value }: Change) => changes.push({ key, value }) },
-  queries: { changesAfter: (changes, count: number) => changes.slice(count) },
+  queries: { count: (changes) => changes.length, changesAfter: (changes, count: number) => changes.slice(count) },
 });

@@ -10,16 +10,28 @@ import { type Change, list } from './list.ts';
 
 const [port = '7800', directory = `demo-data/list-${port}`] = process.argv.slice(2);
 const servers = [1, 2, 3].map((id) => `127.0.0.1:${Number(port) + id}`);
-const { commands, queries } = connect(list, { servers });
+const { commands } = connect(list, { servers });
 const admin = createClient({ servers });
 const nodes = new Map<number, ChildProcess>();
+/** The changes that the nodes have reported, as server-sent events. */
+const events: string[] = [];
+/** For each browser, how many events it had seen when it connected. */
+const browsers = new Map<ServerResponse, number>();
 /** Changes are saved one after another, so that an older text never replaces a newer one. */
 let saving = Promise.resolve();
 
 function forkNode(id: number): void {
   const args = [`${directory}/node${id}`, `127.0.0.1:${Number(port) + id}`, ...servers];
-  const child = nodes.get(id) ?? fork(new URL('node.ts', import.meta.url), args).once('exit', () => nodes.delete(id));
-  nodes.set(id, child);
+  if (nodes.has(id)) return;
+  const child = fork(new URL('node.ts', import.meta.url), args).once('exit', () => nodes.delete(id));
+  nodes.set(id, child.on('message', publish));
+}
+
+/** Every node reports every change, in order. The first report counts. */
+function publish({ position, change }: { position: number; change: Change }): void {
+  if (position < events.length) return;
+  events.push(`id: ${position + 1}\ndata: ${JSON.stringify(change)}\n\n`);
+  for (const [browser, seenCount] of browsers) if (position >= seenCount) browser.write(events[position]);
 }
 
 /** The client retries through an election, but gives up without a majority. Saving a change twice does no harm. */
@@ -53,9 +65,10 @@ async function respond(request: IncomingMessage, response: ServerResponse): Prom
     response.end();
   } else if (action === 'changes') {
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write('retry: 500\n\n');
-    for (let count = Number(request.headers['last-event-id'] ?? 0); !response.closed; await sleep(50))
-      for (const change of await queries.changesAfter(count, { consistency: 'stale' }).catch(() => []))
-        response.write(`id: ${++count}\ndata: ${JSON.stringify(change)}\n\n`);
+    const seenCount = Number(request.headers['last-event-id'] ?? 0);
+    for (const event of events.slice(seenCount)) response.write(event);
+    browsers.set(response, seenCount);
+    response.once('close', () => browsers.delete(response));
   } else if (action === 'nodes') response.end(JSON.stringify(await describeNodes()));
   else response.end(readFileSync(new URL('page.html', import.meta.url)));
 }
