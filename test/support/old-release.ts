@@ -27,7 +27,7 @@ export function requireReleaseHistory({ skip }: TestContext): void {
 }
 
 /** What this version's tests use of the library of another. */
-type Library = Pick<typeof import('../../src/index.ts'), 'createClient' | 'Credentials'>;
+type Library = Pick<typeof import('../../src/index.ts'), 'createClient' | 'Credentials' | 'startNode'>;
 
 /** The real program and the real library of an earlier release. */
 export interface OldRelease {

@@ -101,6 +101,7 @@ export class LocalCalls implements LocalService {
   async #fetchReadIndex(): Promise<void> {
     // A later read must not share this request, whose index may predate a write that the read has to reflect.
     const readIds = this.#queuedReadIds.splice(0);
+    if (this.#reads.size === 0) return;
     try {
       const index = await this.#deps.requests.readIndex({});
       for (const readId of readIds) this.#reads.resolve(readId, index);
