@@ -3,6 +3,7 @@ import { requirePresent } from '../lib/assert.ts';
 import { encodeUtf8 } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import {
+  CALL_BATCH_CALLS_MAX,
   FORWARD_COMMANDS_MAX,
   FORWARD_CONNECTIONS_MAX,
   MEMBERSHIP_CHANGE_WAIT_MS_MAX,
@@ -73,6 +74,8 @@ export class HttpForwarder implements Forwarder {
       (leader, request, signal) =>
         this.#post(nodeId(leader), { ...request, signal: signal && AbortSignal.any([signal]) }),
       options.clock ?? systemClock,
+      // A follower also replicates each batch, so fewer batches save more than overlapping ones gain.
+      CALL_BATCH_CALLS_MAX,
     );
   }
 

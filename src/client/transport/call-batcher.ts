@@ -42,15 +42,17 @@ const REFUSAL_PAUSE_MS = 60_000;
 export class CallBatcher {
   readonly #post: PostToServer;
   readonly #clock: Clock;
+  readonly #callsMax: number;
   /** The calls of this event loop turn, grouped by server and session, because a batch cannot mix either. */
   #queues = new Map<string, PendingCall[]>();
   #requestsInFlight = 0;
   #refusal = { server: '', untilMs: Number.NEGATIVE_INFINITY };
 
   /** `post` must not reject. */
-  constructor(post: PostToServer, clock: Clock) {
+  constructor(post: PostToServer, clock: Clock, callsMax = BATCH_CALLS_MAX) {
     this.#post = post;
     this.#clock = clock;
+    this.#callsMax = callsMax;
   }
 
   /**
@@ -97,7 +99,7 @@ export class CallBatcher {
     let bytes = 0;
     const firstExcluded = queue.findIndex(({ call: { server, body, signal } }, position) => {
       bytes += BATCH_CALLS.headerBytes + body.length;
-      const isFull = position === BATCH_CALLS_MAX || bytes > BATCH_BYTES_MAX;
+      const isFull = position === this.#callsMax || bytes > BATCH_BYTES_MAX;
       return isFull || server === refusingServer || signal?.aborted === true;
     });
     return firstExcluded === -1 ? queue.length : firstExcluded;
