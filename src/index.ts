@@ -117,6 +117,7 @@ export type {
   Queues,
   RecentLatency,
   RecentWrites,
+  ReplayMismatch,
   Restarts,
   ServiceEvent,
   ServiceStats,
@@ -124,4 +125,5 @@ export type {
   StateSize,
   Totals,
   TransferAttempt,
+  UnsavableState,
 } from './raft/stats.ts';

@@ -43,11 +43,13 @@ async function readLogPage(response: StreamResponse, from: number): Promise<Fetc
   if (stopReason !== 'complete' || entries.some(({ index }, offset) => index !== from + offset))
     throw new Error('the received entries are damaged');
   const { [HEADERS.commitIndex]: commitIndexHeader, [HEADERS.stateHash]: stateHashHeader } = response.headers;
+  const valueHashHeader = response.headers[HEADERS.valueHash];
   return {
     entries,
     frames,
     serverTimeMs: Date.parse(String(response.headers.date)),
     commitIndex: commitIndexHeader === undefined ? null : logIndex(Number(commitIndexHeader)),
     stateHash: stateHashHeader === undefined ? undefined : Number(stateHashHeader),
+    valueHash: valueHashHeader === undefined ? undefined : Number(valueHashHeader),
   };
 }

@@ -13,6 +13,14 @@ export function hashBytes(hash: number, bytes: Uint8Array): number {
   return result >>> 0;
 }
 
+/** Mixes the low 32 bits of `value` into a hash, with the finalizer of MurmurHash3. */
+export function hashInteger(hash: number, value: number): number {
+  let result = Math.imul(hash, FNV_PRIME) ^ value;
+  result = Math.imul(result ^ (result >>> 16), 0x85ebca6b);
+  result = Math.imul(result ^ (result >>> 13), 0xc2b2ae35);
+  return (result ^ (result >>> 16)) >>> 0;
+}
+
 /** From this length on, text is hashed with the native `crc32`, which takes 5 µs for 16 KiB instead of 31 µs. */
 const LONG_TEXT_LENGTH_MIN = 128;
 

@@ -52,6 +52,8 @@ export interface CommandSet {
   readonly nowMs: number;
   /** Whether a command is the one that sets `nowMs` back. It needs a feature level instead of an enablement. */
   isNowReset(command: Uint8Array): boolean;
+  /** Hashes the current state: see `hashValues` in `value-hash.ts`. */
+  hashValues(): Iterator<number, number>;
   /** Returns the name of a command that `correctCommand` has accepted. */
   getName(command: Uint8Array): string;
   /** Whether such a command may enter the log. */

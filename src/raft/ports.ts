@@ -100,6 +100,35 @@ export interface SavedSnapshot {
   readonly coveredThrough: LogIndex;
 }
 
+/** A hash of the results of the entries in (`after`, `through`]. `term` is that of the last one. */
+export interface HashRecord {
+  readonly after: LogIndex;
+  readonly through: LogIndex;
+  readonly term: Term;
+  readonly hash: number;
+}
+
+export interface StoredHashes {
+  /** Hashes of responses, in log order. */
+  readonly windows: readonly HashRecord[];
+  /** The latest hash of the state. */
+  readonly state: HashRecord | undefined;
+  /** The record that a replay did not reproduce. */
+  readonly mismatch: HashRecord | undefined;
+}
+
+/** Keeps a defined machine's hashes across a crash of the process. A power loss can take the newest ones. */
+export interface HashStore {
+  read(): Promise<StoredHashes>;
+  /** Replaces the content. Nothing is saved before this call has succeeded. */
+  open(content: StoredHashes): Promise<void>;
+  /** Replaces the last window if that begins at the same index. */
+  saveWindow(window: HashRecord): Promise<void>;
+  saveState(state: HashRecord): Promise<void>;
+  /** Writes durably. */
+  saveMismatch(mismatch: HashRecord | undefined): Promise<void>;
+}
+
 /** The durable state that a node finds when it starts. */
 export interface RecoveredState {
   readonly hardState: HardState;
@@ -148,6 +177,8 @@ export interface OpenedStore extends Pick<Hello, 'bootstrapLevel'> {
   readonly self: LocalIdentity;
   readonly peerMemory: PeerMemory;
   readonly snapshots: SnapshotStore;
+  /** Optional for backward compatibility. */
+  readonly hashes?: HashStore;
   /** Measures the free space on the data directory's disk. */
   freeBytes(): Promise<number>;
   /** The initial members, as stored in the data directory; empty if the node joins an existing cluster. */
@@ -194,6 +225,10 @@ export interface Hello extends LocalIdentity, MachineCode {
   readonly commitIndex: LogIndex;
   /** The sender's most recent state hashes, in log order. */
   readonly stateHashes: readonly StateHash[];
+  /** For a defined machine, in place of `stateHashes`: hashes that ignore which objects are shared. Since 0.4.0. */
+  readonly valueHashes?: readonly StateHash[];
+  /** For a defined machine, the hashes of its most recent responses. Since 0.4.0. */
+  readonly responseHashes?: readonly ResponseHash[];
   /** The highest cluster feature level that the sender supports. Release 0.1.0 omits it and supports level 0. */
   readonly levelMax?: number;
   /** The display name of the node. */
@@ -232,7 +267,7 @@ export interface Comparison {
 /** The fields of `Hello` that describe the state of a node's data. */
 export type NodeProgress = Pick<
   Hello,
-  'term' | 'lastIndex' | 'commitIndex' | 'stateHashes' | 'memberAt' | 'isUnproven' | 'isOutdated'
+  'term' | 'lastIndex' | 'commitIndex' | keyof HelloHashes | 'memberAt' | 'isUnproven' | 'isOutdated'
 >;
 
 /** A summary of a node's cluster, sent to a node of another cluster. */
@@ -245,6 +280,11 @@ export interface ClusterDescription {
 
 /** A hash of the state machine's state after the entry at `index`. */
 export type StateHash = readonly [index: LogIndex, hash: number];
+
+/** A hash of the responses to the entries in (`after`, `through`]. */
+export type ResponseHash = readonly [after: LogIndex, through: LogIndex, hash: number];
+
+export type HelloHashes = Pick<Hello, 'stateHashes' | 'valueHashes' | 'responseHashes'>;
 
 /** The members that a node exchanges messages with. */
 export interface KnownMembers {

@@ -12,6 +12,8 @@ import { LEVEL_MAX } from './model/level.ts';
 import { deriveTimeouts } from './model/timing.ts';
 import type { Network, OpenedStore } from './ports.ts';
 import { readMembershipRequest, readNodeId, readPeers, readReservationRequest } from './request-numbers.ts';
+import { DeterminismCheck } from './runtime/determinism/determinism-check.ts';
+import { openStoredHashes } from './runtime/determinism/replay-check.ts';
 import { restoreCore } from './runtime/restore-core.ts';
 import { RunningServer } from './runtime/running-server.ts';
 import type { ServerOptions } from './runtime/server-options.ts';
@@ -164,7 +166,9 @@ export class Server implements RaftService {
   }
 
   async query(query: Uint8Array, consistency: Consistency, options: QueryOptions = {}): Promise<Uint8Array> {
-    return await this.#requireRunning().machineService.query(query, consistency, options);
+    const running = this.#requireRunning();
+    if (consistency === 'stale' && running.isReplaying) await running.waitForReplay(options);
+    return await running.machineService.query(query, consistency, options);
   }
 
   /** Internal, for the HTTP routes. Runs a query without encoding it as bytes, unless it must be forwarded. */
@@ -268,16 +272,30 @@ export class Server implements RaftService {
     if (members.length > 0) validateInitialMembers(this.id, members);
     for (const warning of recovered.warnings) this.#options.logger.warn(warning);
     peerMemory.onSaveFailure = (warning) => this.#options.logger.warn(warning);
-    const { levelMax = LEVEL_MAX } = this.#options;
+    const { levelMax = LEVEL_MAX, clock, logger } = this.#options;
     const machine = new SessionMachine(this.#options.machine);
-    // A new member may no longer have the version of the machine that the first entries need.
-    const startsPeersFromSnapshot = machine.commandSet?.code.versions !== undefined;
-    const core = restoreCore({ ...this.#options, levelMax, startsPeersFromSnapshot }, recovered, self, members);
-    // `outdatedBy` is set if this node was found to run on an older copy of its data.
-    if (core.outdatedBy !== undefined) this.#options.logger.warn(describeOutdatedData(this.#options.dataDir));
     const { snapshot } = recovered;
     if (snapshot !== undefined) machine.restore(snapshot.state, snapshot.info.index);
+    const { commandSet } = machine;
+    const stored = commandSet && (await openStoredHashes(openedStore, logger));
+    // Only committed entries are applied, and their hashes are written sooner than the commit hint.
+    const commitHint = logIndex(Math.max(recovered.commitHint, stored?.windows.at(-1)?.through ?? 0));
+    // A new member may no longer have the code that first applied the entries.
+    const startsPeersFromSnapshot = commandSet !== undefined;
+    const core = restoreCore(
+      { ...this.#options, levelMax, startsPeersFromSnapshot },
+      { ...recovered, commitHint },
+      self,
+      members,
+    );
+    // `outdatedBy` is set if this node was found to run on an older copy of its data.
+    if (core.outdatedBy !== undefined) this.#options.logger.warn(describeOutdatedData(this.#options.dataDir));
     const stateHashes = new StateHashes(machine, this.#options.logger);
+    const startIndex = snapshot?.info.index ?? INDEX_ZERO;
+    const determinism =
+      commandSet &&
+      stored &&
+      new DeterminismCheck({ store: openedStore.hashes, stored, startIndex, commandSet, stateHashes, clock, logger });
     const connection = await network.open({
       self,
       name: this.#options.name,
@@ -291,7 +309,7 @@ export class Server implements RaftService {
       members: getKnownMembers(core),
       isQuorum: (includes) => isQuorum(core.configuration, includes),
       voters: () => getVoterGroups(core.configuration),
-      progress: () => buildNodeProgress(core, stateHashes.recentHashes),
+      progress: () => buildNodeProgress(core, determinism?.helloHashes ?? { stateHashes: stateHashes.recentHashes }),
     });
     this.#runningServer = new RunningServer({
       options: this.#options,
@@ -301,6 +319,7 @@ export class Server implements RaftService {
       storage: openedStore,
       connection,
       stateHashes,
+      determinism,
       requestStop: (reason) => void this.#shutDownOnce(reason),
     });
     this.#runningServer.start();

@@ -165,6 +165,8 @@ export interface LogPage {
   readonly commitIndex: LogIndex | null;
   /** The hash of the state after this page. Undefined unless the page ends with the node's last applied entry. */
   readonly stateHash: number | undefined;
+  /** Takes the place of `stateHash` for a defined machine. It ignores which objects are shared. */
+  readonly valueHash?: number | undefined;
 }
 
 export interface ReservationRequest {

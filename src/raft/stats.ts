@@ -35,6 +35,8 @@ export interface ServiceStats {
   readonly machineNowMs?: number;
   /** The peers whose state machine has diverged from this node's. */
   readonly differences: readonly StateDifference[];
+  readonly replayMismatch?: ReplayMismatch;
+  readonly unsavableState?: UnsavableState;
   /** Per-second throughput and commit latency for the last minute, oldest first. */
   readonly history: History;
   readonly disk: DiskStats;
@@ -167,6 +169,23 @@ export interface StateDifference {
   readonly after: LogIndex;
   /** The first index at which the states were seen to differ. */
   readonly through: LogIndex;
+  /** Set if responses in this range differed, and the states are not known to. */
+  readonly isResponseOnly?: boolean;
+}
+
+/** After a restart, a defined machine gave other results for the entries in (`after`, `through`] than at first. */
+export interface ReplayMismatch {
+  readonly after: LogIndex;
+  readonly through: LogIndex;
+  /** Whether a snapshot has the new results, so that the original code no longer brings back the old ones. */
+  readonly isInSnapshot: boolean;
+}
+
+/** The state of a defined machine held a value that cannot be stored when it was last read, after entry `index`. */
+export interface UnsavableState {
+  readonly index: LogIndex;
+  /** Begins with the path of the value. */
+  readonly reason: string;
 }
 
 export interface History {

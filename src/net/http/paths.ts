@@ -50,6 +50,7 @@ export const HEADERS = {
   /** This and the next header are in the response to `GET /raft/log`. See `LogPage`. */
   commitIndex: 'raft-commit-index',
   stateHash: 'raft-state-hash',
+  valueHash: 'raft-value-hash',
   /** This and the next three headers identify a command within its client session, to deduplicate retries. */
   session: 'raft-session',
   sequence: 'raft-sequence',

@@ -17,10 +17,11 @@ export async function handleLog(service: RaftService, { query }: RouteRequest): 
   const fromText = query.get('from') ?? '1';
   if (!/^[1-9]\d{0,14}$/.test(fromText))
     throw new RaftError('bad-request', `"from" must be an index, not "${fromText}".`);
-  const { entries, commitIndex, stateHash } = await service.readLog(logIndex(Number(fromText)));
+  const { entries, commitIndex, stateHash, valueHash } = await service.readLog(logIndex(Number(fromText)));
   const headers = {
     ...(commitIndex === null ? {} : { [HEADERS.commitIndex]: String(commitIndex) }),
     ...(stateHash === undefined ? {} : { [HEADERS.stateHash]: String(stateHash) }),
+    ...(valueHash === undefined ? {} : { [HEADERS.valueHash]: String(valueHash) }),
   };
   return { status: 200, contentType: 'application/octet-stream', body: encodeFrames(entries), headers };
 }

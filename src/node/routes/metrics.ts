@@ -78,11 +78,23 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
         // `through` is the index at which the two state hashes were first seen to differ.
         .map(({ id }) => [differences.find((each) => each.id === id)?.through ?? 0, getPeerLabels(id)]),
     ),
+    ...renderMachineMetrics(stats),
     renderGauge('raft_certificate_expires_seconds', "Time until this node's certificate expires.", [
       [certificate === undefined ? null : Math.round((certificate.endsMs - stats.atMs) / 1000)],
     ]),
     ...renderProcessMetrics(stats),
   ].join('');
+}
+
+function renderMachineMetrics(stats: ServiceStats): readonly string[] {
+  return [
+    renderGauge('raft_replay_differs_index', 'Index by which a replay gave other results than the first run, or 0.', [
+      [stats.replayMismatch?.through ?? 0],
+    ]),
+    renderGauge('raft_is_state_unsavable', 'Whether the state holds a value that a snapshot cannot store.', [
+      [stats.unsavableState === undefined ? 0 : 1],
+    ]),
+  ];
 }
 
 function renderDiskMetrics({ disk }: ServiceStats): readonly string[] {

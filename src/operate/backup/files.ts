@@ -50,6 +50,8 @@ export interface EntriesHeader {
   readonly timesMs: readonly [number, number] | null;
   /** A node's state hash after the file's last entry, if known. */
   readonly stateHash: number | undefined;
+  /** See `LogPage.valueHash`. */
+  readonly valueHash?: number | undefined;
 }
 
 /** The content of one entries file. */
@@ -65,10 +67,15 @@ export function getEntryTimeMs({ command }: Entry): number | undefined {
 }
 
 export async function writeEntriesFile(dir: string, batch: EntryBatch, { isMerged = false } = {}): Promise<void> {
-  const { after, entries, frames, stateHash } = batch;
+  const { after, entries, frames, stateHash, valueHash } = batch;
   // Callers may pass an `after` with extra fields, which must not get into the header.
   const { clusterId, index, term } = after;
-  const header: EntriesHeader = { after: { clusterId, index, term }, timesMs: computeTimeRange(entries), stateHash };
+  const header: EntriesHeader = {
+    after: { clusterId, index, term },
+    timesMs: computeTimeRange(entries),
+    stateHash,
+    valueHash,
+  };
   const line = `${JSON.stringify({ format: ENTRIES_FORMAT_NAME, version: ENTRIES_FORMAT_VERSION, ...header })}\n`;
   const gzipMembers = [line, frames].map((part) => promisify(gzip)(part, { level: constants.Z_BEST_SPEED }));
   const last = requirePresent(entries.at(-1), 'the last entry').index;

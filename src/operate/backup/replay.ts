@@ -2,6 +2,7 @@ import { Replay } from '../../inspect/log/replay/replay.ts';
 import { createOtherVersionError, getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { hashBytes, INITIAL_HASH } from '../../lib/hash.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
+import { generateTokens } from '../../raft/defined/state-tokens.ts';
 import {
   canOwnSnapshot,
   describeMachine,
@@ -25,6 +26,8 @@ export class BackupReplay {
   readonly #startSnapshot: Snapshot;
   readonly #replay: Replay | undefined;
   readonly #mismatchHint: string;
+  /** A second replay of a defined machine, for `#mayShareObjects`. Dropped once no hash of 0.3.0 is to be expected. */
+  #twin: Replay | undefined;
   #info: SnapshotInfo;
   #isHashVerified = true;
 
@@ -35,6 +38,8 @@ export class BackupReplay {
     this.#info = startSnapshot.info;
     if (machine !== undefined) this.#replay = loadIntoMachine(startSnapshot, machine);
     else if (getSnapshotMachineName(startSnapshot) === 'kv') this.#replay = new Replay(startSnapshot, NO_KEY);
+    if (machine?.definition !== undefined && this.#replay?.hasher.hashSnapshot() !== undefined)
+      this.#twin = loadIntoMachine(startSnapshot, machine);
   }
 
   get info(): SnapshotInfo {
@@ -54,7 +59,11 @@ export class BackupReplay {
   computeFullHash(): number | undefined {
     const replay = this.#replay;
     if (replay === undefined) return undefined;
-    return replay.hash ?? hashBytes(INITIAL_HASH, decodeSessionSnapshot(replay.serializeState()).machineSnapshot);
+    return (
+      replay.hasher.hashValues() ??
+      replay.hash ??
+      hashBytes(INITIAL_HASH, decodeSessionSnapshot(replay.serializeState()).machineSnapshot)
+    );
   }
 
   /** Whether the current state matches a hash that a node reported. Also true if no entry was applied to a machine. */
@@ -67,23 +76,21 @@ export class BackupReplay {
    * of the entry before the file's first. Returns whether the resulting state was compared with a node's state hash.
    * Throws `damaged` if the file belongs to another history.
    */
-  apply(file: EntriesFile, { after, entries, stateHash }: EntryBatch, throughIndex = file.last): boolean {
+  apply(file: EntriesFile, { after, entries, stateHash, valueHash }: EntryBatch, throughIndex = file.last): boolean {
     const { clusterId, index, term } = this.#info;
     if (after.clusterId !== clusterId)
       throw createDamagedFileError(file, `belongs to another cluster, ${after.clusterId}`);
     // The file must agree on the term at the current position, which is either within the file or just before it.
     if ((entries[index - file.first] ?? after).term !== term)
       throw createDamagedFileError(file, `does not follow entry ${index} of term ${term}`);
+    if (valueHash !== undefined) this.#twin = undefined;
     for (const entry of entries.slice(index - after.index, throughIndex - after.index)) {
       if (entry.term < this.#info.term)
         throw createDamagedFileError(file, `does not follow entry ${this.#info.index} of term ${this.#info.term}`);
       this.#isHashVerified = false;
-      this.#replay?.apply({
-        offset: 0,
-        index: BigInt(entry.index),
-        term: BigInt(entry.term),
-        command: entry.command,
-      });
+      const frame = { offset: 0, index: BigInt(entry.index), term: BigInt(entry.term), command: entry.command };
+      this.#replay?.apply(frame);
+      this.#twin?.apply(frame);
       const configuration = decodeConfigurationEntry(entry.command);
       this.#info = {
         ...this.#info,
@@ -95,15 +102,28 @@ export class BackupReplay {
     }
     // The entries may have raised the cluster's feature level beyond what this release supports.
     if ((this.#replay?.level ?? 0) > LEVEL_MAX) throw createOtherVersionError(`Could not apply ${file.path}`);
-    const replayedHash = throughIndex < file.last || stateHash === undefined ? undefined : this.stateHash;
-    if (replayedHash === undefined) return false;
-    if (replayedHash !== stateHash)
+    const nodeHash = valueHash ?? stateHash;
+    if (throughIndex < file.last || nodeHash === undefined) return false;
+    // Release 0.3.0 hashed the snapshot of a defined machine, in which equal states can differ.
+    const isOfSnapshot = valueHash === undefined && this.#replay?.definedState !== undefined;
+    const replayedHash = isOfSnapshot ? this.#replay?.hasher.hashSnapshot() : this.stateHash;
+    if (replayedHash === undefined || (replayedHash !== nodeHash && isOfSnapshot && this.#mayShareObjects()))
+      return false;
+    if (replayedHash !== nodeHash)
       throw createDamagedFileError(
         file,
         `does not reproduce the state that a node had after entry ${file.last}${this.#mismatchHint}`,
       );
     this.#isHashVerified = true;
     return true;
+  }
+
+  /** Whether the state has an object twice, or has a module's constant, which is then in the twin's state too. */
+  #mayShareObjects(): boolean {
+    if (this.#twin === undefined) return true;
+    for (const token of generateTokens([this.#replay?.definedState, this.#twin.definedState]))
+      if (Array.isArray(token) && token[0] === 'ref') return true;
+    return false;
   }
 
   /** Throws `unsupported` if entries were applied and the code of the machine is missing. */

@@ -174,6 +174,9 @@ export type ProblemCode =
   | 'not-added'
   | 'not-ready'
   | 'states-differ'
+  // After a restart, a node's log gave other results than at first.
+  | 'replay-differs'
+  | 'state-unsavable'
   | 'machines-differ'
   // A member's state machine has no name, so it cannot be compared with those of the other members.
   | 'machine-unnamed'

@@ -1,14 +1,19 @@
+import { join } from 'node:path';
+import { readBytes } from '../../inspect/log/log-file.ts';
 import { readLog } from '../../inspect/log/read-log.ts';
-import { loadSnapshot } from '../../inspect/log/snapshot-file.ts';
+import { listSnapshotFiles, loadSnapshot } from '../../inspect/log/snapshot-file.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { APPEND_BYTES_MAX } from '../../lib/limits.ts';
 import { encodeSnapshot } from '../../logfmt/snapshot.ts';
 import { openDataDirectory, openDataDisk } from '../../node/data-directory.ts';
+import { isDefinedName } from '../../raft/machine/machine-name.ts';
 import { INDEX_ZERO, logIndex, term } from '../../raft/model/brands.ts';
 import { createConfiguration } from '../../raft/model/configuration.ts';
 import { type Entry, encodePayload } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { LogStore, OpenedStore } from '../../raft/ports.ts';
+import { decodeHashFile, HASH_FILE_BYTES_MAX } from '../../raft/storage/hash-file.ts';
+import { HASHES_FILE } from '../../raft/storage/layout.ts';
 import type { Survivor } from './read-survivor.ts';
 
 export interface BootstrapOptions {
@@ -27,7 +32,8 @@ export async function bootstrapFromSurvivor({ survivor, targetDir, url, clusterI
   const disk = await openDataDisk(targetDir, survivor.directory);
   const directoryOptions = { disk, directory: targetDir, id, name, clusterId, blankDirectory: 'initialize' } as const;
   // Record the old initial members, so that the node still accepts the flags that it was first started with.
-  const { store, snapshots, self } = await openDataDirectory({ ...directoryOptions, isRestored: true }, peers);
+  const target = await openDataDirectory({ ...directoryOptions, isRestored: true }, peers);
+  const { store, snapshots, self } = target;
   try {
     const newTerm = term(Number(survivor.lastTerm) + 1);
     await store.persist({
@@ -36,6 +42,7 @@ export async function bootstrapFromSurvivor({ survivor, targetDir, url, clusterI
     });
     const snapshotIndex = await copySnapshot(survivor, { store, snapshots, clusterId });
     await copyEntries(survivor, snapshotIndex, store);
+    if (survivor.machine !== undefined && isDefinedName(survivor.machine)) await copyResults(survivor, target);
     // Make this node the only voter. Its incarnation identifies the new data directory.
     const voters = [{ id, url, incarnation: self.incarnation }];
     const configurationPayload = encodePayload({
@@ -59,6 +66,17 @@ async function copySnapshot(
   if (snapshot === undefined) throw new RaftError('damaged', `The snapshot of ${name} is damaged.`);
   await seedStoreWithSnapshot(target, { ...snapshot.info, clusterId: target.clusterId }, snapshot.state);
   return BigInt(snapshot.info.index);
+}
+
+/** Copies the hashes, and the newest snapshot even if the log is complete: the machine's code may have changed. */
+async function copyResults({ directory, identity, snapshotPath }: Survivor, target: OpenedStore): Promise<void> {
+  const bytes = await readBytes(join(directory, HASHES_FILE), 0, HASH_FILE_BYTES_MAX).catch(() => undefined);
+  if (bytes !== undefined) await target.hashes?.open(decodeHashFile(bytes, identity.incarnation));
+  const file = snapshotPath === undefined ? (await listSnapshotFiles(directory)).at(-1) : undefined;
+  const snapshot = file && (await loadSnapshot(file.path));
+  if (snapshot === undefined) return;
+  const info = { ...snapshot.info, clusterId: target.self.clusterId };
+  await target.snapshots.save(info, [snapshot.state], { kept: () => 1, extra: { logBytes: target.store.logBytes() } });
 }
 
 /** Installs a snapshot into an empty store, as if a leader had sent it. */

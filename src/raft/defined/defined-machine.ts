@@ -28,6 +28,7 @@ import {
   parseInput,
   parseVersionEntry,
 } from './protocol.ts';
+import { hashValues } from './value-hash.ts';
 import { copyState, migrateState, requireVersion } from './versions.ts';
 
 /** Runs a definition as a state machine: decodes the calls, and derives the snapshots from the state. */
@@ -183,6 +184,10 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
       prepared: this.prepared,
       state: this.#state,
     });
+  }
+
+  hashValues(): Iterator<number, number> {
+    return hashValues(this.state);
   }
 
   restore(snapshot: Uint8Array): void {

@@ -15,7 +15,7 @@ const LINE_FEED = 0x0a;
 
 /**
  * A line ends once its tokens weigh this much. A token weighs `TOKEN_WEIGHT` plus the length of its text. This rule is
- * part of the format: nodes compare hashes of their snapshots, so they must all break lines at the same places.
+ * part of the format: backups of release 0.3.0 hold hashes of snapshots, which a replay must reproduce.
  */
 const LINE_WEIGHT = 64 * 1024;
 const TOKEN_WEIGHT = 16;

@@ -28,6 +28,7 @@ import {
 
 /** Larger snapshots are not hashed. Hashing one of this size takes a few milliseconds. */
 const HASHED_BYTES_MAX = 1024 * 1024;
+const HASHED_VALUES_MAX = 200_000;
 
 /** The state machine's response and the entry that produced it, or why a committed command was not applied. */
 export type ApplyResult = Exclude<SessionDecision, { readonly type: 'apply' }>;
@@ -45,6 +46,7 @@ export class SessionMachine {
   /** Set while entries of data format 1 are replayed. Snapshots cannot store this state, so none is taken. */
   #format1Sessions: Format1Sessions | undefined;
   #isTooLargeToHash = false;
+  #hasTooManyValuesToHash = false;
 
   constructor(machine: BuiltInMachine, limits: SessionLimits = SESSION_LIMITS) {
     this.#machine = machine;
@@ -153,9 +155,25 @@ export class SessionMachine {
     return this.#machine[MACHINE_NAME] === undefined ? Uint8Array.prototype.slice.call(response) : response;
   }
 
-  /** Returns the machine's own hash, or else hashes its snapshot. Undefined if the snapshot is missing or too large. */
+  /** Returns the machine's own hash, or else hashes its values or its snapshot. Undefined if the state is too large. */
   hash(): number | undefined {
     if (this.#machine.hash !== undefined) return this.#machine.hash();
+    if (this.commandSet === undefined) return this.hashSnapshot();
+    const hash = this.#hasTooManyValuesToHash ? undefined : this.hashValues(HASHED_VALUES_MAX);
+    this.#hasTooManyValuesToHash = hash === undefined;
+    return hash;
+  }
+
+  /** Hashes the state of a defined machine. Undefined for any other, or if that costs more than `costMax`. */
+  hashValues(costMax = Number.POSITIVE_INFINITY): number | undefined {
+    const steps = this.commandSet?.hashValues();
+    let step = steps?.next();
+    while (step?.done === false && step.value <= costMax) step = steps?.next();
+    return step?.done === true ? step.value : undefined;
+  }
+
+  /** Hashes the machine's snapshot, without the sessions. Undefined if the snapshot is missing or too large. */
+  hashSnapshot(): number | undefined {
     if (this.#isTooLargeToHash || !this.#supportsSnapshots) return undefined;
     let hash = INITIAL_HASH;
     let bytes = 0;
@@ -168,11 +186,6 @@ export class SessionMachine {
       hash = hashBytes(hash, chunk);
     }
     return hash;
-  }
-
-  /** If `isSnapshotBlocking`, returns the machine's snapshot chunks for hashing. As in `hash`, sessions are omitted. */
-  listBlockingChunks(): Iterable<Uint8Array> | undefined {
-    return this.isSnapshotBlocking ? this.#takeMachineSnapshot() : undefined;
   }
 
   /** Takes a snapshot of the sessions and the state machine. Returns undefined unless `canSnapshot`. */

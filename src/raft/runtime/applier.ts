@@ -9,6 +9,7 @@ import type { Configuration } from '../model/configuration.ts';
 import { decodePayload, type Entry, getEntryFeatureLevel, getPayloadTime } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { Clock, LogStore, SnapshotStore } from '../ports.ts';
+import type { DeterminismCheck } from './determinism/determinism-check.ts';
 import { LearnerOrigins } from './learner-origins.ts';
 import type { StateHashes } from './telemetry/state-hashes.ts';
 import { Waiters, type WaitLimits } from './waiting.ts';
@@ -29,6 +30,8 @@ export interface ApplierDeps {
   readonly machine: SessionMachine;
   readonly clock: Clock;
   readonly stateHashes: Pick<StateHashes, 'onEntryApplied'>;
+  /** Set for a defined machine, for which it decides when the state is hashed. */
+  readonly determinism?: DeterminismCheck | undefined;
   /** Where applying starts: the position of the snapshot that the state machine was restored from, or index 0. */
   readonly startPosition: AppliedPosition;
 }
@@ -60,6 +63,7 @@ export class Applier {
   readonly #machine: SessionMachine;
   readonly #clock: Clock;
   readonly #stateHashes: Pick<StateHashes, 'onEntryApplied'>;
+  readonly #determinism: DeterminismCheck | undefined;
   readonly #handlers: ApplierHandlers;
   readonly #waitingReads: Waiters<void>;
   /** For each waiting read, by its id: the log index that must be applied before it can proceed. */
@@ -71,11 +75,11 @@ export class Applier {
   #commitIndex: LogIndex;
   #isApplying = false;
   #isStopped = false;
-  /** The number of `readBlockingSnapshot` calls in progress. No entry is applied until it is 0. */
+  /** The number of `readInSteps` calls in progress. No entry is applied until it is 0. */
   #blockingReaderCount = 0;
 
   constructor(
-    { store, snapshots, machine, clock, stateHashes, startPosition }: ApplierDeps,
+    { store, snapshots, machine, clock, stateHashes, determinism, startPosition }: ApplierDeps,
     handlers: ApplierHandlers,
   ) {
     this.#position = startPosition;
@@ -86,6 +90,7 @@ export class Applier {
     this.#machine = machine;
     this.#clock = clock;
     this.#stateHashes = stateHashes;
+    this.#determinism = determinism;
     this.#handlers = handlers;
     this.#waitingReads = new Waiters(clock);
   }
@@ -138,18 +143,16 @@ export class Applier {
   }
 
   /**
-   * Passes `chunks`, which lazily read the machine's mutable state, to `onChunk`. Applying pauses meanwhile, but
-   * heartbeats and replication go on. A small state is read synchronously. Errors: `stopping`, and those of `chunks`.
+   * Runs `steps`, which lazily read the machine's mutable state. Applying pauses meanwhile, but heartbeats and
+   * replication get a turn whenever `onStep` returns true. Errors: `stopping`, and those of `steps`.
    */
-  async readBlockingSnapshot(chunks: Iterable<Uint8Array>, onChunk: (chunk: Uint8Array) => void): Promise<void> {
+  async readInSteps<Step, Result>(steps: Iterator<Step, Result>, onStep: (step: Step) => boolean): Promise<Result> {
     this.#blockingReaderCount++;
     try {
-      let bytesSinceYield = 0;
-      for (const chunk of chunks) {
-        onChunk(chunk);
-        bytesSinceYield += chunk.length;
-        if (bytesSinceYield < BYTES_BETWEEN_YIELDS) continue;
-        bytesSinceYield = 0;
+      for (;;) {
+        const step = steps.next();
+        if (step.done === true) return step.value;
+        if (!onStep(step.value)) continue;
         await this.#yieldToEventLoop();
         if (this.#isStopped) throw new RaftError('stopping', 'The node stopped while it was reading its state.');
       }
@@ -161,7 +164,14 @@ export class Applier {
   /** Copies a blocking snapshot into memory, so that applying need not wait for a disk or a slow client. */
   async copyBlockingSnapshot(chunks: Iterable<Uint8Array>): Promise<readonly Uint8Array[]> {
     const copy: Uint8Array[] = [];
-    await this.readBlockingSnapshot(chunks, (chunk) => copy.push(chunk));
+    let bytesSinceYield = 0;
+    await this.readInSteps(chunks[Symbol.iterator](), (chunk) => {
+      copy.push(chunk);
+      bytesSinceYield += chunk.length;
+      if (bytesSinceYield < BYTES_BETWEEN_YIELDS) return false;
+      bytesSinceYield = 0;
+      return true;
+    });
     return copy;
   }
 
@@ -200,6 +210,7 @@ export class Applier {
     this.#machine.restore(snapshot.state, snapshot.info.index);
     this.#position = snapshot.info;
     this.#learnerOrigins = new LearnerOrigins(snapshot.info.configuration.configuration);
+    this.#determinism?.onSnapshotRestored(snapshot.info.index);
     this.#handlers.onSnapshotRestored(snapshot.bytes);
     this.#commitIndex = logIndex(Math.max(this.#commitIndex, this.lastApplied));
   }
@@ -237,12 +248,15 @@ export class Applier {
     const level = getEntryFeatureLevel(payload, this.level);
     const entryTimeMs = getPayloadTime(payload);
     let { configuration, level: nextLevel } = this.#position;
+    let result: ApplyResult | undefined;
     switch (payload.kind) {
       case 'command':
-        this.#handlers.onEntryApplied(entry, this.#applyCommand(entry, payload.command, level, entryTimeMs));
+        result = this.#applyCommand(entry, payload.command, level, entryTimeMs);
+        this.#handlers.onEntryApplied(entry, result);
         break;
       case 'session':
-        this.#handlers.onEntryApplied(entry, this.#machine.applyInSession(entry, payload, level, entryTimeMs));
+        result = this.#machine.applyInSession(entry, payload, level, entryTimeMs);
+        this.#handlers.onEntryApplied(entry, result);
         break;
       case 'configuration':
         configuration = { index: entry.index, configuration: payload.configuration };
@@ -281,7 +295,8 @@ export class Applier {
       ...(nextLevel === undefined ? {} : { level: nextLevel }),
     };
     this.#appliedBytes += ENTRY_OVERHEAD_BYTES + entry.command.length;
-    this.#stateHashes.onEntryApplied(entry.index, this);
+    if (this.#determinism === undefined) this.#stateHashes.onEntryApplied(entry.index);
+    else this.#determinism.onEntryApplied(entry, entryTimeMs, result, this);
   }
 
   #applyCommand({ index, term }: Entry, command: Uint8Array, level: number, timeMs?: number): ApplyResult {
@@ -289,6 +304,7 @@ export class Applier {
   }
 
   #finishBatch(): void {
+    this.#determinism?.replay.saveWindow();
     for (const [readId, index] of this.#awaitedIndexes) {
       if (index > this.lastApplied) continue;
       this.#awaitedIndexes.delete(readId);

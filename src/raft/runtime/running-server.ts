@@ -22,6 +22,7 @@ import { Applier, type ApplierHandlers, createInitialPosition } from './applier.
 import { ClientRequests } from './client-requests.ts';
 import { ClusterLevel } from './cluster-level.ts';
 import { type Backpressure, CoreDriver, type DriverHandlers } from './core-driver.ts';
+import type { DeterminismCheck } from './determinism/determinism-check.ts';
 import { LocalCalls } from './local/local-calls.ts';
 import { DiskCheck } from './maintenance/disk-check.ts';
 import { FileCheck } from './maintenance/file-check.ts';
@@ -52,6 +53,7 @@ export interface RunningServerDeps {
   readonly storage: OpenedStore;
   readonly connection: Connection;
   readonly stateHashes: StateHashes;
+  readonly determinism: DeterminismCheck | undefined;
   /** Tells the owning `Server` that it must stop. */
   requestStop(reason: RaftError): void;
 }
@@ -80,13 +82,23 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   #cancelPeriodicTasks: readonly (() => void)[] = [];
 
   constructor(deps: RunningServerDeps) {
-    const { options, machine, recorder, core, storage, connection, stateHashes, requestStop: onFailure } = deps;
+    const {
+      options,
+      machine,
+      recorder,
+      core,
+      storage,
+      connection,
+      stateHashes,
+      determinism,
+      requestStop: onFailure,
+    } = deps;
     const { clock, logger } = options;
     const { store, snapshots, self, peerMemory, recovered, bootstrapLevel } = storage;
     const { clusterId } = self;
     const startPosition = recovered.snapshot?.info ?? createInitialPosition(core.options.configuration);
     const driver = new CoreDriver({ core, store, clock, recorder }, this);
-    const applier = new Applier({ store, snapshots, machine, clock, stateHashes, startPosition }, this);
+    const applier = new Applier({ store, snapshots, machine, clock, stateHashes, determinism, startPosition }, this);
     const pending = new PendingRequests(clock, recorder, () => getLeaderHint(core));
     const sharedDeps = { core, driver, applier, pending, machine, store, snapshots, clusterId, clock, logger };
     const readIndex = (requestOptions: RequestOptions) => this.requests.readIndex(requestOptions);
@@ -122,6 +134,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#pending = pending;
     this.#snapshotter = new Snapshotter({
       ...sharedDeps,
+      replay: determinism?.replay,
       freeSpace: new FreeSpace(storage, logger),
       logBytesMin: options.snapshotLogBytesMin ?? SNAPSHOT_LOG_BYTES_MIN,
       lastSnapshotBytes: recovered.snapshot?.bytes ?? 0,
@@ -131,7 +144,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       ...sharedDeps,
       transport: connection.transport,
       recorder,
-      stateHashes,
+      stateHashes: determinism ?? stateHashes,
       clusterLevel,
       snapshotTransfer: new SnapshotTransfer(sharedDeps),
       onFailure,
@@ -143,7 +156,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   }
 
   start(): void {
-    const { connection, options } = this.#deps;
+    const { connection, options, determinism } = this.#deps;
     connection.transport.start(this.#peerRequests);
     this.#driver.start();
     const periodicTasks = [
@@ -156,6 +169,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       },
       () => this.#fileCheck.run(),
       () => this.machineService.maintain(),
+      ...(determinism === undefined ? [] : [async () => determinism.maintain(this.#applier)]),
     ];
     this.#cancelPeriodicTasks = periodicTasks.map((task) => runPeriodically(options.clock, CHECK_INTERVAL_MS, task));
     void this.#scrubber.start();
@@ -187,6 +201,21 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     return machineVersion === undefined ? status : { ...status, machineVersion };
   }
 
+  /** Whether entries from before the restart are known to be committed, but are not applied yet. */
+  get isReplaying(): boolean {
+    return this.#applier.lastApplied < this.#getReplayEnd();
+  }
+
+  /** Errors: those of `Applier.waitUntilApplied`. */
+  async waitForReplay(options: RequestOptions): Promise<void> {
+    while (this.isReplaying)
+      await this.#applier.waitUntilApplied(this.#getReplayEnd(), toWaitLimits(options, this.core.options));
+  }
+
+  #getReplayEnd(): LogIndex {
+    return logIndex(Math.min(this.core.commitIndex, this.#deps.storage.recovered.lastIndex));
+  }
+
   /** Implements `RaftService.readLog`. */
   async readLog(from: LogIndex): Promise<LogPage> {
     const { core, machine } = this.#deps;
@@ -215,7 +244,9 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
         `A snapshot has replaced entry ${from}. The log begins at ${store.firstIndex()}.`,
       );
     // The hash describes the state at `lastApplied`, so only the page that ends at that index carries the hash.
-    return { entries, commitIndex, stateHash: nextIndex > lastApplied ? hashAtLastApplied : undefined };
+    const hash = nextIndex > lastApplied ? hashAtLastApplied : undefined;
+    if (machine.commandSet === undefined) return { entries, commitIndex, stateHash: hash };
+    return { entries, commitIndex, stateHash: undefined, valueHash: hash };
   }
 
   /** Makes a test write if the disk has been idle, so that `getStats` can report whether the disk accepts writes. */
@@ -241,6 +272,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       writingForMs: Math.max(report.writingForMs, testWriteElapsedMs),
       electionTimeoutMs: core.options.electionTimeoutMsMin,
       differences: stateHashes.differences,
+      ...this.#deps.determinism?.getStats(core.snapshot?.index ?? 0),
       watches: this.watches.count,
       ...this.machineService.getStats(),
       ...(machine.commandSet && { machineNowMs: machine.commandSet.nowMs }),

@@ -40,6 +40,8 @@ export interface DiskFile {
   pread(position: number, length: number): Promise<Uint8Array>;
   /** Writes all of `bytes` at `position`. */
   pwrite(position: number, bytes: Uint8Array): Promise<void>;
+  /** Like `pwrite`, but blocks until the system has the bytes, so that they outlive the process. For a few bytes. */
+  pwriteNow?(position: number, bytes: Uint8Array): void;
   /** Like `pwrite` followed by `fdatasync`, in one system call if possible. */
   pwriteDurably(position: number, bytes: Uint8Array): Promise<void>;
   /** Makes the file's content and size durable. Do not retry after a failure: the kernel may have dropped the data. */

@@ -9,6 +9,7 @@ import type { LogStore } from '../ports.ts';
 import type { CommitHint } from './commit-hint.ts';
 import type { Disk } from './disk.ts';
 import { ROOT_DIRECTORY } from './disk-path.ts';
+import type { HashFile } from './hash-file.ts';
 import { NODE_FILE, STATE_FILE } from './layout.ts';
 import type { HeldLock } from './lock.ts';
 import type { OutdatedMark } from './outdated-mark.ts';
@@ -29,6 +30,7 @@ export interface DurableStoreDeps {
   /** Records that this node was found running on an older copy of its data. */
   readonly outdatedMark: OutdatedMark;
   readonly snapshots: SnapshotFiles;
+  readonly hashes: HashFile;
   readonly lock: HeldLock | undefined;
 }
 
@@ -141,6 +143,7 @@ export class DurableStore implements LogStore {
       await this.#deps.snapshots.close();
       await this.#deps.peerMemory.close();
       await this.#deps.commitHint.close();
+      await this.#deps.hashes.close();
     }
   }
 

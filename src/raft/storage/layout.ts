@@ -17,6 +17,8 @@ export const OUTDATED_FILE = 'outdated';
 export const BOOTSTRAP_LEVEL_FILE = 'bootstrap-level';
 /** The settings of the node's last start. */
 export const STARTUP_FILE = 'startup.json';
+/** Hashes of a defined machine's results, against which a replay is checked. */
+export const HASHES_FILE = 'hashes';
 export const LOCK_FILE = 'lock';
 /** Begins the name of a subdirectory with the data that a node had before it rejoined. */
 export const OLD_DATA_PREFIX = 'before-rejoin-';

@@ -129,6 +129,11 @@ class NodeDiskFile implements DiskFile {
     await this.#write(this.#fd, position, bytes);
   }
 
+  pwriteNow(position: number, bytes: Uint8Array): void {
+    assert(!this.#isClosed, 'The file is closed');
+    fs.writeSync(this.#fd, bytes, 0, bytes.length, position);
+  }
+
   /** Prefers one `O_DSYNC` write: a separate sync would cost another thread-pool job and turn of the event loop. */
   async pwriteDurably(position: number, bytes: Uint8Array): Promise<void> {
     const flags = getDurableWriteFlags();

@@ -8,6 +8,7 @@ import type { OpenedStore, RecoveredState } from '../ports.ts';
 import { CommitHint } from './commit-hint.ts';
 import type { Disk } from './disk.ts';
 import { DurableStore } from './durable-store.ts';
+import { HashFile } from './hash-file.ts';
 import { type DirectoryOptions, finishFormatConversion, loadOrCreateIdentity, readBootstrapLevel } from './identity.ts';
 import { resumeSnapshotInstall } from './install-snapshot.ts';
 import type { HeldLock } from './lock.ts';
@@ -85,10 +86,14 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
     extra: snapshot && (await snapshots.findExtraMark(snapshot.info.index)),
     warnings,
   };
-  const store = new DurableStore({ disk, identity, log, commitHint, peerMemory, outdatedMark, snapshots, lock }, state);
+  const hashes = new HashFile(disk, identity.incarnation);
+  const store = new DurableStore(
+    { disk, identity, log, commitHint, peerMemory, outdatedMark, snapshots, hashes, lock },
+    state,
+  );
   const freeBytes = () => disk.freeBytes();
   const bootstrapLevel = await readBootstrapLevel(disk);
-  return { store, recovered, identity, bootstrapLevel, peerMemory, snapshots, freeBytes, lost: lock?.lost };
+  return { store, recovered, identity, bootstrapLevel, peerMemory, snapshots, hashes, freeBytes, lost: lock?.lost };
 }
 
 function computeDefaultLimits(freeBytes: number): LogLimits {

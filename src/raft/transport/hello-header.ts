@@ -42,6 +42,7 @@ export function parseHello(text: string): Hello | undefined {
 /** Whether all fields have valid types and ranges. See `Hello` for their meanings. */
 function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
   const { id, url, clusterId, incarnation, machine, run, format, startCount, levelMax = 0, name = '', atStart } = value;
+  const { valueHashes = [], responseHashes = [] } = value;
   const stringFields = [clusterId, incarnation, run, name];
   const isIntegerUpTo = (count: unknown, max: number) =>
     Number.isInteger(count) && Number(count) >= 0 && Number(count) <= max;
@@ -57,14 +58,17 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
     (value.versions === undefined || areVersions(value.versions)) &&
     isOptionalClusterDescription(value.group) &&
     (value.comparison === undefined || isComparison(value.comparison)) &&
-    Array.isArray(value.stateHashes) &&
-    value.stateHashes.every((pair) => Array.isArray(pair) && pair.every(Number.isInteger))
+    [value.stateHashes, valueHashes, responseHashes].every(isHashList)
   );
 }
 
 function areVersions(value: unknown): boolean {
   const [oldest, changes] = [getField(value, 'oldest'), getField(value, 'changes')];
   return Number.isSafeInteger(oldest) && Number(oldest) > 0 && Array.isArray(changes) && changes.every(Array.isArray);
+}
+
+function isHashList(value: unknown): boolean {
+  return Array.isArray(value) && value.every((item) => Array.isArray(item) && item.every(Number.isInteger));
 }
 
 function isOptionalClusterDescription(value: unknown): boolean {

@@ -1,7 +1,6 @@
-import { areBytesEqual, concatBytes, decodeUtf8 } from '../../lib/bytes.ts';
+import { decodeUtf8 } from '../../lib/bytes.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import { SessionMachine } from '../../raft/machine/session-machine.ts';
-import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import { decodePayload, type Entry } from '../../raft/model/entry.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 
@@ -73,8 +72,9 @@ function replayCommands(type: MachineType, { start, entries, ends }: CommandEvid
   const compareNodes = (index: number) => {
     for (const [name, { info, state }] of ends) {
       if (info.index !== index) continue;
-      const replayedState = concatBytes([...(machine.listBlockingChunks() ?? [])]);
-      if (areBytesEqual(decodeSessionSnapshot(state).machineSnapshot, replayedState)) differingNodes.delete(name);
+      const nodeMachine = new SessionMachine(type.create());
+      nodeMachine.restore(state, info.index);
+      if (nodeMachine.hashValues() === machine.hashValues()) differingNodes.delete(name);
     }
   };
   machine.restore(start.state, start.info.index);

@@ -113,7 +113,7 @@ it('compares a state that is too large for the hashes of a node with a later sna
   const node = await startNode({ machine: queue, ...createOptions() });
   onTestFinished(node.stop);
   const [dir, laterDir] = [temporaryDirectory(), temporaryDirectory()];
-  for (const job of 'ab') await node.commands.add(job.repeat(600_000), PATIENT);
+  for (const job of 'abcdefghijklmn') await node.commands.add(job.repeat(1_000_000), PATIENT);
   await backUp(node, dir);
   await node.commands.add('c', PATIENT);
   await backUp(node, laterDir);

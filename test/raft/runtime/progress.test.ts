@@ -17,5 +17,5 @@ it('a node does not look like an older copy while a snapshot replaces its log', 
   };
   step(core, { type: 'snapshotReceived', snapshot });
 
-  expect(buildNodeProgress(core, []).lastIndex).toBeGreaterThanOrEqual(210);
+  expect(buildNodeProgress(core, { stateHashes: [] }).lastIndex).toBeGreaterThanOrEqual(210);
 });

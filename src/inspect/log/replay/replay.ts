@@ -94,6 +94,10 @@ export class Replay {
     return this.#sessionMachine.hash();
   }
 
+  get hasher(): Pick<SessionMachine, 'hashSnapshot' | 'hashValues'> {
+    return this.#sessionMachine;
+  }
+
   /** The live state of a defined machine; undefined for any other. */
   get definedState(): unknown {
     return this.#machine instanceof DefinedMachine ? this.#machine.state : undefined;

@@ -175,7 +175,9 @@ const serviceStats = object<ServiceStats>({
   machineNowMs: optional(integer),
   locks: optional(object({ count: integer, first: array(lockState) })),
   electionTimeoutMs: optional(number),
-  differences: array(object({ id: string, after: integer, through: integer })),
+  differences: array(object({ id: string, after: integer, through: integer, isResponseOnly: optional(boolean) })),
+  replayMismatch: optional(object({ after: integer, through: integer, isInSnapshot: boolean })),
+  unsavableState: optional(object({ index: integer, reason: string })),
   history: object({ commandsPerSecond: array(number), commitP99Ms: array(nullable(number)) }),
   disk: object({
     logBytes: integer,

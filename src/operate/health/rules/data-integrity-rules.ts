@@ -130,13 +130,15 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
   const maxDisagreements = Math.max(...nodes.map(countDisagreements));
   const outliers = nodes.filter((node) => countDisagreements(node) === maxDisagreements);
   // Each pair of states was equal at index `after` and differed at index `through`. Intersect these ranges.
-  const firstSuspectIndex = Math.max(...differences.map(({ after }) => after)) + 1;
   const lastSuspectIndex = Math.min(...differences.map(({ through }) => through));
+  const firstSuspectIndex = Math.max(...differences.map(({ after }) => (after < lastSuspectIndex ? after : 0))) + 1;
   const [outlier] = outliers;
   const hasSingleOutlier = outlier !== undefined && outliers.length === 1;
+  const isResponseOnly = differences.every((difference) => difference.isResponseOnly === true);
+  const noun = isResponseOnly ? 'response' : 'state';
   const subject = hasSingleOutlier
-    ? `The state of ${formatNodeNames(outliers)} differs from that of the others`
-    : `The states of ${formatNodeNames(outliers)} differ`;
+    ? `The ${noun} of ${formatNodeNames(outliers)} differs from that of the others`
+    : `The ${noun}s of ${formatNodeNames(outliers)} differ`;
   const message = `${subject}: a command between entries ${firstSuspectIndex} and ${lastSuspectIndex} gave different results on different nodes.`;
   const dumpSuggestion = {
     localClusterArgs: `log dump ${outlier?.name} --from ${firstSuspectIndex} --to ${lastSuspectIndex}   # shows these commands`,
@@ -146,6 +148,36 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
     localClusterArgs: `node rejoin ${outlier?.name}   # copies the log again`,
     fallbackText: `raft node rejoin --data-dir DIR   # on ${outlier?.name}; copies the log again`,
   };
-  const suggestions = hasSingleOutlier ? [dumpSuggestion, rejoinSuggestion] : [dumpSuggestion];
+  // After a replay through changed code, the outlier may be the last node with the acknowledged state.
+  const hasReplayMismatch = nodes.some(({ report }) => report?.stats.replayMismatch !== undefined);
+  const suggestions =
+    hasSingleOutlier && !isResponseOnly && !hasReplayMismatch ? [dumpSuggestion, rejoinSuggestion] : [dumpSuggestion];
   return [{ code: 'states-differ', nodes: outliers, message, suggestions }];
+}
+
+/** Reports nodes on which the log gave other results after a restart. They may well agree with each other. */
+export function findReplayMismatches(observation: Observation): readonly Finding[] {
+  const nodes = observation.nodes.filter(({ report }) => report?.stats.replayMismatch !== undefined);
+  const mismatches = nodes.flatMap(({ report }) => report?.stats.replayMismatch ?? []);
+  const [first] = mismatches.toSorted((a, b) => a.through - b.through);
+  if (first === undefined) return [];
+  const message = `On ${formatNodeNames(nodes)}, a replay gave different results than the first run, starting between entries ${first.after + 1} and ${first.through}: the machine's code has changed without a new version, or is not deterministic.`;
+  const suggestions = [
+    mismatches.some(({ isInSnapshot }) => isInSnapshot)
+      ? 'A snapshot already has the new results. To undo them, restore a backup with the previous code: raft snapshot restore --help'
+      : 'Deploy the previous code to get the original results back, then make the change as a new version.',
+    'To accept the new results: stop each of these nodes, delete the file "hashes" in its data directory, and start it again.',
+  ];
+  return [{ code: 'replay-differs', nodes, message, suggestions }];
+}
+
+export function findUnsavableStates(observation: Observation): readonly Finding[] {
+  const nodes = observation.nodes.filter(({ report }) => report?.stats.unsavableState !== undefined);
+  const reason = nodes[0]?.report?.stats.unsavableState?.reason;
+  if (reason === undefined) return [];
+  const message = `The state of ${formatNodeNames(nodes)} cannot be saved: ${reason}`;
+  const suggestions = [
+    'Run a command that removes or replaces the value. Until then, snapshots fail and the log grows.',
+  ];
+  return [{ code: 'state-unsavable', nodes, message, suggestions }];
 }

@@ -10,7 +10,7 @@ import { containsId } from '../../core/quorum.ts';
 import { type CoreState, getApplicableIndex, isSelfMember } from '../../core/state.ts';
 import { type LogIndex, logIndex, type NodeId } from '../../model/brands.ts';
 import { type Configuration, listAllMembers, type Member } from '../../model/configuration.ts';
-import type { KnownMembers, LocalIdentity, NodeProgress, PeerMemory } from '../../ports.ts';
+import type { HelloHashes, KnownMembers, LocalIdentity, NodeProgress, PeerMemory } from '../../ports.ts';
 import type {
   ConfigurationPhase,
   MemberPart,
@@ -114,7 +114,7 @@ function getConfigurationPhase(core: CoreState): ConfigurationPhase {
  * Builds the progress that the node reports to its peers. Entries that it has lost (up to index `abstainThrough`)
  * count as present, because it votes as if it had them.
  */
-export function buildNodeProgress(core: CoreState, stateHashes: NodeProgress['stateHashes']): NodeProgress {
+export function buildNodeProgress(core: CoreState, hashes: HelloHashes): NodeProgress {
   const { durableTerm, durableIndex, abstainThrough, snapshot } = core;
   return {
     term: durableTerm,
@@ -122,7 +122,7 @@ export function buildNodeProgress(core: CoreState, stateHashes: NodeProgress['st
     // index, which can be far behind just after a restart.
     lastIndex: logIndex(Math.max(durableIndex, abstainThrough, snapshot?.index ?? 0)),
     commitIndex: getApplicableIndex(core),
-    stateHashes,
+    ...hashes,
     // The index of the latest configuration that lists this node's incarnation.
     memberAt: findMembershipIndex(core),
     // Set until a majority has confirmed that this node has lost no data.

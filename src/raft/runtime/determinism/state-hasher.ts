@@ -1,0 +1,88 @@
+import { toRaftError } from '../../../lib/errors.ts';
+import type { Logger } from '../../../lib/logger.ts';
+import type { CommandSet } from '../../built-in-machine.ts';
+import type { Clock } from '../../ports.ts';
+import type { UnsavableState } from '../../stats.ts';
+import type { EntryPosition } from './replay-check.ts';
+
+const PERIOD_MS_MIN = 2_048;
+/** The hashing budget, in values: applying pauses for about 1% of the time. */
+const COST_PER_MS = 32;
+
+/** See `Applier.readInSteps`. */
+export interface StateReader {
+  readInSteps<Step, Result>(steps: Iterator<Step, Result>, onStep: (step: Step) => boolean): Promise<Result>;
+}
+
+export interface StateHasherDeps {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly commandSet: Pick<CommandSet, 'enabled' | 'hashValues'>;
+}
+
+/**
+ * Hashes the state at entries that the other nodes choose too: the first in each period of the log's own time, and
+ * the last before the log goes idle. Reading the state also shows whether it can be saved.
+ */
+export class StateHasher {
+  readonly #deps: StateHasherDeps;
+  readonly #onHashed: (entry: EntryPosition, hash: number | undefined) => void;
+  /** A power of two, so that nodes with different periods still have entries in common. */
+  #periodMs = PERIOD_MS_MIN;
+  #entryTimeMs = 0;
+  #hashedIndex = 0;
+  #periodHashAtMs: number;
+  #idleHashAtMs = Number.NEGATIVE_INFINITY;
+  #unsavable: UnsavableState | undefined;
+
+  constructor(deps: StateHasherDeps, onHashed: (entry: EntryPosition, hash: number | undefined) => void) {
+    this.#deps = deps;
+    this.#onHashed = onHashed;
+    this.#periodHashAtMs = deps.clock.nowMs();
+  }
+
+  get unsavable(): UnsavableState | undefined {
+    return this.#unsavable;
+  }
+
+  onEntryApplied(entry: EntryPosition, timeMs: number, reader: StateReader): void {
+    const isNewPeriod = Math.floor(timeMs / this.#periodMs) !== Math.floor(this.#entryTimeMs / this.#periodMs);
+    this.#entryTimeMs = timeMs;
+    // A node that replays or catches up passes many periods in a moment.
+    if (!isNewPeriod || this.#deps.clock.nowMs() - this.#periodHashAtMs < this.#periodMs / 2) return;
+    this.#periodHashAtMs = this.#deps.clock.nowMs();
+    void this.hash(entry, reader);
+  }
+
+  onIdle(entry: EntryPosition, reader: StateReader): void {
+    const nowMs = this.#deps.clock.nowMs();
+    if (entry.index === this.#hashedIndex || nowMs - this.#idleHashAtMs < this.#periodMs / 2) return;
+    this.#idleHashAtMs = nowMs;
+    void this.hash(entry, reader);
+  }
+
+  /** `entry` must be the last applied one. Never rejects. */
+  async hash(entry: EntryPosition, reader: StateReader): Promise<void> {
+    const { index } = entry;
+    // Until the log's first command, the state is that of whichever version this node's code has.
+    if (index === this.#hashedIndex || this.#deps.commandSet.enabled.size === 0) return;
+    this.#hashedIndex = index;
+    let cost = 0;
+    let hash: number | undefined;
+    try {
+      hash = await reader.readInSteps(this.#deps.commandSet.hashValues(), (costSoFar) => {
+        cost = costSoFar;
+        return true;
+      });
+      this.#unsavable = undefined;
+    } catch (error) {
+      const { code, message } = toRaftError(error);
+      if (code === 'stopping') return;
+      if (this.#unsavable === undefined)
+        this.#deps.logger.warn(`The state after entry ${index} cannot be saved: ${message}`);
+      this.#unsavable = { index, reason: message };
+    }
+    this.#periodMs = Math.max(PERIOD_MS_MIN, 2 ** Math.ceil(Math.log2(cost / COST_PER_MS)));
+    this.#onHashed(entry, hash);
+  }
+}

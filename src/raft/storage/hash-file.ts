@@ -1,0 +1,103 @@
+import { crc32 } from 'node:zlib';
+import { requirePresent } from '../../lib/assert.ts';
+import { EMPTY_BYTES, getUint32, getUint64, setUint32, setUint64 } from '../../lib/bytes.ts';
+import { logIndex, term } from '../model/brands.ts';
+import type { HashRecord, HashStore, StoredHashes } from '../ports.ts';
+import type { Disk, DiskFile } from './disk.ts';
+import { HASHES_FILE } from './layout.ts';
+import { readSmallFile, replaceFile } from './small-file.ts';
+
+const SLOT_BYTES = 32;
+const CHECKSUM_OFFSET = 28;
+const MISMATCH_SLOT = 0;
+const STATE_SLOT = 1;
+const FIRST_WINDOW_SLOT = 2;
+const WINDOWS_MAX = 8_192;
+export const HASH_FILE_BYTES_MAX = (FIRST_WINDOW_SLOT + WINDOWS_MAX) * SLOT_BYTES;
+
+/** The `hashes` file (docs/internals/format.md). Each slot has a checksum, and reads as empty if it was lost or torn. */
+export class HashFile implements HashStore {
+  readonly #disk: Disk;
+  readonly #incarnation: string;
+  #file: DiskFile | undefined;
+  #windowCount = 0;
+  #lastWindow: HashRecord | undefined;
+
+  constructor(disk: Disk, incarnation: string) {
+    this.#disk = disk;
+    this.#incarnation = incarnation;
+  }
+
+  async read(): Promise<StoredHashes> {
+    const bytes = await readSmallFile(this.#disk, HASHES_FILE, HASH_FILE_BYTES_MAX);
+    return decodeHashFile(bytes ?? EMPTY_BYTES, this.#incarnation);
+  }
+
+  async open({ mismatch, state, windows }: StoredHashes): Promise<void> {
+    const records = [mismatch, state, ...windows];
+    const bytes = new Uint8Array(records.length * SLOT_BYTES);
+    for (const [slot, record] of records.entries()) bytes.set(encodeSlot(record, this.#incarnation), slot * SLOT_BYTES);
+    await replaceFile(this.#disk, HASHES_FILE, bytes);
+    this.#file = requirePresent(await this.#disk.open(HASHES_FILE, { create: false }), HASHES_FILE);
+    this.#windowCount = windows.length;
+  }
+
+  saveWindow(window: HashRecord): Promise<void> {
+    if (window.after !== this.#lastWindow?.after) this.#windowCount++;
+    this.#lastWindow = window;
+    return this.#write(FIRST_WINDOW_SLOT + ((this.#windowCount - 1) % WINDOWS_MAX), window);
+  }
+
+  saveState(state: HashRecord): Promise<void> {
+    return this.#write(STATE_SLOT, state);
+  }
+
+  async saveMismatch(mismatch: HashRecord | undefined): Promise<void> {
+    await this.#file?.pwriteDurably(MISMATCH_SLOT * SLOT_BYTES, encodeSlot(mismatch, this.#incarnation));
+  }
+
+  async close(): Promise<void> {
+    const file = this.#file;
+    this.#file = undefined;
+    await file?.close();
+  }
+
+  async #write(slot: number, record: HashRecord): Promise<void> {
+    const bytes = encodeSlot(record, this.#incarnation);
+    if (this.#file?.pwriteNow !== undefined) this.#file.pwriteNow(slot * SLOT_BYTES, bytes);
+    else await this.#file?.pwrite(slot * SLOT_BYTES, bytes);
+  }
+}
+
+export function decodeHashFile(bytes: Uint8Array, incarnation: string): StoredHashes {
+  const [mismatch, state, ...windows] = Array.from({ length: Math.floor(bytes.length / SLOT_BYTES) }, (_, slot) =>
+    decodeSlot(bytes.subarray(slot * SLOT_BYTES), incarnation),
+  );
+  return {
+    mismatch,
+    state,
+    windows: windows.filter((each) => each !== undefined).sort((a, b) => a.through - b.through),
+  };
+}
+
+function encodeSlot(record: HashRecord | undefined, incarnation: string): Uint8Array {
+  const bytes = new Uint8Array(SLOT_BYTES);
+  if (record === undefined) return bytes;
+  setUint64(bytes, 0, record.after);
+  setUint64(bytes, 8, record.through);
+  setUint64(bytes, 16, record.term);
+  setUint32(bytes, 24, record.hash);
+  setUint32(bytes, CHECKSUM_OFFSET, computeChecksum(bytes, incarnation));
+  return bytes;
+}
+
+function decodeSlot(bytes: Uint8Array, incarnation: string): HashRecord | undefined {
+  if (getUint32(bytes, CHECKSUM_OFFSET) !== computeChecksum(bytes, incarnation)) return undefined;
+  const [after, through] = [logIndex(getUint64(bytes, 0)), logIndex(getUint64(bytes, 8))];
+  return { after, through, term: term(getUint64(bytes, 16)), hash: getUint32(bytes, 24) };
+}
+
+/** Includes the id of the data directory, so that a file which is left from other data counts as empty. */
+function computeChecksum(slot: Uint8Array, incarnation: string): number {
+  return crc32(slot.subarray(0, CHECKSUM_OFFSET), crc32(incarnation));
+}
