@@ -131,6 +131,29 @@ tests:
               summary: Nodes of kv have different states since entry 2097152.
               action: raft status
 
+  - name: a replay differs in one cluster, and the state of another cannot be saved
+    interval: 5s
+    input_series:
+      - { series: 'raft_replay_differs_index{job="shop", instance="a"}', values: 128x100 }
+      - { series: 'raft_replay_differs_index{job="queue", instance="b"}', values: 0x100 }
+      - { series: 'raft_is_state_unsavable{job="shop", instance="a"}', values: 0x100 }
+      - { series: 'raft_is_state_unsavable{job="queue", instance="b"}', values: 1x100 }
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: RaftReplayDiffers
+        exp_alerts:
+          - exp_labels: { job: shop, severity: critical }
+            exp_annotations:
+              summary: After a restart, the log of shop gave different results than at first.
+              action: raft status
+      - eval_time: 1m
+        alertname: RaftStateUnsavable
+        exp_alerts:
+          - exp_labels: { job: queue, severity: warning }
+            exp_annotations:
+              summary: The state of queue cannot be saved, so its log grows.
+              action: raft status
+
   - name: all nodes of one of two clusters are down
     interval: 5s
     input_series:

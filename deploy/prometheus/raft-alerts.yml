@@ -86,6 +86,22 @@ groups:
             {{ if lt $value 0.0 }}has expired{{ else }}expires in {{ printf "%.0f" $value }} days{{ end }}.
           action: raft tls renew
 
+      - alert: RaftReplayDiffers
+        expr: max by (job) (raft_replay_differs_index) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: After a restart, the log of {{ $labels.job }} gave different results than at first.
+          action: raft status
+
+      - alert: RaftStateUnsavable
+        expr: max by (job) (raft_is_state_unsavable) == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: The state of {{ $labels.job }} cannot be saved, so its log grows.
+          action: raft status
+
       # Each node reports every peer that differs from it.
       - alert: RaftStatesDiffer
         expr: min by (job) (raft_peer_state_differs_index > 0)
