@@ -13,9 +13,15 @@ import { renderTable } from '../src/cli/io/table.ts';
 
 const STORAGE = 'src/raft/storage';
 /** Only tests that look at what is left: one that compares the list of operations would notice any removal. */
-const TESTS = ['power-loss.stress', 'recovery', 'disk-contract', 'snapshots', 'compaction', 'deleted-log'].map(
-  (name) => `test/raft/storage/${name}.test.ts`,
-);
+const TESTS = [
+  'power-loss.stress',
+  'recovery',
+  'disk-contract',
+  'snapshots',
+  'compaction',
+  'deleted-log',
+  'hash-file',
+].map((name) => `test/raft/storage/${name}.test.ts`);
 const NEEDED = ['package.json', 'tsconfig.json', 'vitest.config.ts', 'src', 'test/raft/storage', 'test/support'];
 const SYNC_NAMES: ReadonlySet<string> = new Set(['fdatasync', 'fsync', 'fsyncDir', 'pwriteDurably']);
 const TIMEOUT_MS = 600_000;

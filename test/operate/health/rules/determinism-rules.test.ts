@@ -1,0 +1,39 @@
+import { expect, it } from 'vitest';
+import { buildOverview } from '../../../../src/operate/health/build-overview.ts';
+import { buildObservation } from '../../../../src/operate/health/observation.ts';
+import { logIndex, nodeId } from '../../../../src/raft/model/brands.ts';
+import type { ServiceStats } from '../../../../src/raft/stats.ts';
+import { threeNodes } from '../reports.ts';
+
+const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
+const RANGE = { after: logIndex(4), through: logIndex(9) };
+
+/** Nodes 1 and 2 report `stats`. */
+function findProblems(stats: Partial<ServiceStats>) {
+  const observation = buildObservation(threeNodes({ 1: { stats }, 2: { stats } }), { knownNodes: KNOWN }, 0);
+  return buildOverview(observation, { isLocal: false }).problems;
+}
+
+it.each([
+  [false, 'Deploy the previous code'],
+  [true, 'restore a backup'],
+])('a different replay never gets the intact node rejoined (in a snapshot: %s)', (isInSnapshot, advice) => {
+  const problems = findProblems({
+    replayMismatch: { ...RANGE, isInSnapshot },
+    differences: [{ id: nodeId('3'), ...RANGE }],
+  });
+  expect(problems).toMatchObject([{ code: 'replay-differs', nodes: ['node1', 'node2'] }, { code: 'states-differ' }]);
+  expect(problems[0]?.suggestions[0]).toContain(advice);
+  expect(JSON.stringify(problems)).not.toContain('rejoin');
+});
+
+it('different responses are not called different states', () => {
+  const [problem] = findProblems({ differences: [{ id: nodeId('3'), ...RANGE, isResponseOnly: true }] });
+  expect(problem?.message).toMatch(/^The response of node3 differs.*entries 5 and 9/);
+});
+
+it('a state that cannot be saved is shown with the path', () => {
+  expect(findProblems({ unsavableState: { index: logIndex(9), reason: 'state.job: no' } })).toMatchObject([
+    { code: 'state-unsavable', message: expect.stringContaining('state.job') },
+  ]);
+});

@@ -1,0 +1,240 @@
+import { describe, expect, it } from 'vitest';
+import { requirePresent } from '../../../src/lib/assert.ts';
+import { encodeUtf8 } from '../../../src/lib/bytes.ts';
+import { toDefinedType } from '../../../src/raft/create-machine.ts';
+import { decodeResponse } from '../../../src/raft/defined/protocol.ts';
+import { logIndex } from '../../../src/raft/model/brands.ts';
+import { SimCluster } from '../../../src/testing/sim/cluster.ts';
+import type { SimNode } from '../../../src/testing/sim/node.ts';
+import { defineShop } from '../../support/shop-machine.ts';
+import { nextLeader, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
+
+type Code = Parameters<typeof defineShop>[0];
+
+/** Starts a node for each of `codes`. `node` is the first, on which the returned functions act. */
+async function startShop(codes: Code[] = [{}], { snapshotLogBytesMin = 2 ** 24, startedCount = codes.length } = {}) {
+  const lines: string[] = [];
+  const cluster: SimCluster = new SimCluster({
+    seed: 1,
+    size: codes.length,
+    network: { delayMsMin: 0, delayMsMax: 2, lossProbability: 0 },
+    diskMsMax: 0,
+    limits: { segmentBytesMax: 1_024, segmentFillBytes: 1_024 },
+    snapshotLogBytesMin,
+    log: (_node, text) => lines.push(text),
+    // `hash` keeps the simulator from reading the state after each command: the nodes must notice trouble themselves.
+    createMachine: (_release, { id }) =>
+      Object.assign(toDefinedType(defineShop(codes[Number(id) - 1])).create(), { hash: () => 0 }),
+  });
+  const node = requirePresent(cluster.nodes[0], 'a node');
+  let workMs = 0;
+  const createClock = cluster.createNodeClock.bind(cluster);
+  cluster.createNodeClock = (each: SimNode) => {
+    const clock = createClock(each);
+    return { ...clock, nowMs: () => clock.nowMs() + workMs };
+  };
+  for (const each of cluster.nodes.slice(0, startedCount)) cluster.start(each);
+  const wait = (ms: number) => cluster.clock.run(cluster.clock.nowMs() + ms);
+  const readRevenue = async () =>
+    await outcomeOf(cluster, serverOf(node).query(encodeUtf8('revenue'), 'stale').then(decodeResponse));
+  /** Returns the first stale read. */
+  const start = async (code: Code = {}) => {
+    codes[0] = code;
+    cluster.start(node);
+    await cluster.clock.run(cluster.clock.nowMs() + 1_000, () => serverOf(node).isRunning);
+    return await readRevenue();
+  };
+  const stop = async () => {
+    expect(await outcomeOf(cluster, serverOf(node).stop())).toBeUndefined();
+    cluster.kill(node);
+  };
+  await wait(2_000);
+  return {
+    cluster,
+    node,
+    lines,
+    wait,
+    start,
+    stop,
+    readRevenue,
+    work(ms: number) {
+      workMs += ms;
+    },
+    async send(command: string, count = 1) {
+      const leader = serverOf(await nextLeader(cluster));
+      const results = Array.from({ length: count }, () => leader.command(encodeUtf8(command)));
+      expect(await outcomeOf(cluster, Promise.all(results))).toBeInstanceOf(Array);
+    },
+    restart: (code?: Code) => stop().then(() => start(code)),
+    crash(code?: Code) {
+      cluster.kill(node);
+      return start(code);
+    },
+    getStats: () => serverOf(node).stats(),
+    countSnapshots: () => [...node.disk.copyFiles().keys()].filter((path) => path.endsWith('.snapshot')).length,
+    hasFirstEntry: async () => (await outcomeOf(cluster, serverOf(node).readLog(logIndex(1)))) !== 'compacted',
+  };
+}
+
+describe('a clean stop', () => {
+  it('keeps the past from changed code', async () => {
+    const shop = await startShop();
+    await shop.send('buy 5');
+    expect(await shop.restart({ limit: 4 })).toBe(50);
+    expect(shop.getStats().replayMismatch).toBeUndefined();
+  });
+
+  it('keeps the past from the changed code of a member with an empty log', async () => {
+    const shop = await startShop([{}, {}, { limit: 4 }], { startedCount: 2 });
+    const [, second, late] = shop.cluster.nodes as [SimNode, SimNode, SimNode];
+    await shop.send('buy 5');
+    await shop.wait(500);
+    await shop.restart();
+    await outcomeOf(shop.cluster, serverOf(second).stop());
+    for (const node of [second, late]) shop.cluster.start(node);
+    await shop.wait(5_000);
+    expect(decodeResponse(await serverOf(late).query(encodeUtf8('revenue'), 'stale'))).toBe(50);
+  });
+
+  it('makes compaction come neither sooner nor later', async () => {
+    const shop = await startShop([{}], { snapshotLogBytesMin: 8_000 });
+    const runRounds = async () => {
+      for (let round = 0; round < 5; round++) {
+        await shop.send('buy 1', 50);
+        await shop.wait(100);
+        await shop.restart();
+      }
+    };
+    await runRounds();
+    expect([shop.countSnapshots(), await shop.hasFirstEntry()]).toEqual([2, true]);
+    await runRounds();
+    expect([shop.countSnapshots(), await shop.hasFirstEntry()]).toEqual([3, false]);
+  });
+});
+
+describe('a replay after a crash', () => {
+  it('is reported across restarts if it answers differently, until the old code is back', async () => {
+    const shop = await startShop();
+    await shop.send('buy 1');
+    await shop.restart();
+    await shop.send('buy 5');
+    expect(await shop.crash({ limit: 4 })).toBe(10);
+    await shop.send('buy 1', 200);
+    await shop.restart({ limit: 4 });
+    expect(shop.getStats().replayMismatch).toMatchObject({ isInSnapshot: false });
+    expect(shop.lines.filter((line) => line.includes('different results'))).toHaveLength(2);
+
+    expect(await shop.restart()).toBe(2_060);
+    expect(shop.getStats().replayMismatch).toBeUndefined();
+    expect(await shop.restart({ limit: 4 })).toBe(2_060);
+    expect(shop.getStats().replayMismatch).toBeUndefined();
+  });
+
+  it('is reported if only the state differs', async () => {
+    const shop = await startShop();
+    await shop.send('buy 5');
+    await shop.wait(3_000);
+    await shop.crash({ price: 11 });
+    expect(shop.getStats().replayMismatch).toBeDefined();
+    expect(await shop.restart()).toBe(50);
+    expect(shop.getStats().replayMismatch).toBeUndefined();
+  });
+
+  it('stays reported after a regular snapshot, until the owner deletes the hashes', async () => {
+    const shop = await startShop([{}], { snapshotLogBytesMin: 2_000 });
+    await shop.send('buy 5');
+    await shop.crash({ limit: 4 });
+    await shop.send('buy 1', 100);
+    await shop.restart({ limit: 4 });
+    expect(shop.getStats().replayMismatch).toMatchObject({ isInSnapshot: true });
+    await shop.stop();
+    shop.cluster.replaceDiskFiles(
+      shop.node,
+      new Map([...shop.node.disk.copyFiles()].filter(([path]) => path !== 'hashes')),
+    );
+    await shop.start({ limit: 4 });
+    expect(shop.getStats().replayMismatch).toBeUndefined();
+  });
+
+  it('ignores the texts of errors, and ends before a stale read', async () => {
+    const shop = await startShop();
+    await shop.send('buy 7');
+    await shop.send('buy 1', 600);
+    expect(await shop.crash({ refusal: 'too many seats' })).toBe(6_000);
+    expect(shop.getStats().replayMismatch).toBeUndefined();
+  });
+
+  it('starts from a snapshot after seconds of apply time, and checks the entries after it', async () => {
+    const shop = await startShop([{ onBuy: (): void => shop.work(100) }]);
+    await shop.send('buy 1', 31);
+    await shop.wait(100);
+    expect(shop.countSnapshots()).toBe(1);
+    await shop.send('buy 5');
+    await shop.crash({ limit: 4 });
+    expect(shop.getStats().replayMismatch?.after).toBeGreaterThan(30);
+  });
+
+  it('lets other work run between slow commands', async () => {
+    const shop = await startShop();
+    await shop.send('buy 1', 3);
+    const events: string[] = [];
+    const onBuy = () => {
+      shop.work(50);
+      events.push('command');
+      shop.cluster.clock.soon(() => events.push('other'));
+    };
+    await shop.crash({ onBuy });
+    expect(events.slice(0, 4)).toEqual(['command', 'other', 'command', 'other']);
+  });
+});
+
+describe('replicas', () => {
+  it('notice one different response', async () => {
+    const shop = await startShop([{}, {}, { receipt: 'thanks' }]);
+    await shop.send('buy 1');
+    await shop.wait(4_000);
+    expect(shop.getStats().differences).toMatchObject([{ id: '3', isResponseOnly: true }]);
+  });
+
+  it.each([
+    ['an idle', 1],
+    ['a busy', 20],
+  ])('notice a difference in a large state, in %s log', async (_name, count) => {
+    const shop = await startShop([{}, { price: 11 }]);
+    await shop.send('fill');
+    for (let sent = 0; sent < count; sent++) {
+      await shop.send('buy 1');
+      await shop.wait(6_000 / count);
+    }
+    expect(shop.getStats().differences).toMatchObject([{ id: '2' }]);
+  });
+
+  it("raise no alarm over a constant, a leader's snapshot or a power loss", async () => {
+    const shop = await startShop([{}, {}, {}], { snapshotLogBytesMin: 1_000 });
+    await shop.send('open "a"');
+    await shop.stop();
+    for (let round = 0; round < 5; round++) await shop.send('buy 1', 40).then(() => shop.wait(300));
+    await shop.start();
+    await shop.wait(2_000);
+    expect(shop.cluster.applied.filter(({ node }) => node === '1').length).toBeLessThan(100);
+    await shop.send('open "b"');
+    await shop.wait(4_000);
+    shop.cluster.powerLoss(shop.node);
+    await shop.start();
+    await shop.wait(4_000);
+    expect(await shop.readRevenue()).toBe(2_000);
+    expect(shop.lines.filter((line) => /differ/.test(line))).toEqual([]);
+  });
+});
+
+it('a value that cannot be saved is named until it is gone, and does not fail a stop', async () => {
+  const shop = await startShop();
+  await shop.send('buy 1');
+  await shop.send('spoil "a"');
+  expect(await shop.restart()).toBe(10);
+  await shop.wait(3_000);
+  expect(shop.getStats().unsavableState?.reason).toMatch(/^state\.items\.get\("a"\)\.tier: .*RegExp/);
+  await shop.send('open "a"');
+  await shop.wait(4_000);
+  expect(shop.getStats().unsavableState).toBeUndefined();
+});

@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest';
+import { logIndex, term } from '../../../src/raft/model/brands.ts';
+import { HashFile } from '../../../src/raft/storage/hash-file.ts';
+import { FakeDisk } from '../../../src/testing/sim/world/disk.ts';
+
+const EMPTY = { mismatch: undefined, state: undefined, windows: [] };
+const createRecord = (after: number, through = after + 1) => ({
+  after: logIndex(after),
+  through: logIndex(through),
+  term: term(1),
+  hash: 7,
+});
+
+it('keeps a mismatch across a power loss, but only for its own data directory', async () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const disk = new FakeDisk({ seed });
+    const file = new HashFile(disk.mount(), 'own');
+    await file.open(EMPTY);
+    await file.saveMismatch(createRecord(3));
+    disk.powerLoss();
+    expect((await new HashFile(disk.mount(), 'own').read()).mismatch).toEqual(createRecord(3));
+    expect(await new HashFile(disk.mount(), 'other').read()).toEqual(EMPTY);
+  }
+});
+
+it('overwrites the unfinished window, and the oldest once it is full', async () => {
+  const file = new HashFile(new FakeDisk({ seed: 1 }).mount(), 'own');
+  const windows = Array.from({ length: 8_192 }, (_, after) => createRecord(after));
+  await file.open({ ...EMPTY, windows });
+  await file.saveWindow(createRecord(8_192));
+  await file.saveWindow(createRecord(8_192, 8_200));
+  expect((await file.read()).windows).toEqual([...windows.slice(1), createRecord(8_192, 8_200)]);
+});
