@@ -38,7 +38,9 @@ export function createSocketDialer(
       setImmediate(() => events.onClose());
       return CLOSED_STREAM;
     }
-    const connectRequest = request(new URL(url), { method: 'CONNECT', path: STREAM_TARGET, agent });
+    // Deno would send the target of CONNECT as the host, which `allowedHosts` refuses.
+    const headers = { Host: new URL(url).host };
+    const connectRequest = request(new URL(url), { method: 'CONNECT', path: STREAM_TARGET, headers, agent });
     connectRequest.setTimeout(connectTimeoutMs, () => connectRequest.destroy());
     connectRequest.once('error', (error: NodeJS.ErrnoException) => {
       const problem = describeTlsError(error);
