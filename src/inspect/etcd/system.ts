@@ -11,7 +11,6 @@ import { WalReader } from './format/wal-reader.ts';
 import { decodeRecordHead, isWalFile } from './format/wal-record.ts';
 import { openEtcdHistory } from './history/open-history.ts';
 import { toRevisionLog } from './history/revision-log.ts';
-import { formatKubernetesValue } from './kubernetes/describe-object.ts';
 import { diagnoseEtcdStartup, suggestRecoveryWithoutWal } from './startup/diagnose-startup.ts';
 import { findInstallationOfFiles, formatTlsFlags } from './startup/installation.ts';
 import { ETCD_DATABASE_PATH } from './startup/member-files.ts';
@@ -74,7 +73,6 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
   createReplay: EtcdEffectReplay.create,
   database: { path: ETCD_DATABASE_PATH, format: ETCD_DATABASE_FORMAT },
   openHistory: (location) => openEtcdHistory(location, ETCD_LOG_FORMAT),
-  formatValue: formatKubernetesValue,
   planRecovery: planEtcdRecovery,
   diagnoseStartup: diagnoseEtcdStartup,
 };

@@ -27,12 +27,10 @@ export interface RequestedChange extends NamespacedKey {
   readonly isInDeletedRange?: (key: string) => boolean;
   /** The value as text; empty for a delete. */
   readonly value: string;
-  /** The raw value, if it is not text. */
+  /** The raw value, if it may not be text. */
   readonly bytes?: Uint8Array;
   /** Set if this is only a read inside a transaction. */
   readonly isRead?: true;
-  /** A readable multi-line rendering of the value, if the value is binary. */
-  readonly text?: string | undefined;
   /** The prefix under which operators group this key, such as `/registry/pods/`, if that is not its first path segment. */
   readonly group?: string | undefined;
   /** The check-and-set index: the index at which the key must have been last modified; 0n if it must not exist. */

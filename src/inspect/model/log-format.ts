@@ -298,8 +298,6 @@ export interface ForeignFormat {
   listSavedStates?(files: ServerFiles): readonly SavedStateSource[] | Promise<readonly SavedStateSource[]>;
   /** Replaces `listSavedStates` if the database and backups hold past revisions, and not just one state. */
   openHistory?(location: LogLocation): History<SegmentItem>;
-  /** Formats a binary value as readable lines. Returns undefined if the value is text or is not recognized. */
-  readonly formatValue?: (value: Uint8Array) => string | undefined;
   readonly planRecovery: PlanRecovery;
   /** Defined if a saved state beside the log can replace it, and so counts in a comparison of servers. */
   readonly survivor?: {

@@ -1,4 +1,5 @@
 import { parseSearchTimeMs } from '../../../src/cli/flags/time-flag.ts';
+import { readClipboardText } from '../../../src/cli/tui/inspector/clipboard-text.ts';
 import { EntryEffectLoader, findChangeJumpTarget } from '../../../src/cli/tui/inspector/history-loader.ts';
 import { reduceInspector } from '../../../src/cli/tui/inspector/inspector-reducer.ts';
 import {
@@ -58,6 +59,7 @@ export class Inspected {
     });
     this.#stories = new EntryEffectLoader(location, this.#indexer.rows, {
       areSecretsMasked: true,
+      logArguments: [name],
       onUpdate: () => this.#hasNews(),
     });
     this.#rows = new RowFilter(this.#indexer.rows, {
@@ -159,6 +161,13 @@ export class Inspected {
     }
   }
 
+  /** Presses a key that copies, and returns the text. */
+  async copy(key: 'y' | 'Y'): Promise<string | undefined> {
+    await this.press(key);
+    const { log, entryEffect } = this.#shown();
+    return (await readClipboardText(log.getRow(this.state.cursor), this.state, entryEffect))?.text;
+  }
+
   get rowCount(): number {
     return this.#rows.rows.rowCount;
   }
@@ -178,7 +187,7 @@ export class Inspected {
       selectionLabel: this.#filter,
       ...this.#content,
       kvState: this.#states.getKvState(inWhole),
-      entryEffect: this.#stories.getEffect(inWhole, this.#content.bytes),
+      ...this.#stories.load(inWhole, this.#content.bytes, this.#content.rowContents),
     };
   }
 

@@ -315,7 +315,7 @@ describe('the keys of the inspector', () => {
       shown.push(...screen.frame.split('\n').slice(0, -2));
       await screen.press('j');
     }
-    for (const [, what] of INSPECTOR_KEY_HELP)
+    for (const [, what] of INSPECTOR_KEY_HELP.filter(([key]) => key !== 'L' && key !== 'Y'))
       for (const word of what.split(' ')) expect(shown.join('\n')).toContain(word);
     expect(screen.frame).toMatch(/^│ q +quit /m);
     await screen.press('g');

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { fixturePath } from '../../logfmt/logs.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { AT_DAMAGE, at, damagedLog, inspect, RESTORED } from './inspect-terminal.ts';
+import { raft } from './runner.ts';
 
 /** What the terminal was asked to put on the clipboard. */
 function copiedIn({ raw }: { readonly raw: string }): string | undefined {
@@ -85,6 +87,20 @@ describe('raft log inspect on a terminal of 80x24', () => {
   it("names Consul's servers in the list and in the details, without a key being pressed", async () => {
     const terminal = inspect(fixturePath('consul-kv'));
     await terminal.shows(/> +1 +1 +1 voter: server-1 [\s\S]*^│ voter +\S+ +\S+ +server-1 /m);
+  });
+
+  it('copies an undelete command that works', async () => {
+    const backup = fixturePath('etcd/backup.db');
+    const terminal = inspect(fixturePath('etcd/kubernetes'), ['--backup', backup]);
+    await terminal.shows(/61 entries, no damage ╮$/m);
+    terminal.type(':28\r');
+    await terminal.shows(/Y copy undelete/);
+    terminal.type('Y');
+    await terminal.shows(/Copied the undelete command/);
+    const command = copiedIn(terminal) ?? '';
+    const [, ...args] = [...command.matchAll(/'(.*?)'|\S+/g)].map(([word, quoted]) => quoted ?? word);
+    expect(args).toContain(backup);
+    expect((await raft(args, { cwd: temporaryDirectory() })).stdout).toContain('Wrote 1 object to web-1.yaml');
   });
 
   it('tells what happened to a key, and goes from change to change', async () => {

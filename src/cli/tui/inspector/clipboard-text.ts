@@ -5,10 +5,12 @@ import { renderIndentedJson } from '../../../inspect/log/entry/preview.ts';
 import { SecretMasker } from '../../../inspect/log/entry/secrets.ts';
 import { decodeRowEntry, readRowBytes } from '../../../inspect/log/index/row-content.ts';
 import type { IndexedRow } from '../../../inspect/log/index/row-index.ts';
-import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
+import { SECRET_MASK } from '../../../inspect/model/foreign-entry.ts';
+import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { measureText, truncateToWidth } from '../screen/text-width.ts';
-import { listKeyOperations } from './history-loader.ts';
+import { formatWrittenValue } from './etcd-text.ts';
+import { type EntryEffect, listKeyOperations } from './history-loader.ts';
 import type { InspectorState } from './inspector-state.ts';
 
 /** Text to copy to the clipboard. `label` names it in the status line, such as "the command". */
@@ -17,11 +19,18 @@ export interface ClipboardText {
   readonly text: string;
 }
 
-/** Reads the value that a row's entry writes, or else its payload. Errors: `not-permitted`, `disk-failed`. */
+/** Reads the value that a row's entry writes or deletes, or else its payload. Errors: `not-permitted`, `disk-failed`. */
 export async function readClipboardText(
   row: IndexedRow,
-  { areSecretsMasked, storeKeyPosition }: Pick<InspectorState, 'areSecretsMasked' | 'storeKeyPosition'>,
+  {
+    areSecretsMasked,
+    storeKeyPosition,
+    copyRequest,
+  }: Pick<InspectorState, 'areSecretsMasked' | 'storeKeyPosition' | 'copyRequest'>,
+  { deletedValue = '', undeleteCommand }: Partial<EntryEffect> = {},
 ): Promise<ClipboardText | undefined> {
+  if (copyRequest?.what === 'undelete command')
+    return undeleteCommand === undefined ? undefined : { label: 'the undelete command', text: undeleteCommand };
   if (row.type === 'damage') return undefined;
   const entry = decodeRowEntry({ ...(await readRowBytes(row)), row });
   if (entry === undefined) return undefined;
@@ -30,10 +39,12 @@ export async function readClipboardText(
   if (payload.kind === 'foreign') {
     const operations = listKeyOperations(payload);
     const key = operations[storeKeyPosition % operations.length]?.key;
-    const { value = '', text = value } = payload.changes.find((each) => each.key === key) ?? {};
+    const change = payload.changes.find((each) => each.key === key);
+    const text = (change && formatWrittenValue(change)) || deletedValue;
+    const what = text.includes(decodeUtf8(SECRET_MASK)) ? 'masked value' : 'value';
     return text === ''
       ? { label: 'the entry', text: getLossyPayloadText(payload) }
-      : { label: `the value of ${key}`, text };
+      : { label: `the ${what} of ${key}`, text };
   }
   if (payload.kind === 'configuration')
     return { label: 'the configuration', text: renderIndentedJson(payload.configuration).join('\n') };

@@ -19,6 +19,7 @@ import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import type { Configuration, Member } from '../../../raft/model/configuration.ts';
 import { type Line, type Style, span } from '../screen/line.ts';
 import { truncateToWidth, wrapParagraph } from '../screen/text-width.ts';
+import { formatWrittenValue } from './etcd-text.ts';
 
 /** The rest of a longer text would not be visible in any terminal. */
 export const FIELD_CHARACTERS_MAX = 2_000;
@@ -97,9 +98,10 @@ function needsOwnLines(text: string): boolean {
 }
 
 function renderValues(changes: readonly RequestedChange[]): readonly string[] {
-  return changes
-    .filter(({ value, text = value }) => needsOwnLines(text))
-    .flatMap(({ key, value, text = value }) => [escapeControlCharacters(`${key}:`), ...renderValueLines(text)]);
+  return changes.flatMap((change) => {
+    const text = formatWrittenValue(change);
+    return needsOwnLines(text) ? [escapeControlCharacters(`${change.key}:`), ...renderValueLines(text)] : [];
+  });
 }
 
 export function renderNamedMembers(configuration: Configuration, members: MemberHistory): readonly Line[] {

@@ -2,6 +2,7 @@
 // frame is one checksummed record of this program's native log. A foreign log is one of etcd, Consul, Nomad or Vault.
 
 import type { MemberHistory } from '../../../inspect/log/entry/members.ts';
+import { renderValueLines } from '../../../inspect/log/entry/preview.ts';
 import { SecretMasker } from '../../../inspect/log/entry/secrets.ts';
 import {
   decodeRowEntry,
@@ -100,6 +101,9 @@ interface LazyLines {
   readonly renderRange: (from: number, to: number) => readonly Line[];
 }
 
+/** kubectl repeats the whole object in this annotation. Wrapped, it would push the rest out of a small pane. */
+const LAST_APPLIED_PATTERN = /^ +(?:kubectl\.kubernetes\.io\/last-applied-configuration:|\{"apiVersion":)/;
+
 const SECRETS_MASKED_NOTE = 'Secrets are masked, so later offsets differ from the file. --secrets shows them.';
 
 /** The selected entry is cached, because a large one is slow to decode and each keystroke redraws the pane. */
@@ -116,7 +120,7 @@ function buildEntryDetail(
   row: IndexedEntry,
   rowBytes: RowBytes,
   { entryEffect, members }: { readonly entryEffect: EntryEffect | undefined; readonly members: MemberHistory },
-  { chosenFormat, areSecretsMasked, pattern, indexName }: InspectorState,
+  { chosenFormat, areSecretsMasked, pattern, indexName, pane }: InspectorState,
   columns: number,
 ): DetailContent {
   const { bytes } = rowBytes;
@@ -135,8 +139,13 @@ function buildEntryDetail(
   const isMasked = entry !== unmaskedEntry;
   if (format === 'text') {
     const maskedNote = isMasked ? wrapToLines('Secrets are masked. --secrets shows them.', columns, 'note') : [];
-    const fields = [...renderEntryEffect(entryEffect, columns, indexName), ...content.fields, ...maskedNote];
-    const text = content.text.flatMap((each) => splitAtWidth(each, columns));
+    const { deletedValue, undeleteCommand } = entryEffect ?? {};
+    const commandLines = undeleteCommand === undefined ? [] : wrapShellCommand(undeleteCommand, columns);
+    const advice = commandLines.flatMap((each) => splitAtWidth(each, columns)).map((each) => line(each, 'kind'));
+    const fields = [...advice, ...renderEntryEffect(entryEffect, columns, indexName), ...content.fields, ...maskedNote];
+    const text = (deletedValue === undefined ? content.text : renderValueLines(deletedValue)).flatMap((each) =>
+      pane === 'split' && LAST_APPLIED_PATTERN.test(each) ? each : splitAtWidth(each, columns),
+    );
     const headerLines = highlightMatches([...headline, ...fields, ...(text.length === 0 ? [] : [EMPTY_LINE])], pattern);
     return { headerLines, format, body: createTextBody(text, pattern) };
   }

@@ -1,9 +1,10 @@
 // Loads the effect of the log inspector's selected entry: how it changed a key, and the key's previous and next change.
 
+import { findResourcePrefix, RootFinder } from '../../../inspect/etcd/kubernetes/key-roots.ts';
 import { createLogSource } from '../../../inspect/log/create-source.ts';
 import { parseKvPayload } from '../../../inspect/log/entry/expression/entry-values.ts';
 import { type AnyPayload, decodeEntryPayload, listTransactionChanges } from '../../../inspect/log/entry/payload.ts';
-import { decodeRowEntry, type RowBytes } from '../../../inspect/log/index/row-content.ts';
+import { decodeRowEntry, type RowBytes, type RowContent } from '../../../inspect/log/index/row-content.ts';
 import type { RowIndex, RowLookup } from '../../../inspect/log/index/row-index.ts';
 import type { LogLocation } from '../../../inspect/log/locate.ts';
 import { qualifyKey } from '../../../inspect/model/foreign-entry.ts';
@@ -12,6 +13,7 @@ import {
   type KeyHistoryLoaderOptions,
   type KeyHistoryResult,
 } from '../../../inspect/tools/history/key-history-loader.ts';
+import { formatObject, formatUndeleteCommand } from './etcd-text.ts';
 import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';
 import { findRow, isSameRow } from './list-view.ts';
 
@@ -31,6 +33,14 @@ export interface EntryEffect {
   readonly mayBeRetry: boolean;
   /** The key's changes around this entry. The type is `reading` while they load. */
   readonly history: KeyHistoryResult;
+  /** These two are set only for a delete in etcd. */
+  readonly deletedValue?: string | undefined;
+  readonly undeleteCommand?: string | undefined;
+}
+
+interface EffectLoaderOptions extends KeyHistoryLoaderOptions {
+  /** The arguments with which another command reads the same files. */
+  readonly logArguments: readonly string[];
 }
 
 const NO_KEY_EFFECT: EntryEffect = {
@@ -64,6 +74,12 @@ type TruncatableLog = RowLookup & Pick<RowIndex, 'truncateListeners'>;
 export class EntryEffectLoader {
   readonly #log: TruncatableLog;
   readonly #historyLoader: KeyHistoryLoader;
+  readonly #logArguments: readonly string[];
+  readonly #isEtcd: boolean;
+  readonly #rootFinder = new RootFinder();
+  /** A large object is too slow to format on each redraw. */
+  readonly #deletedValues = new WeakMap<KeyOperation, string | undefined>();
+  #isKubernetes = false;
   #writes:
     | { readonly bytes: RowBytes; readonly operations: readonly KeyOperation[]; readonly mayBeRetry: boolean }
     | undefined;
@@ -74,16 +90,43 @@ export class EntryEffectLoader {
     if (row?.type === 'entry') this.#historyLoader.invalidateFrom(row.index);
   };
 
-  constructor(location: LogLocation, log: TruncatableLog, options: KeyHistoryLoaderOptions) {
+  constructor(location: LogLocation, log: TruncatableLog, options: EffectLoaderOptions) {
     this.#log = log;
-    this.#historyLoader = new KeyHistoryLoader(createLogSource(location), options);
+    const source = createLogSource(location);
+    this.#logArguments = options.logArguments;
+    this.#isEtcd = source.system === 'etcd';
+    this.#historyLoader = new KeyHistoryLoader(source, {
+      ...options,
+      formatValue: this.#isEtcd ? formatObject : undefined,
+    });
     log.truncateListeners.add(this.#onTruncate);
   }
 
+  /** Returns what is known so far. The origins of the listed entries are only for logs of Kubernetes. */
+  load(state: InspectorState, bytes: RowBytes | undefined, rowContents: readonly RowContent[]) {
+    const entries = rowContents.flatMap((each) =>
+      this.#isEtcd && each.type === 'entry' && !each.row.isOverwritten ? each : [],
+    );
+    for (const { change } of entries) {
+      if (change?.bytes === undefined) continue;
+      this.#rootFinder.observe(change.key, change.bytes);
+      this.#isKubernetes ||= findResourcePrefix(change.key, this.#rootFinder.roots) !== undefined;
+    }
+    const entryEffect = this.#getEffect(state, bytes);
+    if (!this.#isKubernetes) return { entryEffect };
+    const targets = entries.map(({ row, change }) => ({ index: row.index, key: change?.key ?? '' }));
+    // Without a selected key nothing reads the history. For the columns alone, that must not slow the indexing.
+    const target =
+      entryEffect === NO_KEY_EFFECT && state.progress === undefined && targets.find(({ key }) => key !== '');
+    if (target) this.#historyLoader.query(target, this.#findLastEntryIndex());
+    const origins = new Map(targets.map((each) => [each.index, this.#historyLoader.findOrigin(each)]));
+    return { entryEffect, origins };
+  }
+
   /** Returns the effect of the selected entry; undefined if it is not needed, or until the row has been read. */
-  getEffect(state: InspectorState, bytes: RowBytes | undefined): EntryEffect | undefined {
+  #getEffect(state: InspectorState, bytes: RowBytes | undefined): EntryEffect | undefined {
     const { detailRows, detailColumns } = computeInspectorLayout(state);
-    const isShown = detailRows > 0 && detailColumns > 0;
+    const isShown = this.#isKubernetes || (detailRows > 0 && detailColumns > 0);
     if (!isShown && !hasPendingKeyChangeJump(state)) return this.#stopLoading();
     const row = findRow(this.#log, state.cursor);
     if (row === undefined || bytes === undefined || !isSameRow(row, bytes.row)) return undefined;
@@ -91,13 +134,23 @@ export class EntryEffectLoader {
     // The user presses `o` to cycle through the keys that the entry writes. `storeKeyPosition` counts the presses.
     const operation = operations[state.storeKeyPosition % operations.length];
     if (row.type === 'damage' || operation === undefined) return this.#stopLoading() ?? NO_KEY_EFFECT;
+    const history = this.#historyLoader.query({ key: operation.key, index: row.index }, this.#findLastEntryIndex());
     return {
       operation,
       keyPosition: operations.indexOf(operation) + 1,
       keyCount: operations.length,
       mayBeRetry,
-      history: this.#historyLoader.query({ key: operation.key, index: row.index }, this.#findLastEntryIndex()),
+      history,
+      ...this.#describeDeletion(operation, history),
     };
+  }
+
+  #describeDeletion(operation: KeyOperation, history: KeyHistoryResult): Partial<EntryEffect> {
+    if (!this.#isEtcd || history.type !== 'changes' || history.change?.op !== 'delete' || history.change.refusal)
+      return {};
+    if (!this.#deletedValues.has(operation)) this.#deletedValues.set(operation, history.change.before ?? undefined);
+    const undeleteCommand = formatUndeleteCommand(history, this.#rootFinder.roots, this.#logArguments);
+    return { deletedValue: this.#deletedValues.get(operation), undeleteCommand };
   }
 
   close(): void {

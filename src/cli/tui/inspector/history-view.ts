@@ -46,7 +46,7 @@ export function renderEntryEffect(
       const summaryLines = wrapField('effect', summary, columns, style, SUMMARY_LINES_MAX);
       // A diff of at most one removed and one added line would only repeat the summary.
       const isRepetition = diff.length <= 2 && summaryLines.length === 1 && change?.after !== null;
-      const diffLines = isRepetition ? [] : renderDiffHunks(diff);
+      const diffLines = isRepetition || entryEffect.deletedValue !== undefined ? [] : renderDiffHunks(diff);
       const neighbours = renderNeighbourChanges(history, indexName);
       const details = summary === SEE_DIFF_TEXT ? [...diffLines, ...neighbours] : [...neighbours, ...diffLines];
       return [...keyLabelLines, ...summaryLines, ...details];

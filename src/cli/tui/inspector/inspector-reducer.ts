@@ -81,7 +81,9 @@ export function reduceInspector(state: InspectorState, event: InspectorEvent, lo
 
 function handleResize(state: InspectorState, size: TerminalSize, log: RowLookup): InspectorState {
   const helpTop =
-    state.helpTop === undefined ? undefined : Math.min(state.helpTop, getPageScrollMax(buildInspectorHelp(size), size));
+    state.helpTop === undefined
+      ? undefined
+      : Math.min(state.helpTop, getPageScrollMax(buildInspectorHelp({ ...state, size }), size));
   return scrollToCursor({ ...state, size, helpTop }, log);
 }
 
@@ -167,7 +169,7 @@ function handleKey(state: InspectorState, key: Key, log: RowLookup): InspectorSt
   if (state.helpTop !== undefined) {
     // The help is open, and `helpTop` is its first visible line. Any key that does not scroll closes the help.
     const { size } = state;
-    return { ...state, helpTop: scrollPage(buildInspectorHelp(size), size, state.helpTop, key) };
+    return { ...state, helpTop: scrollPage(buildInspectorHelp(state), size, state.helpTop, key) };
   }
   const withoutPendingKeys = { ...state, pendingKeys: '' };
   return (
@@ -268,7 +270,13 @@ function handleCommandKey(state: InspectorState, key: Key, log: RowLookup): Insp
       if (findRow(log, state.cursor)?.type === 'damage') return { ...state, message: 'Damage is always shown in hex.' };
       return { ...state, chosenFormat: state.screenMetrics.detailFormat === 'hex' ? 'text' : 'hex', detailTop: 0 };
     case 'y':
-      return { ...state, copyRequestCount: state.copyRequestCount + 1 };
+      return { ...state, copyRequest: { what: 'value' } };
+    case 'Y':
+      return { ...state, copyRequest: { what: 'undelete command' } };
+    case 'L':
+      if (state.screenMetrics.unusedKeys.includes('L'))
+        return { ...state, message: 'L hides the leases of Kubernetes.' };
+      return setFilter(state, state.filter?.pattern ?? '', !state.filter?.hidesLeases);
     case 's':
       return toggleKvView(state, log);
     case 'h':
@@ -409,10 +417,15 @@ function startSearch(state: InspectorState, request: SearchRequest | TimeSearch)
   return { ...state, search: { ...request, id, reachedRow: request.fromRow }, lastScanId: id };
 }
 
-/** Restricts the list to the rows that match `pattern`. An empty pattern removes the filter. */
-function setFilter(state: InspectorState, pattern: string): InspectorState {
+/** Restricts the list to the rows that match `pattern`. An empty pattern matches all rows. */
+function setFilter(
+  state: InspectorState,
+  pattern: string,
+  hidesLeases = state.filter?.hidesLeases ?? false,
+): InspectorState {
   const id = state.lastScanId + 1;
-  const filter = pattern === '' ? undefined : { pattern, id, scannedFraction: 0, isStopped: false };
+  const filter =
+    pattern === '' && !hidesLeases ? undefined : { pattern, hidesLeases, id, scannedFraction: 0, isStopped: false };
   return { ...state, filter, lastScanId: id };
 }
 

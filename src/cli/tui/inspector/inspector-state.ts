@@ -34,6 +34,7 @@ export interface TimeSearch {
 /** A filter that restricts the list to matching rows. Results with another `id` are stale and are ignored. */
 export interface ListFilter {
   readonly pattern: string;
+  readonly hidesLeases: boolean;
   readonly id: number;
   /** The fraction of the log scanned so far, from 0 to 1; undefined once the scan is complete. */
   readonly scannedFraction: number | undefined;
@@ -52,6 +53,8 @@ export interface ScreenMetrics {
   readonly commandWidthMax: number;
   /** Whether any entry listed so far had a timestamp. If so, the list has a time column. */
   readonly hasTimestamps: boolean;
+  /** The keys that do nothing in this kind of log, as the help names them. */
+  readonly unusedKeys: readonly string[];
 }
 
 export type DetailFormat = 'hex' | 'text';
@@ -102,8 +105,8 @@ export interface InspectorState {
   readonly storeKeyPosition: number;
   /** A jump to a log index or the end that waits for indexing, or a `KeyChangeJump` that waits for a key's history. */
   readonly pendingJump: bigint | 'end' | KeyChangeJump | undefined;
-  /** How many times the user has pressed `y`. An increase triggers a copy to the clipboard. */
-  readonly copyRequestCount: number;
+  /** Each new request triggers a copy to the clipboard. */
+  readonly copyRequest: { readonly what: 'value' | 'undelete command' } | undefined;
   /** A message that the status line shows until the next key press. */
   readonly message: string | undefined;
   /** The last error from reading the log. It is shown until indexing succeeds again. */
@@ -151,7 +154,14 @@ export function createInspectorState(size: TerminalSize): InspectorState {
     pane: 'split',
     chosenFormat: undefined,
     detailTop: 0,
-    screenMetrics: { detailTopMin: 0, detailTopMax: 0, detailFormat: 'text', commandWidthMax: 0, hasTimestamps: false },
+    screenMetrics: {
+      detailTopMin: 0,
+      detailTopMax: 0,
+      detailFormat: 'text',
+      commandWidthMax: 0,
+      hasTimestamps: false,
+      unusedKeys: [],
+    },
     commandScrollColumns: 0,
     stateView: undefined,
     isFollowing: false,
@@ -170,7 +180,7 @@ export function createInspectorState(size: TerminalSize): InspectorState {
     rowBeforeJump: undefined,
     storeKeyPosition: 0,
     pendingJump: undefined,
-    copyRequestCount: 0,
+    copyRequest: undefined,
     message: undefined,
     readError: undefined,
     exitReason: undefined,

@@ -36,7 +36,7 @@ const STATE_PREVIEW_ROWS_MIN = 4;
 /** Everything on the screen as plain data, so that an unchanged screen is recognized and not laid out again. */
 export interface InspectorView {
   readonly size: TerminalSize;
-  readonly helpTop: number | undefined;
+  readonly help: { readonly page: PageText; readonly top: number } | undefined;
   readonly isWide: boolean;
   readonly list: PanelContent | undefined;
   /** The detail, and the panels beside or below it. */
@@ -45,9 +45,8 @@ export interface InspectorView {
   readonly statusRight: Line;
 }
 
-export function renderInspectorScreen({ size, helpTop, isWide, list, details, ...bar }: InspectorView): ReactElement {
-  if (helpTop !== undefined)
-    return <Page title={line('Keys', 'bold')} page={buildInspectorHelp(size)} size={size} top={helpTop} />;
+export function renderInspectorScreen({ size, help, isWide, list, details, ...bar }: InspectorView): ReactElement {
+  if (help !== undefined) return <Page title={line('Keys', 'bold')} size={size} {...help} />;
   return (
     <Screen size={size} {...bar}>
       <Box flexGrow={1} flexDirection={isWide ? 'row' : 'column'}>
@@ -73,7 +72,8 @@ export function buildInspectorView(state: InspectorState, data: InspectorData): 
   const lower = detail?.dump ? buildDumpPanel(detail.dump) : buildStatePreview(data, { ...side, rows: spareRows });
   const details = [...(detail ? buildDetailPanels(detail, findRow(data.log, cursor), lower) : []), ...sides];
   const list = pane === 'detail' ? undefined : buildListPanel(state, data);
-  return { size, helpTop, isWide, list, details, ...renderStatusBar(state, data.log) };
+  const help = helpTop === undefined ? undefined : { page: buildInspectorHelp(state), top: helpTop };
+  return { size, help, isWide, list, details, ...renderStatusBar(state, data) };
 }
 
 function renderPanes(state: InspectorState, data: InspectorData) {
@@ -169,11 +169,23 @@ export function measureScreen(state: InspectorState, data: InspectorData): Scree
     detailFormat: detail?.format ?? state.chosenFormat ?? 'text',
     commandWidthMax: Math.max(0, ...entries.map(({ preview }) => measureText(preview))),
     hasTimestamps: state.screenMetrics.hasTimestamps || entries.some(({ timeMs }) => timeMs !== undefined),
+    unusedKeys: listUnusedKeys(state, data),
   };
 }
 
-export function buildInspectorHelp(size: TerminalSize): PageText {
-  return buildHelpPage(INSPECTOR_KEY_HELP, [line('Map: █▓ selected, ╪ damage, │┃ terms', 'dim')], measurePage(size));
+function listUnusedKeys({ indexName }: InspectorState, { log, origins }: InspectorData): readonly string[] {
+  const system = findRow(log, 0)?.segment.format?.system;
+  return [
+    ...(system === undefined && origins === undefined ? [] : ['s']),
+    ...(system === 'etcd' ? [] : ['Y']),
+    ...(origins === undefined ? ['L'] : []),
+    ...(indexName === 'index' ? [] : ['t T']),
+  ];
+}
+
+export function buildInspectorHelp({ size, screenMetrics }: InspectorState): PageText {
+  const keys = INSPECTOR_KEY_HELP.filter(([key]) => !screenMetrics.unusedKeys.includes(key));
+  return buildHelpPage(keys, [line('Map: █▓ selected, ╪ damage, │┃ terms', 'dim')], measurePage(size));
 }
 
 function buildListPanel(state: InspectorState, data: InspectorData): PanelContent {
@@ -189,20 +201,22 @@ function buildListPanel(state: InspectorState, data: InspectorData): PanelConten
     title: [span(name, 'bold'), ...listFilterLabels(state, selectionLabel).map((label) => span(`  ${label}`, 'note'))],
     titleRight: [span(`${formatEntryCount(state, log, selectionLabel)}, `), damage],
     footer: line(`row ${position} of ${groupDigits(log.rowCount)}`, 'dim'),
-    children: [...renderEntryList(state, log, data.rowContents), ...renderNoMatchNote(state, data, listColumns)],
+    children: [
+      ...renderEntryList(state, log, data.rowContents, data.origins),
+      ...renderNoMatchNote(state, data, listColumns),
+    ],
     ...(isWide ? { width: listColumns + PANEL_FRAME.columns } : { height: listRows + 1 + PANEL_FRAME.rows }),
   };
 }
 
 /** Lists the active filters: those from command-line flags, and the pattern typed at the `&` prompt. */
 function listFilterLabels({ filter }: InspectorState, selectionLabel: SelectionLabel | undefined): readonly string[] {
-  return [selectionLabel?.flagsText, filter && `&${escapeControlCharacters(filter.pattern)}`].filter(
-    (label) => label !== undefined,
-  );
+  const pattern = filter?.pattern && `&${escapeControlCharacters(filter.pattern)}`;
+  return [selectionLabel?.flagsText, pattern, filter?.hidesLeases && 'no leases'].flatMap((label) => label || []);
 }
 
 /** Renders the prompt, a message, a read error or the keys, with background activity on the right. */
-function renderStatusBar(state: InspectorState, log: RowLookup): Pick<InspectorView, 'status' | 'statusRight'> {
+function renderStatusBar(state: InspectorState, data: InspectorData): Pick<InspectorView, 'status' | 'statusRight'> {
   const { prompt, message, readError, size } = state;
   if (prompt !== undefined) return { status: renderPrompt(prompt, size.columns), statusRight: [] };
   const activity = listActivities(state).join(', ');
@@ -210,27 +224,33 @@ function renderStatusBar(state: InspectorState, log: RowLookup): Pick<InspectorV
   const statusRight = activity === '' ? [] : line(activity, 'note');
   if (message !== undefined)
     return { status: line(message, 'note'), statusRight: measureText(message) <= room ? statusRight : [] };
-  return { status: readError === undefined ? renderKeyBar(state, log, room) : line(readError, 'fatal'), statusRight };
+  return { status: readError === undefined ? renderKeyBar(state, data, room) : line(readError, 'fatal'), statusRight };
 }
 
-function renderKeyBar(state: InspectorState, log: RowLookup, columns: number): Line {
+function renderKeyBar(state: InspectorState, { log, entryEffect }: InspectorData, columns: number): Line {
   const formatKey: KeyHelp = ['x', state.screenMetrics.detailFormat === 'hex' ? 'text' : 'hex'];
-  const keys: readonly KeyHelp[] = [
+  const mayHaveKey = entryEffect?.keyCount !== 0;
+  const keys: readonly (KeyHelp | false)[] = [
     ['?', 'help'],
     ['q', 'quit'],
     state.pane === 'detail' ? ['Esc', 'list'] : ['Enter', 'view'],
+    entryEffect?.undeleteCommand !== undefined && ['Y', 'copy undelete'],
     ['/', 'search'],
-    ...(findRow(log, state.cursor)?.type === 'damage' ? [] : [formatKey]),
-    ['e', 'damage'],
+    ['L', state.filter?.hidesLeases ? 'show leases' : 'hide leases'],
+    findRow(log, state.cursor)?.type !== 'damage' && formatKey,
+    log.damageCount > 0 && ['e', 'damage'],
     ['s', 'state'],
     ['&', 'filter'],
     [':', 'go to'],
-    ['c', 'next change'],
-    ['C', 'previous change'],
+    mayHaveKey && ['c', 'next change'],
+    mayHaveKey && ['C', 'previous change'],
     ['f', 'follow'],
     ['y', 'copy'],
   ];
-  return renderKeys(keys, columns);
+  const offered = keys
+    .filter((each) => each !== false)
+    .filter(([key]) => !state.screenMetrics.unusedKeys.includes(key));
+  return renderKeys(offered, columns);
 }
 
 function listActivities(state: InspectorState): readonly string[] {
@@ -278,6 +298,9 @@ function renderNoMatchNote(
   const hasPromptFilter = state.filter !== undefined;
   const rangeSuffix = !hasPromptFilter && selectionLabel?.hasIndexRange === true ? ' that were read' : '';
   const summary = `0 of ${formatCountWithNoun(log.readCount, 'entry', 'entries')}${rangeSuffix} match: ${filterLabels.join(' ')}`;
-  const advice = hasPromptFilter ? 'press & and Enter.' : 'quit (q) and start again without these flags.';
+  const keys = [state.filter?.hidesLeases && 'L', state.filter?.pattern && '& and Enter']
+    .filter(Boolean)
+    .join(', then ');
+  const advice = hasPromptFilter ? `press ${keys}.` : 'quit (q) and start again without these flags.';
   return [summary, `To see all entries, ${advice}`].flatMap((text) => wrapToLines(text, columns, 'note'));
 }

@@ -8,10 +8,13 @@ import type {
   RowExtent,
   RowLookup,
 } from '../../../inspect/log/index/row-index.ts';
+import type { EntryOrigins } from '../../../inspect/tools/history/key-history-loader.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
-import { formatLocalClock } from '../../../lib/sys/format-time.ts';
+import { formatLocalClock, formatUtcTime } from '../../../lib/sys/format-time.ts';
 import { groupDigits } from '../../../lib/text/format.ts';
 import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
+import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
+import { formatEntryTime } from '../../log/log-lines.ts';
 import { dropLeadingColumns, fitLine, type Line, type Span, type Style, span } from '../screen/line.ts';
 import { alignCommands, colourCommand } from './command-style.ts';
 import { highlightMatches } from './highlight.ts';
@@ -73,15 +76,45 @@ const SIZE_COLUMN: Column = {
   formatWidest: ({ offset }) => String(Math.min(offset, FRAME_COMMAND_BYTES_MAX)),
 };
 
+/** Creates the columns for the estimated time and for the author, whose width is a share of the list's. */
+function createOriginColumns(origins: EntryOrigins, width: number): readonly [time: Column, author: Column] {
+  const findOrigin = (row: IndexedRow) =>
+    row.type === 'entry' && !row.isOverwritten ? origins.get(row.index) : undefined;
+  const formatTime = (row: IndexedRow) => {
+    const time = findOrigin(row)?.time;
+    return time === undefined ? '' : formatEntryTime(formatUtcTime(time.timeMs), time.precision).replace(/[\d-]+ /, '');
+  };
+  const authorWidth = Math.floor(width * AUTHOR_COLUMN_FRACTION);
+  const formatAuthor = (row: IndexedRow) => {
+    const name = escapeControlCharacters(findOrigin(row)?.program ?? '');
+    return name.length > authorWidth ? `${name.slice(0, authorWidth - 1)}…` : name;
+  };
+  return [
+    { ...TIME_COLUMN, widthMin: '~14:05:00'.length, format: formatTime },
+    { title: 'by', widthMin: authorWidth, align: 'left', style: 'plain', format: formatAuthor },
+  ];
+}
+
 /** Chooses the columns that fit the terminal. The command preview takes the remaining width. */
-function chooseColumns({ chosenFormat, screenMetrics, indexName }: InspectorState, width: number): readonly Column[] {
+function chooseColumns(
+  { chosenFormat, screenMetrics, indexName }: InspectorState,
+  width: number,
+  origins: EntryOrigins | undefined,
+): readonly Column[] {
   const position = indexName === 'index' ? [INDEX_COLUMN, TERM_COLUMN] : [{ ...INDEX_COLUMN, title: indexName }];
   if (width < 56) return position;
   if (chosenFormat === 'hex') return [OFFSET_COLUMN, ...position, SIZE_COLUMN];
+  if (origins !== undefined) {
+    const [time, author] = createOriginColumns(origins, width);
+    // The keys of Kubernetes are long, so the term gives way. A database does not show authors.
+    return indexName === 'index' ? [INDEX_COLUMN, time, author] : [...position, time];
+  }
   return screenMetrics.hasTimestamps ? [...position, TIME_COLUMN] : position;
 }
 
 const COLUMN_GAP = '  ';
+
+const AUTHOR_COLUMN_FRACTION = 0.16;
 
 /** The largest share of a wide list that keys are padded to. */
 const KEY_COLUMN_FRACTION = 0.32;
@@ -94,6 +127,7 @@ export function renderEntryList(
   state: InspectorState,
   log: RowLookup,
   contents: readonly RowContent[],
+  origins?: EntryOrigins,
 ): readonly Line[] {
   const { listRows: height, listColumns, isWide } = computeInspectorLayout(state);
   const visibleCount = Math.max(0, Math.min(height, log.rowCount - state.listTop));
@@ -101,7 +135,7 @@ export function renderEntryList(
     const row = log.getRow(state.listTop + i);
     return { number: state.listTop + i, row, content: contents.find((candidate) => isSameRow(candidate.row, row)) };
   });
-  const columns = chooseColumns(state, listColumns);
+  const columns = chooseColumns(state, listColumns, origins);
   const { extent } = log;
   const widths = columns.map((column) => {
     const texts = visibleRows.map(({ row, content }) => (row.type === 'entry' ? column.format(row, content) : ''));
@@ -109,9 +143,14 @@ export function renderEntryList(
     return Math.max(column.widthMin, column.title.length, ...[widestText, ...texts].map(({ length }) => length));
   });
   const heading = columns.map((column, i) => span(padCell(column.title, column, widths[i] ?? 0) + COLUMN_GAP, 'bold'));
+  // Nearly all keys of Kubernetes share their start, which only a search needs to show.
+  const omitsRoot = origins !== undefined && state.pattern?.includes('registry') !== true;
   const commands = highlightMatches(
     visibleRows.map(({ row, content }) =>
-      dropLeadingColumns(row.type === 'entry' ? renderPreview(row, content) : [], state.commandScrollColumns),
+      dropLeadingColumns(
+        row.type === 'entry' ? renderPreview(row, content, omitsRoot) : [],
+        state.commandScrollColumns,
+      ),
     ),
     state.pattern,
   );
@@ -169,10 +208,11 @@ function renderDamageCells(row: IndexedDamage, widths: readonly number[], column
   return [...cells, span(row.detail, style)];
 }
 
-function renderPreview(row: IndexedEntry, content: RowContent | undefined): readonly Span[] {
+function renderPreview(row: IndexedEntry, content: RowContent | undefined, omitsRoot: boolean): readonly Span[] {
   if (content === undefined) return [];
   if (content.type === 'changed') return [span('(this entry was replaced)', 'note')];
-  const { kind, preview } = content;
+  const { kind } = content;
+  const preview = omitsRoot ? content.preview.replace(/(?<=^\w+ ")\/registry\//, '…/') : content.preview;
   if (row.isOverwritten === true) return [span('overwritten: ', 'note'), span(preview || kind, 'dim')];
   if (kind === 'noop') return [span(preview || 'noop', 'term'), span(preview ? '' : ' (new leader)', 'dim')];
   if (kind === 'unknown') return [span('unknown ', 'note'), span(preview)];

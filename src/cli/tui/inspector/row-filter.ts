@@ -1,3 +1,4 @@
+import { isLeaseTraffic } from '../../../inspect/etcd/kubernetes/lease-traffic.ts';
 import type { RowIndex, RowLookup } from '../../../inspect/log/index/row-index.ts';
 import { FilteredLog } from '../../../inspect/tools/browse/filtered-log.ts';
 import { RaftError } from '../../../lib/errors.ts';
@@ -53,9 +54,14 @@ export class RowFilter {
       this.close();
       return { type: 'filter-changed', row: unfilteredRow };
     }
-    const { pattern, id } = filter;
+    const { pattern, hidesLeases, id } = filter;
     try {
-      const filteredRows = new FilteredLog(this.#allRows, pattern, unfilteredRow);
+      const filteredRows = new FilteredLog(
+        this.#allRows,
+        pattern,
+        unfilteredRow,
+        hidesLeases ? isLeaseTraffic : undefined,
+      );
       this.close();
       this.#activeFilter = { id, filteredRows, abortController: new AbortController(), isScanning: false };
     } catch (error) {

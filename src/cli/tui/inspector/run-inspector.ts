@@ -37,6 +37,8 @@ import { KvStateLoader } from './state-loader.ts';
 export interface InspectRequest extends IndexerOptions {
   readonly location: LogLocation;
   readonly name: string;
+  /** The flags with which another command reads the same files. */
+  readonly sourceFlags?: readonly string[];
   /** The machine whose state is shown. Default: the key-value store. */
   readonly machine?: MachineType | undefined;
   /** Whether to start at the end of the log and stay there as it grows. */
@@ -93,6 +95,7 @@ class Inspector {
     this.#effectLoader = new EntryEffectLoader(request.location, this.#indexer.rows, {
       areSecretsMasked,
       writerStatus,
+      logArguments: [request.name, ...(request.sourceFlags ?? [])],
       onUpdate: () => this.#redraw(),
     });
     this.#filter = new RowFilter(this.#indexer.rows, {
@@ -157,7 +160,7 @@ class Inspector {
       name,
       selectionLabel,
       kvState: this.#kvStateLoader.getKvState(unfilteredState),
-      entryEffect: this.#effectLoader.getEffect(unfilteredState, this.#screenContent.bytes),
+      ...this.#effectLoader.load(unfilteredState, this.#screenContent.bytes, this.#screenContent.rowContents),
     };
   }
 
@@ -167,9 +170,9 @@ class Inspector {
 
   /** Applies an event and starts the work that the new state calls for. Resolves when the result is on the screen. */
   async #handleEvent(event: InspectorEvent): Promise<void> {
-    const { copyRequestCount } = this.#state;
+    const { copyRequest } = this.#state;
     this.#reduce(event);
-    if (this.#state.copyRequestCount > copyRequestCount) this.#copySelectedRow();
+    if (this.#state.copyRequest !== copyRequest) this.#copySelectedRow();
     this.#syncFilter();
     if (this.#state.exitReason !== undefined) this.#screen.finish(this.#state.exitReason);
     this.#syncSearch();
@@ -191,7 +194,7 @@ class Inspector {
   #copySelectedRow(): void {
     const row = findRow(this.#filter.rows, this.#state.cursor);
     if (row === undefined) return;
-    readClipboardText(row, this.#state).then(
+    readClipboardText(row, this.#state, this.#collectData().entryEffect).then(
       (copied) => {
         if (copied !== undefined) copyToClipboard(copied.text);
         this.#dispatch({ type: 'message-shown', message: describeCopyResult(copied, this.#state.size.columns) });

@@ -9,9 +9,10 @@ import {
   readRowContents,
 } from '../../../inspect/log/index/row-content.ts';
 import type { RowLookup } from '../../../inspect/log/index/row-index.ts';
+import type { EntryOrigins } from '../../../inspect/tools/history/key-history-loader.ts';
 import { EXCERPT_BYTES_MAX } from '../../../lib/limits.ts';
 import type { EntryEffect } from './history-loader.ts';
-import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';
+import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 import { findRow, isSameRow } from './list-view.ts';
 import type { KvState } from './state-loader.ts';
 
@@ -30,12 +31,11 @@ export async function readScreenContent(
   log: RowLookup,
   last?: ScreenContent,
 ): Promise<ScreenContent> {
-  const { listRows, detailRows } = computeInspectorLayout(state);
+  const { listRows } = computeInspectorLayout(state);
   const visibleCount = Math.max(0, Math.min(listRows, log.rowCount - state.listTop));
   const rows = Array.from({ length: visibleCount }, (_, i) => log.getRow(state.listTop + i));
-  // A jump to a key's next or previous change reads the key from the selected entry, even without a detail pane.
-  const needsBytes = detailRows > 0 || hasPendingKeyChangeJump(state);
-  const selectedRow = needsBytes ? findRow(log, state.cursor) : undefined;
+  // The history is loaded for the key of the selected entry, even without a detail pane.
+  const selectedRow = findRow(log, state.cursor);
   const previewLength = ROW_PREVIEW_CHARACTERS_MAX + state.commandScrollColumns;
   const kept = (last?.previewLength === previewLength ? last.rowContents : []).filter(
     (content) =>
@@ -56,6 +56,8 @@ export interface InspectorData extends ScreenContent {
   readonly kvState: KvState | undefined;
   /** What the selected entry did to the key that it writes; undefined if that is not shown or not loaded yet. */
   readonly entryEffect: EntryEffect | undefined;
+  /** Set once the log has turned out to be one of Kubernetes. */
+  readonly origins?: EntryOrigins | undefined;
   /** The name of the log, for the title. */
   readonly name: string;
   /** A description of the command-line flags that select entries; undefined if there are none. */

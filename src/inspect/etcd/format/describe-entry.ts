@@ -5,7 +5,7 @@ import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignMember, ForeignPayload, RequestedChange } from '../../model/foreign-entry.ts';
-import { formatKubernetesValue, summarizeKubernetesValue } from '../kubernetes/describe-object.ts';
+import { summarizeKubernetesValue } from '../kubernetes/describe-object.ts';
 import { findResourcePrefix } from '../kubernetes/key-roots.ts';
 import {
   AlarmRequest,
@@ -233,9 +233,7 @@ function summarizePut(put: ProtoMessage): RequestSummary {
         get value() {
           return decodeUtf8(value);
         },
-        get text() {
-          return formatKubernetesValue(value);
-        },
+        bytes: value,
       },
     ],
   };

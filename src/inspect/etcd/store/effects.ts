@@ -165,10 +165,17 @@ function toForeignChange(
     describe: (mask = (value) => value) => {
       if (isUnknown) return { text: '', suffix: UNKNOWN_CHANGE_TEXT };
       const write = isGuarded ? findKubernetesWrite(key, oldValue, newValue) : undefined;
-      const description = `${describeChange(oldValue, newValue, mask)}${reasonSuffix}`;
       const isCreation = oldValue === null && newValue !== UNKNOWN_VALUE;
       const program = nameProgram(write?.writer, write?.after ?? undefined);
-      return { text: description, suffix: caveat, isCreation, program, kubernetesWrite: write };
+      return {
+        get text() {
+          return `${describeChange(oldValue, newValue, mask)}${reasonSuffix}`;
+        },
+        suffix: caveat,
+        isCreation,
+        program,
+        kubernetesWrite: write,
+      };
     },
   };
 }

@@ -30,7 +30,7 @@ export function openChangeReplay(
     gaps,
     batches: applyAllSources({ ...request, location, format, needsValue, gaps }),
     listItems: () => [],
-    createRecorder: (options) => new ForeignRecorder(format, options),
+    createRecorder: (options) => new ForeignRecorder(options),
   };
 }
 

@@ -8,7 +8,6 @@ import {
   formatAssumption,
   type TimeHint,
 } from '../../model/foreign-replay.ts';
-import type { ForeignFormat } from '../../model/log-format.ts';
 import type { ChangeRecorder, ChangeSink, KeyChange, RecorderOptions, ReplayedEntry } from '../replay/log-replay.ts';
 import { LogTimes } from './log-times.ts';
 
@@ -50,14 +49,12 @@ interface ChangeAttempt {
 /** Records the key changes in a foreign log, including rejected attempts. */
 export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEffect> {
   readonly mayReviseEarlierChanges = true;
-  readonly #format: ForeignFormat;
   readonly #options: RecorderOptions;
   readonly #times = new LogTimes();
   /** The keys that have ever held a secret. Their former values count as secrets too. */
   readonly #secretKeys = new Set<string>();
 
-  constructor(format: ForeignFormat, options: RecorderOptions) {
-    this.#format = format;
+  constructor(options: RecorderOptions) {
     this.#options = options;
   }
 
@@ -84,19 +81,22 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
     }
   }
 
+  estimateTime(index: bigint): TimeHint | undefined {
+    return this.#times.estimateTime(index);
+  }
+
   /** Builds a blame row. Its description and values are lazy getters, because they are slow to compute. */
   toKeyChange(
     { index, term, op, namespace, effect, change: stored, revision }: ChangeAttempt,
     key: string,
   ): ForeignKeyChange {
-    const { secrets, decrypt, decodesValues = false } = this.#options;
+    const { secrets, decrypt } = this.#options;
     const change = (decrypt && stored?.toDecrypted?.(decrypt)) ?? stored;
     const time = index === 0n ? effect.time : this.#times.estimateTime(index);
     const isSecret = change?.maskParts === undefined ? this.#secretKeys.has(key) : change.isSecret === true;
     const shouldMaskValues = secrets?.isMaskingOn === true && isSecret;
     const mask = (value: Uint8Array) => secrets?.maskParts(value, change?.maskParts) ?? value;
-    const decodeValue = (value: Uint8Array) =>
-      (decodesValues ? this.#format.formatValue?.(value) : undefined) ?? decodeUtf8(value);
+    const decodeValue = (value: Uint8Array) => this.#options.formatValue?.(value) ?? decodeUtf8(value);
     const { user = null, member = null, refusal = null } = effect;
     let description: ChangeDescription | undefined;
     const getDescription = () => {

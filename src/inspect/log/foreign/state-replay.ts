@@ -62,7 +62,7 @@ export async function openStateReplay(
     batches: applyUpToTarget(),
     listItems: () => replay.listItems(),
     listObjects: () => replay.listObjects?.() ?? [],
-    createRecorder: (options) => new ForeignRecorder(format, options),
+    createRecorder: (options) => new ForeignRecorder(options),
   };
 }
 

@@ -5,7 +5,7 @@ import { concatBytes, EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { EXCERPT_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
 import { decodeFrame, decodeFrameHeader, FRAME_HEADER_BYTES } from '../../../logfmt/frame.ts';
 import type { PayloadKind } from '../../../raft/model/entry.ts';
-import type { EntryContent } from '../../model/foreign-entry.ts';
+import type { EntryContent, RequestedChange } from '../../model/foreign-entry.ts';
 import { MemberHistory } from '../entry/members.ts';
 import { decodeEntryPayload, getPayloadKind, getPayloadTimeMs } from '../entry/payload.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
@@ -21,6 +21,8 @@ export interface EntryRowContent {
   readonly timeMs: number | undefined;
   readonly size: number;
   readonly preview: string;
+  /** The first change that a foreign entry requests. */
+  readonly change?: RequestedChange | undefined;
 }
 
 /** A row whose entry was replaced after the log was indexed. */
@@ -171,5 +173,6 @@ function buildRowContent(
     timeMs: getPayloadTimeMs(payload),
     size: entry.size,
     preview: members.describe(row.index, payload, previewCharactersMax),
+    change: payload.kind === 'foreign' ? payload.changes[0] : undefined,
   };
 }

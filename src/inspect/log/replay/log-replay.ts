@@ -137,8 +137,8 @@ export interface RecorderOptions {
   /** The policy for masking secrets. By default, values are shown unmasked. */
   readonly secrets?: SecretMasker | undefined;
   readonly decrypt?: Decrypt | undefined;
-  /** Whether to decode binary values, such as Kubernetes objects, so that people can compare them. */
-  readonly decodesValues?: boolean;
+  /** Formats the values that it recognizes, such as Kubernetes objects, so that people can compare them. */
+  readonly formatValue?: ((value: Uint8Array) => string | undefined) | undefined;
 }
 
 /** Builds the history of keys: `record` stores each change as an opaque `Item`, and `toKeyChange` formats an item. */
@@ -148,6 +148,8 @@ export interface ChangeRecorder<Item = unknown, Effect extends EntryEffect = Ent
   /** Adds the changes of an entry to `sink`. Call it for every entry, in order. */
   record(entry: ReplayedEntry<Effect>, sink: ChangeSink<Item>): void;
   toKeyChange(item: Item, key: string): KeyChange;
+  /** Estimates when a recorded entry of a foreign log was written. */
+  estimateTime?(index: bigint): TimeHint | undefined;
 }
 
 export type ChangeSink<Item> = Pick<ChangeWindow<Item>, 'add' | 'findLatest'>;
@@ -166,6 +168,8 @@ export interface KeyChange {
   /** The previous value; null if the key did not exist. */
   readonly before: string | null;
   readonly after: string | null;
+  /** The program that made the change, if a foreign log shows it. */
+  readonly program?: string | null;
   /** A description of the change in the foreign system's own terms. */
   readonly change?: string;
   /** The reason why the state machine rejected the write. Null or absent if the write took effect. */

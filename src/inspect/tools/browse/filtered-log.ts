@@ -1,7 +1,7 @@
 import { createNumberColumn, findPartitionPoint } from '../../log/index/columns.ts';
 import type { IndexedRow, RaftIndexMatch, RowExtent, RowIndex, RowLookup } from '../../log/index/row-index.ts';
 import { TimeLimitedPattern } from './pattern.ts';
-import { findMatchingRows, SEARCH_BATCH_ROWS } from './search.ts';
+import { findMatchingRows, type MatchOptions, SEARCH_BATCH_ROWS } from './search.ts';
 
 /** The result of one `FilteredLog.scan`. It takes effect only when it is passed to `FilteredLog.applyScan`. */
 export interface FilterScanResult {
@@ -25,6 +25,7 @@ export class FilteredLog implements RowLookup {
   readonly startPosition: number;
   readonly #fullLog: RowIndex;
   readonly #pattern: TimeLimitedPattern;
+  readonly #matchOptions: MatchOptions;
   /** The positions of the matches before and after `startPosition`, nearest first. */
   #matchesAbove = createNumberColumn();
   readonly #matchesBelow = createNumberColumn();
@@ -38,10 +39,12 @@ export class FilteredLog implements RowLookup {
   readonly #damagedPositions = new Set<number>();
   readonly #onTruncate = (rowCount: number) => this.#handleTruncation(rowCount);
 
-  /** Throws `usage` if `pattern` is invalid. */
-  constructor(log: RowIndex, pattern: string, start: number) {
+  /** A leading `!` negates `pattern`, as in less. Throws `usage` if it is invalid. */
+  constructor(log: RowIndex, pattern: string, start: number, isHidden?: MatchOptions['isHidden']) {
     this.#fullLog = log;
-    this.#pattern = new TimeLimitedPattern(pattern);
+    const isNegated = /^!./.test(pattern);
+    this.#pattern = new TimeLimitedPattern(isNegated ? pattern.slice(1) : pattern);
+    this.#matchOptions = { isNegated, isHidden };
     this.#scannedFrom = Math.min(start, log.rowCount);
     this.#scannedTo = this.#scannedFrom;
     this.#pendingScannedTo = this.#scannedFrom;
@@ -87,7 +90,7 @@ export class FilteredLog implements RowLookup {
 
   /** Returns the positions of the matching and the damaged rows in [`from`, `to`). */
   async #scanRange(from: number, to: number): Promise<readonly number[]> {
-    const matching = await findMatchingRows(this.#fullLog, this.#pattern, { from, to });
+    const matching = await findMatchingRows(this.#fullLog, this.#pattern, { from, to }, this.#matchOptions);
     if (!this.#fullLog.hasDamage(from, to)) return matching;
     const damaged = Array.from({ length: to - from }, (_, i) => from + i).filter((position) =>
       this.#isDamaged(position),

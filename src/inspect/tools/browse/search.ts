@@ -4,6 +4,7 @@ import { listSearchableTexts } from '../../log/entry/entry-summary.ts';
 import { decodeEntryPayload } from '../../log/entry/payload.ts';
 import { decodeRowEntry, readEntryExcerpts } from '../../log/index/row-content.ts';
 import type { RowLookup } from '../../log/index/row-index.ts';
+import type { EntryContent } from '../../model/foreign-entry.ts';
 import { TimeLimitedPattern } from './pattern.ts';
 
 export interface SearchRequest {
@@ -18,6 +19,13 @@ export interface SearchOptions {
   readonly signal: AbortSignal;
   /** Called after each batch with the row that the search has reached. */
   readonly onProgress?: (row: number) => void;
+}
+
+export interface MatchOptions {
+  /** Whether to select the entries that do not match. */
+  readonly isNegated?: boolean;
+  /** Excludes entries, whether or not they match. */
+  readonly isHidden?: ((entry: EntryContent) => boolean) | undefined;
 }
 
 export const SEARCH_BATCH_ROWS = 1_000;
@@ -50,6 +58,7 @@ export async function findMatchingRows(
   log: RowLookup,
   pattern: TimeLimitedPattern,
   { from, to }: { readonly from: number; readonly to: number },
+  { isNegated = false, isHidden }: MatchOptions = {},
 ): Promise<readonly number[]> {
   const rows = Array.from({ length: to - from }, (_, i) => log.getRow(from + i));
   const rowNumbers = new Map(rows.map((row, i) => [row, from + i]));
@@ -59,7 +68,7 @@ export async function findMatchingRows(
     // The entry may have been replaced since the log was indexed.
     const entry = decodeRowEntry(excerpt);
     const rowNumber = rowNumbers.get(excerpt.row);
-    if (entry === undefined || rowNumber === undefined) continue;
+    if (entry === undefined || rowNumber === undefined || isHidden?.(entry)) continue;
     entryRowNumbers.push(rowNumber);
     const payload = decodeEntryPayload(entry);
     // The list shows members by name, so a search must find the names.
@@ -71,5 +80,6 @@ export async function findMatchingRows(
     const names = hasMembers ? [log.members.describe(excerpt.row.index, payload, SEARCH_TEXT_CHARACTERS_MAX)] : [];
     textsPerEntry.push([...texts, ...names].map((text) => text.slice(0, SEARCH_TEXT_CHARACTERS_MAX)));
   }
-  return pattern.findMatchingItems(textsPerEntry, SEARCH_STEP_MS_MAX).flatMap((i) => entryRowNumbers[i] ?? []);
+  const matches = new Set(pattern.findMatchingItems(textsPerEntry, SEARCH_STEP_MS_MAX));
+  return entryRowNumbers.filter((_, i) => matches.has(i) !== isNegated);
 }

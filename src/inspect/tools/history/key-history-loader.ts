@@ -3,7 +3,14 @@ import { SecretMasker } from '../../log/entry/secrets.ts';
 import { TimeSlice } from '../../log/index/time-slice.ts';
 import type { WriterStatus } from '../../log/read-log.ts';
 import { ChangeWindow } from '../../log/replay/change-window.ts';
-import type { ChangeRecorder, ChangeSink, KeyChange, ReplaySource } from '../../log/replay/log-replay.ts';
+import type {
+  ChangeRecorder,
+  ChangeSink,
+  KeyChange,
+  RecorderOptions,
+  ReplaySource,
+} from '../../log/replay/log-replay.ts';
+import type { TimeHint } from '../../model/foreign-replay.ts';
 import { BackgroundRun, isPermanentLogError } from './background-run.ts';
 
 /** An entry, and one of the keys that its command writes. */
@@ -26,6 +33,15 @@ export interface KeyChangeContext {
   readonly isReading: boolean;
 }
 
+/** When an entry was written, and by which program, as far as that is known. */
+export interface EntryOrigin {
+  readonly time: TimeHint | undefined;
+  readonly program: string | undefined;
+}
+
+/** By log index. */
+export type EntryOrigins = ReadonlyMap<bigint, EntryOrigin | undefined>;
+
 export type KeyHistoryResult =
   | KeyChangeContext
   | { readonly type: 'reading' }
@@ -34,7 +50,7 @@ export type KeyHistoryResult =
 /** If the snapshot or database of a foreign log is larger than this, only the queried key is loaded from it. */
 const FULL_STATE_BYTES_MAX = 128 * 1024 * 1024;
 
-export interface KeyHistoryLoaderOptions {
+export interface KeyHistoryLoaderOptions extends Pick<RecorderOptions, 'formatValue'> {
   /** Whether a node is writing to the log. Default: `none`. */
   readonly writerStatus?: WriterStatus | undefined;
   readonly areSecretsMasked: boolean;
@@ -100,6 +116,11 @@ export class KeyHistoryLoader {
     return result;
   }
 
+  /** Uses only what has been read for `query`, so it may know nothing about a distant entry. */
+  findOrigin(target: KeyAtEntry): EntryOrigin | undefined {
+    return this.#pass?.findOrigin(target);
+  }
+
   /** Cancels the pending query, which pauses background reading. */
   cancelQuery(): void {
     this.#pendingQuery = undefined;
@@ -159,6 +180,8 @@ class LogPass {
   readonly #options: KeyHistoryLoaderOptions;
   readonly #window: ChangeWindow<unknown>;
   readonly #lastLogIndexAtStart: bigint;
+  /** The programs of the entries that were shown, because each redraw asks for all visible ones. */
+  readonly #programs = new Map<bigint, string | undefined>();
   #recorder: ChangeRecorder | undefined;
   #indexesAfterGaps: readonly bigint[] = [];
 
@@ -218,13 +241,23 @@ class LogPass {
     };
   }
 
+  findOrigin({ key, index }: KeyAtEntry): EntryOrigin | undefined {
+    if (index > this.lastReadIndex) return undefined;
+    if (!this.#programs.has(index)) {
+      const { change } = this.#window.findAdjacent(key, index);
+      const program = change === undefined ? undefined : this.#recorder?.toKeyChange(change, key).program;
+      this.#programs.set(index, program ?? undefined);
+    }
+    return { time: this.#recorder?.estimateTime?.(index), program: this.#programs.get(index) };
+  }
+
   /** Yields after each time slice. Throws `too-large` if there are too many keys, and may throw if `signal` aborts. */
   async *#read(signal: AbortSignal): AsyncGenerator<void, void> {
     const key = this.onlyKey;
-    const { writerStatus = 'none', areSecretsMasked } = this.#options;
+    const { writerStatus = 'none', areSecretsMasked, formatValue } = this.#options;
     const stateBytesMax = key === undefined ? FULL_STATE_BYTES_MAX : undefined;
     const replay = await this.#source.replay({ goal: 'changes', key, writerStatus, stateBytesMax, signal });
-    const recorder = replay.createRecorder({ secrets: new SecretMasker(areSecretsMasked), decodesValues: true });
+    const recorder = replay.createRecorder({ secrets: new SecretMasker(areSecretsMasked), formatValue });
     this.#recorder = recorder;
     this.#indexesAfterGaps = replay.gaps.indexesAfterGaps;
     const sink: ChangeSink<unknown> = {

@@ -61,10 +61,14 @@ async function onScreen(location: LogLocation, form: InspectorState['chosenForma
   const state = { ...createInspectorState({ rows: 30, columns: 140 }), chosenFormat: form, areSecretsMasked };
   const shown: string[] = [];
   let hasNews = () => {};
-  const stories = new EntryEffectLoader(location, log, { areSecretsMasked, onUpdate: () => hasNews() });
+  const stories = new EntryEffectLoader(location, log, {
+    areSecretsMasked,
+    logArguments: [],
+    onUpdate: () => hasNews(),
+  });
   for (let cursor = 0; cursor < log.rowCount; cursor++) {
     const { rowContents, bytes } = await readScreenContent({ ...state, cursor }, log);
-    const storyNow = () => stories.getEffect({ ...state, cursor }, bytes);
+    const storyNow = () => stories.load({ ...state, cursor }, bytes, rowContents).entryEffect;
     while (storyNow()?.history.type === 'reading') {
       await new Promise<void>((resolve) => {
         hasNews = resolve;
@@ -106,7 +110,9 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
     await indexer.update();
     const rows = Array.from({ length: indexer.rows.rowCount }, (_, row) => indexer.rows.getRow(row));
     const copied = await Promise.all(
-      rows.map((row) => readClipboardText(row, { areSecretsMasked: true, storeKeyPosition: 0 })),
+      rows.map((row) =>
+        readClipboardText(row, { areSecretsMasked: true, storeKeyPosition: 0, copyRequest: undefined }),
+      ),
     );
     expect(copied.some((each) => each !== undefined && each.text !== '')).toBe(true);
     expect(found(copied.map((each) => each?.text).join('\n'))).toEqual([]);

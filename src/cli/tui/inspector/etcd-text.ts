@@ -1,0 +1,45 @@
+// What the inspector shows and copies to recover data from etcd: objects as YAML, and the command that undoes a delete.
+
+import { formatKubernetesValue } from '../../../inspect/etcd/kubernetes/describe-object.ts';
+import { formatYamlDocument, quoteYamlString, toKubectlObject } from '../../../inspect/etcd/kubernetes/to-yaml.ts';
+import { isContainer, isTransientKey, parseObjectKey } from '../../../inspect/etcd/undelete/object-key.ts';
+import { formatResource } from '../../../inspect/etcd/undelete/stored-object.ts';
+import type { RequestedChange } from '../../../inspect/model/foreign-entry.ts';
+import type { KeyChangeContext } from '../../../inspect/tools/history/key-history-loader.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
+
+/** Formats a value as `kubectl get -o yaml` does, or an unknown kind field by field. Undefined if it is no object. */
+export function formatObject(value: Uint8Array): string | undefined {
+  const result = toKubectlObject(value);
+  if (result.object === undefined) return formatKubernetesValue(value);
+  const metadata = { ...Object(result.object.metadata), managedFields: undefined };
+  const comments = result.unknownFields.map((path) => `# Omits the unknown field ${quoteYamlString(path)}\n`);
+  return comments.join('') + formatYamlDocument({ ...result.object, metadata });
+}
+
+export function formatWrittenValue({ bytes, value }: RequestedChange): string {
+  return (bytes && formatObject(bytes)) ?? value;
+}
+
+/** Returns undefined if `raft log undelete` would not write the deleted key. */
+export function formatUndeleteCommand(
+  { key, change, next }: KeyChangeContext,
+  roots: readonly string[],
+  logArguments: readonly string[],
+): string | undefined {
+  // Such a key would be taken for a flag, or cannot be typed.
+  if (/^-|[\p{C}\ufffd]/u.test(key) || isTransientKey(key, roots)) return undefined;
+  const format = (...words: string[]) =>
+    `raft log undelete ${[...logArguments, ...words].map(quoteShellArg).join(' ')}`;
+  const object = parseObjectKey(key, roots);
+  if (object === undefined) return next === undefined ? format(key, '--output', 'restore.txn') : undefined;
+  return format(
+    `${formatResource(object)}/${object.name}`,
+    ...(object.namespace === undefined ? [] : ['-n', object.namespace]),
+    // An object that was created again may also have been deleted again.
+    ...(next !== undefined && change?.time ? ['--until', change.time] : []),
+    ...(object.resource === 'secrets' || isContainer(object) ? ['--secrets'] : []),
+    '--output',
+    `${object.name}.yaml`,
+  );
+}
