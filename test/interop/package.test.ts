@@ -1,14 +1,12 @@
 // scripts/check-package.ts also runs this file with each supported version of Node.
 
-import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { blocksOf, readDocument } from '../docs/markdown.ts';
 import { patient } from '../e2e/commands/runner.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
-
-const ROOT = join(import.meta.dirname, '../..');
+import { createUserProject } from './user-project.ts';
 
 const NAMES = '{ createClient, createServer, httpPeer, httpTransport }';
 /** Starts a server, and prints its response to a command. */
@@ -27,43 +25,9 @@ async function main() {
 void main();
 `;
 
-const directory = temporaryDirectory(afterAll);
-const project = join(directory, 'project');
-const run = execa({
-  cwd: project,
-  timeout: 110_000,
-  // The variables that `npm run` sets would point npm at the checkout.
-  extendEnv: false,
-  env: {
-    PATH: process.env.PATH ?? '',
-    HOME: directory,
-    npm_config_offline: 'true',
-    npm_config_update_notifier: 'false',
-  },
-});
+const { project, run, install, compile } = createUserProject(temporaryDirectory(afterAll));
 
-/**
- * Packs a copy without the scripts that clean and rebuild `dist`, which other tests are using. Some versions of npm
- * run `prepare` despite `--ignore-scripts`.
- */
-async function packCopy(): Promise<string> {
-  const copy = join(directory, 'copy');
-  const manifest: { name: string; version: string; files: string[]; scripts: object } = JSON.parse(
-    readFileSync(join(ROOT, 'package.json'), 'utf8'),
-  );
-  for (const path of manifest.files.filter((each) => !each.startsWith('!')))
-    cpSync(join(ROOT, path), join(copy, path), { recursive: true });
-  const scripts = { ...manifest.scripts, prepack: undefined, prepare: undefined };
-  writeFileSync(join(copy, 'package.json'), JSON.stringify({ ...manifest, scripts }));
-  await run('npm', ['pack'], { cwd: copy });
-  return join(copy, `${manifest.name}-${manifest.version}.tgz`);
-}
-
-beforeAll(async () => {
-  mkdirSync(project);
-  writeFileSync(join(project, 'package.json'), '{ "private": true }');
-  await run('npm', ['install', '--no-audit', '--no-fund', await packCopy()]);
-});
+beforeAll(install);
 
 it('installs no other package', () => {
   expect(readdirSync(join(project, 'node_modules')).filter((name) => !name.startsWith('.'))).toEqual(['raft-toolkit']);
@@ -80,9 +44,7 @@ it.each([
 
 it('runs a server from strict TypeScript', async () => {
   writeFileSync(join(project, 'typed.mts'), `import ${NAMES} from 'raft-toolkit';${PROGRAM}`);
-  const flags = ['--strict', '--module', 'nodenext', '--target', 'es2023', '--skipDefaultLibCheck'];
-  const types = ['--types', 'node', '--typeRoots', join(ROOT, 'node_modules/@types')];
-  await run(join(ROOT, 'node_modules/.bin/tsc'), [...flags, ...types, 'typed.mts']);
+  await compile('typed.mts');
 
   expect((await run(process.execPath, ['typed.mjs', 'typed-data'])).stdout).toBe('olleh');
 });
