@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { createUsageError, getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { INDEX_ZERO } from '../../raft/model/brands.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
-import { CommandSampler, TRIAL_COMMAND_COUNT } from '../../testing/check/command-sampler.ts';
+import { TRIAL_COMMAND_COUNT } from '../../testing/check/command-sampler.ts';
 import type { UserMachineModule } from '../../testing/sim/user-machine.ts';
 import { findExportedDefinition, importMachineFile } from '../flags/machine-flag.ts';
 
@@ -30,7 +30,7 @@ export async function loadMachineModule(file: string): Promise<LoadedMachineModu
   const exports = await importAnew();
   try {
     const module = await toUserModule(exports);
-    validateExports(module);
+    for (const version of [module, ...(module.earlier ?? [])]) validateExports(version);
     const machine = module.createMachine();
     return {
       file,
@@ -46,10 +46,7 @@ export async function loadMachineModule(file: string): Promise<LoadedMachineModu
 async function toUserModule(exports: Readonly<Record<string, unknown>>): Promise<UserMachineModule> {
   const exported = findExportedDefinition(exports);
   if (exported === undefined) return Object(exports);
-  const { toDefinedType } = await import('../../raft/create-machine.ts');
-  const { create, definition } = toDefinedType(exported);
-  const sampler = new CommandSampler(definition);
-  return { createMachine: create, command: (random) => sampler.draw(random), sampler };
+  return (await import('../../testing/sim/user-machine.ts')).toDefinedModule(exported);
 }
 
 function validateExports(module: UserMachineModule): void {

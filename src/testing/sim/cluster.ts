@@ -3,7 +3,7 @@ import { areBytesEqual, decodeUtf8, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError, toRaftError } from '../../lib/errors.ts';
 import { MACHINE_STATE_BYTES_MAX, SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limits.ts';
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng } from '../../lib/prng.ts';
-import type { BuiltInMachine } from '../../raft/built-in-machine.ts';
+import { type BuiltInMachine, COMMAND_SET } from '../../raft/built-in-machine.ts';
 import type { CoreLimits } from '../../raft/core/state.ts';
 import { SessionMachine } from '../../raft/machine/session-machine.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
@@ -272,8 +272,8 @@ export class SimCluster {
           setMembers: (members) => transport.setMembers(members),
           identify: async ({ url }) => {
             const target = requirePresent(this.#findNode(url), `a node at ${url}`);
-            // All simulated nodes support the same commands of a defined machine, so report this node's own.
-            return { ...buildIdentity(target, this.id), levelMax: target.release, commands: networkNode.commands };
+            const code = networkNode.commands && this.#options.createMachine(target.release, target)[COMMAND_SET]?.code;
+            return { ...buildIdentity(target, this.id), levelMax: target.release, ...code };
           },
           askUptime: async (id) => {
             const targetServer = this.#findNode(transport.findMemberUrl(id) ?? undefined)?.server;

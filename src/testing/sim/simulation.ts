@@ -5,12 +5,9 @@
 import { createHash } from 'node:crypto';
 import { requirePresent } from '../../lib/assert.ts';
 import { createUsageError, toRaftError } from '../../lib/errors.ts';
-import { WATCH_IDLE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sum } from '../../lib/math.ts';
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng, pickRandom } from '../../lib/prng.ts';
 import { NO_MORE_FAULTS } from '../../operate/recording/with-faults.ts';
-import { logIndex } from '../../raft/model/brands.ts';
-import type { WatchNews } from '../../raft/service.ts';
 import type { CommandCounts } from '../check/command-sampler.ts';
 import { History } from '../check/history.ts';
 import { checkLinearizability } from '../check/linearizability.ts';
@@ -23,11 +20,10 @@ import {
   needsRecovery,
 } from './checks/liveness.ts';
 import { SafetyChecks } from './checks/safety.ts';
-import type { ModelChange, StoreModel } from './checks/store-model.ts';
-import type { ReportViolation } from './checks/term-check.ts';
 import { SimCoordinator } from './clients/coordinator.ts';
 import { EdgeCaseClient } from './clients/edge-case-client.ts';
 import { SimOperator } from './clients/operator.ts';
+import { SimWatcher } from './clients/watcher.ts';
 import { SimClient } from './clients/workload.ts';
 import { SimCluster } from './cluster.ts';
 import { CRITICAL_MOMENTS, MomentDetector } from './faults/critical-moments.ts';
@@ -35,17 +31,18 @@ import { captureDisaster, checkDisasterRecovery, type Disaster, type DisasterOut
 import { FaultInjector } from './faults/fault-injector.ts';
 import { ALL_FAULTS, type FaultKind } from './faults/fault-kinds.ts';
 import { type PlannedFault, planFaults } from './faults/fault-plan.ts';
-import { createReleaseChooser, createReleaseMachine, NEXT_RELEASE } from './faults/releases.ts';
-import type { SimNode } from './node.ts';
+import { createReleaseChooser, createReleaseMachine, NEXT_RELEASE, OLD_RELEASE } from './faults/releases.ts';
+import { getNodeStatus, type SimNode } from './node.ts';
 import { generateRunConfig, type SimRunConfig } from './run-config.ts';
 import {
   captureState,
+  chooseOldVersion,
   createUserMachine,
   generateUserCommand,
   generateUserQuery,
   type UserMachineModule,
 } from './user-machine.ts';
-import { classifyFailure, createNodeChooser, sendToNode } from './world/client-requests.ts';
+import { createNodeChooser } from './world/client-requests.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -119,13 +116,6 @@ export const SIM_POLL_INTERVAL_MS = 100;
 /** The deadline for each liveness requirement after the faults stop, in simulated time. */
 const RECOVERY_MS_MAX = 60_000;
 
-interface SimWatcherOptions {
-  readonly cluster: SimCluster;
-  readonly model: Pick<StoreModel, 'changes'>;
-  readonly prng: Prng;
-  readonly fail: ReportViolation;
-}
-
 /** Runs a simulated cluster of production servers through the faults of a seed, and checks its guarantees. */
 export async function simulate(options: SimulationOptions): Promise<SimulationReport> {
   return new Simulation(options, await options.loadMachine?.()).run();
@@ -143,6 +133,8 @@ class Simulation implements LivenessContext {
   readonly #history = new History();
   readonly #clients: readonly SimClient[];
   readonly #lockWorkload: LockWorkload;
+  /** The version of the user's machine that the old release runs, if this seed upgrades it. */
+  readonly #oldMachine: UserMachineModule | undefined;
   readonly #transcript: string[] = [];
   readonly #injectedFaults: { readonly atMs: number; readonly description: string }[] = [];
   readonly #hash = createHash('sha256');
@@ -156,7 +148,9 @@ class Simulation implements LivenessContext {
     const { seed } = options;
     const config = generateRunConfig(seed, options.nodes);
     this.#options = options;
+    const oldMachine = machine && chooseOldVersion(machine, seed);
     this.#machine = machine;
+    this.#oldMachine = oldMachine;
     this.#config = config;
     this.#checks = new SafetyChecks(this.#failSafety, /* isKvStore */ machine === undefined);
     const cluster: SimCluster = new SimCluster({
@@ -166,7 +160,12 @@ class Simulation implements LivenessContext {
       createMachine: (release, node) =>
         machine === undefined
           ? createReleaseMachine(release, config.watchHistoryLimits)
-          : createUserMachine(machine, cluster.createNodeClock(node), `${seed} ${node.id} ${node.generation}`),
+          : createUserMachine(
+              release === OLD_RELEASE ? (oldMachine ?? machine) : machine,
+              cluster.createNodeClock(node),
+              `${seed} ${node.id} ${node.generation}`,
+              (detail) => this.#failSafety('upgrades', detail),
+            ),
       createTaps: (node) => [
         ...this.#checks.getTaps(node),
         this.#momentDetector.createTap(node),
@@ -191,7 +190,9 @@ class Simulation implements LivenessContext {
       load,
       history: this.#history,
       checks: this.#checks,
-      command: machine && ((prng: Prng) => generateUserCommand(machine, prng)),
+      command:
+        machine &&
+        ((prng: Prng) => generateUserCommand(oldMachine && nextChance(prng, 0.5) ? oldMachine : machine, prng)),
       query: machine && ((prng: Prng) => generateUserQuery(machine, prng)),
     };
     const edgeCaseClient = new EdgeCaseClient({
@@ -279,7 +280,7 @@ class Simulation implements LivenessContext {
   #start(): readonly PlannedFault[] {
     const { seed, durationMs, faults } = this.#options;
     const hasUpgrades = this.#config.hasUpgrades && this.#machine === undefined;
-    const plan = planFaults(seed, durationMs, hasUpgrades);
+    const plan = planFaults(seed, durationMs, hasUpgrades || this.#oldMachine !== undefined);
     const unknownFault = faults?.find((number) => number > plan.length);
     if (unknownFault !== undefined)
       throw createUsageError(`Seed ${seed} has ${plan.length} faults, so there is no fault ${unknownFault}.`);
@@ -288,7 +289,7 @@ class Simulation implements LivenessContext {
         this.cluster.clock.after(fault.atMs, () => this.#scheduleFault(fault));
     const chooseRelease = hasUpgrades ? createReleaseChooser(this.#derivePrng('releases')) : () => NEXT_RELEASE;
     for (const [i, node] of this.cluster.nodes.entries()) {
-      node.release = chooseRelease();
+      node.release = this.#oldMachine === undefined ? chooseRelease() : OLD_RELEASE;
       node.hasOldDataLossRules = hasUpgrades && nextChance(this.#derivePrng(`rules of ${node.id}`), 0.5);
       node.timing = requirePresent(this.#config.timings[i], 'the timing of a node');
       // Start far from zero, so that a clock that jumps back never goes before 1970.
@@ -403,8 +404,18 @@ class Simulation implements LivenessContext {
     }
     await this.#requireProgress('recovery', 'the cluster has recovered', isRecovered);
     this.cluster.avoidedNodes = [];
-    if (this.operator.activeNodes.some(({ release }) => release === NEXT_RELEASE))
+    if (this.#oldMachine !== undefined) await this.#checkMigration();
+    else if (this.operator.activeNodes.some(({ release }) => release === NEXT_RELEASE))
       await this.#requireProgress('progress', 'the upgrade is finished', () => this.operator.advanceUpgrade());
+  }
+
+  /** Finishes the upgrade of the user's machine on all members, and lets the new commands meet the migrated state. */
+  async #checkMigration(): Promise<void> {
+    const { operator, cluster } = this;
+    const hasMigrated = (node: SimNode) => getNodeStatus(node)?.machineVersion === this.#machine?.version;
+    const isFinished = () => operator.advanceUpgrade() && operator.activeNodes.every(hasMigrated);
+    await this.#requireProgress('progress', 'the upgrade is finished', isFinished);
+    await this.#runUntil(cluster.clock.nowMs() + this.#options.durationMs / 4, () => false);
   }
 
   /** Restarts the leader while all disks or all processes stay slow, and checks that a new command is applied. */
@@ -511,73 +522,5 @@ class Simulation implements LivenessContext {
 
   #derivePrng(purpose: string): Prng {
     return createPrng(`${purpose} ${this.#options.seed}`);
-  }
-}
-
-/** Watches keys, moving from node to node. It must get each change once and in order, or the error `compacted`. */
-class SimWatcher {
-  readonly #options: SimWatcherOptions;
-  readonly #prefix: string;
-  /** The index through which changes were received. Undefined after `compacted`: the next watch starts at the end. */
-  #seenThroughIndex: number | undefined = 0;
-
-  constructor(options: SimWatcherOptions) {
-    this.#options = options;
-    this.#prefix = pickRandom(options.prng, ['', '', 'key/', 'brief/']);
-  }
-
-  async run(stopSignal: AbortSignal): Promise<void> {
-    const { cluster, prng } = this.#options;
-    while (!stopSignal.aborted) {
-      await this.#watchRandomNode(stopSignal).catch((error: unknown) => {
-        if (toRaftError(error).code === 'compacted') this.#seenThroughIndex = undefined;
-        // Called only because it rethrows an error that no injected fault explains.
-        else classifyFailure(error);
-      });
-      await cluster.clock.sleep(nextInteger(prng, 1, 200));
-    }
-  }
-
-  async #watchRandomNode(stopSignal: AbortSignal): Promise<void> {
-    const { cluster, prng, model, fail } = this.#options;
-    const node = pickRandom(prng, cluster.nodes);
-    const lastIndexAtStart = model.changes.at(-1)?.index ?? 0;
-    const from = this.#seenThroughIndex === undefined ? {} : { from: logIndex(this.#seenThroughIndex + 1) };
-    const selector = { type: 'prefix', prefix: this.#prefix } as const;
-    const watch = await sendToNode(cluster, node, WATCH_IDLE_TIMEOUT_MS, (server) =>
-      // With `together`, the watch also reports entries that change several keys, instead of failing at them.
-      server.watch(selector, { ...from, together: true }),
-    );
-    try {
-      for (let pagesLeft = nextInteger(prng, 1, 15); pagesLeft > 0 && !stopSignal.aborted; pagesLeft--) {
-        const update = await sendToNode(cluster, node, WATCH_IDLE_TIMEOUT_MS, () => watch.next());
-        if (update === undefined) return;
-        const [firstChange] = update.changes;
-        if (this.#seenThroughIndex === undefined && firstChange !== undefined && firstChange.index <= lastIndexAtStart)
-          fail('watches', `a new watch reports the old entry ${firstChange.index}`);
-        this.#seenThroughIndex ??= firstChange && firstChange.index - 1;
-        this.#compareWithModel(update);
-        await cluster.clock.sleep(nextInteger(prng, 0, 300));
-      }
-    } finally {
-      watch.close();
-    }
-  }
-
-  #compareWithModel({ changes, index }: WatchNews): void {
-    const seenThrough = this.#seenThroughIndex;
-    if (seenThrough === undefined) return;
-    const allChanges = this.#options.model.changes;
-    const expected = allChanges
-      .slice(allChanges.findLastIndex((change) => change.index <= seenThrough) + 1)
-      .filter((change) => change.index <= index && change.key.startsWith(this.#prefix));
-    const formatChanges = (list: readonly ModelChange[]) =>
-      list.map((each) => `${each.index} ${each.key}=${each.value}`).join(', ');
-    if (formatChanges(changes) !== formatChanges(expected))
-      this.#options.fail(
-        'watches',
-        `after index ${seenThrough}, a watch reports [${formatChanges(changes)}], not [${formatChanges(expected)}]`,
-      );
-    this.#seenThroughIndex = Math.max(seenThrough, index);
   }
 }

@@ -1,8 +1,12 @@
 import { toBytes } from '../../lib/bytes.ts';
+import { getErrorMessage } from '../../lib/errors.ts';
 import { createPrng, nextInteger, nextUint32, type Prng } from '../../lib/prng.ts';
+import { toDefinedType } from '../../raft/create-machine.ts';
+import { DefinedMachine } from '../../raft/defined/defined-machine.ts';
+import { getVersion } from '../../raft/defined/definition.ts';
 import type { Clock } from '../../raft/ports.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
-import type { CommandSampler } from '../check/command-sampler.ts';
+import { CommandSampler } from '../check/command-sampler.ts';
 
 /** The maximum clock skew of a process. Real processes never start in the same millisecond or agree on the time. */
 const SKEW_MS_MAX = 1_000;
@@ -18,6 +22,29 @@ export interface UserMachineModule {
   command(random: () => number): Uint8Array | string;
   /** Set if the module exports a defined machine instead of the two functions. It then generates the commands. */
   readonly sampler?: CommandSampler;
+  readonly version?: number;
+  /** The earlier versions of a defined machine, newest first. */
+  readonly earlier?: readonly UserMachineModule[];
+}
+
+/** Throws `usage` if the definition is invalid. */
+export function toDefinedModule(exported: unknown): Required<UserMachineModule> {
+  const { create, definition } = toDefinedType(exported);
+  const sampler = new CommandSampler(definition);
+  const previous = definition.previous && toDefinedModule(definition.previous);
+  const earlier = previous === undefined ? [] : [previous, ...previous.earlier];
+  return {
+    createMachine: create,
+    command: (random) => sampler.draw(random),
+    sampler,
+    version: getVersion(definition),
+    earlier,
+  };
+}
+
+/** Odd seeds take turns to start at each earlier version, and upgrade from there. Even seeds run only the newest. */
+export function chooseOldVersion({ earlier = [] }: UserMachineModule, seed: number): UserMachineModule | undefined {
+  return seed % 2 === 1 ? earlier[Math.floor(seed / 2) % earlier.length] : undefined;
 }
 
 export function generateUserCommand(userModule: UserMachineModule, prng: Prng): Uint8Array {
@@ -32,7 +59,12 @@ export function generateUserQuery({ sampler }: UserMachineModule, prng: Prng): U
  * Creates the user's state machine for one process. In its code, `Date` reads the node's simulated clock and
  * `Math.random` is seeded. Both differ between nodes, as in production, yet each seed is reproducible.
  */
-export function createUserMachine(userModule: UserMachineModule, clock: Clock, seed: string): StateMachine {
+export function createUserMachine(
+  userModule: UserMachineModule,
+  clock: Clock,
+  seed: string,
+  onFailedMigration: (detail: string) => void,
+): StateMachine {
   const prng = createPrng(seed);
   const skewMs = nextInteger(prng, 0, SKEW_MS_MAX);
   const withSimulatedGlobals = createGlobalsOverride(() => clock.wallMs() + skewMs, createRandomFunction(prng));
@@ -45,6 +77,17 @@ export function createUserMachine(userModule: UserMachineModule, clock: Clock, s
   if (userModule.sampler !== undefined) machine.query = withSimulatedGlobals(machine.query.bind(machine));
   if (machine.snapshot !== undefined) machine.snapshot = withSimulatedGlobals(machine.snapshot.bind(machine));
   if (machine.restore !== undefined) machine.restore = withSimulatedGlobals(machine.restore.bind(machine));
+  if (machine instanceof DefinedMachine) {
+    const tryMigration = withSimulatedGlobals(machine.tryMigration.bind(machine));
+    machine.tryMigration = () => {
+      try {
+        tryMigration();
+      } catch (error) {
+        onFailedMigration(getErrorMessage(error));
+        throw error;
+      }
+    };
+  }
   return machine;
 }
 

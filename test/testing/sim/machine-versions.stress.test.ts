@@ -6,6 +6,8 @@ import { decodeResponse } from '../../../src/raft/defined/protocol.ts';
 import { decodeSessionId, type SessionPlace } from '../../../src/raft/model/session-command.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { getNodeStatus, type SimNode } from '../../../src/testing/sim/node.ts';
+import { simulate } from '../../../src/testing/sim/simulation.ts';
+import { toDefinedModule } from '../../../src/testing/sim/user-machine.ts';
 import { seatsV1, seatsV2, seatsV3 } from '../../support/seats.ts';
 import { outcomeOf, serverOf } from '../../support/sim-scenario.ts';
 
@@ -191,5 +193,21 @@ describe('an upgrade', () => {
     const follower = getFollower();
     await deploy(seatsV1, [follower]);
     expect(follower.failure).toMatchObject({ code: 'configuration' });
+  });
+});
+
+describe('a simulation', () => {
+  const run = (definition: object) =>
+    simulate({ seed: 1, nodes: 3, durationMs: 3_000, loadMachine: async () => toDefinedModule(definition) });
+
+  it('passes a correct migration', async () => {
+    expect((await run(seatsV2)).violation).toBeUndefined();
+  });
+
+  it.each([
+    [/seats:version 2.* has a different state/, (old: object) => ({ ...old, credit: Math.random() })],
+    [/Could not migrate .* must return/, () => {}],
+  ])('reports %s', async (detail, migrate) => {
+    expect((await run({ ...seatsV2, migrate })).violation?.detail).toMatch(detail);
   });
 });

@@ -109,7 +109,13 @@ export class SimOperator {
     this.#nextRequestAtMs = nowMs + CHANGE_RETRY_DELAY_MS;
     leader.server
       ?.changeConfiguration(request)
-      .catch((error: unknown) => toRaftError(error).code === 'unexpected' && onUnexpectedError(error))
+      .catch((error: unknown) => {
+        const { code } = toRaftError(error);
+        if (code === 'unexpected') onUnexpectedError(error);
+        // A cluster can start at a new version of a user's machine before its level rises.
+        if (code !== 'unsupported' || status.machineVersion === undefined) return;
+        for (const node of this.#joiningNodes) if (node.release !== NEXT_RELEASE) this.#upgrade(node);
+      })
       .finally(() => {
         if (this.targetMemberships[0] === target) this.#nextRequestAtMs = 0;
       });
