@@ -243,6 +243,8 @@ export class SimCluster {
     const filter = new HelloFilter(runId, node.hasOldDataLossRules, getTaps);
     server.connect({
       open: async (networkNode) => {
+        // A killed process keeps running, and gets here if it ignores a disk error. It must not take its successor's place.
+        if (node.generation !== generation) throw new Error('The process was killed while it started.');
         const { timeouts } = networkNode;
         const wire = filter.wrapWire(new StreamWire({ dial: this.#streams.createDialer(address), clock, timeouts }));
         const transport = new PeerTransport({
