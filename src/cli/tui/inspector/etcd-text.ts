@@ -1,6 +1,7 @@
 // What the inspector shows and copies to recover data from etcd: objects as YAML, and the command that undoes a delete.
 
 import { formatKubernetesValue } from '../../../inspect/etcd/kubernetes/describe-object.ts';
+import { USUAL_ROOTS } from '../../../inspect/etcd/kubernetes/key-roots.ts';
 import { formatYamlDocument, quoteYamlString, toKubectlObject } from '../../../inspect/etcd/kubernetes/to-yaml.ts';
 import { isContainer, isTransientKey, parseObjectKey } from '../../../inspect/etcd/undelete/object-key.ts';
 import { formatResource } from '../../../inspect/etcd/undelete/stored-object.ts';
@@ -38,6 +39,7 @@ export function formatUndeleteCommand(
     ...(object.namespace === undefined ? [] : ['-n', object.namespace]),
     // An object that was created again may also have been deleted again.
     ...(next !== undefined && change?.time ? ['--until', change.time] : []),
+    ...(USUAL_ROOTS.includes(object.root) ? [] : ['--etcd-prefix', object.root]),
     ...(object.resource === 'secrets' || isContainer(object) ? ['--secrets'] : []),
     '--output',
     `${object.name}.yaml`,

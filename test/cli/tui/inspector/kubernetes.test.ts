@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
+import { formatUndeleteCommand } from '../../../../src/cli/tui/inspector/etcd-text.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { Inspected } from '../inspected.ts';
@@ -42,6 +43,29 @@ it('shows the undelete command, but not for a put, a rejected delete or an Event
     await inspector.press(keys);
     expect(inspector.frame).not.toContain('undelete');
   }
+});
+
+it('limits the command to this deletion if the object was created again', () => {
+  const change = {
+    index: '1',
+    term: '1',
+    time: '2026-12-25T20:36:36.000Z',
+    op: 'delete',
+    caller: null,
+    before: null,
+    after: null,
+  };
+  const history = {
+    type: 'changes',
+    key: '/tenant/example.com/widgets/shop/w',
+    change,
+    previous: undefined,
+    next: change,
+    isReading: false,
+  } as const;
+  expect(formatUndeleteCommand(history, ['/tenant'], ['data'])).toContain(
+    `widgets.example.com/w -n shop --until ${change.time} --etcd-prefix /tenant`,
+  );
 });
 
 it('keeps a deleted Secret masked, and asks undelete for it', async () => {
