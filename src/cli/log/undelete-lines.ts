@@ -77,7 +77,10 @@ const rankName = ({ object }: Deletion) => Number(object?.resource === 'pods' ||
 
 function describeEncryptionKeys(deletions: readonly Deletion[]): string {
   const labels = new Set(deletions.map((each) => findEncryptionKey(getStoredValue(each))?.label));
-  return `They need the ${[...labels].join(' and the ')}.`;
+  const caveat = deletions.some(({ freePage }) => freePage)
+    ? ' A value from a free page may be too damaged to decrypt.'
+    : '';
+  return `They need the ${[...labels].join(' and the ')}.${caveat}`;
 }
 
 export function renderPlan(

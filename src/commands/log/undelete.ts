@@ -140,9 +140,13 @@ cluster is modified.`;
         suggestions: keys.length === 0 ? [NAME_ADVICE, ...HISTORY_ADVICE] : [...advice, ...HISTORY_ADVICE],
       });
     }
-    if (output === undefined || selected.length === 0) return await this.#printList(log, history, selected, request);
+    if (output === undefined || selected.length === 0) {
+      await this.#printList(log, history, selected, request);
+      return keyring?.throwIfEncrypted(listNeedingKeys(selected, /* includesSecrets */ true));
+    }
     const plan = planUndelete(history, selected, { ...request, output });
-    keyring?.throwIfEncrypted(listNeedingKeys(plan, flags.secrets));
+    const wanted = [...plan.written, ...(plan.remarks.get('encrypted') ?? [])];
+    keyring?.throwIfEncrypted(listNeedingKeys(wanted, flags.secrets));
     await writeFiles(plan);
     reviewSelection({ plan, history, request });
     const alternatives = formatAlternatives(plan, { log, flags });

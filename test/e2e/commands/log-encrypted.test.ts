@@ -44,6 +44,10 @@ it('undelete fails for a wrong key only if a selected value needs it', async () 
     file: undefined,
   });
   expect((await undelete('--namespace', 'shop', ...keys)).file).toContain('turquoise');
+  expect(await raft(['log', 'undelete', BACKUP, ...keys])).toMatchObject({
+    code: 78,
+    stdout: expect.stringContaining('namespace shop'),
+  });
 });
 
 it('undelete offers decryption, and keeps the ciphertext for etcdctl', async () => {

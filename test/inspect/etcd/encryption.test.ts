@@ -8,6 +8,8 @@ import { parse } from 'yaml';
 import { readEncryptionConfig } from '../../../src/inspect/etcd/encryption/read-config.ts';
 import { findKubernetesKind } from '../../../src/inspect/etcd/kubernetes/describe-object.ts';
 import { locateRevisions } from '../../../src/inspect/etcd/system.ts';
+import type { Deletion } from '../../../src/inspect/etcd/undelete/deletions.ts';
+import { listNeedingKeys } from '../../../src/inspect/etcd/undelete/plan.ts';
 import { createLogSource } from '../../../src/inspect/log/create-source.ts';
 import { readKeyHistory } from '../../../src/inspect/tools/history/blame.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
@@ -70,6 +72,13 @@ it('does not trust an aescbc key for its valid padding', async () => {
   const value = Buffer.concat([Buffer.from('k8s:enc:aescbc:v1:a:'), iv, cipher.update('{noise'), cipher.final()]);
   const keyring = await load(formatConfig(`{ aescbc: { keys: [{ name: a, secret: ${OTHER_SECRET} }] } }`));
   expect(keyring.decrypt('/key', value)).toBe(value);
+});
+
+it('does not blame a key that works for a damaged value from a free page', () => {
+  const ciphertext: Uint8Array = Buffer.from('k8s:enc:aesgcm:v1:new:data');
+  const damaged = { value: ciphertext, freePage: 'unconfirmed' } as Deletion;
+  expect(listNeedingKeys([damaged], true)).toEqual([damaged]);
+  expect(listNeedingKeys([damaged, { ciphertext } as Deletion], true)).toEqual([]);
 });
 
 it('says that no file can decrypt a value of a KMS', async () => {

@@ -106,12 +106,15 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
   return plan;
 }
 
-/** Lists the deletions that the user wants written, and whose keys an EncryptionConfiguration should have. */
-export function listNeedingKeys({ written, remarks }: UndeletePlan, includesSecrets: boolean): readonly Deletion[] {
-  return [...written, ...(remarks.get('encrypted') ?? [])].filter(
-    ({ object, value }) =>
-      value && !findEncryptionKey(value)?.isInKms && (includesSecrets || object?.resource !== 'secrets'),
-  );
+/** Lists the deletions whose keys an EncryptionConfiguration should have. */
+export function listNeedingKeys(deletions: readonly Deletion[], includesSecrets: boolean): readonly Deletion[] {
+  const workingKeys = new Set(deletions.map(({ ciphertext }) => findEncryptionKey(ciphertext)?.label));
+  return deletions.filter(({ object, value, freePage }) => {
+    const needed = findEncryptionKey(value);
+    if (needed === undefined || needed.isInKms) return false;
+    const isOverwritten = freePage !== undefined && workingKeys.has(needed.label);
+    return !isOverwritten && (includesSecrets || object?.resource !== 'secrets');
+  });
 }
 
 export function addRemark({ remarks }: UndeletePlan, code: Remark, deletion: Deletion): void {
