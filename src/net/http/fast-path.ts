@@ -63,7 +63,8 @@ export class FastPath {
   }
 
   add(socket: Socket): void {
-    if (!this.#options.isEnabled) {
+    // Bun's server answers every request by itself. With the fast path, each would be executed and answered twice.
+    if (!this.#options.isEnabled || process.versions.bun !== undefined) {
       this.#serveWithNodeHttp(socket);
       return;
     }
