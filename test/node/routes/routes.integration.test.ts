@@ -264,7 +264,7 @@ describe('the paths of users', () => {
       arrived = resolve;
     });
     const url = await start({
-      readIndex: async (options) => {
+      snapshot: async (options) => {
         gone = new Promise((resolve) => options?.signal?.addEventListener('abort', resolve));
         arrived();
         await gone;
@@ -272,7 +272,7 @@ describe('the paths of users', () => {
       },
     });
     const client = new RawClient(Number(new URL(url).port));
-    client.send('POST /raft/readindex HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n');
+    client.send('GET /raft/snapshot HTTP/1.1\r\nHost: a\r\n\r\n');
     await arrival;
     client.reset();
     await gone;
