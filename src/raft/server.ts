@@ -295,7 +295,16 @@ export class Server implements RaftService {
     const determinism =
       commandSet &&
       stored &&
-      new DeterminismCheck({ store: openedStore.hashes, stored, startIndex, commandSet, stateHashes, clock, logger });
+      new DeterminismCheck({
+        store: openedStore.hashes,
+        stored,
+        startIndex,
+        snapshotBytes: snapshot?.bytes ?? 0,
+        commandSet,
+        stateHashes,
+        clock,
+        logger,
+      });
     const connection = await network.open({
       self,
       name: this.#options.name,

@@ -6,8 +6,9 @@ import type { UnsavableState } from '../../stats.ts';
 import type { EntryPosition } from './replay-check.ts';
 
 const PERIOD_MS_MIN = 2_048;
-/** The hashing budget, in values: applying pauses for about 1% of the time. */
+/** The hashing budget, in values: applying pauses for a few percent of the time at most. */
 const COST_PER_MS = 32;
+const SNAPSHOT_BYTES_PER_COST = 8;
 
 /** See `Applier.readInSteps`. */
 export interface StateReader {
@@ -17,6 +18,8 @@ export interface StateReader {
 export interface StateHasherDeps {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** The size of the snapshot from which the node starts, so that hashing a large state does not delay the start. */
+  readonly snapshotBytes: number;
   readonly commandSet: Pick<CommandSet, 'enabled' | 'hashValues'>;
 }
 
@@ -27,18 +30,19 @@ export interface StateHasherDeps {
 export class StateHasher {
   readonly #deps: StateHasherDeps;
   readonly #onHashed: (entry: EntryPosition, hash: number | undefined) => void;
-  /** A power of two, so that nodes with different periods still have entries in common. */
-  #periodMs = PERIOD_MS_MIN;
+  #periodMs: number;
   #entryTimeMs = 0;
   #hashedIndex = 0;
   #periodHashAtMs: number;
-  #idleHashAtMs = Number.NEGATIVE_INFINITY;
+  #idleHashAtMs: number;
   #unsavable: UnsavableState | undefined;
 
   constructor(deps: StateHasherDeps, onHashed: (entry: EntryPosition, hash: number | undefined) => void) {
     this.#deps = deps;
     this.#onHashed = onHashed;
     this.#periodHashAtMs = deps.clock.nowMs();
+    this.#idleHashAtMs = deps.clock.nowMs();
+    this.#periodMs = computePeriodMs(deps.snapshotBytes / SNAPSHOT_BYTES_PER_COST);
   }
 
   get unsavable(): UnsavableState | undefined {
@@ -82,7 +86,12 @@ export class StateHasher {
         this.#deps.logger.warn(`The state after entry ${index} cannot be saved: ${message}`);
       this.#unsavable = { index, reason: message };
     }
-    this.#periodMs = Math.max(PERIOD_MS_MIN, 2 ** Math.ceil(Math.log2(cost / COST_PER_MS)));
+    this.#periodMs = computePeriodMs(cost);
     this.#onHashed(entry, hash);
   }
+}
+
+/** Returns a power of two, so that nodes with different periods still have entries in common. */
+function computePeriodMs(cost: number): number {
+  return Math.max(PERIOD_MS_MIN, 2 ** Math.ceil(Math.log2(cost / COST_PER_MS)));
 }
