@@ -121,6 +121,11 @@ describe('a defined machine', () => {
     const upgraded = await stopAfterTest(startNode({ machine: queueWithClear, ...getOptions(0) }));
     await eventually('clear is enabled', () => upgraded.commands.clear().then(() => true));
     await upgraded.stop();
+    await expect(startNode({ machine: queue, ...getOptions(0) })).rejects.toEqual(
+      failure('configuration', 'lacks a command'),
+    );
+    // Without a snapshot, as after a crash, only the replay finds the command.
+    rmSync(join(getOptions(0).dataDir, 'snapshots'), { recursive: true });
 
     const node = await stopAfterTest(startNode({ machine: queue, ...getOptions(0) }));
     const whileFailing = await node.commands.add('mail', PATIENT).catch((error) => error);

@@ -28,7 +28,7 @@ it.each([1, 2, 3])('passes the queue with seed %i, and counts what throws or is 
 it.each([
   ['the time', () => Date.now(), /has a different state/],
   ['a random number', () => Math.random(), /has a different state/],
-  ['a class instance', () => new (class Job {})(), /queue\.add.* cannot be saved: A value of type Job/],
+  ['a class instance', () => new (class Job {})(), /queue\.add.* cannot be saved: state\.jobs.*: A value of type Job/],
 ])('reports a machine that stores %s', async (_, createValue, detail) => {
   const add = (state: { jobs: Map<number, unknown> }) => void state.jobs.set(1, createValue());
 
