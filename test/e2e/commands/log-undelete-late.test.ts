@@ -17,3 +17,10 @@ it('names other sources for unknown values, and marks those from the free pages 
   expect(stdout).toContain('Unconfirmed: configmap shop/blind.');
   expect(readFileSync(output, 'utf8')).toContain('# From a free page: last version.');
 });
+
+it.each(['stale-update', 'stale-delete'])('blame does not confirm the rejected request of %s', async (name) => {
+  const directory = temporaryDirectory();
+  unpackFixture('etcd/compacted-deletes.tar.br', directory);
+  const { stdout } = await raft(['log', 'blame', `/registry/configmaps/shop/${name}`, directory]);
+  expect(stdout.split('\n')[1]).toContain('if its condition held');
+});

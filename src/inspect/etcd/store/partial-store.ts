@@ -22,13 +22,15 @@ export class PartialKeyStore extends KeyStore {
   readonly #deletedKeys = new Set<BinaryKey>();
   /** Keys whose state has become unknown, even if they lie in one of `#deletedRanges`. */
   readonly #unknownKeys = new Set<BinaryKey>();
-  /** Keys whose last change depends on an assumption that the log cannot confirm. */
-  readonly #assumedKeys = new Set<BinaryKey>();
+  /** Keys whose last change depends on an assumption that the log cannot confirm, with `#seenRevision` then. */
+  readonly #assumedKeys = new Map<BinaryKey, number>();
   /** Keys with several revisions above their lower bound, of which a client may have read an outdated one. */
   readonly #ambiguousKeys = new Set<BinaryKey>();
   /** Whether each lease exists, for the leases granted or revoked in the available entries. */
   readonly #isLeaseAliveById = new Map<bigint, boolean>();
   #deletedRanges: readonly KeyRange[] = [];
+  /** The highest revision that a client has compared. Any later change has a higher one. */
+  #seenRevision = 0;
 
   override beginRequest(): void {
     if (this.#expectedRevisions.size > 0) this.#expectedRevisions.clear();
@@ -71,26 +73,29 @@ export class PartialKeyStore extends KeyStore {
     const supersededRevision = item?.modRevision ?? -1;
     // The key has changed since the client read this revision.
     if (Number(value) <= supersededRevision) return false;
+    this.#seenRevision = Math.max(this.#seenRevision, Number(value));
     this.#expectedRevisions.set(key, Number(value));
     return supersededRevision > 0 && !this.#ambiguousKeys.has(key) ? true : 'assumed';
   }
 
   override put(key: BinaryKey, value: Uint8Array, lease: bigint): StoreChange {
+    const doubt = this.#doubtPreviousChange(key);
     const { before, revisionBefore } = this.#takePreviousState(key);
     // The entry that granted the lease may be among the missing ones.
     if (lease !== 0n) super.grantLease(lease);
     const change = super.put(key, value, lease, revisionBefore ?? this.get(key)?.modRevision ?? 0);
-    return { ...change, before, revisionBefore };
+    return { ...change, before, revisionBefore, ...doubt };
   }
 
   override delete(key: BinaryKey): StoreChange {
+    const doubt = this.#doubtPreviousChange(key);
     const { before, revisionBefore } = this.#takePreviousState(key);
     super.delete(key);
     this.#ambiguousKeys.delete(key);
     this.#deletedKeys.add(key);
     const isCertain = before !== UNKNOWN_KEY_STATE || revisionBefore !== undefined;
     const assumption = isCertain ? undefined : 'it existed';
-    return { key, before, after: undefined, revisionBefore, assumption };
+    return { key, before, after: undefined, revisionBefore, assumption, ...doubt };
   }
 
   override deleteRange(range: KeyRange): readonly StoreChange[] {
@@ -116,7 +121,7 @@ export class PartialKeyStore extends KeyStore {
   }
 
   override markAssumed(change: StoreChange, assumption: string): StoreChange {
-    if (change.after !== undefined) this.#assumedKeys.add(change.key);
+    if (change.after !== undefined) this.#assumedKeys.set(change.key, this.#seenRevision);
     // After an assumed delete, the key may still exist, so its state is unknown.
     else if (change.coversKey === undefined) this.markUnknown(change.key);
     return super.markAssumed(change, assumption);
@@ -128,6 +133,16 @@ export class PartialKeyStore extends KeyStore {
     const coversKey = (key: BinaryKey) =>
       isKeyInRange(key, range) && this.get(key) === undefined && !this.#isKnownDeleted(key, deletedRanges);
     return { key: range.key, before: UNKNOWN_KEY_STATE, after: undefined, coversKey };
+  }
+
+  /** Withholds the expected revision if it may be older than the key's last request, which it would seem to confirm. */
+  #doubtPreviousChange(key: BinaryKey): Partial<StoreChange> | undefined {
+    const [expected, seen] = [this.#expectedRevisions.get(key), this.#assumedKeys.get(key)];
+    if (!expected) return undefined;
+    const mayBeOlder = seen !== undefined && (expected <= seen || seen === this.get(key)?.modRevision);
+    return mayBeOlder || this.#unknownKeys.has(key)
+      ? { before: UNKNOWN_KEY_STATE, revisionBefore: undefined }
+      : undefined;
   }
 
   /** Returns a key's state and expected revision before a change, and clears its deleted, unknown and assumed marks. */

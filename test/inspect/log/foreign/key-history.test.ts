@@ -54,12 +54,12 @@ describe('the history of a key in etcd', () => {
     expect(created).toMatchObject({ change: 'created (masked)', after: '(masked)' });
   });
 
-  it('takes what a client expected for true, if the first entries are gone', async () => {
+  it('only assumes that the first condition held, if the first entries are gone', async () => {
     const changes = await historyOf('etcd/restored', 'k1');
     expect(changes.map(({ index, revision, change }) => [index, revision, change])).toEqual([
-      ['6', '7', 'written: "new"'],
+      ['6', null, 'written: "new", if its condition held'],
       ['7', null, 'not changed: its condition was false'],
-      ['8', null, '"new" -> "third"'],
+      ['8', null, 'written: "third"'],
     ]);
   });
 });
@@ -128,7 +128,7 @@ it('behind damage, no write is said to have failed because of what is missing', 
 
   expect(history.indexAfterLastGap).toBe(13n);
   expect(await collect(history.changes)).toMatchObject([
-    { index: '13', change: 'written: Pod, nginx:1.25, Running', refusal: null },
+    { index: '13', change: 'written: Pod, nginx:1.25, Running, if its condition held', refusal: null },
     { index: '28', change: 'DELETED', refusal: null },
   ]);
 });
