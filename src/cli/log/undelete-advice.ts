@@ -39,11 +39,11 @@ function formatUndeleteCommand(request: UndeleteRequest, { log, flags }: Invocat
 
 /** Advises on a key that exists, and of which no deletion is known. */
 export function adviseOnExistingKey(key: string, version: OldVersion | undefined, { log, flags }: Invocation) {
-  if (version === undefined) return [`${key} exists. These files do not show the version before its last change.`];
+  if (version === undefined) return [`${key} exists. These files have no earlier version of it.`];
   const sources = pickFlags(flags, HISTORY_FLAGS);
   const format = version.isObject ? 'yaml' : undefined;
   return [
-    `${key} exists, but was overwritten. To print its previous version:`,
+    `${key} exists, but was overwritten. To print the last earlier version in these files:`,
     formatCommand('state', [log], { ...sources, ...version.moment, value: key, format, secrets: true }),
     'To list all its changes:',
     formatCommand('blame', [key, log], sources),

@@ -4,6 +4,7 @@ import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { unpackFixture } from '../../support/unpack-fixture.ts';
 import { jsonLines, raft } from './runner.ts';
 
 const WAL = gunzipSync(readFileSync(join(import.meta.dirname, '../../../examples/etcd/namespace-deleted.wal.gz')));
@@ -90,4 +91,16 @@ it('never overwrites a file', async () => {
 
 it('lists objects that controllers create again if the user asks for their kind', async () => {
   expect((await undelete('replicasets')).stdout).toContain('replicaset default/api-');
+});
+
+it('prints a command for an overwritten value that only a backup from before a gap has', async () => {
+  const cwd = temporaryDirectory();
+  unpackFixture('etcd/purged-history.tar.br', cwd);
+  const { code, stderr } = await raft(
+    ['log', 'undelete', 'm1', '/app/services/ns-7/item-7', '--backup', 'backup-1.db'],
+    { cwd },
+  );
+  const [, command = ''] = /raft (log state .*)/.exec(stderr) ?? [];
+  expect(code).toBe(3);
+  expect((await raft(command.split(' '), { cwd })).stdout).toBe('{"n":3594,"state":"gone","pad":""}');
 });

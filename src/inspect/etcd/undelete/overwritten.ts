@@ -1,18 +1,19 @@
 // Finds the old version of a key that the user takes for deleted, but that was overwritten.
 
 import { isDeepStrictEqual } from 'node:util';
+import { toBytes } from '../../../lib/bytes.ts';
 import type { ReplayedEntry, ReplaySource } from '../../log/replay/log-replay.ts';
 import type { ForeignEffect } from '../../model/foreign-replay.ts';
 import { buildManifest } from './manifest.ts';
 import { readObject } from './stored-object.ts';
 
 export interface OldVersion {
-  /** The last revision or log index at which the key had this version. */
+  /** A revision or log index at which the key had this version. */
   readonly moment: { readonly revision: number } | { readonly at: bigint };
   readonly isObject: boolean;
 }
 
-/** Returns the version before the last change of each key, if it is known. A change of the status does not count. */
+/** Returns the last known version of each key that differs from its current one. A change of the status does not count. */
 export async function readOldVersions(
   source: ReplaySource,
   keys: ReadonlySet<string>,
@@ -20,29 +21,35 @@ export async function readOldVersions(
 ): Promise<ReadonlyMap<string, OldVersion>> {
   const versions = new Map<string, OldVersion>();
   if (keys.size === 0) return versions;
+  const latest = new Map<string, OldVersion & { readonly content: object }>();
   const needsValue = (key: string) => keys.has(key);
-  const { batches } = await source.replay({ goal: 'changes', includesSavedRevisions: true, needsValue });
+  const { batches } = await source.replay({
+    goal: 'changes',
+    includesSavedRevisions: true,
+    needsRestoredItems: true,
+    needsValue,
+  });
   for await (const batch of batches)
-    for (const { frame, effect } of batch as readonly ReplayedEntry<ForeignEffect>[])
-      for (const { key, before, after, isOutcomeUnknown } of effect.changes) {
-        if (!keys.has(key) || after === null || isOutcomeUnknown) continue;
-        const old = before && decrypt(key, before);
-        if (old === null) versions.delete(key);
-        else if (!isDeepStrictEqual(readContent(old), readContent(decrypt(key, after))))
-          versions.set(key, describeVersion(old, frame.index, effect.revision));
+    for (const entry of batch)
+      for (const { key, value, moment } of listValues(entry as ReplayedEntry<ForeignEffect>, keys)) {
+        const { object, problem } = readObject(decrypt(key, value));
+        const content = object === undefined ? Buffer.from(value) : buildManifest(object);
+        const previous = latest.get(key);
+        if (previous !== undefined && !isDeepStrictEqual(previous.content, content)) versions.set(key, previous);
+        latest.set(key, { moment, content, isObject: object !== undefined || problem === 'encrypted' });
       }
   return versions;
 }
 
-function describeVersion(value: Uint8Array, nextIndex: bigint, nextRevision: number | undefined): OldVersion {
-  const { object, problem } = readObject(value);
-  return {
-    moment: nextRevision === undefined ? { at: nextIndex - 1n } : { revision: nextRevision - 1 },
-    isObject: object !== undefined || problem === 'encrypted',
-  };
-}
-
-function readContent(value: Uint8Array): object {
-  const { object } = readObject(value);
-  return object === undefined ? Buffer.from(value) : buildManifest(object);
+/** Lists the values that the keys are known to have had just before and just after an entry. */
+function* listValues({ frame, effect, restored = [] }: ReplayedEntry<ForeignEffect>, keys: ReadonlySet<string>) {
+  const locate = (offset: number) =>
+    effect.revision === undefined ? { at: frame.index + BigInt(offset) } : { revision: effect.revision + offset };
+  for (const { key, value, revision } of restored)
+    if (keys.has(key)) yield { key, value: toBytes(value), moment: revision === undefined ? locate(-1) : { revision } };
+  for (const { key, before, after, isOutcomeUnknown } of effect.changes) {
+    if (!keys.has(key) || isOutcomeUnknown) continue;
+    if (before !== null) yield { key, value: before, moment: locate(-1) };
+    if (after !== null) yield { key, value: after, moment: locate(0) };
+  }
 }
