@@ -67,7 +67,7 @@ export interface MachineDefinition<State, Commands, Queries> {
   /** Returns a new initial state. It may hold JSON values, `undefined`, `Map`, `Set`, `bigint`, `Date` and bytes. */
   readonly state: () => State;
   readonly commands: Commands;
-  readonly queries?: Queries;
+  readonly queries?: Queries | undefined;
   /** Checks the input of a command before it enters the log. The command gets the input as it was sent. */
   readonly schemas?:
     | NoInfer<{
@@ -97,7 +97,7 @@ export type MachineUpgrade<PreviousState, State> = {
   /** The deployed definition, unchanged. It runs until the upgrade is finished, and replays the entries before that. */
   readonly previous?: { readonly name: string; readonly state: () => PreviousState } | undefined;
   /** Turns a copy of the previous version's state into this version's. It must be synchronous and deterministic. */
-  readonly migrate?: ((old: NoInfer<PreviousState>) => NoInfer<State>) | undefined;
+  readonly migrate?: NoInfer<(old: PreviousState) => State> | undefined;
 } & NoInfer<[PreviousState] extends [State] ? unknown : { readonly migrate: unknown }>;
 
 /** A definition as the runtime sees it, without the user's types. */
@@ -139,7 +139,7 @@ export function defineMachine<
 >(
   definition: MachineDefinition<State, Commands, Queries> &
     MachineUpgrade<PreviousState, State> &
-    NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> }>,
+    NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> | undefined }>,
   // A definition that has queries says so in its type, so that the next version can spread them.
 ): MachineDefinition<State, Commands, Queries> &
   (string extends keyof Queries ? unknown : { readonly queries: Queries });

@@ -86,6 +86,14 @@ describe('a definition with versions', () => {
     defineMachine(next);
     // @ts-expect-error: so does the result.
     defineMachine({ ...next, migrate: (old) => old });
+    defineMachine({
+      ...next,
+      migrate: (old) => ({ ...old, credit: 0, sale: 'open' }),
+      state: (): ReturnType<typeof seatsV2.state> & { sale: 'open' | 'closed' } => ({
+        ...seatsV2.state(),
+        sale: 'closed',
+      }),
+    });
     expectTypeOf(seatsV3.queries.count).returns.toEqualTypeOf<number>();
   });
 });
