@@ -4,6 +4,7 @@ import { createMachineCaller, type MachineCaller } from '../client/machine-clien
 import { requirePresent } from '../lib/assert.ts';
 import { concatBytes, isBytes } from '../lib/bytes.ts';
 import { createUsageError, getExitCode, RaftError } from '../lib/errors.ts';
+import { UPGRADE_TIMEOUT_MS } from '../lib/limits.ts';
 import { createSafeLogger, type Logger } from '../lib/logger.ts';
 import { escapeMultilineText } from '../lib/text/terminal-escape.ts';
 import { Credentials } from '../net/tls/credentials.ts';
@@ -129,7 +130,7 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
       return stopped;
     },
     status: () => getCurrent().server.status(),
-    finishUpgrade: (callOptions) => client.finishUpgrade(callOptions),
+    finishUpgrade: (callOptions) => client.finishUpgrade({ timeoutMs: UPGRADE_TIMEOUT_MS, ...callOptions }),
     whileLeader: (task) => leadership.add(task),
     stop,
     [Symbol.asyncDispose]: stop,

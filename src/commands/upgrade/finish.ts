@@ -1,6 +1,7 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { requestFlags } from '../../cli/flags/flags.ts';
+import { secondsFlag, serverFlags } from '../../cli/flags/flags.ts';
+import { UPGRADE_TIMEOUT_MS } from '../../lib/limits.ts';
 
 export class UpgradeFinish extends BaseCommand {
   static override summary = 'Enable the features of a new version, once all nodes are upgraded.';
@@ -15,11 +16,15 @@ also migrates your own state machine to its newest version; if that fails, the s
     '<%= config.bin %> <%= command.id %> --server http://10.0.0.1:7600',
   ];
 
-  static override flags = requestFlags;
+  static override flags = {
+    ...serverFlags,
+    timeout: secondsFlag({ description: `Give up after this many seconds. Default: ${UPGRADE_TIMEOUT_MS / 1000}.` }),
+  };
 
   async run(): Promise<void> {
     const { flags } = await this.parse(UpgradeFinish);
-    const result = await withClient(flags, (client) => client.finishUpgrade());
+    const timeoutMs = flags.timeout ?? UPGRADE_TIMEOUT_MS;
+    const result = await withClient(flags, (client) => client.finishUpgrade({ timeoutMs }));
     const { isRaised, machineVersion } = result;
     const text = isRaised
       ? 'The upgrade is finished. Older versions can no longer run in this cluster.'

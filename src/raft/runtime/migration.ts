@@ -111,7 +111,7 @@ export class Migration {
       const { code, message, cause } = toRaftError(thrown);
       const consequence = `The cluster stays at version ${commandSet.version}, and its state is unchanged.`;
       this.#failure = { prepared, error: new RaftError(code, message, { suggestions: [consequence], cause }) };
-      logger.warn([message, consequence, Object(cause).stack].filter(Boolean).join('\n'));
+      logger.warn(`${message}\n${consequence}`);
       return false;
     }
   }
