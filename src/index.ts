@@ -65,6 +65,7 @@ export {
 export type { Configuration, Member, PeerAddress } from './raft/model/configuration.ts';
 export type { Entry } from './raft/model/entry.ts';
 export type { LockHolder, LockState, LockSummary } from './raft/model/lock.ts';
+export type { MachineCodeStatus, MachineVersion } from './raft/model/machine-versions.ts';
 export type { SessionPlace } from './raft/model/session-command.ts';
 export type { SnapshotInfo } from './raft/model/snapshot.ts';
 export { DEFAULT_TIMING, type Timing } from './raft/model/timing.ts';
