@@ -337,7 +337,10 @@ class Simulation implements LivenessContext {
   #checkReportedDifferences(): void {
     if (this.#machine?.sampler === undefined) return;
     for (const { id, server } of this.cluster.nodes) {
-      const [difference] = server?.isRunning === true ? server.stats().differences : [];
+      const stats = server?.isRunning === true ? server.stats() : undefined;
+      const [difference] = stats?.differences ?? [];
+      if (stats?.replayMismatch !== undefined)
+        this.#failSafety('State Machine Safety', `node${id} reports that its replay gave different results`);
       if (difference !== undefined)
         this.#failSafety('State Machine Safety', `node${id} reports that node${difference.id} has a different state`);
     }
