@@ -48,14 +48,18 @@ async function readSavedMachine(location: LogLocation): Promise<string | undefin
 /** Identifies the machine from the snapshot, or else from the log's first command. Undefined if there is neither. */
 async function findMachineInData(location: LogLocation, snapshot: Snapshot | undefined): Promise<string | undefined> {
   if (snapshot !== undefined) return getSnapshotMachineName(snapshot);
+  const payload = await readFirstCommand(location);
+  if (payload === undefined) return undefined;
+  return parseKvPayload(payload) === null ? (findLogOwner(payload.command) ?? UNNAMED_MACHINE) : 'kv';
+}
+
+export async function readFirstCommand(location: LogLocation) {
   let nextIndex = 1n;
   for await (const { item } of readLog(location)) {
     // Give up if the log is damaged or lacks its first entries. The replay reports both problems later.
     if (item.type === 'problem' || item.frame.index !== nextIndex++) return undefined;
     const payload = decodePayload(item.frame.command);
-    if (!('command' in payload)) continue;
-    if (parseKvPayload(payload) !== null) return 'kv';
-    return findLogOwner(payload.command) ?? UNNAMED_MACHINE;
+    if ('command' in payload) return payload;
   }
   return undefined;
 }

@@ -9,6 +9,7 @@ import { quoteShellArg } from '../../../lib/text/quote.ts';
 import type { BuiltInMachine } from '../../../raft/built-in-machine.ts';
 import type { MachineType } from '../../../raft/create-machine.ts';
 import { DefinedMachine } from '../../../raft/defined/defined-machine.ts';
+import { findLogOwner } from '../../../raft/defined/protocol.ts';
 import { KvHistory } from '../../../raft/kv/kv-history.ts';
 import { KvMachine } from '../../../raft/kv/kv-machine.ts';
 import { SessionMachine } from '../../../raft/machine/session-machine.ts';
@@ -21,7 +22,7 @@ import type { KeyStateItem } from '../../model/key-state.ts';
 import { parseKvPayload } from '../entry/expression/entry-values.ts';
 import { getDataDirectory, type LogLocation } from '../locate.ts';
 import type { SegmentItem } from '../log-file.ts';
-import { requireLogMachine } from '../log-machine.ts';
+import { readFirstCommand, requireLogMachine } from '../log-machine.ts';
 import type { LogProgress } from '../progress.ts';
 import { type ReadOptions, readLog } from '../read-log.ts';
 import { listSnapshotFiles, loadSnapshot } from '../snapshot-file.ts';
@@ -206,7 +207,14 @@ export async function startReplay(
 ): Promise<Replay> {
   const snapshot = await loadStartSnapshot(location, at);
   await requireLogMachine(location, machine?.name, snapshot);
-  return new Replay(snapshot, key, machine?.create());
+  const instance = machine?.create();
+  if (snapshot === undefined && machine?.definition?.previous !== undefined) {
+    // The first enablement selects the initial state, also for the entries before it. It can be applied twice.
+    const first = await readFirstCommand(location);
+    if (first !== undefined && findLogOwner(first.command) === machine.name)
+      instance?.apply(logIndex(0), first.command);
+  }
+  return new Replay(snapshot, key, instance);
 }
 
 async function loadStartSnapshot(location: LogLocation, at: bigint | undefined): Promise<Snapshot | undefined> {

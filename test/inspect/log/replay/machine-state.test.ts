@@ -1,5 +1,5 @@
-import { expect, it } from 'vitest';
-import { locateLog } from '../../../../src/inspect/log/locate.ts';
+import { expect, it, onTestFinished } from 'vitest';
+import { type LogLocation, locateLog } from '../../../../src/inspect/log/locate.ts';
 import { readMachineState, renderMachineState } from '../../../../src/inspect/log/replay/machine-state.ts';
 import { replayLog, startReplay } from '../../../../src/inspect/log/replay/replay.ts';
 import { loadSnapshot } from '../../../../src/inspect/log/snapshot-file.ts';
@@ -18,6 +18,7 @@ import { logIndex, term } from '../../../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../../../src/raft/model/configuration.ts';
 import { STARTUP_FILE } from '../../../../src/raft/storage/layout.ts';
 import { queue } from '../../../support/queue-machine.ts';
+import { seatsV2 } from '../../../support/seats.ts';
 import { entriesOf, NOOP, TIME_MS } from '../../entries.ts';
 import { collect, segmentName, TempDir } from '../../temp-dir.ts';
 
@@ -106,15 +107,12 @@ it.each([
   expect(result.type === 'found' ? result.row : undefined).toEqual(index && expect.objectContaining({ index }));
 });
 
-it('the inspector goes forward, and back as far as the snapshot', async () => {
-  await using dir = await TempDir.make();
+/** Returns a function that reads the state as the inspector does. */
+function openTimeline(location: LogLocation, type = machine) {
   let onUpdate = () => {};
-  const timeline = new StateTimeline(await writeCompactedLog(dir), {
-    logName: 'a',
-    machine,
-    onUpdate: () => onUpdate(),
-  });
-  const readState = async (index: bigint) => {
+  const timeline = new StateTimeline(location, { logName: 'a', machine: type, onUpdate: () => onUpdate() });
+  onTestFinished(() => timeline.close());
+  return async (index: bigint) => {
     for (;;) {
       const result = timeline.requestState({ index, term: 1n });
       if (result.type !== 'replaying') return result.type === 'machine' ? JSON.parse(result.lines.join('')) : result;
@@ -123,14 +121,35 @@ it('the inspector goes forward, and back as far as the snapshot', async () => {
       });
     }
   };
-  try {
-    expect(await readState(4n)).toEqual(AFTER_MAIL);
-    expect(await readState(6n)).toEqual({ next: 3, jobs: { $map: [[2, 'fax']] } });
-    expect(await readState(3n)).toEqual(AFTER_MAIL);
-    expect(await readState(2n)).toMatchObject({ type: 'refused' });
-  } finally {
-    timeline.close();
-  }
+}
+
+it('the inspector goes forward, and back as far as the snapshot', async () => {
+  await using dir = await TempDir.make();
+  const readState = openTimeline(await writeCompactedLog(dir));
+
+  expect(await readState(4n)).toEqual(AFTER_MAIL);
+  expect(await readState(6n)).toEqual({ next: 3, jobs: { $map: [[2, 'fax']] } });
+  expect(await readState(3n)).toEqual(AFTER_MAIL);
+  expect(await readState(2n)).toMatchObject({ type: 'refused' });
+});
+
+it('the inspector shows each state in the shape of its version', async () => {
+  await using dir = await TempDir.make();
+  const entries = entriesOf([
+    [1, NOOP],
+    [1, 'seats:enable buy'],
+    [1, 'seats.buy 6'],
+    [1, 'seats:prepare 2 buy'],
+    [1, 'seats:version 2 buy'],
+  ]);
+  const readState = openTimeline(
+    await locateLog(await dir.write('seats.log', encodeFrames(entries))),
+    toDefinedType(seatsV2),
+  );
+
+  expect(await readState(5n)).toEqual({ orders: { $map: [[3, 6]] }, credit: 1 });
+  expect(await readState(4n)).toEqual({ orders: { $map: [[3, 6]] } });
+  expect(await readState(1n)).toEqual({ orders: { $map: [] } });
 });
 
 it('statistics name the commands and the machine without its code', async () => {
