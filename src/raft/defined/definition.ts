@@ -148,8 +148,9 @@ export function defineMachine(definition: unknown): unknown {
   return definition;
 }
 
-export function getVersion({ version = 1 }: UntypedDefinition): number {
-  return version;
+/** Release 0.3.0 ignored `version`, so its definitions may have a label there, such as "1.2.0". */
+export function getVersion({ version }: { readonly version?: unknown }): number {
+  return typeof version === 'number' ? version : 1;
 }
 
 /** Lists a definition and all its `previous` ones, oldest first. */
@@ -189,16 +190,22 @@ function findProblem(definition: unknown): string | undefined {
   return findVersionProblem(definition);
 }
 
-function findVersionProblem({ name, version = 1, previous, migrate }: Record<string, unknown>): string | undefined {
-  if (!Number.isSafeInteger(version) || Number(version) < 1) return 'version must be a positive integer';
+function findVersionProblem(definition: Record<string, unknown>): string | undefined {
+  const { name, previous, migrate } = definition;
+  const version = getVersion(definition);
+  if (!Number.isSafeInteger(version) || version < 1) return 'version must be a positive integer';
   if (migrate !== undefined && (typeof migrate !== 'function' || migrate.constructor.name === 'AsyncFunction'))
     return 'migrate must be a synchronous function';
-  if (version === 1 && (previous ?? migrate) !== undefined) return 'it has previous or migrate, but no version above 1';
+  if (version === 1 && (previous ?? migrate) !== undefined)
+    return 'it has previous or migrate, but its version is not a number above 1';
   if (previous === undefined) return undefined;
-  const { name: previousName, version: previousVersion = 1 } = Object(previous);
+  const { name: previousName, migrate: previousMigrate } = Object(previous);
+  const previousVersion = getVersion(Object(previous));
   if (previousName !== name) return `previous must be a definition of "${name}"`;
-  if (previousVersion !== Number(version) - 1)
-    return `previous must be version ${Number(version) - 1}, not ${previousVersion}`;
+  if (previousVersion !== version - 1) return `previous must be version ${version - 1}, not ${previousVersion}`;
+  // Spreading the previous definition copies its migration, which would reset the fields that it once added.
+  if (migrate !== undefined && migrate === previousMigrate)
+    return `it would run the migrate of version ${previousVersion} again. Write a new one, or set migrate: undefined`;
   const problem = findProblem(previous);
   return problem && `in version ${previousVersion}, ${problem}`;
 }

@@ -40,7 +40,9 @@ it('keeps the hashes that disks, backups and peers hold', () => {
   const responses = new ResponseHashes(logIndex(0));
   const texts = ['{"ok":true}', `{"ok":true,"result":"${'x'.repeat(200)}"}`, '{"ok":false,"error":{"code":"sold"}}'];
   for (const [i, text] of texts.entries()) responses.add(logIndex(i + 1), Buffer.from(text));
-  expect([hash(DIFFERENT_VALUES), responses.find(logIndex(0), logIndex(3))].join()).toMatchInlineSnapshot(`"720762987,3554794023"`);
+  expect([hash(DIFFERENT_VALUES), responses.find(logIndex(0), logIndex(3))].join()).toMatchInlineSnapshot(
+    `"720762987,3554794023"`,
+  );
 });
 
 it.each([

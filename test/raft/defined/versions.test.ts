@@ -71,13 +71,21 @@ describe('a log with versions', () => {
 describe('a definition with versions', () => {
   it.each([
     [{ version: 1.5 }, 'positive integer'],
-    [{ version: undefined }, 'no version above 1'],
+    [{ version: undefined }, 'not a number above 1'],
+    [{ version: '2' }, 'not a number above 1'],
+    [{ version: 3, previous: seatsV2 }, 'would run the migrate of version 2 again'],
     [{ version: 3 }, 'previous must be version 2, not 1'],
     [{ name: 'other' }, 'previous must be a definition of "other"'],
     [{ migrate: async () => ({}) }, 'synchronous'],
     [{ previous: { ...seatsV1, commands: {} } }, 'in version 1, it has no commands'],
   ])('is refused with %o', (changes, problem) => {
     expect(() => toDefinedType({ ...seatsV2, ...changes })).toThrow(problem);
+  });
+
+  it('takes a label in version, which 0.3.0 ignored, as version 1', () => {
+    const labelled = { ...seatsV1, version: '1.2.0' };
+    expect(save(replay(labelled))).toEqual(save(replay(seatsV1)));
+    expect(() => toDefinedType({ ...seatsV2, previous: labelled })).not.toThrow();
   });
 
   it('compiles only if migrate produces the new state', () => {
