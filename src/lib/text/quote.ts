@@ -4,7 +4,8 @@ import { CONTROL_CHARACTERS } from './terminal-escape.ts';
 
 /** Quotes `text`, if needed, as one argument of a shell command that the user can paste. */
 export function quoteShellArg(text: string): string {
-  if (/^[\w./:@%+=,-]+$/.test(text)) return text;
+  // zsh replaces `=word` with the path of that program.
+  if (/^(?!=)[\w./:@%+=,…-]+$/.test(text)) return text;
   return `'${text.replaceAll("'", "'\\''").replaceAll(CONTROL_CHARACTERS, (each) => `'${quoteAsOctal(each)}'`)}'`;
 }
 
