@@ -1,13 +1,11 @@
 import { join, relative } from 'node:path';
 import ts from 'typescript';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { OPAQUE_TYPES } from '../../scripts/reference/pages.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const DIST = join(ROOT, 'dist');
 const ENTRY = join(DIST, 'index.d.ts');
-
-/** Types that users can name, but whose members only the library uses. */
-const OPAQUE_TYPES = new Set(['KvHistory', 'LeaseTable', 'Network', 'ServerOptions']);
 
 let program: ts.Program;
 
