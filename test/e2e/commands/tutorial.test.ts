@@ -3,6 +3,7 @@ import { delimiter, join } from 'node:path';
 import { execa } from 'execa';
 import { expect, it, vi } from 'vitest';
 import { blocksOf, ROOT, readDocument } from '../../docs/markdown.ts';
+import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { raft, temporaryDirectory } from './runner.ts';
 
 const TUTORIAL = readDocument('docs/tutorial.md');
@@ -60,6 +61,18 @@ async function checkStep({ line, output }: Step, cwd: string, env: Readonly<Reco
   expect(linesOf(all.replaceAll(`${cwd}/`, './')), line).toEqual(expect.arrayContaining([...linesOf(output)]));
 }
 
+/** Opens a full-screen command on a terminal, and quits it. */
+async function checkScreen({ line }: Step, cwd: string): Promise<void> {
+  const terminal = new PtyTerminal(line.split(' ').slice(1), { columns: 120, rows: 32, cwd });
+  try {
+    await terminal.shows(/(node5|"green").*q quit/s);
+    terminal.type('q');
+    expect(await terminal.left(), line).toMatchObject({ code: 0 });
+  } finally {
+    terminal.close();
+  }
+}
+
 it('docs/tutorial.md works as it is typed', async () => {
   const directory = await temporaryDirectory();
   const bin = join(directory.path, 'bin');
@@ -73,6 +86,7 @@ it('docs/tutorial.md works as it is typed', async () => {
     for (const step of steps) {
       // Ask again, as a reader would: on a busy machine, a healthy node may be too slow for one `raft status`.
       if (step.line.startsWith('raft status')) await vi.waitFor(() => checkStep(step, cwd, env), { timeout: 60_000 });
+      else if (/^raft (top|log inspect \w+)$/.test(step.line)) await checkScreen(step, cwd);
       else await checkStep(step, cwd, env);
     }
   } finally {
