@@ -20,6 +20,17 @@ it("the README's counter continues after a restart", () => {
   expect(run()).toMatchObject({ status: 0, stdout: '2\n' });
 });
 
+it('the client in docs/guides/key-value.md prints what its comments say', () => {
+  const example = exampleIn(readDocument('docs/guides/key-value.md'), 'client.mjs');
+  const run = saveProgram(`
+    import { startNode } from 'raft-toolkit';
+    const node = await startNode({ dataDir: 'data', listen: '127.0.0.1:0' });
+    ${example.replace(/servers: '.*'/, 'servers: node.url, timeoutMs: 60_000')}
+    await node.stop();`);
+  const comments = example.match(/(?<=\/\/ ).*\n/g) ?? [];
+  expect(run()).toMatchObject({ status: 0, stdout: comments.join('').replace(', then ', '\n') });
+});
+
 it('the program with createServer in docs/guides/library.md works as it is printed', () => {
   const guide = readDocument('docs/guides/library.md');
   const program = blocksOf(guide).find(({ language }) => language === 'js')?.text ?? '';
