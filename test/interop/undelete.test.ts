@@ -5,8 +5,8 @@ import { raft } from '../e2e/commands/runner.ts';
 import { eventually } from '../support/eventually.ts';
 import { createEtcd, startEtcd } from './etcd.ts';
 import { put, readKeys } from './etcd-data.ts';
-import { readAdvice, runScript, type Shell } from './etcd-shell.ts';
-import { startApiServer } from './kube.ts';
+import { findCommands, readAdvice, runScript, type Shell } from './etcd-shell.ts';
+import { startApiServer, startControlPlane } from './kube.ts';
 
 const RESTORE_HEADING = /^To restore them, run:/;
 
@@ -91,6 +91,42 @@ it('the API server serves the same objects after kubectl restores a deleted name
   expect(await readObjects('replicasets -n shop', shell)).toEqual([]);
   const claimRef = JSON.parse(await runScript('kubectl get pv disk -o jsonpath={.spec.claimRef}', shell));
   expect(claimRef).toEqual({ namespace: 'shop', name: 'data' });
+});
+
+it('replaces a live claim only in a separate step, and only while both volumes are as in the copy', async (context) => {
+  const etcd = await startEtcd(context);
+  const shell = await startControlPlane(etcd, context, '');
+  const run = (...lines: readonly string[]) => runScript(lines.join('\n'), shell);
+  const create = (kind: string, name: string, spec: object) => {
+    const object = { apiVersion: 'v1', kind, metadata: { name }, spec: { accessModes: ['ReadWriteOnce'], ...spec } };
+    return `echo '${JSON.stringify(object)}' | kubectl create -f -`;
+  };
+  const size = { storage: '1Gi' };
+  const waitUntilBound = 'kubectl wait --timeout=4m --for=jsonpath={.status.phase}=Bound pvc/data';
+  const bindClaim = (name: string) =>
+    run(
+      'kubectl delete pvc/data --ignore-not-found',
+      create('PersistentVolume', name, { capacity: size, csi: { driver: 'example.com', volumeHandle: name } }),
+      create('PersistentVolumeClaim', 'data', { volumeName: name, resources: { requests: size } }),
+      waitUntilBound,
+    );
+  const readVolumeName = () => run('kubectl get pvc/data -o jsonpath={.spec.volumeName}');
+  await bindClaim('old');
+  await bindClaim('new');
+  await etcd.runClient('etcdctl snapshot save backup.db');
+  const { stdout } = await raft('log undelete backup.db pvc/data -o data.yaml'.split(' '), { cwd: shell.cwd });
+  const [replace, restore] = [findCommands(stdout, /^To retain both/), findCommands(stdout, RESTORE_HEADING)];
+  expect(restore).not.toContain('kubectl delete');
+  expect(stdout).toContain('Before you delete a claim, set its volume to Retain');
+
+  await run(replace, restore, waitUntilBound);
+  await expect(run(replace)).rejects.toThrow();
+  expect(await readVolumeName()).toBe('old');
+
+  await run('kubectl delete pvc/data pv/old pv/new');
+  await bindClaim('new');
+  await expect(run(replace)).rejects.toThrow();
+  expect(await readVolumeName()).toBe('new');
 });
 
 async function createObjects(shell: Shell): Promise<void> {

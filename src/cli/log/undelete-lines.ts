@@ -84,7 +84,7 @@ function describeEncryptionKeys(deletions: readonly Deletion[]): string {
 }
 
 export function renderPlan(
-  { format, written, remarks, files, commands }: UndeletePlan,
+  { format, written, remarks, files, commands, claimReplacements }: UndeletePlan,
   history: DeletionHistory,
   alternatives: ReadonlyMap<Remark, string>,
 ): string {
@@ -94,6 +94,7 @@ export function renderPlan(
     const names = [...deletions.slice(0, NAMES_MAX).map(formatName), ...rest].join(', ');
     const [heading = '', ...advice] = text.split('\n');
     if (code === 'encrypted' || code === 'still-encrypted') advice.push(describeEncryptionKeys(deletions));
+    if (code === 'claim-replaced') advice.push(...claimReplacements.map((each) => `  ${each}`));
     const command = alternatives.get(code as Remark);
     if (command !== undefined) advice.push(ALTERNATIVES[code as Remark]?.intro ?? '', `  ${command}`);
     return names === '' ? [] : [heading.replace('%', () => names), ...advice.map((line) => `  ${line}`)];

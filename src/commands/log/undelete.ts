@@ -187,12 +187,13 @@ async function writeFiles({ files }: UndeletePlan): Promise<void> {
     });
 }
 
-function toJsonPlan({ format, files, commands, written, remarks }: UndeletePlan) {
+function toJsonPlan({ format, files, commands, claimReplacements, written, remarks }: UndeletePlan) {
   return {
     type: 'undelete',
     format,
     files: files.map(({ path }) => path),
     commands,
+    claimReplacements,
     written: written.map(({ key }) => key),
     remarks: Object.fromEntries([...remarks].map(([code, deletions]) => [code, deletions.map(({ key }) => key)])),
   };

@@ -28,6 +28,7 @@ import {
 import { formatTransactions, getStoredValue } from './transactions.ts';
 import {
   findVolumeName,
+  formatReplaceCommand,
   formatRetainCommand,
   isReclaimed,
   listVolumesAtRisk,
@@ -43,7 +44,10 @@ export interface UndeletePlan {
   /** The request that acts on a remark. */
   readonly alternatives: Map<Remark, UndeleteRequest>;
   readonly files: { readonly path: string; readonly chunks: Iterable<string> }[];
+  /** Scripts run these unseen, so they never delete anything. */
   readonly commands: string[];
+  /** The commands that delete live claims, if the user decides to replace them. */
+  readonly claimReplacements: string[];
 }
 
 type PlanRequest = UndeleteRequest & { readonly output: string };
@@ -71,6 +75,7 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
     alternatives: new Map(),
     files: [],
     commands: [],
+    claimReplacements: [],
   };
   for (const deletion of earlier) if (!isRecreatedByController(deletion)) addRemark(plan, 'deleted-earlier', deletion);
   const lastDeletions = new Map(history.deletions.map((each) => [each.key, each]));
@@ -167,11 +172,10 @@ function addManifests(plan: UndeletePlan, history: DeletionHistory, { names, out
   const documents = plan.written.map((deletion) => buildDocument(plan, deletion));
   documents.sort((a, b) => rankForApply(a.manifest) - rankForApply(b.manifest));
   const storage = readStorage(history);
-  const { bindings, deleteCommands } = bindClaims(plan, storage, documents);
+  const bindings = bindClaims(plan, storage, documents);
   const terminating = listAwaited(plan, history);
   const claims = plan.written.filter(({ object }) => object?.resource === 'persistentvolumeclaims');
   protectVolumes(plan, storage, [...claims, ...terminating]);
-  plan.commands.push(...deleteCommands);
   for (const deletion of terminating) addRemark(plan, 'terminating', deletion);
   for (const { object } of terminating)
     if (object) plan.commands.push(`kubectl wait --for=delete --timeout=10m ${formatTarget(object)}`);
@@ -253,7 +257,6 @@ function protectVolumes(plan: UndeletePlan, storage: Storage, deletions: readonl
 /** A claim cannot change its volume, so one that exists again with another volume has to be deleted first. */
 function bindClaims(plan: UndeletePlan, storage: Storage, documents: readonly Document[]) {
   const bindings: string[] = [];
-  const deleteCommands: string[] = [];
   const writtenKeys = new Set<string | undefined>(plan.written.map(({ key }) => key));
   for (const { deletion, manifest } of documents) {
     const volumeName = findVolumeName(manifest);
@@ -267,12 +270,11 @@ function bindClaims(plan: UndeletePlan, storage: Storage, documents: readonly Do
       Reflect.deleteProperty(manifest.spec as JsonObject, 'volumeName');
     } else if (newVolumeName !== undefined && deletion.object !== undefined) {
       addRemark(plan, 'claim-replaced', deletion);
-      // A shell continues a pasted block after an error, so the delete must depend on the patch.
-      deleteCommands.push(`${formatRetainCommand(newVolumeName)} && kubectl delete ${formatTarget(deletion.object)}`);
+      plan.claimReplacements.push(formatReplaceCommand(formatTarget(deletion.object), volumeName, newVolumeName));
     }
     bindings.push(...(commands ?? []));
   }
-  return { bindings, deleteCommands };
+  return bindings;
 }
 
 /** Returns the commands for the releases that cannot be repaired in the file, as after `--keep-history`. */

@@ -57,9 +57,9 @@ export const REMARKS = {
   terminating:
     'Still terminating: %.\nKubernetes cannot cancel that, so the commands wait. The wait hangs while an object has a finalizer,\na volume has a claim, or a pod uses a claim. Once its volume is retained, scale that workload to 0.',
   overwrites:
-    'Will be overwritten: %.\nThey exist again. Fields that only the new objects have will stay.\nIf kubectl rejects one as immutable, delete it and apply the file again.',
+    'Will be overwritten: %.\nThey exist again. Fields that only the new objects have will stay.\nIf kubectl rejects one as immutable, delete it and apply the file again.\nBefore you delete a claim, set its volume to Retain, or its data may be erased.',
   'claim-replaced':
-    'Will be deleted first: %.\nThe new claims cannot change to the old volumes. Their own volumes are retained.\nPause whatever recreates the claims, and scale their workloads to 0.',
+    'Bound to new volumes: %.\nA claim cannot change its volume, so kubectl rejects these until you delete the live claims.\nPause whatever recreates them, and scale their workloads to 0. If an old volume is in the file, apply the file first.\nTo retain both volumes and delete the live claim, run this before you restore:',
   'cluster-wide': 'Left out: %.\nThese cluster-wide objects were deleted at about the same time.',
   older: 'Possibly unrelated: %.\nThey are in the file, but were deleted well before the others, perhaps on purpose.',
   'deleted-repeatedly':

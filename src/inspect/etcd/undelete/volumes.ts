@@ -60,6 +60,12 @@ export function formatRetainCommand(volumeName: string): string {
   return `kubectl patch pv ${quoteShellArg(volumeName)} -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`;
 }
 
+/** The cluster may have changed since the copy, and a shell continues after an error, so the steps are chained. */
+export function formatReplaceCommand(claim: string, oldVolume: string, newVolume: string): string {
+  const test = `test "$(kubectl get ${claim} -o 'jsonpath={.spec.volumeName}')" = ${quoteShellArg(newVolume)}`;
+  return [...[oldVolume, newVolume].map(formatRetainCommand), test, `kubectl delete ${claim}`].join(' && ');
+}
+
 /** Returns the commands that let a claim bind its volume again, or undefined if it needs a new volume. */
 export function planBinding(storage: Storage, claim: Deletion, volumeName: string): readonly string[] | undefined {
   const volume = storage.volumesByName.get(volumeName);

@@ -283,7 +283,7 @@ it('keeps a terminating object out of a transaction, which it would fail', async
 });
 
 it.each([
-  ['another volume', 'Retain', 'new', [/pv new .*Retain/, /pv new .*Retain.* && kubectl delete /, /pv pv .*claimRef/]],
+  ['another volume', 'Retain', 'new', [/pv new .*Retain/, /pv pv .*claimRef/]],
   ['its old volume', 'Retain', 'pv', []],
   ['the only volume that is left', undefined, 'new', [/pv new .*Retain/]],
 ])('writes a named claim that exists again with %s', async (_, policy, volumeName, patterns) => {
