@@ -73,7 +73,13 @@ function reviewRepeatedDeletions(context: Context, chosen: readonly Deletion[]):
   const range = findTimeRange(history, previous);
   const byCount = { since: undefined, earlier: (request.earlier ?? 0) + 1 };
   const byTime = { since: request.since && range.since, until: range.until, earlier: undefined };
-  offer(context, 'deleted-repeatedly', [byTime, byCount, { ...byCount, names: listNames(plan, previous) }], previous);
+  offer(context, 'deleted-repeatedly', [{ ...byCount, names: listNames(plan, previous) }], previous);
+  if (previous.length < chosen.length) return;
+  // A request without names is shorter, but must not bring back other keys.
+  const others = history.deletions.filter(
+    (each) => !ends.has(each.key) && !history.existing.has(each.key) && !isRecreatedByController(each),
+  );
+  offer(context, 'deleted-repeatedly', [byTime, byCount], previous, others);
 }
 
 function reviewClusterWide(context: Context, chosen: readonly Deletion[]): void {

@@ -63,7 +63,7 @@ export const REMARKS = {
   'cluster-wide': 'Left out: %.\nThese cluster-wide objects were deleted at about the same time.',
   older: 'Possibly unrelated: %.\nThey are in the file, but were deleted well before the others, perhaps on purpose.',
   'deleted-repeatedly':
-    'Deleted more than once: %.\nThe file has the later values, which may be empty or regenerated replacements.',
+    'Deleted more than once: %.\nThe file has the later values, which may be empty or regenerated replacements.\nTo restore the earlier ones, remove these from the file, and select them with --until or --earlier.',
 } as const;
 
 export type Remark = keyof typeof REMARKS;
@@ -73,7 +73,7 @@ export const ALTERNATIVES: Partial<Record<Remark, { readonly intro: string; read
   'exists-again': { intro: 'To overwrite objects with their old versions, name them:', label: 'old' },
   'cluster-wide': { intro: 'To write them too:', label: 'cluster' },
   older: { intro: 'To leave them out, use this instead:', label: 'recent' },
-  'deleted-repeatedly': { intro: 'For the earlier deletion, use this instead:', label: 'earlier' },
+  'deleted-repeatedly': { intro: 'To write them to a second file:', label: 'earlier' },
 };
 
 /** What holds for a file for etcdctl, or for one for kubectl with objects of these resources. */

@@ -382,3 +382,14 @@ it('offers only the cluster-wide objects that were deleted at the same time', as
   expect(written).toEqual([MAP_A]);
   expect((await plan(entries, alternatives.get('cluster-wide'))).written).toEqual([role]);
 });
+
+it.each([
+  ['others were deleted once', [MAP_A], [MAP_A, MAP_B]],
+  ['--since has excluded others', [MAP_B, MAP_B, MAP_A], [MAP_A]],
+])('names the objects that were deleted twice if %s', async (_, early, late) => {
+  const lose = (keys: readonly string[]) => keys.flatMap((key) => createAndDelete(key));
+  const entries = [tick(100), ...lose(early), tick(110), tick(400), ...lose(late)];
+  const { alternatives } = await plan(entries, { namespace: 'shop', since: new Date(300_000) });
+  expect(alternatives.get('deleted-repeatedly')?.names).toEqual(['configmaps/shop/a']);
+  expect((await plan(entries, alternatives.get('deleted-repeatedly'))).written).toEqual([MAP_A]);
+});
