@@ -103,7 +103,9 @@ function reviewClusterWide(context: Context, chosen: readonly Deletion[]): void 
 
 /** A deployment tool recreates everything but the data, so the request names Secrets and claims if there are any. */
 function reviewReplacements(context: Context): void {
-  const replaced = (context.plan.remarks.get('exists-again') ?? []).filter(
+  // An old record would no longer describe the release that is installed.
+  const existing = (context.plan.remarks.get('exists-again') ?? []).filter(({ key }) => !isHelmRecordKey(key));
+  const replaced = existing.filter(
     (each) => readObject(each.value).object && !isContainer(each.object) && !isRecreatedByController(each),
   );
   const secrets = replaced.filter(({ object }) => object?.resource === 'secrets');

@@ -393,3 +393,9 @@ it.each([
   expect(alternatives.get('deleted-repeatedly')?.names).toEqual(['configmaps/shop/a']);
   expect((await plan(entries, alternatives.get('deleted-repeatedly'))).written).toEqual([MAP_A]);
 });
+
+it('does not offer to overwrite the record of a live Helm release', async () => {
+  const created = [putRecord(1, 'deployed'), putClaim()];
+  const { alternatives } = await plan([...created, remove(getRecordKey(1)), remove(CLAIM), ...created]);
+  expect(alternatives.get('exists-again')?.names).toEqual(['persistentvolumeclaims/shop/data']);
+});
