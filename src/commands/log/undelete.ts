@@ -128,6 +128,8 @@ cluster is modified.`;
     const { history, selected, note } = keepOneCluster(found, request, flags['etcd-prefix']);
     this.note(history.note);
     this.note(note);
+    const { explainUnusedMembers } = await import('../../inspect/etcd/undelete/other-members.ts');
+    if (otherMembers.length > 0) this.note(await explainUnusedMembers(member));
     if (history.deletions.some((each) => each.isLeaseExpiry && !each.object && each.key.startsWith(prefix ?? '')))
       this.note('Keys that may have expired with their lease are left out, unless you name them.');
     const unmatched = listUnmatchedNames(selected, request.names);

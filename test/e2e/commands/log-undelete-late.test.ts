@@ -24,3 +24,10 @@ it.each(['stale-update', 'stale-delete'])('blame does not confirm the rejected r
   const { stdout } = await raft(['log', 'blame', `/registry/configmaps/shop/${name}`, directory]);
   expect(stdout.split('\n')[1]).toContain('if its condition held');
 });
+
+it('says that --member needs the log', async () => {
+  const directory = temporaryDirectory();
+  unpackFixture('etcd/compacted-deletes.tar.br', directory);
+  const { stderr } = await raft(['log', 'undelete', join(directory, 'member/snap/db'), '--member', directory]);
+  expect(stderr).toMatch(/--member has no effect.*needs the log.*data directory/s);
+});

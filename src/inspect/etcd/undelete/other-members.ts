@@ -27,3 +27,12 @@ async function identify({ database, log }: EtcdMember) {
   const logId = ids.length === 0 && log ? await readLogMemberId(createLogFiles(log)) : undefined;
   return { survey, ids: logId === undefined ? ids : [logId] };
 }
+
+/** Returns undefined if the free pages of other members can be searched. */
+export async function explainUnusedMembers(member: EtcdMember): Promise<string | undefined> {
+  const advice = "Searching free pages needs the log. Pass a member's complete data directory as the first argument.";
+  if (member.log === undefined && member.backups.length === 0)
+    return `--member has no effect on a database alone. ${advice}`;
+  if (!(await member.mayMixHistories())) return undefined;
+  return `--member has no effect, because this log may not belong to its database. ${advice}`;
+}
