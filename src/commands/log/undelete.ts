@@ -82,7 +82,7 @@ cluster is modified.`;
       description: 'Write to this new file (mode 0600).',
       helpValue: 'FILE',
     }),
-    secrets: Flags.boolean({ description: 'Also write Kubernetes Secrets.' }),
+    secrets: Flags.boolean({ description: 'Also write Kubernetes Secrets and decrypted objects.' }),
     ...encryptionFlag,
     ...memberFlag,
     ...backupFlag,

@@ -36,6 +36,12 @@ it('undelete writes an encrypted namespace that is still terminating, without th
   expect(objects[1].metadata).not.toHaveProperty('ownerReferences');
 });
 
+it('undelete writes a decrypted object of any kind only with --secrets', async () => {
+  const { file, stdout } = await undelete('--namespace', 'shop', ...KEYS);
+  expect(file ?? '').not.toContain('turquoise');
+  expect(stdout).toContain('decrypted objects, add --secrets');
+});
+
 it('undelete fails for a wrong key only if a selected value needs it', async () => {
   const keys = editKeys(/secret: .*/, `secret: ${btoa('a wrong AES key!')}`);
   expect(await undelete('--namespace', 'shop', '--secrets', ...keys)).toMatchObject({
@@ -43,7 +49,7 @@ it('undelete fails for a wrong key only if a selected value needs it', async () 
     stderr: expect.stringContaining(`${SECRET} needs the aescbc key "key1"`),
     file: undefined,
   });
-  expect((await undelete('--namespace', 'shop', ...keys)).file).toContain('turquoise');
+  expect((await undelete('cm/settings', '--secrets', ...keys)).file).toContain('turquoise');
   expect(await raft(['log', 'undelete', BACKUP, ...keys])).toMatchObject({
     code: 78,
     stdout: expect.stringContaining('namespace shop'),

@@ -141,7 +141,8 @@ function findVolumeKey({ object, value }: Deletion): string | undefined {
 function findOmission(deletion: Deletion, { names, secrets }: PlanRequest, isRaw: boolean): Remark | undefined {
   const { key, value, lastValue } = deletion;
   if (value === undefined) return 'unknown-value';
-  const secretOmission = secrets !== true && isKubernetesSecret(key, value) ? 'needs-secrets' : undefined;
+  const isSecret = deletion.ciphertext !== undefined || isKubernetesSecret(key, value);
+  const secretOmission = secrets !== true && isSecret ? 'needs-secrets' : undefined;
   // One key that still exists would fail the transaction for all others.
   const isLingering = isTerminating(deletion) && !deletion.container && !isContainer(deletion.object);
   if (isRaw && isLingering && !names.includes(key)) return 'still-exists';

@@ -17,7 +17,7 @@ export const REMARKS = {
   'still-exists': 'Left out: %.\nThey are still terminating. To write them for kubectl, pass their names as KIND/NAME.',
   'deleted-earlier':
     'Left out: %.\nThey were deleted before their namespace or CRD. To write them too, add --since TIME, such as 1h.',
-  'needs-secrets': 'Left out: %.\nTo write Secrets, add --secrets.',
+  'needs-secrets': 'Left out: %.\nTo write Secrets and decrypted objects, add --secrets.',
   encrypted:
     'Left out: %.\nThey are encrypted. To write them, use --secrets and --encryption-config FILE, the file of the API server.\nWith a KMS, only the ciphertext can be restored, and Kubernetes may delete it again or fail to read it.\nFor that, repeat this command with their --prefix, such as /registry/secrets/, and another --output.',
   'still-encrypted':
