@@ -18,8 +18,7 @@ export function keepOneCluster(
   request: UndeleteRequest,
   etcdPrefix?: string,
 ): Selection {
-  if (etcdPrefix !== undefined)
-    return keepRoot({ history, selected }, `/${etcdPrefix}/`.replace(/\/+/g, '/').slice(0, -1));
+  if (etcdPrefix !== undefined) return keepRoot({ history, selected }, requireRoot(history, etcdPrefix));
   const isByKey = request.prefix !== undefined || selected.every(({ key }) => request.names.includes(key));
   if (isByKey || history.roots.length === USUAL_ROOTS.length) return { history, selected };
   const roots = [...new Set(selected.flatMap(({ object }) => object?.root ?? []))];
@@ -30,6 +29,17 @@ export function keepOneCluster(
   const usual = roots.find((root) => USUAL_ROOTS.includes(root));
   if (usual === undefined) throw createUsageError(note);
   return { ...keepRoot({ history, selected }, usual), note: `${note} Using ${usual}.` };
+}
+
+function requireRoot({ deletions, existing, roots }: DeletionHistory, etcdPrefix: string): string {
+  const root = `/${etcdPrefix}/`.replace(/\/+/g, '/').slice(0, -1);
+  const keys = [...existing.keys(), ...deletions.map(({ key }) => key)];
+  const detected = new Set(keys.flatMap((key) => parseObjectKey(key, roots)?.root ?? []));
+  if (detected.has(root)) return root;
+  const list = [...detected].map((each) => each || '/').join(', ') || 'none';
+  throw createUsageError(
+    `No Kubernetes objects were found under --etcd-prefix ${etcdPrefix}. Detected prefixes: ${list}.`,
+  );
 }
 
 function keepRoot({ history, selected }: Selection, root: string): Selection {

@@ -22,3 +22,7 @@ it('never writes the objects of two clusters into one file', () => {
   expect(listWrittenRoots(['/a', '/b'], 'b/')).toEqual(['/b']);
   expect(() => listWrittenRoots(['/a', '/b'])).toThrow('/a, /b. Choose one with --etcd-prefix');
 });
+
+it.each(['/c', '/registry'])('refuses the unused prefix %s', (prefix) => {
+  expect(() => listWrittenRoots(['/a', '/b'], prefix)).toThrow('Detected prefixes: /a, /b.');
+});
