@@ -31,6 +31,8 @@ export class PartialKeyStore extends KeyStore {
   #deletedRanges: readonly KeyRange[] = [];
   /** The highest revision that a client has compared. Any later change has a higher one. */
   #seenRevision = 0;
+  /** Revisions from this one on were written within the log. */
+  #loggedRevision = Number.POSITIVE_INFINITY;
 
   override beginRequest(): void {
     if (this.#expectedRevisions.size > 0) this.#expectedRevisions.clear();
@@ -75,7 +77,9 @@ export class PartialKeyStore extends KeyStore {
     if (Number(value) <= supersededRevision) return false;
     this.#seenRevision = Math.max(this.#seenRevision, Number(value));
     this.#expectedRevisions.set(key, Number(value));
-    return supersededRevision > 0 && !this.#ambiguousKeys.has(key) ? true : 'assumed';
+    if (supersededRevision <= 0 || this.#ambiguousKeys.has(key)) return 'assumed';
+    if (exists === true) this.#loggedRevision = Math.min(this.#loggedRevision, Number(value));
+    return true;
   }
 
   override put(key: BinaryKey, value: Uint8Array, lease: bigint): StoreChange {
@@ -139,7 +143,7 @@ export class PartialKeyStore extends KeyStore {
   #doubtPreviousChange(key: BinaryKey): Partial<StoreChange> | undefined {
     const [expected, seen] = [this.#expectedRevisions.get(key), this.#assumedKeys.get(key)];
     if (!expected) return undefined;
-    const mayBeOlder = seen !== undefined && (expected <= seen || seen === this.get(key)?.modRevision);
+    const mayBeOlder = seen !== undefined && (expected <= seen || expected < this.#loggedRevision);
     return mayBeOlder || this.#unknownKeys.has(key)
       ? { before: UNKNOWN_KEY_STATE, revisionBefore: undefined }
       : undefined;

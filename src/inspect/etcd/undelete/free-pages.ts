@@ -85,7 +85,7 @@ function* listRangeDeletions(history: DeletionHistory, found: FoundVersions): Ge
 
 /** A version is the last one only if it has the revision that the delete compared, and decodes. */
 function chooseVersion(
-  { key, object, lastRevision, isValueKnown }: Deletion,
+  { key, object, lastRevision, isValueKnown, value: loggedValue }: Deletion,
   versions: readonly FoundVersion[],
   roots: readonly string[],
   decrypt: TrackerOptions['decrypt'],
@@ -103,6 +103,7 @@ function chooseVersion(
   const { revision, value, storedValue, isChecked } = best;
   const isLast = revision === lastRevision && isChecked && !(rival?.revision === revision && rival.isChecked);
   if (isValueKnown && !isLast) return {};
+  if (loggedValue !== undefined && areBytesEqual(loggedValue, value)) return { isPossiblyOutdated: false };
   return {
     value,
     ciphertext: value === storedValue ? undefined : storedValue,

@@ -25,6 +25,8 @@ export class GuardedWrites {
   readonly #attempts = new Map<string, Attempt>();
   /** The highest revision that any request has compared. */
   #seenRevision = 0;
+  /** Revisions from this one on were written within the log. */
+  #loggedRevision = Number.POSITIVE_INFINITY;
 
   constructor(database?: DatabaseEnd) {
     this.#database = database;
@@ -32,8 +34,10 @@ export class GuardedWrites {
 
   /** Call it after any other change of the key, or without a key after a gap. */
   forget(key?: string): void {
-    if (key === undefined) this.#attempts.clear();
-    else this.#attempts.delete(key);
+    if (key === undefined) {
+      this.#attempts.clear();
+      this.#loggedRevision = Number.POSITIVE_INFINITY;
+    } else this.#attempts.delete(key);
   }
 
   /** Undoes the earlier writes that this one refutes. `certain` also confirms the previous write. */
@@ -51,7 +55,12 @@ export class GuardedWrites {
     for (const { undo } of refuted) undo?.();
     // Each entry adds at most one revision.
     const lowestRevision = Math.max(this.#seenRevision + 1, end ? end.lastRevision - Number(end.index - index) : 0);
-    const isCertain = previous !== undefined && (previous.undo === undefined || canBeConfirmed(previous));
+    // A key's first request may be stale, so the second may compare a revision from before the log. But a rejection
+    // returns the current revision, so the third compares one from within it.
+    if (previous?.previous !== undefined && !previous.isDelete)
+      this.#loggedRevision = Math.min(this.#loggedRevision, expectedRevision);
+    const isCertain =
+      previous !== undefined && (previous.undo === undefined || expectedRevision >= this.#loggedRevision);
     this.#attempts.set(key, { ...write, lowestRevision, ...(!isCertain && { undo: createUndo(), previous }) });
     return isCertain ? 'certain' : 'assumed';
   }
@@ -60,9 +69,4 @@ export class GuardedWrites {
 /** Whether both requests can have succeeded. */
 function canFollow({ expectedRevision }: GuardedWrite, previous: Attempt): boolean {
   return previous.isDelete ? expectedRevision === 0 : expectedRevision >= previous.lowestRevision;
-}
-
-/** If only its own condition dates a put, a higher revision may as well be that of a write before the log. */
-function canBeConfirmed({ isDelete, lowestRevision, expectedRevision, previous }: Attempt): boolean {
-  return !isDelete && (previous !== undefined || lowestRevision > expectedRevision + 1);
 }

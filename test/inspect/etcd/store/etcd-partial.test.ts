@@ -76,3 +76,20 @@ it('only assumes that a compared revision is current after an unconditional put'
   put();
   expect(put(30n)).toEqual(['assumed', undefined]);
 });
+
+it.each([
+  [[6], undefined],
+  [[6, 7, 8], 9],
+])('confirms a first update only by a revision from within the log, after updates at %j', (seen, expected) => {
+  const store = new PartialKeyStore();
+  const update = (id: number, revision: number) => {
+    const [key, value] = [toBinaryKey(Uint8Array.of(id)), BigInt(revision)];
+    store.beginRequest();
+    const holds = store.evaluateCondition({ key, end: EMPTY_KEY, target: 'modRevision', operator: '=', value });
+    const change = store.put(key, Uint8Array.of(1), 0n);
+    return holds === true ? change : store.markAssumed(change, 'its condition held');
+  };
+  for (const revision of seen) update(1, revision);
+  update(2, 5);
+  expect(update(2, 9).revisionBefore).toBe(expected);
+});

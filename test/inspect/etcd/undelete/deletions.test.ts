@@ -24,10 +24,12 @@ it('finds a terminating object whose value was not requested', () => {
 });
 
 it.each([
-  [0, { isValueKnown: true, isPossiblyOutdated: true }],
-  [7, { isValueKnown: true, isPossiblyOutdated: false }],
-  [9, { isValueKnown: false }],
-])('judges the first update of a key by the revision %d that an earlier request compared', (seen, expected) => {
+  [[], { isValueKnown: true, isPossiblyOutdated: true }],
+  [[7], { isValueKnown: true, isPossiblyOutdated: true }],
+  [[6, 7], { isValueKnown: true, isPossiblyOutdated: true }],
+  [[6, 7, 8], { isValueKnown: true, isPossiblyOutdated: false }],
+  [[9], { isValueKnown: false }],
+])('judges the first update of a key by the revisions %j that earlier requests compared', (seen, expected) => {
   const tracker = new DeletionTracker(() => true);
   const add = (name: string, expectedRevision: number, isDelete = false) =>
     tracker.add({
@@ -35,7 +37,7 @@ it.each([
       write: { index: 1n, expectedRevision, isDelete },
       isLeaseExpiry: false,
     });
-  add('other', seen);
+  for (const revision of seen) add('other', revision);
   add('a', 5);
   add('a', 9, true);
   expect(tracker.finish().deletions).toMatchObject([expected]);
