@@ -18,7 +18,7 @@ export interface MachineQueryOptions extends CallOptions {
 
 /** The commands or queries of a machine as a caller sees them: without the state, and asynchronous. */
 export type MachineCalls<Handlers, Options> = {
-  readonly [Name in keyof Handlers]: Handlers[Name] extends (...parameters: never) => infer Result
+  readonly [Name in keyof Handlers]-?: NonNullable<Handlers[Name]> extends (...parameters: never) => infer Result
     ? undefined extends HandlerInput<Handlers[Name]>
       ? (input?: HandlerInput<Handlers[Name]>, options?: Options) => Promise<Result>
       : (input: HandlerInput<Handlers[Name]>, options?: Options) => Promise<Result>

@@ -6,7 +6,7 @@ import type { LocalCaller } from './local-caller.ts';
 
 /** The queries of a machine as streams of results. `timeoutMs` limits the wait for the first result. */
 export type MachineWatches<Queries> = {
-  readonly [Name in keyof Queries]: Queries[Name] extends (...parameters: never) => infer Result
+  readonly [Name in keyof Queries]-?: NonNullable<Queries[Name]> extends (...parameters: never) => infer Result
     ? undefined extends HandlerInput<Queries[Name]>
       ? (input?: HandlerInput<Queries[Name]>, options?: CallOptions) => AsyncGenerator<Result, void>
       : (input: HandlerInput<Queries[Name]>, options?: CallOptions) => AsyncGenerator<Result, void>

@@ -62,38 +62,34 @@ export interface SchemaResult {
 export interface MachineDefinition<State, Commands, Queries> {
   /** Letters, digits, `-` and `_`. It is stored with the data, and can never change. */
   readonly name: string;
-  /** 1 by default. Raise it by one, and set `previous`, to change a command or the shape of the state. */
-  readonly version?: number;
   /** Returns a new initial state. It may hold JSON values, `undefined`, `Map`, `Set`, `bigint`, `Date` and bytes. */
   readonly state: () => State;
   readonly commands: Commands;
-  readonly queries?: Queries | undefined;
+  readonly queries?: Queries;
   /** Checks the input of a command before it enters the log. The command gets the input as it was sent. */
-  readonly schemas?:
-    | NoInfer<{
-        // `Name` is `string` in TypeScript's first pass, before it has inferred `Commands`. Any schema must pass then.
-        readonly [Name in keyof Commands]?: InputSchema<string extends Name ? unknown : HandlerInput<Commands[Name]>>;
-      }>
-    | undefined;
-  /** Returns a random input of a command or query, for `raft simulate` and `raft chaos`. `random` is like `Math.random`. */
-  readonly samples?:
-    | NoInfer<
-        {
-          readonly [Name in keyof Commands]?: (
-            random: () => number,
-          ) => string extends Name ? unknown : HandlerInput<Commands[Name]>;
-        } & {
-          // Untyped, so that a definition can spread another one and change the input of a query.
-          readonly [Name in keyof Queries as string extends Name ? never : Exclude<Name, keyof Commands>]?: (
-            random: () => number,
-          ) => unknown;
-        }
-      >
-    | undefined;
+  readonly schemas?: NoInfer<{
+    // `Name` is `string` in TypeScript's first pass, before it has inferred `Commands`. Any schema must pass then.
+    readonly [Name in keyof Commands]?: InputSchema<string extends Name ? unknown : HandlerInput<Commands[Name]>>;
+  }>;
+  /** Returns a random input of a command, for `raft simulate` and `raft chaos`. `random` is like `Math.random`. */
+  readonly samples?: NoInfer<{
+    readonly [Name in keyof Commands]?: (
+      random: () => number,
+    ) => string extends Name ? unknown : HandlerInput<Commands[Name]>;
+  }>;
+  /** Like `samples`, for the queries that `raft simulate` sends. */
+  readonly querySamples?: Readonly<Record<string, (random: () => number) => unknown>>;
 }
+
+/** Lets `queries: v1.queries` compile with `exactOptionalPropertyTypes`. */
+type AllowUndefined<Definition> = {
+  [Key in keyof Definition]: Key extends 'name' | 'state' | 'commands' ? Definition[Key] : Definition[Key] | undefined;
+};
 
 /** How a version follows the one before it. `migrate` is required unless the old state fits the new type. */
 export type MachineUpgrade<PreviousState, State> = {
+  /** A definition without it is version 1. Raise it by one, and set `previous`, to change a command or the state. */
+  readonly version: number;
   /** The deployed definition, unchanged. It runs until the upgrade is finished, and replays the entries before that. */
   readonly previous?: { readonly name: string; readonly state: () => PreviousState } | undefined;
   /** Turns a copy of the previous version's state into this version's. It must be synchronous and deterministic. */
@@ -111,8 +107,21 @@ export interface UntypedDefinition {
   readonly queries?: Readonly<Record<string, (state: unknown, input: unknown) => unknown>>;
   readonly schemas?: Readonly<Record<string, InputSchema>>;
   readonly samples?: Readonly<Record<string, (random: () => number) => unknown>>;
+  readonly querySamples?: UntypedDefinition['samples'];
 }
 
+/** Defines a later version of a state machine. `node.finishUpgrade` puts it into effect. */
+export function defineMachine<
+  State,
+  Commands extends CommandHandlers<State>,
+  // Partial, because `queries` is optional in the type of the previous version, from which they are usually taken.
+  Queries extends Partial<QueryHandlers<State>> = QueryHandlers<State>,
+  PreviousState = never,
+>(
+  definition: AllowUndefined<MachineDefinition<State, Commands, Queries>> &
+    MachineUpgrade<PreviousState, State> &
+    NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> | undefined }>,
+): MachineDefinition<State, Commands, Queries>;
 /**
  * Defines a state machine for `startNode`, `connect` and `--machine FILE`. Throws `usage` if the definition is invalid.
  *
@@ -135,14 +144,10 @@ export function defineMachine<
   State,
   Commands extends CommandHandlers<State>,
   Queries extends QueryHandlers<State> = QueryHandlers<State>,
-  PreviousState = never,
 >(
   definition: MachineDefinition<State, Commands, Queries> &
-    MachineUpgrade<PreviousState, State> &
-    NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> | undefined }>,
-  // A definition that has queries says so in its type, so that the next version can spread them.
-): MachineDefinition<State, Commands, Queries> &
-  (string extends keyof Queries ? unknown : { readonly queries: Queries });
+    NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> }>,
+): MachineDefinition<State, Commands, Queries>;
 export function defineMachine(definition: unknown): unknown {
   assertDefinition(definition);
   return definition;
@@ -172,7 +177,7 @@ export function assertDefinition(definition: unknown): asserts definition is Unt
 
 function findProblem(definition: unknown): string | undefined {
   if (!isRecord(definition)) return 'it is not an object';
-  const { name, state, commands, queries = {}, schemas = {}, samples = {} } = definition;
+  const { name, state, commands, queries = {}, schemas = {}, samples = {}, querySamples = {} } = definition;
   if (typeof name !== 'string' || !NAME_PATTERN.test(name)) return describeInvalidName(name);
   if (!isDefinedName(name)) return `the name "${name}" is reserved`;
   if (typeof state !== 'function') return 'state must be a function that returns the initial state';
@@ -182,8 +187,9 @@ function findProblem(definition: unknown): string | undefined {
     if (typeof handler !== 'function') return `${key} is not a function`;
     if (handler.constructor.name === 'AsyncFunction') return `${key} is async, but must be synchronous`;
   }
-  const commandSamples = Object.keys(Object(samples)).filter((key) => !Object.hasOwn(Object(queries), key));
-  for (const key of [...Object.keys(Object(schemas)), ...commandSamples])
+  for (const key of Object.keys(Object(querySamples)))
+    if (!Object.hasOwn(Object(queries), key)) return `it has a query sample for ${key}, which is not a query`;
+  for (const key of [...Object.keys(Object(schemas)), ...Object.keys(Object(samples))])
     if (!Object.hasOwn(commands, key)) return `it has a schema or sample for ${key}, which is not a command`;
   for (const [key, schema] of Object.entries(Object(schemas)))
     if (typeof Object(schema)['~standard']?.validate !== 'function') return `schemas.${key} is not a Standard Schema`;

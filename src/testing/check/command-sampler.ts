@@ -33,7 +33,7 @@ export class CommandSampler {
   draw(random: () => number): Uint8Array {
     let refusal = '';
     for (let i = 0; i < DRAWS_MAX; i++) {
-      const command = drawCall(this.#definition, this.#definition.commands, random, () => pick(DEFAULT_INPUTS, random));
+      const command = drawCall(this.#definition, 'commands', random, () => pick(DEFAULT_INPUTS, random));
       try {
         // `correctCommand` normalizes the command, and throws if the schema refuses its input.
         return this.#validator.correctCommand(command);
@@ -52,7 +52,7 @@ export class CommandSampler {
     const versions = listVersions(this.#definition).filter(({ queries = {} }) => Object.keys(queries).length > 0);
     if (versions.length === 0) return undefined;
     const definition = pick(versions, random) ?? this.#definition;
-    return drawCall(definition, definition.queries ?? {}, random, () => {
+    return drawCall(definition, 'queries', random, () => {
       // A query usually looks up an id or a name that a command has stored.
       const call = this.#lastCommand && parseCall(decodeUtf8(this.#lastCommand));
       const input = call && parseInput(call);
@@ -73,12 +73,13 @@ export class CommandSampler {
 
 function drawCall(
   definition: UntypedDefinition,
-  handlers: object,
+  kind: 'commands' | 'queries',
   random: () => number,
   drawDefaultInput: () => unknown,
 ): Uint8Array {
-  const name = pick(Object.keys(handlers), random) ?? '';
-  const sample = findOwnValue(definition.samples ?? {}, name) ?? drawDefaultInput;
+  const name = pick(Object.keys(definition[kind] ?? {}), random) ?? '';
+  const samples = kind === 'commands' ? definition.samples : definition.querySamples;
+  const sample = findOwnValue(samples ?? {}, name) ?? drawDefaultInput;
   try {
     return encodeCall(definition.name, name, sample(random));
   } catch (error) {

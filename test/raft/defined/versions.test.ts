@@ -1,5 +1,6 @@
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
+import { testMachine } from '../../../src/node/test-machine/test-machine.ts';
 import { toDefinedType } from '../../../src/raft/create-machine.ts';
 import { DefinedMachine } from '../../../src/raft/defined/defined-machine.ts';
 import { defineMachine } from '../../../src/raft/defined/definition.ts';
@@ -89,19 +90,26 @@ describe('a definition with versions', () => {
   });
 
   it('compiles only if migrate produces the new state', () => {
-    const next = { name: 'seats', version: 2, previous: seatsV1, state: seatsV2.state, commands: seatsV2.commands };
+    const next = { name: 'seats', previous: seatsV1, state: seatsV2.state, commands: seatsV2.commands };
     // @ts-expect-error: the old state lacks `credit`.
-    defineMachine(next);
+    defineMachine({ ...next, version: 2 });
     // @ts-expect-error: so does the result.
-    defineMachine({ ...next, migrate: (old) => old });
+    defineMachine({ ...next, version: 2, migrate: (old) => old });
     defineMachine({
       ...next,
+      version: 2,
       migrate: (old) => ({ ...old, credit: 0, sale: 'open' }),
       state: (): ReturnType<typeof seatsV2.state> & { sale: 'open' | 'closed' } => ({
         ...seatsV2.state(),
         sale: 'closed',
       }),
     });
-    expectTypeOf(seatsV3.queries.count).returns.toEqualTypeOf<number>();
+  });
+
+  it('keeps the types of the queries that it takes from earlier versions', async () => {
+    const { queries } = testMachine(seatsV3);
+    const results = [await queries.count(), await queries.credit()];
+    expectTypeOf(results).toEqualTypeOf<number[]>();
+    expect(results).toEqual([0, 100]);
   });
 });

@@ -44,10 +44,11 @@ it.each([
     state: (): number[] => [],
     commands: { join: (users, { user }: { desk: string; user: number }) => users.push(user) },
     queries: { list: (users, desk: string) => (desk === wantedDesk ? users.sort() : []) },
-    samples: { join: (random) => ({ desk: 'north', user: random() }), list: () => 'all' },
+    samples: { join: (random) => ({ desk: 'north', user: random() }) },
+    querySamples: { list: () => 'all' },
   });
 
-  const { violation } = await simulateDefinition(hasSample ? line : { ...line, samples: { join: line.samples?.join } });
+  const { violation } = await simulateDefinition(hasSample ? line : { ...line, querySamples: {} });
 
   expect(violation?.detail).toBe(`the query line.list "${wantedDesk}" changes the state`);
 });
