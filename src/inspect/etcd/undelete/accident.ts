@@ -2,7 +2,7 @@
 // that corrects it. Most times are estimates, so a request is offered only after it has been tried on the history.
 
 import type { Deletion, DeletionHistory } from './deletions.ts';
-import { isHelmRecordKey } from './helm.ts';
+import { findReleaseNamespace, isHelmRecordKey } from './helm.ts';
 import { formatObjectName, isContainer, isNamespace } from './object-key.ts';
 import { addRemark, type UndeletePlan } from './plan.ts';
 import type { Remark } from './remarks.ts';
@@ -69,6 +69,8 @@ function reviewRepeatedDeletions(context: Context, chosen: readonly Deletion[]):
   const ends = new Map(chosen.map(({ key, end }) => [key, end]));
   const earlier = history.deletions.filter((each) => !each.isLeaseExpiry && each.end < (ends.get(each.key) ?? 0));
   const previous = [...new Map(earlier.map((each) => [each.key, each])).values()];
+  // Helm deletes its hooks at every run.
+  if (previous.every(({ key }) => plan.remarks.get('helm-hook')?.some((hook) => hook.key === key))) return;
   for (const deletion of previous) addRemark(plan, 'deleted-repeatedly', deletion);
   const range = findTimeRange(history, previous);
   const byCount = { since: undefined, earlier: (request.earlier ?? 0) + 1 };
@@ -86,11 +88,17 @@ function reviewClusterWide(context: Context, chosen: readonly Deletion[]): void 
   const { plan, history } = context;
   const mentioned = new Set([...plan.written, ...[...plan.remarks.values()].flat()].map(({ key }) => key));
   const moments = [...new Map(chosen.map((each) => [estimateTimeMs(history, each) ?? each, each])).values()];
+  const namespaces = new Set(
+    chosen.flatMap(({ object, value }) => [object?.namespace, findReleaseNamespace(readObject(value).object)]),
+  );
   const candidates = history.deletions.filter((deletion) => {
     const { key, object, lastValue } = deletion;
     if (object === undefined || object.namespace !== undefined || isNamespace(object)) return false;
     if (mentioned.has(key) || history.existing.has(key)) return false;
-    if (isRecreatedByController(deletion) || isReclaimed(readObject(lastValue).object)) return false;
+    const last = readObject(lastValue).object;
+    if (isRecreatedByController(deletion) || isReclaimed(last)) return false;
+    const releaseNamespace = findReleaseNamespace(last);
+    if (releaseNamespace !== undefined && !namespaces.has(releaseNamespace)) return false;
     return moments.some((each) => isClose(history, each, deletion));
   });
   const missing = [...new Map(candidates.map((each) => [each.key, each])).values()];

@@ -26,6 +26,25 @@ const formatReleaseId = (record: JsonObject) =>
 const formatOwningReleaseId = (member: JsonObject) =>
   ['namespace', 'name'].map((part) => findAnnotation(member, `meta.helm.sh/release-${part}`)).join('/');
 
+export function findReleaseNamespace(object: JsonObject = {}): unknown {
+  return findAnnotation(object, 'meta.helm.sh/release-namespace');
+}
+
+export function isHelmHook(object: JsonObject): boolean {
+  return findAnnotation(object, 'helm.sh/hook') !== undefined;
+}
+
+/** A new installation counts its revisions from 1 again, so it has a younger record with a lower number. */
+export function isReinstalled(record: JsonObject, existing: readonly JsonObject[]): boolean {
+  const findCreation = (each: JsonObject) => Date.parse(String(findField(each.metadata, 'creationTimestamp')));
+  return existing.some(
+    (each) =>
+      formatReleaseId(each) === formatReleaseId(record) &&
+      Number(findLabel(each, 'version')) < Number(findLabel(record, 'version')) &&
+      findCreation(each) > findCreation(record),
+  );
+}
+
 /** Lists the uninstalled releases that the manifests bring back. `existing` has the records that were not deleted. */
 export function listUninstalledReleases(
   manifests: readonly JsonObject[],

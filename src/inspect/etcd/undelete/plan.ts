@@ -8,7 +8,14 @@ import { isKubernetesSecret } from '../format/secrets.ts';
 import { findEncryptionKey } from '../kubernetes/decode-object.ts';
 import { formatYamlDocument, quoteYamlString } from '../kubernetes/to-yaml.ts';
 import type { Deletion, DeletionHistory } from './deletions.ts';
-import { formatRollbackCommand, isHelmRecordKey, listUninstalledReleases, resetReleaseStatus } from './helm.ts';
+import {
+  formatRollbackCommand,
+  isHelmHook,
+  isHelmRecordKey,
+  isReinstalled,
+  listUninstalledReleases,
+  resetReleaseStatus,
+} from './helm.ts';
 import { formatManagersCommand, formatManagersComment } from './managers.ts';
 import { buildManifest, hasDuplicateEntries, rankForApply } from './manifest.ts';
 import { isContainer, isCustomResource, type ObjectKey } from './object-key.ts';
@@ -81,13 +88,14 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
   const lastDeletions = new Map(history.deletions.map((each) => [each.key, each]));
   const wanted = new Map(chosen.map((each) => [each.key, each]));
   const chosenSet = new Set(chosen);
+  const records = readHelmRecords(history);
   // A loop over a map also visits the items that it adds.
   for (const deletion of wanted.values()) {
     const existing = history.existing.get(deletion.key);
     // Server-side apply adds the settings to the account that Kubernetes has created in the meantime.
     const isReplaced = existing !== undefined && (isRaw || !isPlainDefaultAccount(readObject(existing.value).object));
     const mayReplace = !isRaw && isNamed(deletion, request.names);
-    const omission = isReplaced && !mayReplace ? 'exists-again' : findOmission(deletion, request, isRaw);
+    const omission = isReplaced && !mayReplace ? 'exists-again' : findOmission(deletion, request, isRaw, records);
     if (omission !== undefined) {
       addRemark(plan, omission, deletion);
       continue;
@@ -138,7 +146,12 @@ function findVolumeKey({ object, value }: Deletion): string | undefined {
   return name === undefined ? undefined : `${object.root}/persistentvolumes/${name}`;
 }
 
-function findOmission(deletion: Deletion, { names, secrets }: PlanRequest, isRaw: boolean): Remark | undefined {
+function findOmission(
+  deletion: Deletion,
+  { names, secrets }: PlanRequest,
+  isRaw: boolean,
+  helmRecords: readonly JsonObject[],
+): Remark | undefined {
   const { key, value, lastValue } = deletion;
   if (value === undefined) return 'unknown-value';
   const isSecret = deletion.ciphertext !== undefined || isKubernetesSecret(key, value);
@@ -151,6 +164,7 @@ function findOmission(deletion: Deletion, { names, secrets }: PlanRequest, isRaw
   const { object, problem } = readObject(deletion.object && value);
   if (object === undefined) return problem === 'encrypted' ? 'encrypted' : 'undecodable';
   if (isNamed(deletion, names)) return secretOmission;
+  if (isHelmRecordKey(key) && isReinstalled(object, helmRecords)) return 'release-reinstalled';
   if (isRecreatedByController(deletion)) return 'created-by-controller';
   // An operator would create these with a new password, or with an empty volume.
   const hasData = ['Secret', 'PersistentVolumeClaim'].includes(findBuiltInKind(object) ?? '');
@@ -201,6 +215,7 @@ function buildDocument(plan: UndeletePlan, deletion: Deletion): Document {
   if (findBuiltInKind(object) === 'Job') addRemark(plan, 'starts-again', deletion);
   if (findBuiltInKind(object) === 'Service' && !isDeepStrictEqual(object.spec, manifest.spec))
     addRemark(plan, 'new-address', deletion);
+  if (isHelmHook(object)) addRemark(plan, 'helm-hook', deletion);
   if (hasDuplicateEntries(manifest)) addRemark(plan, 'duplicate-entries', deletion);
   if (unknownFields.length > 0) addRemark(plan, 'unknown-fields', deletion);
   // A volume that is set to Retain while it is terminating keeps that policy.
@@ -279,15 +294,16 @@ function bindClaims(plan: UndeletePlan, storage: Storage, documents: readonly Do
 }
 
 /** Returns the commands for the releases that cannot be repaired in the file, as after `--keep-history`. */
-function reviveReleases(plan: UndeletePlan, { existing }: DeletionHistory, documents: readonly Document[]) {
+function reviveReleases(plan: UndeletePlan, history: DeletionHistory, documents: readonly Document[]) {
   const deletions = new Map(documents.map(({ manifest, deletion }) => [manifest, deletion]));
-  const records = [...existing]
-    .filter(([key]) => isHelmRecordKey(key))
-    .map(([, { value }]) => readObject(value).object ?? {});
-  return listUninstalledReleases([...deletions.keys()], records).flatMap((release) => {
+  return listUninstalledReleases([...deletions.keys()], readHelmRecords(history)).flatMap((release) => {
     const isReset = deletions.has(release.record) && resetReleaseStatus(release);
     const deletion = deletions.get(isReset ? release.record : release.member);
     if (deletion !== undefined) addRemark(plan, isReset ? 'release-reset' : 'release-uninstalled', deletion);
     return isReset ? [] : formatRollbackCommand(release);
   });
+}
+
+function readHelmRecords({ existing }: DeletionHistory): readonly JsonObject[] {
+  return [...existing].filter(([key]) => isHelmRecordKey(key)).map(([, { value }]) => readObject(value).object ?? {});
 }

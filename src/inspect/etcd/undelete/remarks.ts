@@ -44,6 +44,10 @@ export const REMARKS = {
     'Without their field managers: %.\nThe next server-side apply needs --force-conflicts, and does not remove fields.',
   'release-uninstalled':
     'In an uninstalled Helm release: %.\nHelm can upgrade it only after a rollback, which also undoes changes that were made without Helm.',
+  'release-reinstalled':
+    'Left out: %.\nTheir Helm release was installed again, and these old revisions would break it. To write one anyway, pass its name.',
+  'helm-hook':
+    'Helm hooks: %.\nHelm may have deleted them on purpose. Unless you need them, remove them from the file.',
   'release-reset':
     'Changed: %.\nHelm had marked these releases for uninstalling. The file undoes that, so that Helm can upgrade them.',
   'duplicate-entries':

@@ -318,10 +318,13 @@ it.each([
 const getRecordKey = (version: number) => `/registry/secrets/shop/sh.helm.release.v1.web.v${version}`;
 const HELM_ANNOTATIONS = { 'meta.helm.sh/release-name': 'web', 'meta.helm.sh/release-namespace': 'shop' };
 
-function putRecord(version: number, status: string) {
+function putRecord(version: number, status: string, creationTimestamp?: string) {
   const release = btoa(gzipSync(JSON.stringify({ info: { status } })).toString('base64'));
   const labels = { owner: 'helm', name: 'web', version: String(version), status };
-  return put(getRecordKey(version), encode('Secret', { data: { release } }, { namespace: 'shop', labels }));
+  return put(
+    getRecordKey(version),
+    encode('Secret', { data: { release } }, { namespace: 'shop', labels, creationTimestamp }),
+  );
 }
 
 it.each([
@@ -398,4 +401,27 @@ it('does not offer to overwrite the record of a live Helm release', async () => 
   const created = [putRecord(1, 'deployed'), putClaim()];
   const { alternatives } = await plan([...created, remove(getRecordKey(1)), remove(CLAIM), ...created]);
   expect(alternatives.get('exists-again')?.names).toEqual(['persistentvolumeclaims/shop/data']);
+});
+
+it.each([
+  ['2026-01-01', {}],
+  ['2026-01-03', { 'release-reinstalled': [getRecordKey(2)] }],
+])('leaves out a Helm record only if the first revision, from %s, is younger', async (created, remarks) => {
+  const entries = [putRecord(2, 'deployed', '2026-01-02'), remove(getRecordKey(2)), putRecord(1, 'deployed', created)];
+  expect((await plan(entries, { namespace: 'shop', secrets: true })).remarks).toEqual(remarks);
+  expect((await plan(entries, { names: ['secret/sh.helm.release.v1.web.v2'], secrets: true })).written).toHaveLength(1);
+});
+
+it('points out a Helm hook, but not its earlier runs', async () => {
+  const run = createAndDelete(MAP_A, encode('ConfigMap', {}, { annotations: { 'helm.sh/hook': 'pre-upgrade' } }));
+  expect((await plan([...run, ...run])).remarks).toEqual({ 'helm-hook': [MAP_A] });
+});
+
+it('does not offer the cluster-wide objects of a release in another namespace', async () => {
+  const roles = ['shop', 'other'].flatMap((name) => {
+    const annotations = { 'meta.helm.sh/release-namespace': name };
+    return createAndDelete(`/registry/clusterroles/${name}`, encode('ClusterRole', {}, { annotations }));
+  });
+  const { remarks } = await plan([...roles, ...createAndDelete(MAP_A)]);
+  expect(remarks).toEqual({ 'cluster-wide': ['/registry/clusterroles/shop'] });
 });
