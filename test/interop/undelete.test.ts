@@ -93,7 +93,7 @@ it('the API server serves the same objects after kubectl restores a deleted name
   expect(claimRef).toEqual({ namespace: 'shop', name: 'data' });
 });
 
-it('replaces a live claim only in a separate step, and only while both volumes are as in the copy', async (context) => {
+it('the advice replaces a live claim only while its volumes are as copied, and restores a bound volume', async (context) => {
   const etcd = await startEtcd(context);
   const shell = await startControlPlane(etcd, context, '');
   const run = (...lines: readonly string[]) => runScript(lines.join('\n'), shell);
@@ -127,6 +127,15 @@ it('replaces a live claim only in a separate step, and only while both volumes a
   await bindClaim('new');
   await expect(run(replace)).rejects.toThrow();
   expect(await readVolumeName()).toBe('new');
+
+  await run('kubectl delete pv/new --wait=false');
+  await etcd.runClient('etcdctl snapshot save bound.db');
+  const bound = await raft('log undelete bound.db pv/new -o bound.yaml'.split(' '), { cwd: shell.cwd });
+  expect(bound.stdout).toMatch(/keeps working.*undelete the claim.*Claims: default\/data/s);
+  await run('kubectl delete pvc/data', 'kubectl wait --timeout=4m --for=delete pv/new');
+  await etcd.runClient('etcdctl snapshot save gone.db');
+  await run(await readAdvice('log undelete gone.db pvc/data -o gone.yaml'.split(' '), RESTORE_HEADING, shell));
+  await run(waitUntilBound);
 });
 
 async function createObjects(shell: Shell): Promise<void> {

@@ -7,6 +7,7 @@ import type { UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
 import { ALTERNATIVES, GENERAL_REMARKS, REMARKS, type Remark } from '../../inspect/etcd/undelete/remarks.ts';
 import { isTerminating, readObject } from '../../inspect/etcd/undelete/stored-object.ts';
 import { getStoredValue } from '../../inspect/etcd/undelete/transactions.ts';
+import { findBoundClaim } from '../../inspect/etcd/undelete/volumes.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
@@ -94,6 +95,7 @@ export function renderPlan(
     const names = [...deletions.slice(0, NAMES_MAX).map(formatName), ...rest].join(', ');
     const [heading = '', ...advice] = text.split('\n');
     if (code === 'encrypted' || code === 'still-encrypted') advice.push(describeEncryptionKeys(deletions));
+    if (code === 'volume-in-use') advice.push(`Claims: ${deletions.map(findBoundClaim).join(', ')}.`);
     if (code === 'claim-replaced') advice.push(...claimReplacements.map((each) => `  ${each}`));
     const command = alternatives.get(code as Remark);
     if (command !== undefined) advice.push(ALTERNATIVES[code as Remark]?.intro ?? '', `  ${command}`);

@@ -18,7 +18,7 @@ import {
 } from './helm.ts';
 import { formatManagersCommand, formatManagersComment } from './managers.ts';
 import { buildManifest, hasDuplicateEntries, rankForApply } from './manifest.ts';
-import { isContainer, isCustomResource, type ObjectKey } from './object-key.ts';
+import { formatObjectName, isContainer, isCustomResource, type ObjectKey } from './object-key.ts';
 import type { Remark } from './remarks.ts';
 import { chooseLastDeletions, findAmbiguousName, isNamed, type UndeleteRequest } from './select.ts';
 import {
@@ -34,6 +34,7 @@ import {
 } from './stored-object.ts';
 import { formatTransactions, getStoredValue } from './transactions.ts';
 import {
+  findBoundClaim,
   findVolumeName,
   formatReplaceCommand,
   formatRetainCommand,
@@ -191,7 +192,12 @@ function addManifests(plan: UndeletePlan, history: DeletionHistory, { names, out
   const terminating = listAwaited(plan, history);
   const claims = plan.written.filter(({ object }) => object?.resource === 'persistentvolumeclaims');
   protectVolumes(plan, storage, [...claims, ...terminating]);
-  for (const deletion of terminating) addRemark(plan, 'terminating', deletion);
+  for (const deletion of terminating) {
+    addRemark(plan, 'terminating', deletion);
+    const claim = findBoundClaim(deletion);
+    if (claim !== undefined && !claims.some(({ object }) => object && formatObjectName(object) === claim))
+      addRemark(plan, 'volume-in-use', deletion);
+  }
   for (const { object } of terminating)
     if (object) plan.commands.push(`kubectl wait --for=delete --timeout=10m ${formatTarget(object)}`);
   plan.commands.push(...bindings);

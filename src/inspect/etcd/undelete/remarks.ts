@@ -60,6 +60,8 @@ export const REMARKS = {
     'At risk: %.\nTheir volumes may be erased as soon as the claims are gone. The first commands set them to Retain:\nrun those now, before any pod stops. If a claim is already gone, check that its storage still exists.',
   terminating:
     'Still terminating: %.\nKubernetes cannot cancel that, so the commands wait. The wait hangs while an object has a finalizer,\na volume has a claim, or a pod uses a claim. Once its volume is retained, scale that workload to 0.',
+  'volume-in-use':
+    'Still bound: %.\nA terminating volume keeps working, and the wait cannot end while its claim exists. Once the volume is retained,\nyou can leave it. Or stop the pods, delete the claim, copy the data again, and undelete the claim.',
   overwrites:
     'Will be overwritten: %.\nThey exist again. Fields that only the new objects have will stay.\nIf kubectl rejects one as immutable, delete it and apply the file again.\nBefore you delete a claim, set its volume to Retain, or its data may be erased.',
   'claim-replaced':

@@ -32,6 +32,13 @@ export function findVolumeName(claim: JsonObject | undefined): string | undefine
   return typeof name === 'string' ? name : undefined;
 }
 
+/** Returns NAMESPACE/NAME if the deletion is that of a volume which is still bound. */
+export function findBoundClaim({ lastValue }: Deletion): string | undefined {
+  const { object } = readObject(lastValue);
+  if (object?.kind !== 'PersistentVolume' || findField(object.status, 'phase') !== 'Bound') return undefined;
+  return ['namespace', 'name'].map((each) => findField(object.spec, 'claimRef', each)).join('/');
+}
+
 export function isReclaimed(volume: JsonObject | undefined): boolean {
   return ['Delete', 'Recycle'].includes(String(findField(volume?.spec, 'persistentVolumeReclaimPolicy')));
 }
