@@ -93,6 +93,28 @@ it('the API server serves the same objects after kubectl restores a deleted name
   expect(claimRef).toEqual({ namespace: 'shop', name: 'data' });
 });
 
+it('the advice restores an overwritten object, and points to blame if it was also deleted', async (context) => {
+  const etcd = await startEtcd(context);
+  const shell = await startApiServer(etcd, context);
+  const runRaft = (command: string) => raft(command.split(' '), { cwd: shell.cwd });
+  await runScript(
+    `kubectl create cm a --from-literal=uid=good
+    kubectl patch cm a -p '{"data":{"uid":"bad"}}'
+    kubectl create cm b; kubectl delete cm b; kubectl create cm b`,
+    shell,
+  );
+  await etcd.runClient('etcdctl snapshot save backup.db');
+  const { stderr } = await runRaft('log undelete backup.db cm/a');
+  const [, state = '', replace] = /raft (log state .*)\n.*\n(.*)/.exec(stderr) ?? [];
+  writeFileSync(join(shell.cwd, 'a.yaml'), (await runRaft(state)).stdout);
+  await runScript(`cat a.yaml | ${replace}`, shell);
+  expect(await runScript('kubectl get cm a -o jsonpath={.data.uid}', shell)).toBe('good');
+  expect((await runRaft('log undelete backup.db cm -o b.yaml')).stdout).toContain('or else one example');
+  expect((await runRaft('log undelete backup.db cm/b -o b.yaml')).stdout).toContain(
+    'blame /registry/configmaps/default/b',
+  );
+});
+
 it('the advice replaces a live claim only while its volumes are as copied, and restores a bound volume', async (context) => {
   const etcd = await startEtcd(context);
   const shell = await startControlPlane(etcd, context, '');

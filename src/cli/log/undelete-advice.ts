@@ -20,13 +20,22 @@ export interface Invocation {
 const HISTORY_FLAGS = ['wal-dir', 'backup', 'encryption-config'];
 const SOURCE_FLAGS = [...HISTORY_FLAGS, 'member', 'etcd-prefix'];
 
+/** The API server rejects an old resourceVersion or UID as a conflict. */
+const REPLACE_COMMAND = `sed -E '/^metadata:/,/^[^ ]/{/^  (resourceVersion|uid):/d;}' | kubectl replace -f -`;
+
 export function formatAlternatives(plan: UndeletePlan, invocation: Invocation): ReadonlyMap<Remark, string> {
   const commands = new Map<Remark, string>();
   for (const [remark, request] of plan.alternatives) {
     const output = findFreePath(request.output ?? '', ALTERNATIVES[remark]?.label ?? remark);
     commands.set(remark, formatUndeleteCommand({ ...request, output }, invocation));
   }
+  const [overwritten] = plan.remarks.get('overwrites') ?? [];
+  if (overwritten !== undefined) commands.set('overwrites', formatBlameCommand(overwritten.key, invocation));
   return commands;
+}
+
+function formatBlameCommand(key: string, { log, flags }: Invocation): string {
+  return formatCommand('blame', [key, log], pickFlags(flags, HISTORY_FLAGS));
 }
 
 function formatUndeleteCommand(request: UndeleteRequest, { log, flags }: Invocation): string {
@@ -45,8 +54,9 @@ export function adviseOnExistingKey(key: string, version: OldVersion | undefined
   return [
     `${key} exists, but was overwritten. To print the last earlier version in these files:`,
     formatCommand('state', [log], { ...sources, ...version.moment, value: key, format, secrets: true }),
-    'To list all its changes:',
-    formatCommand('blame', [key, log], sources),
+    ...(version.isObject ? ['To restore that version, pipe it into:', REPLACE_COMMAND] : []),
+    'If that version is wrong too, find an earlier one among all its changes:',
+    formatBlameCommand(key, { log, flags }),
   ];
 }
 

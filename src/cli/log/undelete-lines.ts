@@ -98,7 +98,9 @@ export function renderPlan(
     if (code === 'volume-in-use') advice.push(`Claims: ${deletions.map(findBoundClaim).join(', ')}.`);
     if (code === 'claim-replaced') advice.push(...claimReplacements.map((each) => `  ${each}`));
     const command = alternatives.get(code as Remark);
-    if (command !== undefined) advice.push(ALTERNATIVES[code as Remark]?.intro ?? '', `  ${command}`);
+    const isSubstitute = code === 'deleted-repeatedly' && deletions.length === written.length;
+    const intro = isSubstitute ? 'For the earlier deletion, use this instead:' : ALTERNATIVES[code as Remark]?.intro;
+    if (command !== undefined) advice.push(intro ?? '', `  ${command}`);
     return names === '' ? [] : [heading.replace('%', () => names), ...advice.map((line) => `  ${line}`)];
   });
   let summary: readonly string[] = [];

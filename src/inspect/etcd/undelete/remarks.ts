@@ -69,17 +69,24 @@ export const REMARKS = {
   'cluster-wide': 'Left out: %.\nThese cluster-wide objects were deleted at about the same time.',
   older: 'Possibly unrelated: %.\nThey are in the file, but were deleted well before the others, perhaps on purpose.',
   'deleted-repeatedly':
-    'Deleted more than once: %.\nThe file has the later values, which may be empty or regenerated replacements.\nTo restore the earlier ones, remove these from the file, and select them with --until or --earlier.',
+    'Deleted more than once: %.\nThe file has the later values, which may be empty or regenerated replacements.\n--until or --earlier selects an earlier deletion.',
 } as const;
 
 export type Remark = keyof typeof REMARKS;
 
 /** How the command for a remark is introduced, and the label in the name of its output file. */
-export const ALTERNATIVES: Partial<Record<Remark, { readonly intro: string; readonly label: string }>> = {
-  'exists-again': { intro: 'To overwrite objects with their old versions, name them:', label: 'old' },
+export const ALTERNATIVES: Partial<Record<Remark, { readonly intro: string; readonly label?: string }>> = {
+  'exists-again': {
+    intro: 'To overwrite objects, name each one. This names only the readable Secrets and claims, or else one example:',
+    label: 'old',
+  },
+  overwrites: { intro: 'The file has the versions that were deleted. To look for later ones, run this for each key:' },
   'cluster-wide': { intro: 'To write them too:', label: 'cluster' },
   older: { intro: 'To leave them out, use this instead:', label: 'recent' },
-  'deleted-repeatedly': { intro: 'To write them to a second file:', label: 'earlier' },
+  'deleted-repeatedly': {
+    intro: 'For the earlier values, remove these from the file, and write them to a second one:',
+    label: 'earlier',
+  },
 };
 
 /** What holds for a file for etcdctl, or for one for kubectl with objects of these resources. */
