@@ -46,6 +46,24 @@ function formatUndeleteCommand(request: UndeleteRequest, { log, flags }: Invocat
   return formatCommand('undelete', [log, ...names], { ...pickFlags(flags, SOURCE_FLAGS), ...selection });
 }
 
+export function adviseOnNames(unmatched: readonly string[]): string {
+  return unmatched.some((name) => existsSync(name))
+    ? 'To add the data of other members, put --member before each path.'
+    : 'Name a Kubernetes object as KIND/NAME, such as deployment/api.';
+}
+
+/** Advises on where to look for a deletion that was not found. */
+export function adviseOnHistory({ since, until, earlier }: UndeleteRequest, hasLog: boolean): readonly string[] {
+  return [
+    ...((since ?? until ?? earlier)
+      ? ['It may have happened at another time. First try without --since, --until and --earlier.']
+      : []),
+    ...(hasLog ? [] : ['Only the log has the deletions from before a compaction. Pass the complete data directory.']),
+    'To look further back, add a backup from before the deletion: --backup FILE',
+    'If this is a copy from before the deletion, copy the data again, into a new directory.',
+  ];
+}
+
 /** Advises on a key that exists, and of which no deletion is known. */
 export function adviseOnExistingKey(key: string, version: OldVersion | undefined, { log, flags }: Invocation) {
   if (version === undefined) return [`${key} exists. These files have no earlier version of it.`];

@@ -103,6 +103,8 @@ export function renderPlan(
     if (command !== undefined) advice.push(intro ?? '', `  ${command}`);
     return names === '' ? [] : [heading.replace('%', () => names), ...advice.map((line) => `  ${line}`)];
   });
+  if ([...remarks.values()].some(({ length }) => length > NAMES_MAX))
+    lines.push('To list the deletions, omit --output. With --json, the remarks above have all their keys.');
   let summary: readonly string[] = [];
   if (files.length > 0) {
     const count = pluralize(written.length, format === 'kubectl' ? 'object' : 'key');

@@ -10,7 +10,12 @@ import { chooseInstalledLog } from '../../cli/log/choose-log.ts';
 import { encryptionFlag, loadKeyring } from '../../cli/log/encryption-flag.ts';
 import { LogCommand } from '../../cli/log/log-command.ts';
 import { locateMember, memberFlag } from '../../cli/log/member-flag.ts';
-import { adviseOnExistingKey, formatAlternatives } from '../../cli/log/undelete-advice.ts';
+import {
+  adviseOnExistingKey,
+  adviseOnHistory,
+  adviseOnNames,
+  formatAlternatives,
+} from '../../cli/log/undelete-advice.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import type { Deletion, DeletionHistory } from '../../inspect/etcd/undelete/deletions.ts';
 import type { UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
@@ -23,13 +28,6 @@ import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { createWriteError } from '../../lib/fs-errors.ts';
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-
-const NAME_ADVICE = 'Name a Kubernetes object as KIND/NAME, such as deployment/api.';
-
-const HISTORY_ADVICE = [
-  'To look further back, add a backup from before the deletion: --backup FILE',
-  'If this is a copy from before the deletion, copy the data again, into a new directory.',
-];
 
 export class LogUndelete extends LogCommand {
   static override summary = 'List deleted etcd keys or Kubernetes objects, and write a file to restore them.';
@@ -132,6 +130,7 @@ cluster is modified.`;
     if (otherMembers.length > 0) this.note(await explainUnusedMembers(member));
     if (history.deletions.some((each) => each.isLeaseExpiry && !each.object && each.key.startsWith(prefix ?? '')))
       this.note('Keys that may have expired with their lease are left out, unless you name them.');
+    const historyAdvice = adviseOnHistory(request, member.log !== undefined);
     const unmatched = listUnmatchedNames(selected, request.names);
     if (unmatched.length > 0) {
       const { readOldVersions } = await import('../../inspect/etcd/undelete/overwritten.ts');
@@ -139,11 +138,11 @@ cluster is modified.`;
       const versions = await readOldVersions(source, new Set(keys), keyring?.decrypt);
       const advice = keys.flatMap((key) => adviseOnExistingKey(key, versions.get(key), { log, flags }));
       throw new RaftError('answered-no', `The known history of ${log} has no deletion of ${unmatched.join(', ')}.`, {
-        suggestions: keys.length === 0 ? [NAME_ADVICE, ...HISTORY_ADVICE] : [...advice, ...HISTORY_ADVICE],
+        suggestions: [...(keys.length === 0 ? [adviseOnNames(unmatched)] : advice), ...historyAdvice],
       });
     }
     if (output === undefined || selected.length === 0) {
-      await this.#printList(log, history, selected, request);
+      await this.#printList(log, history, selected, request, historyAdvice);
       return keyring?.throwIfEncrypted(listNeedingKeys(selected, /* includesSecrets */ true));
     }
     const plan = planUndelete(history, selected, { ...request, output });
@@ -158,14 +157,20 @@ cluster is modified.`;
     if (plan.files.length === 0) throw new RaftError('answered-no', `Nothing is left to write to ${output}.`);
   }
 
-  async #printList(log: string, history: DeletionHistory, selected: readonly Deletion[], request: UndeleteRequest) {
+  async #printList(
+    log: string,
+    history: DeletionHistory,
+    selected: readonly Deletion[],
+    request: UndeleteRequest,
+    historyAdvice: readonly string[],
+  ) {
     const { hasSelector, selectListed } = await import('../../inspect/etcd/undelete/select.ts');
     const { formatColumns, listDeletions } = await import('../../cli/log/undelete-lines.ts');
     const isGrouped = !hasSelector({ ...request, since: undefined }) && !this.jsonEnabled();
     const rows = [...listDeletions(selectListed(selected, request.names), history, isGrouped)];
     if (rows.length === 0)
       throw new RaftError('answered-no', `The known history of ${log} has no such deletion.`, {
-        suggestions: [...HISTORY_ADVICE, 'If something was overwritten instead, pass its KIND/NAME or its key.'],
+        suggestions: [...historyAdvice, 'If something was overwritten instead, pass its KIND/NAME or its key.'],
       });
     if (!this.jsonEnabled()) this.print(formatColumns('deleted', 'what'));
     for (const { json, line } of rows) await this.writeResult(json, () => line);

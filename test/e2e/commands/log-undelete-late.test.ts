@@ -30,4 +30,5 @@ it('says that --member needs the log', async () => {
   unpackFixture('etcd/compacted-deletes.tar.br', directory);
   const { stderr } = await raft(['log', 'undelete', join(directory, 'member/snap/db'), '--member', directory]);
   expect(stderr).toMatch(/--member has no effect.*needs the log.*data directory/s);
+  expect(stderr).toContain('Pass the complete data directory.');
 });

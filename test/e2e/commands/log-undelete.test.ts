@@ -54,6 +54,7 @@ it('writes a namespace as it was before its deletion began, in an order that wor
   expect(readFileSync(path, 'utf8')).not.toMatch(/ (?:uid|deletionTimestamp|clusterIP|managedFields):|bind-completed/);
   expect(statSync(path).mode & 0o777).toBe(0o600);
   expect(stdout).toContain('Left out: job shop/migrate.');
+  expect(stdout).toMatch(/and \d+ more.*omit --output/s);
   expect(stdout).not.toMatch(/^Left out: .*(?:pod|replicaset) /m);
   expect(stdout).toMatch(/old tokens.*\n.*contents of volumes/);
   expect(stdout).toMatch(/kubectl patch pv pv-db .*\n {2}kubectl apply /);
@@ -103,4 +104,11 @@ it('prints a command for an overwritten value that only a backup from before a g
   const [, command = ''] = /raft (log state .*)/.exec(stderr) ?? [];
   expect(code).toBe(3);
   expect((await raft(command.split(' '), { cwd })).stdout).toBe('{"n":3594,"state":"gone","pad":""}');
+});
+
+it.each([
+  ['--since=2100-01-01T00:00:00Z', 'First try without --since'],
+  [import.meta.dirname, 'put --member before each path'],
+])('points to the argument that selects nothing: %#', async (arg, advice) => {
+  expect((await undelete(arg)).stderr).toContain(advice);
 });

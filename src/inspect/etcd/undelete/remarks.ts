@@ -1,4 +1,4 @@
-export const MORE_SOURCES = `Copy the data of the other members now, and add each copy: --member PATH.
+export const MORE_SOURCES = `If there are more members, copy their data now, and add each copy: --member PATH.
 Or add a backup from before the deletion: --backup FILE. You may have one in these places:
   k3s      /var/lib/rancher/k3s/server/db/snapshots
   RKE2     /var/lib/rancher/rke2/server/db/snapshots
