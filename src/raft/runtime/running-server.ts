@@ -134,7 +134,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#pending = pending;
     this.#snapshotter = new Snapshotter({
       ...sharedDeps,
-      replay: determinism?.replay,
+      determinism,
       freeSpace: new FreeSpace(storage, logger),
       logBytesMin: options.snapshotLogBytesMin ?? SNAPSHOT_LOG_BYTES_MIN,
       lastSnapshotBytes: recovered.snapshot?.bytes ?? 0,

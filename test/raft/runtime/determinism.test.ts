@@ -96,6 +96,20 @@ describe('a clean stop', () => {
     expect(decodeResponse(await serverOf(late).query(encodeUtf8('revenue'), 'stale'))).toBe(50);
   });
 
+  it.each([{ limit: 4 }, { price: 11 }])('saves no state that has differed from a peer: %o', async (changed) => {
+    const codes = [changed, changed, {}];
+    const shop = await startShop(codes);
+    const last = requirePresent(shop.cluster.nodes[2], 'a node');
+    await shop.send('buy 5');
+    await shop.wait(5_000);
+    await outcomeOf(shop.cluster, serverOf(last).stop());
+    codes[2] = changed;
+    shop.cluster.start(last);
+    await shop.wait(5_000);
+    expect(serverOf(last).stats().replayMismatch).toMatchObject({ isInSnapshot: false });
+    expect(await shop.restart()).toBe(50);
+  });
+
   it('makes compaction come neither sooner nor later', async () => {
     const shop = await startShop([{}], { snapshotLogBytesMin: 8_000 });
     const runRounds = async () => {

@@ -18,6 +18,14 @@ const SAVE_AND_RESTORE_SUGGESTIONS: readonly Suggestion[] = [
   'If the files do not come back, start a new cluster from the backup: raft snapshot restore --help',
 ];
 
+const PREVIOUS_CODE_SUGGESTION =
+  "If the machine's code has changed without a new version, first deploy the previous code on all nodes.";
+
+const CHOOSE_STATE_SUGGESTIONS: readonly Suggestion[] = [
+  'If the states still differ, keep the one that clients were told of, even if only one node has it: usually the leader at those entries.',
+  'Make that node the leader (raft leader transfer NODE), then stop and rejoin those that differ from it, one at a time: raft node rejoin --help',
+];
+
 /** Reports that too many voters are outdated to ever elect a leader, as after a rollback of all nodes. */
 export function findOutdatedMajority({ leader, nodes, membershipSource }: Observation): readonly Finding[] {
   const outdated = nodes.filter(({ report }) => report?.status.isOutdated === true);
@@ -148,10 +156,10 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
     localClusterArgs: `node rejoin ${outlier?.name}   # copies the log again`,
     fallbackText: `raft node rejoin --data-dir DIR   # on ${outlier?.name}; copies the log again`,
   };
-  // After a replay through changed code, the outlier may be the last node with the acknowledged state.
-  const hasReplayMismatch = nodes.some(({ report }) => report?.stats.replayMismatch !== undefined);
-  const suggestions =
-    hasSingleOutlier && !isResponseOnly && !hasReplayMismatch ? [dumpSuggestion, rejoinSuggestion] : [dumpSuggestion];
+  const suggestions: Suggestion[] = [dumpSuggestion];
+  const isDefinedMachine = nodes.some(({ report }) => report?.stats.machineNowMs !== undefined);
+  if (isDefinedMachine) suggestions.push(PREVIOUS_CODE_SUGGESTION, ...(isResponseOnly ? [] : CHOOSE_STATE_SUGGESTIONS));
+  else if (hasSingleOutlier) suggestions.push(rejoinSuggestion);
   return [{ code: 'states-differ', nodes: outliers, message, suggestions }];
 }
 
@@ -166,7 +174,7 @@ export function findReplayMismatches(observation: Observation): readonly Finding
     mismatches.some(({ isInSnapshot }) => isInSnapshot)
       ? 'A snapshot already has the new results. To undo them, restore a backup with the previous code: raft snapshot restore --help'
       : 'Deploy the previous code to get the original results back, then make the change as a new version.',
-    'To accept the new results: stop each of these nodes, delete the file "hashes" in its data directory, and start it again.',
+    'If these nodes are already back on the previous code, or to accept the new results: stop each in turn, delete the file "hashes" in its data directory, and start it again.',
   ];
   return [{ code: 'replay-differs', nodes, message, suggestions }];
 }

@@ -26,6 +26,7 @@ export class DeterminismCheck {
   readonly #responseDifferences = new Map<NodeId, { readonly run: string; readonly difference: StateDifference }>();
   #sentRanges: readonly ResponseHash[] = [];
   #sentThrough: LogIndex;
+  #hasDifferedFromPeer = false;
 
   constructor(deps: DeterminismCheckDeps) {
     this.#deps = deps;
@@ -41,6 +42,11 @@ export class DeterminismCheck {
   /** `stateHashes` stays empty, because release 0.3.0 would compare it with hashes of its snapshots' bytes. */
   get helloHashes(): HelloHashes {
     return { stateHashes: [], valueHashes: this.#deps.stateHashes.recentHashes, responseHashes: this.#sentRanges };
+  }
+
+  /** Stays true when the peer restarts: it may then agree only because it has the changed code too. */
+  get hasDiffered(): boolean {
+    return this.#hasDifferedFromPeer || this.replay.mismatch !== undefined;
   }
 
   getStats(snapshotIndex: number): Pick<ServiceStats, 'differences' | 'replayMismatch' | 'unsavableState'> {
@@ -94,6 +100,7 @@ export class DeterminismCheck {
   compare(hello: Hello): void {
     const { id, run, valueHashes = [], responseHashes = [] } = hello;
     this.#deps.stateHashes.compare(hello, valueHashes);
+    this.#hasDifferedFromPeer ||= this.#deps.stateHashes.differences.length > 0;
     if (this.#responseDifferences.get(id)?.run === run) return;
     this.#responseDifferences.delete(id);
     const range = responseHashes.find(
@@ -101,6 +108,7 @@ export class DeterminismCheck {
     );
     if (range === undefined) return;
     const [after, through] = range;
+    this.#hasDifferedFromPeer = true;
     this.#responseDifferences.set(id, { run, difference: { id, after, through, isResponseOnly: true } });
     this.#deps.logger.warn(
       `Node ${id} and this node gave different responses to a command between index ${after + 1} and ${through}.`,

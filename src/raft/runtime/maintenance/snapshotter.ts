@@ -10,7 +10,7 @@ import type { Clock, OpenedStore, SnapshotStore } from '../../ports.ts';
 import type { DiskStats } from '../../stats.ts';
 import type { Applier } from '../applier.ts';
 import type { CoreDriver } from '../core-driver.ts';
-import type { ReplayCheck } from '../determinism/replay-check.ts';
+import type { DeterminismCheck } from '../determinism/determinism-check.ts';
 
 /** Two snapshots are retained, so that the older one can be used if the newest is damaged. */
 const RETAINED_SNAPSHOTS = 2;
@@ -31,7 +31,7 @@ export interface SnapshotterDeps {
   readonly driver: Pick<CoreDriver, 'enqueue'>;
   readonly applier: Pick<Applier, 'appliedBytes' | 'applyTimeMs' | 'position' | 'copyBlockingSnapshot'>;
   readonly machine: Pick<SessionMachine, 'canSnapshot' | 'isSnapshotBlocking' | 'snapshot' | 'stateBytes'>;
-  readonly replay?: Pick<ReplayCheck, 'isConfirmed' | 'endWindow'> | undefined;
+  readonly determinism?: Pick<DeterminismCheck, 'replay' | 'hasDiffered'> | undefined;
   readonly snapshots: SnapshotStore;
   readonly freeSpace: FreeSpace;
   readonly clusterId: string;
@@ -139,7 +139,7 @@ export class Snapshotter {
 
   /** Saves an extra snapshot after `stop`. Never rejects: without the snapshot, the next start replays the log. */
   async takeFinal(): Promise<void> {
-    if (this.#deps.replay === undefined) return;
+    if (this.#deps.determinism === undefined) return;
     await this.#lastSave;
     if (this.#hasMembers() && this.#canTakeExtra()) await this.#takeSnapshot('extra');
   }
@@ -192,9 +192,9 @@ export class Snapshotter {
   }
 
   #canTakeExtra(): boolean {
-    const { core, applier, replay } = this.#deps;
+    const { core, applier, determinism } = this.#deps;
     // A snapshot would make the results of changed code permanent.
-    if (replay?.isConfirmed !== true) return false;
+    if (determinism === undefined || determinism.replay.isReplaying || determinism.hasDiffered) return false;
     const isNewer = applier.position.index > Math.max(core.snapshot?.index ?? 0, this.#savedIndex);
     // An extra snapshot frees no log, so it must leave room for the next regular one.
     return isNewer && this.spareBytes > this.#lastSnapshotBytes + this.#getLogBytesSinceSnapshot();
@@ -222,7 +222,7 @@ export class Snapshotter {
     const { applier, machine, clusterId, snapshots, freeSpace, clock, logger, driver } = this.#deps;
     const { position, appliedBytes } = applier;
     const logBytes = this.#getLogBytesSinceSnapshot();
-    this.#deps.replay?.endWindow(position.index);
+    this.#deps.determinism?.replay.endWindow(position.index);
     this.#isSaving = true;
     this.#isExtraRequested = false;
     this.#applyTimeMsAtSnapshot = applier.applyTimeMs;

@@ -17,14 +17,19 @@ function findProblems(stats: Partial<ServiceStats>) {
 it.each([
   [false, 'Deploy the previous code'],
   [true, 'restore a backup'],
-])('a different replay never gets the intact node rejoined (in a snapshot: %s)', (isInSnapshot, advice) => {
+])('a different replay is reported first (in a snapshot: %s)', (isInSnapshot, advice) => {
   const problems = findProblems({
     replayMismatch: { ...RANGE, isInSnapshot },
     differences: [{ id: nodeId('3'), ...RANGE }],
   });
   expect(problems).toMatchObject([{ code: 'replay-differs', nodes: ['node1', 'node2'] }, { code: 'states-differ' }]);
   expect(problems[0]?.suggestions[0]).toContain(advice);
-  expect(JSON.stringify(problems)).not.toContain('rejoin');
+});
+
+it('a node of a defined machine is not discarded for being in the minority', () => {
+  const [problem] = findProblems({ machineNowMs: 0, differences: [{ id: nodeId('3'), ...RANGE }] });
+  expect(problem?.suggestions[1]).toContain('previous code');
+  expect(problem?.suggestions.join()).not.toContain('node3');
 });
 
 it('different responses are not called different states', () => {
