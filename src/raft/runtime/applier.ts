@@ -304,7 +304,7 @@ export class Applier {
   }
 
   #finishBatch(): void {
-    this.#determinism?.replay.saveWindow();
+    this.#determinism?.onBatchApplied(this.#position);
     for (const [readId, index] of this.#awaitedIndexes) {
       if (index > this.lastApplied) continue;
       this.#awaitedIndexes.delete(readId);

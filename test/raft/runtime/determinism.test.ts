@@ -144,13 +144,19 @@ describe('a replay after a crash', () => {
     expect(shop.getStats().replayMismatch).toBeUndefined();
   });
 
-  it('is reported if only the state differs', async () => {
+  it.each([
+    ['a small state, at once', 'open "a"', 0],
+    ['a large state, after a pause', 'fill', 3_000],
+  ])('is reported if only the state differs: %s', async (_name, command, pauseMs) => {
     const shop = await startShop();
+    await shop.send(command);
     await shop.send('buy 5');
-    await shop.wait(3_000);
+    await shop.wait(pauseMs);
     await shop.crash({ price: 11 });
+    await shop.wait(100);
     expect(shop.getStats().replayMismatch).toBeDefined();
     expect(await shop.restart()).toBe(50);
+    await shop.wait(100);
     expect(shop.getStats().replayMismatch).toBeUndefined();
   });
 

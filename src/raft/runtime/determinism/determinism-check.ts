@@ -81,6 +81,12 @@ export class DeterminismCheck {
     if (timeMs !== undefined) this.#hasher.onEntryApplied(entry, timeMs, reader);
   }
 
+  /** Call it before the responses leave the node. Only the state shows what a command without a result has done. */
+  onBatchApplied(last: EntryPosition): void {
+    this.replay.saveWindow();
+    if (this.replay.isConfirmed) this.#hasher.hashIfCheap((hash) => this.replay.onStateHashed(last, hash));
+  }
+
   onSnapshotRestored(index: LogIndex): void {
     this.#responses.restartAfter(index);
     this.replay.onSnapshotRestored(index);

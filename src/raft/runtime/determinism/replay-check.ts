@@ -44,6 +44,7 @@ export class ReplayCheck {
   #canHeal: boolean;
   #windowAfter: LogIndex;
   #unsavedEntry: EntryPosition | undefined;
+  #savedStateIndex = 0;
   #hasWarned = false;
 
   constructor(deps: ReplayCheckDeps, responses: ResponseHashes) {
@@ -96,8 +97,10 @@ export class ReplayCheck {
     if (expected?.through === index) {
       this.#expectedState = undefined;
       this.#compare({ ...expected, after: startIndex }, hash);
-    } else if (this.isConfirmed && hash !== undefined)
+    } else if (this.isConfirmed && hash !== undefined && index > this.#savedStateIndex) {
+      this.#savedStateIndex = index;
       this.#warnOnFailure(store?.saveState({ after: startIndex, through: index, term, hash }));
+    }
   }
 
   /** Writes the unfinished window. Call it before the responses leave the node. */

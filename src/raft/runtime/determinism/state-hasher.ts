@@ -10,6 +10,10 @@ const PERIOD_MS_MIN = 2_048;
 const COST_PER_MS = 32;
 const SNAPSHOT_BYTES_PER_COST = 8;
 
+/** `hashIfCheap` may take this share of the time, and save it up for this long. */
+const CHEAP_TIME_SHARE = 0.01;
+const CHEAP_SAVING_MS_MAX = 3_000;
+
 /** See `Applier.readInSteps`. */
 export interface StateReader {
   readInSteps<Step, Result>(steps: Iterator<Step, Result>, onStep: (step: Step) => boolean): Promise<Result>;
@@ -35,6 +39,7 @@ export class StateHasher {
   #hashedIndex = 0;
   #periodHashAtMs: number;
   #idleHashAtMs: number;
+  #cheapHashDueMs = Number.NEGATIVE_INFINITY;
   #unsavable: UnsavableState | undefined;
 
   constructor(deps: StateHasherDeps, onHashed: (entry: EntryPosition, hash: number | undefined) => void) {
@@ -63,6 +68,21 @@ export class StateHasher {
     if (entry.index === this.#hashedIndex || nowMs - this.#idleHashAtMs < this.#periodMs / 2) return;
     this.#idleHashAtMs = nowMs;
     void this.hash(entry, reader);
+  }
+
+  /** Hashes the state at once, if that takes a single step and the budget allows it. */
+  hashIfCheap(onHashed: (hash: number) => void): void {
+    const { clock, commandSet } = this.#deps;
+    const startedAtMs = clock.nowMs();
+    if (startedAtMs < this.#cheapHashDueMs || this.#periodMs > PERIOD_MS_MIN || commandSet.enabled.size === 0) return;
+    try {
+      const step = commandSet.hashValues().next();
+      if (step.done === true) onHashed(step.value);
+    } catch {
+      // `hash` reports a state that cannot be saved.
+    }
+    const pauseMs = (clock.nowMs() - startedAtMs) / CHEAP_TIME_SHARE;
+    this.#cheapHashDueMs = Math.max(this.#cheapHashDueMs, startedAtMs - CHEAP_SAVING_MS_MAX) + pauseMs;
   }
 
   /** `entry` must be the last applied one. Never rejects. */
