@@ -81,7 +81,8 @@ export interface SaveOptions {
   kept(): number;
   /**
    * Set for an extra snapshot, which only shortens a restart: it does not count toward `kept`, allows no compaction,
-   * and is deleted by the next snapshot. `logBytes` is the size of the log since the last regular snapshot.
+   * and is deleted by the next regular snapshot, or after two more extra ones. `logBytes` is the size of the log since
+   * the last regular snapshot.
    */
   readonly extra?: { readonly logBytes: number };
   /** Whether a peer is receiving an older snapshot, so that the extra ones must stay for now. */

@@ -16,7 +16,7 @@ export function requireVersion(newest: UntypedDefinition, version: number): Unty
     [
       version > getVersion(newest)
         ? `Use code that has version ${version}. A finished upgrade cannot be rolled back.`
-        : `Use a definition whose "previous" leads back to version ${version}.`,
+        : `Use a definition whose "previous" leads back to version ${version}. A node whose newer snapshot is damaged or missing can instead copy the leader's: raft node rejoin --help`,
     ],
   );
 }

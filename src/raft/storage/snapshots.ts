@@ -173,9 +173,11 @@ export class SnapshotFiles implements SnapshotStore {
     // A mark before a regular snapshot is void: release 0.3.0 ignores marks, and may have compacted the log up to it.
     const regularCount = older.findLastIndex((index) => marks.every((mark) => mark.index !== index)) + 1;
     if (options.isSending?.() !== true) {
-      for (const index of older.slice(regularCount)) await this.#disk.unlink(getSnapshotPath(index));
-      for (const mark of marks)
-        if (mark.index !== newIndex || options.extra === undefined) await this.#disk.unlink(getExtraMarkPath(mark));
+      const extras = older.slice(regularCount);
+      // If the new one gets damaged, an older regular one may need code that the node no longer has.
+      const retained = options.extra === undefined ? [] : [extras.pop(), newIndex];
+      for (const index of extras) await this.#disk.unlink(getSnapshotPath(index));
+      for (const mark of marks) if (!retained.includes(mark.index)) await this.#disk.unlink(getExtraMarkPath(mark));
     }
     if (options.extra !== undefined) return INDEX_ZERO;
     const regular = [...older.slice(0, regularCount), newIndex];

@@ -110,6 +110,18 @@ describe('a clean stop', () => {
     expect(await shop.restart()).toBe(50);
   });
 
+  it('keeps the preceding snapshot, in case the new one gets damaged', async () => {
+    const shop = await startShop();
+    await shop.send('buy 5');
+    await shop.restart({ limit: 4 });
+    await shop.send('buy 1');
+    await shop.stop();
+    const files = new Map(shop.node.disk.copyFiles());
+    const newest = [...files.keys()].sort().findLast((path) => path.endsWith('.snapshot'));
+    shop.cluster.replaceDiskFiles(shop.node, files.set(requirePresent(newest, 'a snapshot'), encodeUtf8('damaged')));
+    expect(await shop.start({ limit: 4 })).toBe(60);
+  });
+
   it('makes compaction come neither sooner nor later', async () => {
     const shop = await startShop([{}], { snapshotLogBytesMin: 8_000 });
     const runRounds = async () => {
@@ -122,7 +134,7 @@ describe('a clean stop', () => {
     await runRounds();
     expect([shop.countSnapshots(), await shop.hasFirstEntry()]).toEqual([2, true]);
     await runRounds();
-    expect([shop.countSnapshots(), await shop.hasFirstEntry()]).toEqual([3, false]);
+    expect([shop.countSnapshots(), await shop.hasFirstEntry()]).toEqual([4, false]);
   });
 });
 
