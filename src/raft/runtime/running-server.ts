@@ -334,7 +334,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.machineService.applied(entry.index);
     const version = this.#deps.machine.commandSet?.version;
     // With a snapshot, a restart needs neither the migration nor the previous version's code.
-    if ((version ?? 0) > (this.#machineVersion ?? 0)) this.#snapshotter.requestExtra();
+    if ((version ?? 0) > (this.#machineVersion ?? 0)) this.#snapshotter.onMigrated(entry.index);
     this.#machineVersion = version;
     this.#pending.onEntryApplied(entry.index, result);
   }

@@ -122,6 +122,15 @@ describe('a clean stop', () => {
     expect(await shop.start({ limit: 4 })).toBe(60);
   });
 
+  it('saves nothing before the log has chosen a version', async () => {
+    const shop = await startShop([{}], { startedCount: 0 });
+    await shop.start();
+    await shop.wait(500);
+    expect(serverOf(shop.node).status().lastApplied).toBeGreaterThan(0);
+    await shop.stop();
+    expect(shop.countSnapshots()).toBe(0);
+  });
+
   it('makes compaction come neither sooner nor later', async () => {
     const shop = await startShop([{}], { snapshotLogBytesMin: 8_000 });
     const runRounds = async () => {

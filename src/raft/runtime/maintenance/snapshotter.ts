@@ -10,7 +10,7 @@ import type { Clock, OpenedStore, SnapshotStore } from '../../ports.ts';
 import type { DiskStats } from '../../stats.ts';
 import type { Applier } from '../applier.ts';
 import type { CoreDriver } from '../core-driver.ts';
-import type { DeterminismCheck } from '../determinism/determinism-check.ts';
+import type { ReplayCheck } from '../determinism/replay-check.ts';
 
 /** Two snapshots are retained, so that the older one can be used if the newest is damaged. */
 const RETAINED_SNAPSHOTS = 2;
@@ -30,8 +30,13 @@ export interface SnapshotterDeps {
   readonly core: CoreState;
   readonly driver: Pick<CoreDriver, 'enqueue'>;
   readonly applier: Pick<Applier, 'appliedBytes' | 'applyTimeMs' | 'position' | 'copyBlockingSnapshot'>;
-  readonly machine: Pick<SessionMachine, 'canSnapshot' | 'isSnapshotBlocking' | 'snapshot' | 'stateBytes'>;
-  readonly determinism?: Pick<DeterminismCheck, 'replay' | 'hasDiffered'> | undefined;
+  readonly machine: Pick<
+    SessionMachine,
+    'canSnapshot' | 'isSnapshotBlocking' | 'snapshot' | 'stateBytes' | 'commandSet'
+  >;
+  readonly determinism?:
+    | { readonly hasDiffered: boolean; readonly replay: Pick<ReplayCheck, 'isReplaying' | 'endWindow'> }
+    | undefined;
   readonly snapshots: SnapshotStore;
   readonly freeSpace: FreeSpace;
   readonly clusterId: string;
@@ -57,7 +62,8 @@ export class Snapshotter {
   #lastSnapshotBytes: number;
   #appliedBytesAtSnapshot: number;
   #applyTimeMsAtSnapshot = 0;
-  #isExtraRequested = false;
+  #migrationIndex = INDEX_ZERO;
+  #warnedMigrationIndex = INDEX_ZERO;
   /** The index of the last snapshot saved here, which the core learns slightly later. */
   #savedIndex = INDEX_ZERO;
   #isSaving = false;
@@ -106,6 +112,7 @@ export class Snapshotter {
     await this.#deps.freeSpace.measure();
     this.#hasFailed = false;
     this.takeIfDue();
+    this.#warnOfUnsavedMigration();
   }
 
   /**
@@ -132,9 +139,9 @@ export class Snapshotter {
     if (kind !== undefined && this.#hasMembers() && !this.#isSending()) this.#startSnapshot(kind);
   }
 
-  /** Makes an extra snapshot due. May be called while an entry is being applied. */
-  requestExtra(): void {
-    this.#isExtraRequested = true;
+  /** Makes an extra snapshot due until one covers `index`. May be called while an entry is being applied. */
+  onMigrated(index: LogIndex): void {
+    this.#migrationIndex = index;
   }
 
   /** Saves an extra snapshot after `stop`. Never rejects: without the snapshot, the next start replays the log. */
@@ -187,17 +194,34 @@ export class Snapshotter {
     if (newLogBytes >= Math.min(intervalBytes, halfSpareBytes))
       return halfSpareBytes < intervalBytes ? 'only' : 'regular';
     const intervalMs = Math.max(EXTRA_APPLY_MS_MIN, this.#lastSnapshotBytes / EXTRA_BYTES_PER_APPLY_MS);
-    const isExtraDue = this.#isExtraRequested || applier.applyTimeMs - this.#applyTimeMsAtSnapshot >= intervalMs;
+    const isExtraDue =
+      this.#migrationIndex > this.#getNewestIndex() || applier.applyTimeMs - this.#applyTimeMsAtSnapshot >= intervalMs;
     return isExtraDue && this.#canTakeExtra() ? 'extra' : undefined;
   }
 
   #canTakeExtra(): boolean {
-    const { core, applier, determinism } = this.#deps;
+    const { applier, machine, determinism } = this.#deps;
+    // Until the first enablement, the log has not chosen a version.
+    if (machine.commandSet?.enabled.size === 0) return false;
     // A snapshot would make the results of changed code permanent.
     if (determinism === undefined || determinism.replay.isReplaying || determinism.hasDiffered) return false;
-    const isNewer = applier.position.index > Math.max(core.snapshot?.index ?? 0, this.#savedIndex);
+    const isNewer = applier.position.index > this.#getNewestIndex();
     // An extra snapshot frees no log, so it must leave room for the next regular one.
     return isNewer && this.spareBytes > this.#lastSnapshotBytes + this.#getLogBytesSinceSnapshot();
+  }
+
+  #warnOfUnsavedMigration(): void {
+    const { determinism, logger } = this.#deps;
+    if (this.#migrationIndex <= Math.max(this.#getNewestIndex(), this.#warnedMigrationIndex)) return;
+    if (this.#isSaving || determinism?.replay.isReplaying === true || this.#canTakeExtra()) return;
+    this.#warnedMigrationIndex = this.#migrationIndex;
+    const reason =
+      determinism?.hasDiffered === true ? 'results have differed since this node started' : 'disk space is low';
+    logger.warn(`The migrated state is not saved yet, because ${reason}. Keep "previous" until the next snapshot.`);
+  }
+
+  #getNewestIndex(): LogIndex {
+    return logIndex(Math.max(this.#deps.core.snapshot?.index ?? 0, this.#savedIndex));
   }
 
   #startSnapshot(kind: SnapshotKind): void {
@@ -206,9 +230,9 @@ export class Snapshotter {
 
   /** Returns the index of the snapshot that should be on disk, or zero if the node could not replace it right now. */
   #getExpectedIndex(): LogIndex {
-    const { core, applier, machine } = this.#deps;
+    const { applier, machine } = this.#deps;
     if (this.#isSaving || this.#needsReplacement || !machine.canSnapshot) return INDEX_ZERO;
-    const index = logIndex(Math.max(core.snapshot?.index ?? 0, this.#savedIndex));
+    const index = this.#getNewestIndex();
     // A leader's snapshot is ahead of the state machine until it has been installed and loaded.
     return index <= applier.position.index ? index : INDEX_ZERO;
   }
@@ -224,7 +248,6 @@ export class Snapshotter {
     const logBytes = this.#getLogBytesSinceSnapshot();
     this.#deps.determinism?.replay.endWindow(position.index);
     this.#isSaving = true;
-    this.#isExtraRequested = false;
     this.#applyTimeMsAtSnapshot = applier.applyTimeMs;
     try {
       const state = machine.snapshot();

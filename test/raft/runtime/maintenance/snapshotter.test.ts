@@ -6,13 +6,18 @@ import type { CoreState } from '../../../../src/raft/core/state.ts';
 import { INDEX_ZERO, logIndex, term } from '../../../../src/raft/model/brands.ts';
 import type { SnapshotStore } from '../../../../src/raft/ports.ts';
 import { createInitialPosition } from '../../../../src/raft/runtime/applier.ts';
-import { FreeSpace, Snapshotter } from '../../../../src/raft/runtime/maintenance/snapshotter.ts';
+import { FreeSpace, Snapshotter, type SnapshotterDeps } from '../../../../src/raft/runtime/maintenance/snapshotter.ts';
 import { restoredCore } from '../../../support/restored-core.ts';
 import { UNUSED_SNAPSHOTS, UNUSED_STORE, unused } from '../../../support/unused-store.ts';
 
 const APPLIED_INDEX = logIndex(9);
 
-function createSnapshotter(core: CoreState, snapshots: Partial<SnapshotStore>, canSnapshot = true) {
+function createSnapshotter(
+  core: CoreState,
+  snapshots: Partial<SnapshotStore>,
+  canSnapshot = true,
+  deps: Partial<SnapshotterDeps> = {},
+) {
   const logger = { info: vi.fn(), warn: vi.fn() };
   const position = { ...createInitialPosition(core.configuration), index: APPLIED_INDEX };
   const applier = { appliedBytes: 0, applyTimeMs: 0, position, copyBlockingSnapshot: unused };
@@ -20,7 +25,7 @@ function createSnapshotter(core: CoreState, snapshots: Partial<SnapshotStore>, c
     core,
     driver: { enqueue: () => {} },
     applier,
-    machine: { canSnapshot, isSnapshotBlocking: false, snapshot: () => [], stateBytes: 0 },
+    machine: { canSnapshot, isSnapshotBlocking: false, snapshot: () => [], stateBytes: 0, commandSet: undefined },
     snapshots: { ...UNUSED_SNAPSHOTS, ...snapshots },
     freeSpace: new FreeSpace({ store: { ...UNUSED_STORE, logBytes: () => 0 }, freeBytes: async () => 2 ** 40 }, logger),
     clusterId: 'cluster',
@@ -28,6 +33,7 @@ function createSnapshotter(core: CoreState, snapshots: Partial<SnapshotStore>, c
     logger,
     logBytesMin: 1,
     lastSnapshotBytes: 1,
+    ...deps,
   });
   return { snapshotter, logger, applier };
 }
@@ -78,6 +84,24 @@ it('replaces a missing snapshot once, even before the core knows of the new one'
     expect.stringContaining('missing'),
     expect.stringContaining('No space'),
   ]);
+  expect(save).toHaveBeenCalledTimes(2);
+});
+
+it('warns once if a migration cannot be saved, and retries until it is', async () => {
+  const save = vi.fn(async () => ({ bytes: 1, coveredThrough: INDEX_ZERO }));
+  save.mockRejectedValueOnce(new Error('No space left'));
+  const determinism = { hasDiffered: true, replay: { isReplaying: false, endWindow: () => {} } };
+  const core = restoredCore({ size: 3, entries: 10 });
+  const { snapshotter, logger, applier } = createSnapshotter(core, { save }, true, { determinism, logBytesMin: 100 });
+  applier.appliedBytes = 1;
+
+  snapshotter.onMigrated(APPLIED_INDEX);
+  await snapshotter.checkSpace();
+  await snapshotter.checkSpace();
+  expect(logger.warn.mock.calls).toEqual([[expect.stringContaining('Keep "previous"')]]);
+  determinism.hasDiffered = false;
+  for (let check = 0; check < 10; check++) await snapshotter.checkSpace();
+
   expect(save).toHaveBeenCalledTimes(2);
 });
 
