@@ -147,6 +147,8 @@ export interface RecoveredState {
   readonly snapshot: Snapshot | undefined;
   /** The `SaveOptions.extra` with which `snapshot` was saved. */
   readonly extra?: SaveOptions['extra'] | undefined;
+  /** With `extra`, the oldest snapshot that the log continues, unless the log is complete. */
+  readonly logBase?: SnapshotInfo | undefined;
   /** The number of starts with this data directory, including this one. Durable before the node sends anything. */
   readonly startCount: number;
   /** Messages about repairs during the start, such as a truncated torn tail and where its bytes were saved. */

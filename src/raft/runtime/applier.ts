@@ -34,6 +34,7 @@ export interface ApplierDeps {
   readonly determinism?: DeterminismCheck | undefined;
   /** Where applying starts: the position of the snapshot that the state machine was restored from, or index 0. */
   readonly startPosition: AppliedPosition;
+  readonly learnerOrigins?: LearnerOrigins | undefined;
 }
 
 export interface ApplierHandlers {
@@ -79,11 +80,11 @@ export class Applier {
   #blockingReaderCount = 0;
 
   constructor(
-    { store, snapshots, machine, clock, stateHashes, determinism, startPosition }: ApplierDeps,
+    { store, snapshots, machine, clock, stateHashes, determinism, startPosition, learnerOrigins }: ApplierDeps,
     handlers: ApplierHandlers,
   ) {
     this.#position = startPosition;
-    this.#learnerOrigins = new LearnerOrigins(startPosition.configuration.configuration);
+    this.#learnerOrigins = learnerOrigins ?? new LearnerOrigins(startPosition.configuration.configuration);
     this.#commitIndex = startPosition.index;
     this.#store = store;
     this.#snapshots = snapshots;

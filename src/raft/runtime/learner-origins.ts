@@ -1,6 +1,7 @@
 import { containsId, getVoterIds } from '../core/quorum.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { Configuration } from '../model/configuration.ts';
+import type { RecoveredState } from '../ports.ts';
 import type { ServiceMember } from '../service.ts';
 
 /**
@@ -33,4 +34,14 @@ export class LearnerOrigins {
       else this.#origins.set(id, mayHaveBeenDemoted ? undefined : 'added');
     }
   }
+}
+
+/** Follows the configurations that a start from an extra snapshot skips. Returns undefined for any other start. */
+export function recoverLearnerOrigins(recovered: RecoveredState, initial: Configuration): LearnerOrigins | undefined {
+  const { snapshot, extra, logBase, configurations } = recovered;
+  if (snapshot === undefined || extra === undefined) return undefined;
+  const origins = new LearnerOrigins(logBase?.configuration.configuration ?? initial);
+  for (const { index, configuration } of configurations)
+    if (index > (logBase?.index ?? 0) && index <= snapshot.info.index) origins.apply(configuration);
+  return origins;
 }

@@ -23,6 +23,7 @@ import { ClientRequests } from './client-requests.ts';
 import { ClusterLevel } from './cluster-level.ts';
 import { type Backpressure, CoreDriver, type DriverHandlers } from './core-driver.ts';
 import type { DeterminismCheck } from './determinism/determinism-check.ts';
+import { recoverLearnerOrigins } from './learner-origins.ts';
 import { LocalCalls } from './local/local-calls.ts';
 import { DiskCheck } from './maintenance/disk-check.ts';
 import { FileCheck } from './maintenance/file-check.ts';
@@ -98,7 +99,11 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const { clusterId } = self;
     const startPosition = recovered.snapshot?.info ?? createInitialPosition(core.options.configuration);
     const driver = new CoreDriver({ core, store, clock, recorder }, this);
-    const applier = new Applier({ store, snapshots, machine, clock, stateHashes, determinism, startPosition }, this);
+    const learnerOrigins = recoverLearnerOrigins(recovered, core.options.configuration);
+    const applier = new Applier(
+      { store, snapshots, machine, clock, stateHashes, determinism, startPosition, learnerOrigins },
+      this,
+    );
     const pending = new PendingRequests(clock, recorder, () => getLeaderHint(core));
     const sharedDeps = { core, driver, applier, pending, machine, store, snapshots, clusterId, clock, logger };
     const readIndex = (requestOptions: RequestOptions) => this.requests.readIndex(requestOptions);

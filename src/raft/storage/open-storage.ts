@@ -75,6 +75,7 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
   if (outdatedBy !== undefined) await outdatedMark.save(outdatedBy);
   const state = { ...recoveredLog.state, ...(outdatedBy === undefined ? {} : { outdatedBy }) };
   const { startCount, ...hardState } = state;
+  const extra = snapshot && (await snapshots.findExtraMark(snapshot.info.index));
   const recovered: RecoveredState = {
     hardState,
     startCount,
@@ -83,7 +84,8 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
     configurations,
     commitHint: commitIndex,
     snapshot,
-    extra: snapshot && (await snapshots.findExtraMark(snapshot.info.index)),
+    extra,
+    logBase: extra && log.firstIndex > 1 ? await snapshots.findOldestInfo(log.firstIndex - 1) : undefined,
     warnings,
   };
   const hashes = new HashFile(disk, identity.incarnation);

@@ -60,6 +60,15 @@ export class SnapshotFiles implements SnapshotStore {
     return undefined;
   }
 
+  /** Like `findNewestInfo`, for the oldest snapshot at or after `indexMin`. */
+  async findOldestInfo(indexMin: number): Promise<SnapshotInfo | undefined> {
+    for (const index of (await this.#listIndexes()).filter((each) => each >= indexMin)) {
+      const info = await this.#readFile(getSnapshotPath(index), readSnapshotInfo);
+      if (info !== undefined) return info;
+    }
+    return undefined;
+  }
+
   /** If a crash interrupted the installation of a leader's snapshot, returns that snapshot's metadata. */
   async findInterruptedInstall(): Promise<SnapshotInfo | undefined> {
     const names = await this.#disk.list(SNAPSHOT_DIRECTORY);

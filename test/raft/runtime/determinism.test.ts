@@ -131,6 +131,24 @@ describe('a clean stop', () => {
     expect(shop.countSnapshots()).toBe(0);
   });
 
+  it.each([0, 4])('keeps how each learner became one, after %i regular snapshots', async (count) => {
+    const shop = await startShop([{}, {}, {}], { snapshotLogBytesMin: 4_000, startedCount: 2 });
+    await shop.send('buy 1');
+    for (let round = 0; round < count; round++) await shop.send('buy 1', 100).then(() => shop.wait(2_000));
+    const members = serverOf(shop.node)
+      .status()
+      .members.map(({ id, url }) => ({ id, url: String(url) }));
+    for (const learners of [members.slice(1, 2), members.slice(1)]) {
+      const change = { voters: members.slice(0, 1), learners, expectIndex: null, isForced: true };
+      const leader = serverOf(await nextLeader(shop.cluster));
+      expect(await outcomeOf(shop.cluster, leader.changeConfiguration(change).catch(String))).toHaveProperty('index');
+      await shop.wait(2_000);
+    }
+    await shop.restart();
+    expect(await shop.hasFirstEntry()).toBe(count === 0);
+    expect(serverOf(shop.node).status().members).toMatchObject([{}, { origin: 'demoted' }, { origin: 'added' }]);
+  });
+
   it('makes compaction come neither sooner nor later', async () => {
     const shop = await startShop([{}], { snapshotLogBytesMin: 8_000 });
     const runRounds = async () => {
