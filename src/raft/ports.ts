@@ -81,7 +81,8 @@ export interface SaveOptions {
   kept(): number;
   /**
    * Set for an extra snapshot, which only shortens a restart: it does not count toward `kept`, allows no compaction,
-   * and is deleted by the next snapshot. `logBytes` is the size of the log since the last regular snapshot.
+   * and is deleted by the next regular snapshot, or after two more extra ones. `logBytes` is the size of the log since
+   * the last regular snapshot.
    */
   readonly extra?: { readonly logBytes: number };
   /** Whether a peer is receiving an older snapshot, so that the extra ones must stay for now. */
@@ -146,6 +147,8 @@ export interface RecoveredState {
   readonly snapshot: Snapshot | undefined;
   /** The `SaveOptions.extra` with which `snapshot` was saved. */
   readonly extra?: SaveOptions['extra'] | undefined;
+  /** With `extra`, the oldest snapshot that the log continues, unless the log is complete. */
+  readonly logBase?: SnapshotInfo | undefined;
   /** The number of starts with this data directory, including this one. Durable before the node sends anything. */
   readonly startCount: number;
   /** Messages about repairs during the start, such as a truncated torn tail and where its bytes were saved. */

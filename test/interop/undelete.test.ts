@@ -5,8 +5,8 @@ import { raft } from '../e2e/commands/runner.ts';
 import { eventually } from '../support/eventually.ts';
 import { createEtcd, startEtcd } from './etcd.ts';
 import { put, readKeys } from './etcd-data.ts';
-import { readAdvice, runScript, type Shell } from './etcd-shell.ts';
-import { startApiServer } from './kube.ts';
+import { findCommands, readAdvice, runScript, type Shell } from './etcd-shell.ts';
+import { startApiServer, startControlPlane } from './kube.ts';
 
 const RESTORE_HEADING = /^To restore them, run:/;
 
@@ -91,6 +91,73 @@ it('the API server serves the same objects after kubectl restores a deleted name
   expect(await readObjects('replicasets -n shop', shell)).toEqual([]);
   const claimRef = JSON.parse(await runScript('kubectl get pv disk -o jsonpath={.spec.claimRef}', shell));
   expect(claimRef).toEqual({ namespace: 'shop', name: 'data' });
+});
+
+it('the advice restores an overwritten object, and points to blame if it was also deleted', async (context) => {
+  const etcd = await startEtcd(context);
+  const shell = await startApiServer(etcd, context);
+  const runRaft = (command: string) => raft(command.split(' '), { cwd: shell.cwd });
+  await runScript(
+    `kubectl create cm a --from-literal=uid=good
+    kubectl patch cm a -p '{"data":{"uid":"bad"}}'
+    kubectl create cm b; kubectl delete cm b; kubectl create cm b`,
+    shell,
+  );
+  await etcd.runClient('etcdctl snapshot save backup.db');
+  const { stderr } = await runRaft('log undelete backup.db cm/a');
+  const [, state = '', replace] = /raft (log state .*)\n.*\n(.*)/.exec(stderr) ?? [];
+  writeFileSync(join(shell.cwd, 'a.yaml'), (await runRaft(state)).stdout);
+  await runScript(`cat a.yaml | ${replace}`, shell);
+  expect(await runScript('kubectl get cm a -o jsonpath={.data.uid}', shell)).toBe('good');
+  expect((await runRaft('log undelete backup.db cm -o b.yaml')).stdout).toContain('or else one example');
+  expect((await runRaft('log undelete backup.db cm/b -o b.yaml')).stdout).toContain(
+    'blame /registry/configmaps/default/b',
+  );
+});
+
+it('the advice replaces a live claim only while its volumes are as copied, and restores a bound volume', async (context) => {
+  const etcd = await startEtcd(context);
+  const shell = await startControlPlane(etcd, context, '');
+  const run = (...lines: readonly string[]) => runScript(lines.join('\n'), shell);
+  const create = (kind: string, name: string, spec: object) => {
+    const object = { apiVersion: 'v1', kind, metadata: { name }, spec: { accessModes: ['ReadWriteOnce'], ...spec } };
+    return `echo '${JSON.stringify(object)}' | kubectl create -f -`;
+  };
+  const size = { storage: '1Gi' };
+  const waitUntilBound = 'kubectl wait --timeout=4m --for=jsonpath={.status.phase}=Bound pvc/data';
+  const bindClaim = (name: string) =>
+    run(
+      'kubectl delete pvc/data --ignore-not-found',
+      create('PersistentVolume', name, { capacity: size, csi: { driver: 'example.com', volumeHandle: name } }),
+      create('PersistentVolumeClaim', 'data', { volumeName: name, resources: { requests: size } }),
+      waitUntilBound,
+    );
+  const readVolumeName = () => run('kubectl get pvc/data -o jsonpath={.spec.volumeName}');
+  await bindClaim('old');
+  await bindClaim('new');
+  await etcd.runClient('etcdctl snapshot save backup.db');
+  const { stdout } = await raft('log undelete backup.db pvc/data -o data.yaml'.split(' '), { cwd: shell.cwd });
+  const [replace, restore] = [findCommands(stdout, /^To retain both/), findCommands(stdout, RESTORE_HEADING)];
+  expect(restore).not.toContain('kubectl delete');
+  expect(stdout).toContain('Before you delete a claim, set its volume to Retain');
+
+  await run(replace, restore, waitUntilBound);
+  await expect(run(replace)).rejects.toThrow();
+  expect(await readVolumeName()).toBe('old');
+
+  await run('kubectl delete pvc/data pv/old pv/new');
+  await bindClaim('new');
+  await expect(run(replace)).rejects.toThrow();
+  expect(await readVolumeName()).toBe('new');
+
+  await run('kubectl delete pv/new --wait=false');
+  await etcd.runClient('etcdctl snapshot save bound.db');
+  const bound = await raft('log undelete bound.db pv/new -o bound.yaml'.split(' '), { cwd: shell.cwd });
+  expect(bound.stdout).toMatch(/keeps working.*undelete the claim.*Claims: default\/data/s);
+  await run('kubectl delete pvc/data', 'kubectl wait --timeout=4m --for=delete pv/new');
+  await etcd.runClient('etcdctl snapshot save gone.db');
+  await run(await readAdvice('log undelete gone.db pvc/data -o gone.yaml'.split(' '), RESTORE_HEADING, shell));
+  await run(waitUntilBound);
 });
 
 async function createObjects(shell: Shell): Promise<void> {

@@ -60,6 +60,15 @@ export class SnapshotFiles implements SnapshotStore {
     return undefined;
   }
 
+  /** Like `findNewestInfo`, for the oldest snapshot at or after `indexMin`. */
+  async findOldestInfo(indexMin: number): Promise<SnapshotInfo | undefined> {
+    for (const index of (await this.#listIndexes()).filter((each) => each >= indexMin)) {
+      const info = await this.#readFile(getSnapshotPath(index), readSnapshotInfo);
+      if (info !== undefined) return info;
+    }
+    return undefined;
+  }
+
   /** If a crash interrupted the installation of a leader's snapshot, returns that snapshot's metadata. */
   async findInterruptedInstall(): Promise<SnapshotInfo | undefined> {
     const names = await this.#disk.list(SNAPSHOT_DIRECTORY);
@@ -173,9 +182,11 @@ export class SnapshotFiles implements SnapshotStore {
     // A mark before a regular snapshot is void: release 0.3.0 ignores marks, and may have compacted the log up to it.
     const regularCount = older.findLastIndex((index) => marks.every((mark) => mark.index !== index)) + 1;
     if (options.isSending?.() !== true) {
-      for (const index of older.slice(regularCount)) await this.#disk.unlink(getSnapshotPath(index));
-      for (const mark of marks)
-        if (mark.index !== newIndex || options.extra === undefined) await this.#disk.unlink(getExtraMarkPath(mark));
+      const extras = older.slice(regularCount);
+      // If the new one gets damaged, an older regular one may need code that the node no longer has.
+      const retained = options.extra === undefined ? [] : [extras.pop(), newIndex];
+      for (const index of extras) await this.#disk.unlink(getSnapshotPath(index));
+      for (const mark of marks) if (!retained.includes(mark.index)) await this.#disk.unlink(getExtraMarkPath(mark));
     }
     if (options.extra !== undefined) return INDEX_ZERO;
     const regular = [...older.slice(0, regularCount), newIndex];

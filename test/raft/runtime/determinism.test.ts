@@ -96,6 +96,59 @@ describe('a clean stop', () => {
     expect(decodeResponse(await serverOf(late).query(encodeUtf8('revenue'), 'stale'))).toBe(50);
   });
 
+  it.each([{ limit: 4 }, { price: 11 }])('saves no state that has differed from a peer: %o', async (changed) => {
+    const codes = [changed, changed, {}];
+    const shop = await startShop(codes);
+    const last = requirePresent(shop.cluster.nodes[2], 'a node');
+    await shop.send('buy 5');
+    await shop.wait(5_000);
+    await outcomeOf(shop.cluster, serverOf(last).stop());
+    codes[2] = changed;
+    shop.cluster.start(last);
+    await shop.wait(5_000);
+    expect(serverOf(last).stats().replayMismatch).toMatchObject({ isInSnapshot: false });
+    expect(await shop.restart()).toBe(50);
+  });
+
+  it('keeps the preceding snapshot, in case the new one gets damaged', async () => {
+    const shop = await startShop();
+    await shop.send('buy 5');
+    await shop.restart({ limit: 4 });
+    await shop.send('buy 1');
+    await shop.stop();
+    const files = new Map(shop.node.disk.copyFiles());
+    const newest = [...files.keys()].sort().findLast((path) => path.endsWith('.snapshot'));
+    shop.cluster.replaceDiskFiles(shop.node, files.set(requirePresent(newest, 'a snapshot'), encodeUtf8('damaged')));
+    expect(await shop.start({ limit: 4 })).toBe(60);
+  });
+
+  it('saves nothing before the log has chosen a version', async () => {
+    const shop = await startShop([{}], { startedCount: 0 });
+    await shop.start();
+    await shop.wait(500);
+    expect(serverOf(shop.node).status().lastApplied).toBeGreaterThan(0);
+    await shop.stop();
+    expect(shop.countSnapshots()).toBe(0);
+  });
+
+  it.each([0, 4])('keeps how each learner became one, after %i regular snapshots', async (count) => {
+    const shop = await startShop([{}, {}, {}], { snapshotLogBytesMin: 4_000, startedCount: 2 });
+    await shop.send('buy 1');
+    for (let round = 0; round < count; round++) await shop.send('buy 1', 100).then(() => shop.wait(2_000));
+    const members = serverOf(shop.node)
+      .status()
+      .members.map(({ id, url }) => ({ id, url: String(url) }));
+    for (const learners of [members.slice(1, 2), members.slice(1)]) {
+      const change = { voters: members.slice(0, 1), learners, expectIndex: null, isForced: true };
+      const leader = serverOf(await nextLeader(shop.cluster));
+      expect(await outcomeOf(shop.cluster, leader.changeConfiguration(change).catch(String))).toHaveProperty('index');
+      await shop.wait(2_000);
+    }
+    await shop.restart();
+    expect(await shop.hasFirstEntry()).toBe(count === 0);
+    expect(serverOf(shop.node).status().members).toMatchObject([{}, { origin: 'demoted' }, { origin: 'added' }]);
+  });
+
   it('makes compaction come neither sooner nor later', async () => {
     const shop = await startShop([{}], { snapshotLogBytesMin: 8_000 });
     const runRounds = async () => {
@@ -108,7 +161,7 @@ describe('a clean stop', () => {
     await runRounds();
     expect([shop.countSnapshots(), await shop.hasFirstEntry()]).toEqual([2, true]);
     await runRounds();
-    expect([shop.countSnapshots(), await shop.hasFirstEntry()]).toEqual([3, false]);
+    expect([shop.countSnapshots(), await shop.hasFirstEntry()]).toEqual([4, false]);
   });
 });
 
@@ -130,13 +183,19 @@ describe('a replay after a crash', () => {
     expect(shop.getStats().replayMismatch).toBeUndefined();
   });
 
-  it('is reported if only the state differs', async () => {
+  it.each([
+    ['a small state, at once', 'open "a"', 0],
+    ['a large state, after a pause', 'fill', 3_000],
+  ])('is reported if only the state differs: %s', async (_name, command, pauseMs) => {
     const shop = await startShop();
+    await shop.send(command);
     await shop.send('buy 5');
-    await shop.wait(3_000);
+    await shop.wait(pauseMs);
     await shop.crash({ price: 11 });
+    await shop.wait(100);
     expect(shop.getStats().replayMismatch).toBeDefined();
     expect(await shop.restart()).toBe(50);
+    await shop.wait(100);
     expect(shop.getStats().replayMismatch).toBeUndefined();
   });
 

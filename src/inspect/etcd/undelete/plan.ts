@@ -8,10 +8,17 @@ import { isKubernetesSecret } from '../format/secrets.ts';
 import { findEncryptionKey } from '../kubernetes/decode-object.ts';
 import { formatYamlDocument, quoteYamlString } from '../kubernetes/to-yaml.ts';
 import type { Deletion, DeletionHistory } from './deletions.ts';
-import { formatRollbackCommand, isHelmRecordKey, listUninstalledReleases, resetReleaseStatus } from './helm.ts';
+import {
+  formatRollbackCommand,
+  isHelmHook,
+  isHelmRecordKey,
+  isReinstalled,
+  listUninstalledReleases,
+  resetReleaseStatus,
+} from './helm.ts';
 import { formatManagersCommand, formatManagersComment } from './managers.ts';
 import { buildManifest, hasDuplicateEntries, rankForApply } from './manifest.ts';
-import { isContainer, isCustomResource, type ObjectKey } from './object-key.ts';
+import { formatObjectName, isContainer, isCustomResource, type ObjectKey } from './object-key.ts';
 import type { Remark } from './remarks.ts';
 import { chooseLastDeletions, findAmbiguousName, isNamed, type UndeleteRequest } from './select.ts';
 import {
@@ -27,7 +34,9 @@ import {
 } from './stored-object.ts';
 import { formatTransactions, getStoredValue } from './transactions.ts';
 import {
+  findBoundClaim,
   findVolumeName,
+  formatReplaceCommand,
   formatRetainCommand,
   isReclaimed,
   listVolumesAtRisk,
@@ -43,7 +52,10 @@ export interface UndeletePlan {
   /** The request that acts on a remark. */
   readonly alternatives: Map<Remark, UndeleteRequest>;
   readonly files: { readonly path: string; readonly chunks: Iterable<string> }[];
+  /** Scripts run these unseen, so they never delete anything. */
   readonly commands: string[];
+  /** The commands that delete live claims, if the user decides to replace them. */
+  readonly claimReplacements: string[];
 }
 
 type PlanRequest = UndeleteRequest & { readonly output: string };
@@ -71,18 +83,20 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
     alternatives: new Map(),
     files: [],
     commands: [],
+    claimReplacements: [],
   };
   for (const deletion of earlier) if (!isRecreatedByController(deletion)) addRemark(plan, 'deleted-earlier', deletion);
   const lastDeletions = new Map(history.deletions.map((each) => [each.key, each]));
   const wanted = new Map(chosen.map((each) => [each.key, each]));
   const chosenSet = new Set(chosen);
+  const records = readHelmRecords(history);
   // A loop over a map also visits the items that it adds.
   for (const deletion of wanted.values()) {
     const existing = history.existing.get(deletion.key);
     // Server-side apply adds the settings to the account that Kubernetes has created in the meantime.
     const isReplaced = existing !== undefined && (isRaw || !isPlainDefaultAccount(readObject(existing.value).object));
     const mayReplace = !isRaw && isNamed(deletion, request.names);
-    const omission = isReplaced && !mayReplace ? 'exists-again' : findOmission(deletion, request, isRaw);
+    const omission = isReplaced && !mayReplace ? 'exists-again' : findOmission(deletion, request, isRaw, records);
     if (omission !== undefined) {
       addRemark(plan, omission, deletion);
       continue;
@@ -133,10 +147,16 @@ function findVolumeKey({ object, value }: Deletion): string | undefined {
   return name === undefined ? undefined : `${object.root}/persistentvolumes/${name}`;
 }
 
-function findOmission(deletion: Deletion, { names, secrets }: PlanRequest, isRaw: boolean): Remark | undefined {
+function findOmission(
+  deletion: Deletion,
+  { names, secrets }: PlanRequest,
+  isRaw: boolean,
+  helmRecords: readonly JsonObject[],
+): Remark | undefined {
   const { key, value, lastValue } = deletion;
   if (value === undefined) return 'unknown-value';
-  const secretOmission = secrets !== true && isKubernetesSecret(key, value) ? 'needs-secrets' : undefined;
+  const isSecret = deletion.ciphertext !== undefined || isKubernetesSecret(key, value);
+  const secretOmission = secrets !== true && isSecret ? 'needs-secrets' : undefined;
   // One key that still exists would fail the transaction for all others.
   const isLingering = isTerminating(deletion) && !deletion.container && !isContainer(deletion.object);
   if (isRaw && isLingering && !names.includes(key)) return 'still-exists';
@@ -145,6 +165,7 @@ function findOmission(deletion: Deletion, { names, secrets }: PlanRequest, isRaw
   const { object, problem } = readObject(deletion.object && value);
   if (object === undefined) return problem === 'encrypted' ? 'encrypted' : 'undecodable';
   if (isNamed(deletion, names)) return secretOmission;
+  if (isHelmRecordKey(key) && isReinstalled(object, helmRecords)) return 'release-reinstalled';
   if (isRecreatedByController(deletion)) return 'created-by-controller';
   // An operator would create these with a new password, or with an empty volume.
   const hasData = ['Secret', 'PersistentVolumeClaim'].includes(findBuiltInKind(object) ?? '');
@@ -167,12 +188,16 @@ function addManifests(plan: UndeletePlan, history: DeletionHistory, { names, out
   const documents = plan.written.map((deletion) => buildDocument(plan, deletion));
   documents.sort((a, b) => rankForApply(a.manifest) - rankForApply(b.manifest));
   const storage = readStorage(history);
-  const { bindings, deleteCommands } = bindClaims(plan, storage, documents);
+  const bindings = bindClaims(plan, storage, documents);
   const terminating = listAwaited(plan, history);
   const claims = plan.written.filter(({ object }) => object?.resource === 'persistentvolumeclaims');
   protectVolumes(plan, storage, [...claims, ...terminating]);
-  plan.commands.push(...deleteCommands);
-  for (const deletion of terminating) addRemark(plan, 'terminating', deletion);
+  for (const deletion of terminating) {
+    addRemark(plan, 'terminating', deletion);
+    const claim = findBoundClaim(deletion);
+    if (claim !== undefined && !claims.some(({ object }) => object && formatObjectName(object) === claim))
+      addRemark(plan, 'volume-in-use', deletion);
+  }
   for (const { object } of terminating)
     if (object) plan.commands.push(`kubectl wait --for=delete --timeout=10m ${formatTarget(object)}`);
   plan.commands.push(...bindings);
@@ -196,6 +221,7 @@ function buildDocument(plan: UndeletePlan, deletion: Deletion): Document {
   if (findBuiltInKind(object) === 'Job') addRemark(plan, 'starts-again', deletion);
   if (findBuiltInKind(object) === 'Service' && !isDeepStrictEqual(object.spec, manifest.spec))
     addRemark(plan, 'new-address', deletion);
+  if (isHelmHook(object)) addRemark(plan, 'helm-hook', deletion);
   if (hasDuplicateEntries(manifest)) addRemark(plan, 'duplicate-entries', deletion);
   if (unknownFields.length > 0) addRemark(plan, 'unknown-fields', deletion);
   // A volume that is set to Retain while it is terminating keeps that policy.
@@ -253,7 +279,6 @@ function protectVolumes(plan: UndeletePlan, storage: Storage, deletions: readonl
 /** A claim cannot change its volume, so one that exists again with another volume has to be deleted first. */
 function bindClaims(plan: UndeletePlan, storage: Storage, documents: readonly Document[]) {
   const bindings: string[] = [];
-  const deleteCommands: string[] = [];
   const writtenKeys = new Set<string | undefined>(plan.written.map(({ key }) => key));
   for (const { deletion, manifest } of documents) {
     const volumeName = findVolumeName(manifest);
@@ -267,24 +292,24 @@ function bindClaims(plan: UndeletePlan, storage: Storage, documents: readonly Do
       Reflect.deleteProperty(manifest.spec as JsonObject, 'volumeName');
     } else if (newVolumeName !== undefined && deletion.object !== undefined) {
       addRemark(plan, 'claim-replaced', deletion);
-      // A shell continues a pasted block after an error, so the delete must depend on the patch.
-      deleteCommands.push(`${formatRetainCommand(newVolumeName)} && kubectl delete ${formatTarget(deletion.object)}`);
+      plan.claimReplacements.push(formatReplaceCommand(formatTarget(deletion.object), volumeName, newVolumeName));
     }
     bindings.push(...(commands ?? []));
   }
-  return { bindings, deleteCommands };
+  return bindings;
 }
 
 /** Returns the commands for the releases that cannot be repaired in the file, as after `--keep-history`. */
-function reviveReleases(plan: UndeletePlan, { existing }: DeletionHistory, documents: readonly Document[]) {
+function reviveReleases(plan: UndeletePlan, history: DeletionHistory, documents: readonly Document[]) {
   const deletions = new Map(documents.map(({ manifest, deletion }) => [manifest, deletion]));
-  const records = [...existing]
-    .filter(([key]) => isHelmRecordKey(key))
-    .map(([, { value }]) => readObject(value).object ?? {});
-  return listUninstalledReleases([...deletions.keys()], records).flatMap((release) => {
+  return listUninstalledReleases([...deletions.keys()], readHelmRecords(history)).flatMap((release) => {
     const isReset = deletions.has(release.record) && resetReleaseStatus(release);
     const deletion = deletions.get(isReset ? release.record : release.member);
     if (deletion !== undefined) addRemark(plan, isReset ? 'release-reset' : 'release-uninstalled', deletion);
     return isReset ? [] : formatRollbackCommand(release);
   });
+}
+
+function readHelmRecords({ existing }: DeletionHistory): readonly JsonObject[] {
+  return [...existing].filter(([key]) => isHelmRecordKey(key)).map(([, { value }]) => readObject(value).object ?? {});
 }

@@ -1,4 +1,4 @@
-export const MORE_SOURCES = `Copy the data of the other members now, and add each copy: --member PATH.
+export const MORE_SOURCES = `If there are more members, copy their data now, and add each copy: --member PATH.
 Or add a backup from before the deletion: --backup FILE. You may have one in these places:
   k3s      /var/lib/rancher/k3s/server/db/snapshots
   RKE2     /var/lib/rancher/rke2/server/db/snapshots
@@ -17,7 +17,7 @@ export const REMARKS = {
   'still-exists': 'Left out: %.\nThey are still terminating. To write them for kubectl, pass their names as KIND/NAME.',
   'deleted-earlier':
     'Left out: %.\nThey were deleted before their namespace or CRD. To write them too, add --since TIME, such as 1h.',
-  'needs-secrets': 'Left out: %.\nTo write Secrets, add --secrets.',
+  'needs-secrets': 'Left out: %.\nTo write Secrets and decrypted objects, add --secrets.',
   encrypted:
     'Left out: %.\nThey are encrypted. To write them, use --secrets and --encryption-config FILE, the file of the API server.\nWith a KMS, only the ciphertext can be restored, and Kubernetes may delete it again or fail to read it.\nFor that, repeat this command with their --prefix, such as /registry/secrets/, and another --output.',
   'still-encrypted':
@@ -44,6 +44,10 @@ export const REMARKS = {
     'Without their field managers: %.\nThe next server-side apply needs --force-conflicts, and does not remove fields.',
   'release-uninstalled':
     'In an uninstalled Helm release: %.\nHelm can upgrade it only after a rollback, which also undoes changes that were made without Helm.',
+  'release-reinstalled':
+    'Left out: %.\nTheir Helm release was installed again, and these old revisions would break it. To write one anyway, pass its name.',
+  'helm-hook':
+    'Helm hooks: %.\nHelm may have deleted them on purpose. Unless you need them, remove them from the file.',
   'release-reset':
     'Changed: %.\nHelm had marked these releases for uninstalling. The file undoes that, so that Helm can upgrade them.',
   'duplicate-entries':
@@ -56,24 +60,33 @@ export const REMARKS = {
     'At risk: %.\nTheir volumes may be erased as soon as the claims are gone. The first commands set them to Retain:\nrun those now, before any pod stops. If a claim is already gone, check that its storage still exists.',
   terminating:
     'Still terminating: %.\nKubernetes cannot cancel that, so the commands wait. The wait hangs while an object has a finalizer,\na volume has a claim, or a pod uses a claim. Once its volume is retained, scale that workload to 0.',
+  'volume-in-use':
+    'Still bound: %.\nA terminating volume keeps working, and the wait cannot end while its claim exists. Once the volume is retained,\nyou can leave it. Or stop the pods, delete the claim, copy the data again, and undelete the claim.',
   overwrites:
-    'Will be overwritten: %.\nThey exist again. Fields that only the new objects have will stay.\nIf kubectl rejects one as immutable, delete it and apply the file again.',
+    'Will be overwritten: %.\nThey exist again. Fields that only the new objects have will stay.\nIf kubectl rejects one as immutable, delete it and apply the file again.\nBefore you delete a claim, set its volume to Retain, or its data may be erased.',
   'claim-replaced':
-    'Will be deleted first: %.\nThe new claims cannot change to the old volumes. Their own volumes are retained.\nPause whatever recreates the claims, and scale their workloads to 0.',
+    'Bound to new volumes: %.\nA claim cannot change its volume, so kubectl rejects these until you delete the live claims.\nPause whatever recreates them, and scale their workloads to 0. If an old volume is in the file, apply the file first.\nTo retain both volumes and delete the live claim, run this before you restore:',
   'cluster-wide': 'Left out: %.\nThese cluster-wide objects were deleted at about the same time.',
   older: 'Possibly unrelated: %.\nThey are in the file, but were deleted well before the others, perhaps on purpose.',
   'deleted-repeatedly':
-    'Deleted more than once: %.\nThe file has the later values, which may be empty or regenerated replacements.',
+    'Deleted more than once: %.\nThe file has the later values, which may be empty or regenerated replacements.\n--until or --earlier selects an earlier deletion.',
 } as const;
 
 export type Remark = keyof typeof REMARKS;
 
 /** How the command for a remark is introduced, and the label in the name of its output file. */
-export const ALTERNATIVES: Partial<Record<Remark, { readonly intro: string; readonly label: string }>> = {
-  'exists-again': { intro: 'To overwrite objects with their old versions, name them:', label: 'old' },
+export const ALTERNATIVES: Partial<Record<Remark, { readonly intro: string; readonly label?: string }>> = {
+  'exists-again': {
+    intro: 'To overwrite objects, name each one. This names only the readable Secrets and claims, or else one example:',
+    label: 'old',
+  },
+  overwrites: { intro: 'The file has the versions that were deleted. To look for later ones, run this for each key:' },
   'cluster-wide': { intro: 'To write them too:', label: 'cluster' },
   older: { intro: 'To leave them out, use this instead:', label: 'recent' },
-  'deleted-repeatedly': { intro: 'For the earlier deletion, use this instead:', label: 'earlier' },
+  'deleted-repeatedly': {
+    intro: 'For the earlier values, remove these from the file, and write them to a second one:',
+    label: 'earlier',
+  },
 };
 
 /** What holds for a file for etcdctl, or for one for kubectl with objects of these resources. */

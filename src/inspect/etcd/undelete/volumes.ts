@@ -32,6 +32,13 @@ export function findVolumeName(claim: JsonObject | undefined): string | undefine
   return typeof name === 'string' ? name : undefined;
 }
 
+/** Returns NAMESPACE/NAME if the deletion is that of a volume which is still bound. */
+export function findBoundClaim({ lastValue }: Deletion): string | undefined {
+  const { object } = readObject(lastValue);
+  if (object?.kind !== 'PersistentVolume' || findField(object.status, 'phase') !== 'Bound') return undefined;
+  return ['namespace', 'name'].map((each) => findField(object.spec, 'claimRef', each)).join('/');
+}
+
 export function isReclaimed(volume: JsonObject | undefined): boolean {
   return ['Delete', 'Recycle'].includes(String(findField(volume?.spec, 'persistentVolumeReclaimPolicy')));
 }
@@ -58,6 +65,12 @@ export function listVolumesAtRisk({ claimsByKey, volumesByName }: Storage, delet
 
 export function formatRetainCommand(volumeName: string): string {
   return `kubectl patch pv ${quoteShellArg(volumeName)} -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`;
+}
+
+/** The cluster may have changed since the copy, and a shell continues after an error, so the steps are chained. */
+export function formatReplaceCommand(claim: string, oldVolume: string, newVolume: string): string {
+  const test = `test "$(kubectl get ${claim} -o 'jsonpath={.spec.volumeName}')" = ${quoteShellArg(newVolume)}`;
+  return [...[oldVolume, newVolume].map(formatRetainCommand), test, `kubectl delete ${claim}`].join(' && ');
 }
 
 /** Returns the commands that let a claim bind its volume again, or undefined if it needs a new volume. */

@@ -26,6 +26,7 @@ export class DeterminismCheck {
   readonly #responseDifferences = new Map<NodeId, { readonly run: string; readonly difference: StateDifference }>();
   #sentRanges: readonly ResponseHash[] = [];
   #sentThrough: LogIndex;
+  #hasDifferedFromPeer = false;
 
   constructor(deps: DeterminismCheckDeps) {
     this.#deps = deps;
@@ -41,6 +42,11 @@ export class DeterminismCheck {
   /** `stateHashes` stays empty, because release 0.3.0 would compare it with hashes of its snapshots' bytes. */
   get helloHashes(): HelloHashes {
     return { stateHashes: [], valueHashes: this.#deps.stateHashes.recentHashes, responseHashes: this.#sentRanges };
+  }
+
+  /** Stays true when the peer restarts: it may then agree only because it has the changed code too. */
+  get hasDiffered(): boolean {
+    return this.#hasDifferedFromPeer || this.replay.mismatch !== undefined;
   }
 
   getStats(snapshotIndex: number): Pick<ServiceStats, 'differences' | 'replayMismatch' | 'unsavableState'> {
@@ -75,6 +81,12 @@ export class DeterminismCheck {
     if (timeMs !== undefined) this.#hasher.onEntryApplied(entry, timeMs, reader);
   }
 
+  /** Call it before the responses leave the node. Only the state shows what a command without a result has done. */
+  onBatchApplied(last: EntryPosition): void {
+    this.replay.saveWindow();
+    if (this.replay.isConfirmed) this.#hasher.hashIfCheap((hash) => this.replay.onStateHashed(last, hash));
+  }
+
   onSnapshotRestored(index: LogIndex): void {
     this.#responses.restartAfter(index);
     this.replay.onSnapshotRestored(index);
@@ -94,6 +106,7 @@ export class DeterminismCheck {
   compare(hello: Hello): void {
     const { id, run, valueHashes = [], responseHashes = [] } = hello;
     this.#deps.stateHashes.compare(hello, valueHashes);
+    this.#hasDifferedFromPeer ||= this.#deps.stateHashes.differences.length > 0;
     if (this.#responseDifferences.get(id)?.run === run) return;
     this.#responseDifferences.delete(id);
     const range = responseHashes.find(
@@ -101,6 +114,7 @@ export class DeterminismCheck {
     );
     if (range === undefined) return;
     const [after, through] = range;
+    this.#hasDifferedFromPeer = true;
     this.#responseDifferences.set(id, { run, difference: { id, after, through, isResponseOnly: true } });
     this.#deps.logger.warn(
       `Node ${id} and this node gave different responses to a command between index ${after + 1} and ${through}.`,

@@ -283,7 +283,7 @@ it('keeps a terminating object out of a transaction, which it would fail', async
 });
 
 it.each([
-  ['another volume', 'Retain', 'new', [/pv new .*Retain/, /pv new .*Retain.* && kubectl delete /, /pv pv .*claimRef/]],
+  ['another volume', 'Retain', 'new', [/pv new .*Retain/, /pv pv .*claimRef/]],
   ['its old volume', 'Retain', 'pv', []],
   ['the only volume that is left', undefined, 'new', [/pv new .*Retain/]],
 ])('writes a named claim that exists again with %s', async (_, policy, volumeName, patterns) => {
@@ -318,10 +318,13 @@ it.each([
 const getRecordKey = (version: number) => `/registry/secrets/shop/sh.helm.release.v1.web.v${version}`;
 const HELM_ANNOTATIONS = { 'meta.helm.sh/release-name': 'web', 'meta.helm.sh/release-namespace': 'shop' };
 
-function putRecord(version: number, status: string) {
+function putRecord(version: number, status: string, creationTimestamp?: string) {
   const release = btoa(gzipSync(JSON.stringify({ info: { status } })).toString('base64'));
   const labels = { owner: 'helm', name: 'web', version: String(version), status };
-  return put(getRecordKey(version), encode('Secret', { data: { release } }, { namespace: 'shop', labels }));
+  return put(
+    getRecordKey(version),
+    encode('Secret', { data: { release } }, { namespace: 'shop', labels, creationTimestamp }),
+  );
 }
 
 it.each([
@@ -381,4 +384,44 @@ it('offers only the cluster-wide objects that were deleted at the same time', as
   const { written, alternatives } = await plan(entries);
   expect(written).toEqual([MAP_A]);
   expect((await plan(entries, alternatives.get('cluster-wide'))).written).toEqual([role]);
+});
+
+it.each([
+  ['others were deleted once', [MAP_A], [MAP_A, MAP_B]],
+  ['--since has excluded others', [MAP_B, MAP_B, MAP_A], [MAP_A]],
+])('names the objects that were deleted twice if %s', async (_, early, late) => {
+  const lose = (keys: readonly string[]) => keys.flatMap((key) => createAndDelete(key));
+  const entries = [tick(100), ...lose(early), tick(110), tick(400), ...lose(late)];
+  const { alternatives } = await plan(entries, { namespace: 'shop', since: new Date(300_000) });
+  expect(alternatives.get('deleted-repeatedly')?.names).toEqual(['configmaps/shop/a']);
+  expect((await plan(entries, alternatives.get('deleted-repeatedly'))).written).toEqual([MAP_A]);
+});
+
+it('does not offer to overwrite the record of a live Helm release', async () => {
+  const created = [putRecord(1, 'deployed'), putClaim()];
+  const { alternatives } = await plan([...created, remove(getRecordKey(1)), remove(CLAIM), ...created]);
+  expect(alternatives.get('exists-again')?.names).toEqual(['persistentvolumeclaims/shop/data']);
+});
+
+it.each([
+  ['2026-01-01', {}],
+  ['2026-01-03', { 'release-reinstalled': [getRecordKey(2)] }],
+])('leaves out a Helm record only if the first revision, from %s, is younger', async (created, remarks) => {
+  const entries = [putRecord(2, 'deployed', '2026-01-02'), remove(getRecordKey(2)), putRecord(1, 'deployed', created)];
+  expect((await plan(entries, { namespace: 'shop', secrets: true })).remarks).toEqual(remarks);
+  expect((await plan(entries, { names: ['secret/sh.helm.release.v1.web.v2'], secrets: true })).written).toHaveLength(1);
+});
+
+it('points out a Helm hook, but not its earlier runs', async () => {
+  const run = createAndDelete(MAP_A, encode('ConfigMap', {}, { annotations: { 'helm.sh/hook': 'pre-upgrade' } }));
+  expect((await plan([...run, ...run])).remarks).toEqual({ 'helm-hook': [MAP_A] });
+});
+
+it('does not offer the cluster-wide objects of a release in another namespace', async () => {
+  const roles = ['shop', 'other'].flatMap((name) => {
+    const annotations = { 'meta.helm.sh/release-namespace': name };
+    return createAndDelete(`/registry/clusterroles/${name}`, encode('ClusterRole', {}, { annotations }));
+  });
+  const { remarks } = await plan([...roles, ...createAndDelete(MAP_A)]);
+  expect(remarks).toEqual({ 'cluster-wide': ['/registry/clusterroles/shop'] });
 });
