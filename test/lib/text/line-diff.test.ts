@@ -25,8 +25,16 @@ describe('the lines of two texts', () => {
     );
   });
 
+  it('are compared in long texts that differ at both ends', () => {
+    const common = Array.from({ length: 5_000 }, (_, i) => `line ${i}`);
+    const compared = computeLineDiff(['a', ...common], [...common, 'z']);
+    expect(compared.filter(({ kind }) => kind !== 'same').map(({ text }) => text)).toEqual(['a', 'z']);
+  });
+
   it('are not compared one by one if there are too many', () => {
-    const texts = ['a', 'b'].map((name) => Array.from({ length: 2_000 }, (_, i) => `${name}${i}`));
+    const texts = ['a', 'b'].map((name) =>
+      Array.from({ length: 2_000 }, (_, i) => (i === 1_000 ? 'common' : `${name}${i}`)),
+    );
     const [before = [], after = []] = texts;
     const compared = computeLineDiff(['head', ...before], ['head', ...after]);
     expect(compared.map(({ kind }) => kind)).toEqual([
