@@ -67,7 +67,7 @@ function findEtcd(installation: Installation, host: HostFiles): InstalledServer 
 
 function readServiceFlags(kind: InstallationKind, host: HostFiles): Map<string, string> {
   const text = kind === 'service' ? ENVIRONMENT_FILES.map((file) => host.read(file)).join('\n') : '';
-  const variables = [...text.matchAll(/^ETCD_(\w+)=["']?([^"'\n]+)/gm)];
+  const variables = [...text.matchAll(/^[ \t\uFEFF]*(?:export +)?ETCD_(\w+)[ \t]*=[ \t]*["']?([^"'\r\n]*[^"'\s])/gm)];
   return new Map(variables.map(([, name = '', value = '']) => [name.toLowerCase().replaceAll('_', '-'), value]));
 }
 

@@ -86,6 +86,17 @@ describe('the servers of a machine', () => {
     ]);
   });
 
+  it.each([
+    'ETCD_DATA_DIR=/srv/my etcd\r\nETCD_LISTEN_CLIENT_URLS=\r\n',
+    'ETCD_DATA_DIR=/srv/my etcd \t\n',
+    '  ETCD_DATA_DIR = "/srv/my etcd" \r\n',
+    "\uFEFFexport ETCD_DATA_DIR='/srv/my etcd'",
+  ])('include a service whose variables are %j', (variables) => {
+    expect(findServers({ '/etc/default/etcd': variables, '/srv/my etcd/member/x': '' })).toMatchObject([
+      { dataDirectory: '/srv/my etcd', client: { endpoints: 'http://127.0.0.1:2379' } },
+    ]);
+  });
+
   it('include servers of HashiCorp, but not their clients', () => {
     const files = { '/opt/consul/node-id': '', '/opt/nomad/data/server/raft/raft.db': '' };
     expect(findServers(files)).toEqual([{ program: 'Nomad', dataDirectory: '/opt/nomad/data' }]);
