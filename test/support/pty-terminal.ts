@@ -42,6 +42,7 @@ export interface LeftTerminal {
   readonly isCursorShown: boolean;
   /** Lines are edited and echoed: the terminal is not raw. */
   readonly isCooked: boolean;
+  readonly isPasteBracketed: boolean;
 }
 
 /** The built `raft` on a terminal of its own, under a shell, as a person starts it. */
@@ -109,6 +110,14 @@ export class PtyTerminal {
     this.#pty.write(keys);
   }
 
+  get isPasteBracketed(): boolean {
+    return this.#terminal.modes.bracketedPasteMode;
+  }
+
+  paste(text: string): void {
+    this.type(this.isPasteBracketed ? `\u001b[200~${text}\u001b[201~` : text);
+  }
+
   resize(columns: number, rows: number): void {
     this.#terminal.resize(columns, rows);
     this.#pty.resize(columns, rows);
@@ -164,6 +173,7 @@ export class PtyTerminal {
       text,
       isFirstScreen: this.#terminal.buffer.active.type === 'normal',
       isCursorShown: isShown,
+      isPasteBracketed: this.isPasteBracketed,
       isCooked: /(?<!-)icanon/.test(text) && /(?<!-)echo\b/.test(text),
     };
   }

@@ -1,10 +1,13 @@
+import { createKeyDecoder } from '../../../src/cli/tui/screen/key-decoder.ts';
 import type { Key } from '../../../src/cli/tui/screen/keys.ts';
-import { parseKeys } from '../../../src/cli/tui/screen/parse-keys.ts';
 
 /** Keys that have a name, as a test writes them, and what a terminal sends for them. */
 const NAMES: Readonly<Record<string, string>> = {
   '<enter>': '\r',
-  '<esc>': '\u001b',
+  // The tab is dropped, and spares the wait for the rest of a sequence.
+  '<esc>': '\u001b\t',
+  '<paste>': '\u001b[200~',
+  '<paste-end>': '\u001b[201~',
   '<up>': '\u001b[A',
   '<down>': '\u001b[B',
   '<left>': '\u001b[D',
@@ -23,5 +26,13 @@ const NAMES: Readonly<Record<string, string>> = {
 
 /** The keys that a test writes one after the other: letters, and names in angle brackets. */
 export function keysFrom(text: string): readonly Key[] {
-  return (text.match(/<[\w-]+>|[\s\S]/gu) ?? []).flatMap((each) => parseKeys(NAMES[each] ?? each));
+  return decodeKeys(...(text.match(/<[\w-]+>|[\s\S]/gu) ?? []).map((each) => NAMES[each] ?? each));
+}
+
+/** The keys in successive reads from a terminal. */
+export function decodeKeys(...reads: readonly (string | Uint8Array)[]): readonly Key[] {
+  const keys: Key[] = [];
+  const decode = createKeyDecoder((key) => keys.push(key));
+  for (const read of reads) decode(Buffer.from(read));
+  return keys;
 }

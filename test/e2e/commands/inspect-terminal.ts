@@ -33,4 +33,4 @@ export const at = (index: number) => new RegExp(`>.* ${index} `);
 export const AT_DAMAGE = />.*!! .*bad checksum/;
 
 /** How a terminal is given back. */
-export const RESTORED = { isFirstScreen: true, isCursorShown: true, isCooked: true } as const;
+export const RESTORED = { isFirstScreen: true, isCursorShown: true, isCooked: true, isPasteBracketed: false } as const;

@@ -23,6 +23,15 @@ describe('raft log inspect on a terminal', () => {
     await terminal.shows(at(9));
   });
 
+  it('takes a paste as the text of a prompt, and never as keys', async () => {
+    const terminal = inspect(damagedLog());
+    await terminal.shows(AT_DAMAGE);
+    terminal.paste('q');
+    terminal.type('/');
+    terminal.paste('key7\rquit\r');
+    await terminal.shows(/^\/key7 quit▏/m);
+  });
+
   it('erases before a changed line: after a full one, terminals remove its last character', async () => {
     const terminal = inspect(damagedLog());
     await terminal.shows(/299 entries, 1 damaged range ╮$/m);
@@ -67,9 +76,11 @@ describe('raft log inspect on a terminal', () => {
     await terminal.shows(() => /stopped with \d+[\s\S]*extproc/.test(terminal.raw));
     expect(terminal.raw).toMatch(/stopped with (?!0)[\s\S]* icanon/);
     expect(terminal.text).not.toContain('299 entries');
+    expect(terminal.isPasteBracketed).toBe(false);
     terminal.resize(100, 30);
     terminal.type('\r');
     await terminal.shows((text) => at(7).test(text) && text.split('\n')[0]?.length === 100);
+    terminal.paste('q');
     terminal.type('j');
     await terminal.shows(at(8));
     terminal.type('q');

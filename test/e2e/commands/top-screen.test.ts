@@ -29,7 +29,8 @@ describe('raft top on a terminal', () => {
 
     terminal.resize(80, 24);
     await terminal.shows(/^│ Writes are accepted/m);
-    terminal.type('i');
+    terminal.paste('q');
+    terminal.type('ij');
     await terminal.shows(/^╭ node1 .*entr/m);
     terminal.type('q');
     await terminal.shows(/^│ Writes are accepted/m);

@@ -5,7 +5,7 @@ import { TestCluster } from './cluster-runner.ts';
 export const SMALL = { columns: 80, rows: 24 } as const;
 
 /** What restores a terminal. */
-export const RESTORED = { isFirstScreen: true, isCursorShown: true, isCooked: true } as const;
+export const RESTORED = { isFirstScreen: true, isCursorShown: true, isCooked: true, isPasteBracketed: false } as const;
 
 /** A detached cluster of three nodes. */
 export async function threeNodes(): Promise<TestCluster> {

@@ -166,6 +166,7 @@ const HALF_PAGE = 0.5;
 function handleKey(state: InspectorState, key: Key, log: RowLookup): InspectorState {
   if (key.type === 'interrupt') return { ...state, exitReason: 'interrupted' };
   if (state.prompt !== undefined) return handlePromptKey(state, state.prompt, key, log);
+  if (key.type === 'paste') return state;
   if (state.helpTop !== undefined) {
     // The help is open, and `helpTop` is its first visible line. Any key that does not scroll closes the help.
     const { size } = state;
@@ -182,7 +183,7 @@ function handleKey(state: InspectorState, key: Key, log: RowLookup): InspectorSt
 /** Handles the keys that move the cursor or scroll, mostly those of `less`. Returns undefined for any other key. */
 function handleMovementKey(state: InspectorState, key: Key, log: RowLookup): InspectorState | undefined {
   const { cursor } = state;
-  const ctrlLetter = key.type === 'text' ? undefined : key.ctrlLetter;
+  const ctrlLetter = 'ctrlLetter' in key ? key.ctrlLetter : undefined;
   const { pane, listRows, detailRows } = computeInspectorLayout(state);
   const scrollPages = (pages: number) => {
     const rows = Math.max(1, Math.floor(((pane === 'detail' ? detailRows : listRows) - 1) * Math.abs(pages)));

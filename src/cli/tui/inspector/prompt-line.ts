@@ -35,6 +35,7 @@ export function editPrompt(prompt: Prompt, key: Key, history: PromptHistory): Pr
     cursorOffset: start.length,
   });
   if (key.type === 'text') return withCursorBetween(before + key.character, after);
+  if (key.type === 'paste') return withCursorBetween(before + key.text, after);
   // A capital letter stands for Ctrl with that letter: `'H'` is Ctrl-H.
   switch (key.ctrlLetter ?? key.type) {
     case 'backspace':

@@ -19,6 +19,10 @@ const LEAVE_ALTERNATE_SCREEN = `${END_SYNC_UPDATE}${ESCAPE}[0m${ESCAPE}[?7h${ESC
 const ENABLE_WHEEL_KEYS = `${ESCAPE}[?1007s${ESCAPE}[?1007h`;
 const RESTORE_WHEEL_MODE = `${ESCAPE}[?1007r`;
 
+/** Makes the terminal mark the start and the end of pasted text. */
+const BRACKETED_PASTE_ON = `${ESCAPE}[?2004h`;
+const BRACKETED_PASTE_OFF = `${ESCAPE}[?2004l`;
+
 const CLEAR_SCREEN = `${ESCAPE}[2J${ESCAPE}[H`;
 const ERASE_LINE = `${ESCAPE}[2K`;
 
@@ -37,7 +41,7 @@ export class FullScreen {
     process.on('exit', this.#onExit);
     // An earlier `FullScreen` may have called `pause` and `unref` on stdin.
     process.stdin.setRawMode(true).ref().resume();
-    process.stdout.write(ENTER_ALTERNATE_SCREEN + ENABLE_WHEEL_KEYS);
+    process.stdout.write(ENTER_ALTERNATE_SCREEN + ENABLE_WHEEL_KEYS + BRACKETED_PASTE_ON);
   }
 
   /** Restores raw mode after the process was suspended, because the shell has changed the terminal mode. */
@@ -45,6 +49,7 @@ export class FullScreen {
     if (!this.#isOpen) return;
     process.stdin.setRawMode(false);
     process.stdin.setRawMode(true);
+    process.stdout.write(BRACKETED_PASTE_ON);
     // Only foreground processes are notified of a resize. SIGWINCH makes Node read the size again.
     process.kill(process.pid, 'SIGWINCH');
   }
@@ -71,7 +76,7 @@ export class FullScreen {
     process.stdin.pause();
     process.stdin.unref();
     // Writes to a terminal are synchronous, so this works even while the process exits.
-    process.stdout.write(RESTORE_WHEEL_MODE + LEAVE_ALTERNATE_SCREEN);
+    process.stdout.write(BRACKETED_PASTE_OFF + RESTORE_WHEEL_MODE + LEAVE_ALTERNATE_SCREEN);
   }
 }
 

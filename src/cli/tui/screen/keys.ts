@@ -1,6 +1,14 @@
 import { type Line, measureLine, span } from './line.ts';
 
-export type Key = { readonly type: 'text'; readonly character: string } | NamedKey;
+/** A `paste` has its text as one line. Views ignore it outside a prompt. */
+export type Key = TextKey | NamedKey | { readonly type: 'paste'; readonly text: string };
+
+interface TextKey {
+  readonly type: 'text';
+  readonly character: string;
+  /** It arrived together with other input: it was typed ahead, or pasted in a terminal that does not mark pastes. */
+  readonly mayBePasted?: boolean;
+}
 
 /** A key that is not a printable character. The type is a union over all key names, discriminated by `type`. */
 export type NamedKey = { readonly [Name in KeyName]: CtrlModifier & { readonly type: Name } }[KeyName];

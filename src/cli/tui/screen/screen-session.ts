@@ -1,7 +1,6 @@
-import { StringDecoder } from 'node:string_decoder';
 import { Canvas } from './canvas.ts';
+import { createKeyDecoder } from './key-decoder.ts';
 import type { Key } from './keys.ts';
-import { parseKeys } from './parse-keys.ts';
 
 export interface ScreenHandlers {
   /** Starts the view's background work. If it rejects, the session fails. */
@@ -17,6 +16,7 @@ export class ScreenSession<Result> {
   readonly #result: Promise<Result>;
   #resolve: (result: Result) => void = () => {};
   #reject: (error: unknown) => void = () => {};
+  #isFinished = false;
 
   constructor() {
     this.#result = new Promise<Result>((resolve, reject) => {
@@ -26,20 +26,20 @@ export class ScreenSession<Result> {
   }
 
   finish(result: Result): void {
+    this.#isFinished = true;
     this.#resolve(result);
   }
 
   readonly fail = (error: unknown): void => this.#reject(error);
 
   async run({ onStart, onKey, onResize }: ScreenHandlers): Promise<Result> {
-    const decoder = new StringDecoder('utf8');
-    const onInput = (bytes: Buffer) => {
-      for (const key of parseKeys(decoder.write(bytes))) {
-        if (key.type === 'suspend') this.canvas.suspend();
-        if (key.type === 'suspend' || key.type === 'redraw') onResize();
-        else onKey(key);
-      }
-    };
+    const onInput = createKeyDecoder((key) => {
+      // Later keys of the same read must not change the selection with which the view has closed.
+      if (this.#isFinished) return;
+      if (key.type === 'suspend') this.canvas.suspend();
+      if (key.type === 'suspend' || key.type === 'redraw') onResize();
+      else onKey(key);
+    });
     const onSigcont = () => {
       this.canvas.resume();
       onResize();

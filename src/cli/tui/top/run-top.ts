@@ -63,7 +63,7 @@ class TopScreen {
   #state: TopState;
   /** The overview on the screen; undefined until the first sample arrives. */
   #overview: ClusterOverview | undefined;
-  /** Differs from `#overview` while the screen is frozen. */
+  /** Differs from `#overview` until the next draw, and while the screen is frozen. */
   #latestOverview: ClusterOverview | undefined;
   #lastDrawAtMs = Number.NEGATIVE_INFINITY;
   #drawTimer: NodeJS.Timeout | undefined;
@@ -122,10 +122,7 @@ class TopScreen {
     for await (const overview of this.#request.samples) {
       this.#timeline.add(overview);
       this.#latestOverview = overview;
-      if (!this.#state.isPaused) {
-        this.#overview = overview;
-        this.#scheduleDraw();
-      }
+      if (!this.#state.isPaused) this.#scheduleDraw();
       this.#reloadNodeOutput().catch(this.#screen.fail);
     }
   }
@@ -133,8 +130,7 @@ class TopScreen {
   #dispatch(event: TopEvent): void {
     const { runningActions: previousActions, page, message: previousMessage } = this.#state;
     this.#state = reduceTop(this.#state, event, this.#overview ?? EMPTY_OVERVIEW, this.#timeline);
-    const { exitReason, runningActions, message, isPaused } = this.#state;
-    if (!isPaused) this.#overview = this.#latestOverview;
+    const { exitReason, runningActions, message } = this.#state;
     if (message !== previousMessage) {
       clearTimeout(this.#messageTimer);
       // Failure messages do not expire.
@@ -195,6 +191,7 @@ class TopScreen {
   #draw(): void {
     this.#drawTimer = undefined;
     this.#lastDrawAtMs = performance.now();
+    if (!this.#state.isPaused) this.#overview = this.#latestOverview;
     this.#screen.canvas.draw(this.#renderScreen());
   }
 

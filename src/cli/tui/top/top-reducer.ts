@@ -20,7 +20,10 @@ export function reduceTop(
 ): TopState {
   switch (event.type) {
     case 'key': {
-      const nextState = handleKey({ ...state, message: undefined }, event.key, overview);
+      // The marked row may be only the first that the filter or the order leaves, and the key may change either.
+      const selectedUrl =
+        (state.isTypingFilter ? undefined : findSelectedNode(state, overview)?.url) ?? state.selectedUrl;
+      const nextState = handleKey({ ...state, selectedUrl, message: undefined }, event.key, overview);
       const zoomSteps = nextState.zoom - state.zoom;
       if (zoomSteps === 0) return nextState;
       // Limit the new zoom to the scales that exist.
@@ -49,8 +52,11 @@ export function reduceTop(
 
 function handleKey(state: TopState, key: Key, overview: ClusterOverview): TopState {
   if (key.type === 'interrupt') return { ...state, exitReason: 'interrupted' };
+  if (key.type === 'paste' && !state.isTypingFilter) return state;
   if (state.pendingAction !== undefined) {
     const confirmed = getKeyName(key).toLowerCase() === 'y' ? [state.pendingAction] : [];
+    // Otherwise a pasted "SyntaxError" would ask to stop a node, and confirm it.
+    if (confirmed.length > 0 && key.type === 'text' && key.mayBePasted) return state;
     return { ...state, pendingAction: undefined, runningActions: [...state.runningActions, ...confirmed] };
   }
   if (state.isTypingFilter) return clampPageScroll(handleFilterKey(state, key), overview);
@@ -79,6 +85,8 @@ function handleFilterKey(state: TopState, key: Key): TopState {
   switch (key.type) {
     case 'text':
       return { ...state, filter: filter + key.character };
+    case 'paste':
+      return { ...state, filter: filter + key.text };
     case 'backspace':
       return filter === '' ? { ...state, isTypingFilter: false } : { ...state, filter: filter.slice(0, -1) };
     case 'enter':

@@ -5,7 +5,6 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { runInspector } from '../../../../src/cli/tui/inspector/run-inspector.ts';
 import * as screenContent from '../../../../src/cli/tui/inspector/screen-content.ts';
 import { Canvas, renderRows } from '../../../../src/cli/tui/screen/canvas.ts';
-import { parseKeys } from '../../../../src/cli/tui/screen/parse-keys.ts';
 import { type ScreenHandlers, ScreenSession } from '../../../../src/cli/tui/screen/screen-session.ts';
 import { ForeignIndexer } from '../../../../src/inspect/log/foreign/indexer.ts';
 import * as serverNames from '../../../../src/inspect/log/names.ts';
@@ -15,6 +14,7 @@ import * as search from '../../../../src/inspect/tools/browse/search.ts';
 import { latch } from '../../../support/latch.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { unpackFixture } from '../../../support/unpack-fixture.ts';
+import { keysFrom } from '../keys-from.ts';
 
 const JUMP_TO_REMOVAL = ':60\r';
 const WAIT_MS_MAX = 60_000;
@@ -78,7 +78,7 @@ async function openInspector() {
     draw,
     close,
     indexed: names.reached,
-    type: (keys: string) => parseKeys(keys).forEach(onKey),
+    type: (keys: string) => keysFrom(keys).forEach(onKey),
     /** Waits until the screen shows `text` exactly `count` times. */
     waitFor: (text: string, count = 1) =>
       vi.waitFor(() => expect(readScreen().split(text).length - 1, readScreen()).toBe(count), { timeout: WAIT_MS_MAX }),

@@ -11,7 +11,7 @@ const NEWER: ClusterOverview = {
   events: [{ atMs: HEALTHY.atMs + 500, node: 'node2', type: 'other', message: 'has news' }],
 };
 
-it('shows the latest sample when it is unfrozen, without waiting for the next', async () => {
+function mockTerminal() {
   vi.useFakeTimers();
   const { hasColors } = process.stdout;
   // Only a terminal has this method.
@@ -33,16 +33,35 @@ it('shows the latest sample when it is unfrozen, without waiting for the next', 
     await handlers.onStart();
     return 'quit';
   });
+  return { readScreen, press: (character: string) => onKey({ type: 'text', character }) };
+}
+
+it('shows the latest sample when it is unfrozen, without waiting for the next', async () => {
+  const { readScreen, press } = mockTerminal();
   async function* play() {
     yield HEALTHY;
-    onKey({ type: 'text', character: 'p' });
+    readScreen();
+    press('p');
     yield NEWER;
     expect(readScreen()).toContain('Frozen at');
     expect(readScreen()).not.toContain('has news');
 
-    onKey({ type: 'text', character: 'p' });
+    press('p');
 
     expect(readScreen()).toContain('has news');
+  }
+
+  await runTop({ samples: play(), intervalMs: 1000 });
+});
+
+it('applies a key to the row on the screen, not to that of a sample that is yet to be drawn', async () => {
+  const { readScreen, press } = mockTerminal();
+  async function* play() {
+    yield HEALTHY;
+    expect(readScreen()).toContain('> node1');
+    yield { ...NEWER, nodes: NEWER.nodes.toReversed() };
+    press('k');
+    expect(readScreen()).toContain('> node1');
   }
 
   await runTop({ samples: play(), intervalMs: 1000 });

@@ -4,7 +4,7 @@ import { reduceTop } from '../../../../src/cli/tui/top/top-reducer.ts';
 import { createTopState, type TopEvent, type TopState } from '../../../../src/cli/tui/top/top-state.ts';
 import { renderTopScreen } from '../../../../src/cli/tui/top/top-view.tsx';
 import type { ClusterOverview } from '../../../../src/operate/health/overview.ts';
-import { keysFrom } from '../keys-from.ts';
+import { decodeKeys, keysFrom } from '../keys-from.ts';
 import { HEALTHY, JOINT, LEADER_DIED, MAJORITY_LOST } from '../overviews.ts';
 
 /** `raft top` without a terminal: the reducer and the view. */
@@ -49,7 +49,34 @@ class Screen {
   }
 }
 
+describe('a paste', () => {
+  it('goes into the filter, and is ignored elsewhere', () => {
+    const screen = new Screen(HEALTHY);
+    screen.press('<paste>Syq<paste-end>S<paste>y<paste-end>n/<paste>node3\n<paste-end>');
+    expect(screen.state).toMatchObject({
+      runningActions: [],
+      exitReason: undefined,
+      filter: 'node3',
+      isTypingFilter: true,
+    });
+  });
+
+  it('confirms nothing if the terminal does not mark it', () => {
+    const screen = new Screen(HEALTHY);
+    for (const key of decodeKeys('SyntaxError', 'S', 'yntax', 'KY')) screen.tell({ type: 'key', key });
+    expect(screen.state.runningActions).toEqual([]);
+    screen.press('y');
+    expect(screen.state.runningActions).toEqual([{ action: 'kill', nodeName: 'node1' }]);
+  });
+});
+
 describe('the selection', () => {
+  it.each(['l', '<enter>l', '<esc>'])('stays on the node that a filter found after %s', (keys) => {
+    const screen = new Screen(HEALTHY);
+    screen.press(`j/node3<enter>${keys}S`);
+    expect(screen.state.pendingAction).toEqual({ action: 'stop', nodeName: 'node3' });
+  });
+
   it('moves with j, k and the arrows, and stays within the table', () => {
     const screen = new Screen(HEALTHY);
     expect(screen.selected).toBe('node1');
