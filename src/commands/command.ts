@@ -6,13 +6,15 @@ import { writeFlags } from '../cli/flags/flags.ts';
 import { STDIO_PATH } from '../cli/flags/parse-values.ts';
 import { withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { readFileOrStdin, readStandardInputLines } from '../cli/io/standard-input.ts';
-import { CommandValidator } from '../cli/kv/command-input.ts';
+import { CommandValidator, hasSeveralCommands } from '../cli/kv/command-input.ts';
 import { LineTracker } from '../cli/kv/line-tracker.ts';
 import { formatResponse, throwIfRejected, toResponseJson } from '../cli/kv/machine-response.ts';
 import type { RaftClient } from '../client/client-types.ts';
 import { findKvErrorMessage } from '../client/kv-response.ts';
 import { encodeUtf8 } from '../lib/bytes.ts';
 import { createUsageError, type RaftError, toRaftError } from '../lib/errors.ts';
+import { quoteShellArg } from '../lib/text/quote.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import { isDefinedName } from '../raft/machine/machine-name.ts';
 import type { CommandResult } from '../raft/service.ts';
 
@@ -36,9 +38,11 @@ anything is sent.`;
     '<%= config.bin %> <%= command.id %> --file picture.png --json',
   ];
 
+  static override strict = false;
+
   static override args = {
     text: optionalArgument('The command, or - to read one per line from standard input.'),
-    input: optionalArgument('JSON input for the command, if the state machine uses defineMachine.'),
+    input: optionalArgument('The key and value, or the JSON input if the state machine uses defineMachine.'),
   };
 
   static override flags = {
@@ -50,24 +54,26 @@ anything is sent.`;
   };
 
   async run(): Promise<void> {
-    const { args, flags } = await this.parse(SendCommand);
-    const { text, input } = args;
+    const { raw, flags } = await this.parse(SendCommand);
+    // oclif's `argv` reorders words that occur twice.
+    const words = raw.flatMap((token) => (token.type === 'arg' ? token.input : []));
+    const [text, ...input] = words;
     if ((text === undefined) === (flags.file === undefined)) {
       throw createUsageError('Give one command: a TEXT, - for standard input, or --file FILE.', [
         "raft command 'put greeting hello'",
       ]);
     }
     if (text === STDIO_PATH) {
-      if (input !== undefined) throw createExtraArgumentError(input);
+      if (input.length > 0) throw createExtraArgumentError(input, suggestSendingLines());
       return await withClient(flags, (client) => this.#sendLines(client, flags.timeout));
     }
-    const typedText = input === undefined ? (text ?? '') : `${text} ${input}`;
-    const command = flags.file === undefined ? encodeUtf8(typedText) : await readFileOrStdin(flags.file);
+    const command = flags.file === undefined ? encodeUtf8(words.join(' ')) : await readFileOrStdin(flags.file);
     if (command.length === 0) throw createUsageError('The command is empty.');
     await withClient(flags, async (client) => {
       const validator = new CommandValidator(client, this.note, flags.timeout);
-      if (input !== undefined && !isDefinedName(await validator.getMachineName()))
-        throw createExtraArgumentError(input);
+      if (input.length > 0) requireJoinable(words, await validator.getMachineName());
+      if (hasSeveralCommands(command) && (await validator.getMachineName()) === 'kv')
+        this.note(`All lines count as one command.\n${suggestSendingLines(flags.file)}`);
       const validated = await validator.validate(command);
       if (validated === undefined) throw createUsageError('The command is empty.');
       const result = await this.sendWithInterruptNotice(() => client.command(validated));
@@ -105,9 +111,27 @@ anything is sent.`;
   }
 }
 
-function createExtraArgumentError(argument: string): RaftError {
-  return createUsageError(`Unexpected argument: ${argument}.`, [
-    'Usage: raft command [TEXT]',
-    'raft command --help   # explains its arguments and flags',
-  ]);
+/** Throws `usage` unless the words mean the same when they are joined by spaces. */
+function requireJoinable(words: readonly string[], machine: string): void {
+  const [name = '', ...input] = words;
+  if (isDefinedName(machine)) {
+    if (input.length > 1)
+      throw createExtraArgumentError(input.slice(1), 'Give the input as one JSON value, in quotes.');
+  } else if (machine !== 'kv') {
+    throw createExtraArgumentError(input, `Quote the command: ${suggest('command', [words.join(' ')])}`);
+  } else if (/\s/.test(name)) {
+    throw createExtraArgumentError(input, 'Give one command, and quote all of it or none.');
+  } else if (!/^\S+$/.test(input[0] ?? '')) {
+    throw createUsageError('A key in a text command must be one word.', [
+      suggest(name === 'get' || name === 'delete' ? `kv ${name}` : 'kv put', input),
+    ]);
+  }
+}
+
+function suggestSendingLines(file = STDIO_PATH): string {
+  return `To send one per line: ${suggest('command', [STDIO_PATH])} < ${file === STDIO_PATH ? 'FILE' : quoteShellArg(file)}`;
+}
+
+function createExtraArgumentError(extra: readonly string[], suggestion: string): RaftError {
+  return createUsageError(`Unexpected argument: ${extra.join(' ')}.`, [suggestion]);
 }

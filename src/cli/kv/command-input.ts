@@ -4,10 +4,20 @@ import { findClientRejection } from '../../client/survey.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { describeInvalidJson } from '../../lib/text/error-place.ts';
+import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import { parseCommandInput } from '../../raft/kv/normalize-command.ts';
 
 const POLL_MS = 100;
 const LINE_FEED = 0x0a;
+
+const LATER_COMMAND_PATTERN = /\n[ \t]*(?:(?:put|get|delete)[ \t]+\S|\{ *"op" *:)/;
+
+/** Whether a text that is not one JSON document has a key-value command after its first line. */
+export function hasSeveralCommands(bytes: Uint8Array): boolean {
+  const text = decodeTextFile(bytes)?.trim() ?? '';
+  const [firstLine = ''] = text.split('\n', 1);
+  return LATER_COMMAND_PATTERN.test(text) && (!text.startsWith('{') || firstLine.trimEnd().endsWith('}'));
+}
 
 /** Corrects or rejects user-typed commands before they are sent, if the cluster runs the key-value store. */
 export class CommandValidator {

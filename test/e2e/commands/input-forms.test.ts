@@ -58,11 +58,24 @@ describe('a value on the command line', () => {
   });
 });
 
-it('the key-value store answers a query as text, and takes a command as one argument only', async () => {
-  expect(await node.run('command', 'get', 'absent')).toMatchObject({
-    code: 2,
-    stderr: expect.stringContaining('Unexpected argument: absent.'),
+it('a file of several commands is sent as one, with a warning', async () => {
+  const file = join(directory.path, 'several.txt');
+  writeFileSync(file, 'put several 1\nput second 2');
+  expect(await node.run('command', '--file', file)).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/one command[\s\S]*raft command - .*< \S+several.txt/),
   });
+  expect((await node.run('kv', 'get', 'several')).stdout).toContain('1\nput second 2');
+});
+
+it('the key-value store answers a query as text, and takes a command as words if that is unambiguous', async () => {
+  expect(await node.run('command', 'put', 'words', 'a  b', 'put')).toMatchObject({ code: 0, stderr: '' });
+  expect(await node.run('command', 'put', 'words x', '1')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("raft kv put 'words x' 1"),
+  });
+  expect(await node.run('command', 'put words 1', 'put b 2')).toMatchObject({ code: 2 });
+  expect(JSON.parse((await node.run('command', 'get', 'words')).stdout)).toMatchObject({ value: 'a  b put' });
   expect(JSON.parse((await node.run('query', 'get absent')).stdout)).toMatchObject({ ok: true, found: false });
 });
 
