@@ -10,6 +10,7 @@ import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { requiredArgument } from '../flags/arguments.ts';
 import { integerFlag } from '../flags/flags.ts';
+import { explainFutureTime, type TypedCommand } from '../flags/future-time.ts';
 import { loadOptionalMachine } from '../flags/machine-flag.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';
@@ -47,6 +48,7 @@ export async function loadSnapshotArgument(
   path: string,
   { index, at, machine: machineFlag }: PointInTimeFlags,
   printNote: (text: string) => void,
+  typed?: TypedCommand,
 ): Promise<Snapshot> {
   const pointInTime = index ?? at;
   const machine = await loadOptionalMachine(machineFlag);
@@ -58,7 +60,7 @@ export async function loadSnapshotArgument(
     if (pointInTime === undefined) return snapshot;
     throw createUsageError(`${path} contains only one state. --at and --index need a directory from raft backup.`);
   }
-  if (pointInTime instanceof Date) rejectFutureTime(pointInTime.getTime());
+  if (pointInTime instanceof Date) rejectFutureTime(pointInTime.getTime(), typed);
   const timeNote = describeTimeFlags({ at });
   if (timeNote !== undefined) printNote(timeNote);
   const { getLastBackupIndex, withBackupListing } = await import('../../operate/backup/directory.ts');
@@ -78,11 +80,12 @@ export async function loadSnapshotArgument(
   return snapshot;
 }
 
-function rejectFutureTime(timeMs: number): void {
+function rejectFutureTime(timeMs: number, typed: TypedCommand | undefined): void {
   // Allow one extra second: `--at 14:05:07` is parsed as 14:05:07.999, so the current second may end in the future.
   if (timeMs < Date.now() + 1_000) return;
   throw createUsageError(`${formatZonedTime(timeMs)} is in the future.`, [
-    'Include the day, as in --at "yesterday 23:59", or omit --at for the latest state.',
+    ...((typed && explainFutureTime(typed)?.suggestions) ?? []),
+    'Omit --at for the latest state.',
   ]);
 }
 

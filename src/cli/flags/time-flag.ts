@@ -9,7 +9,6 @@ import { parseDurationMs } from './duration.ts';
 
 const ISO_DATE_PATTERN =
   /^(\d{4})([-/])(\d\d)\2(\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)?(?: ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?(?: [A-Z]{3,5})?))?)?$/;
-const TIME_OF_DAY_PATTERN = /^\d\d:\d\d/;
 
 /** Matches a Unix time in seconds (with an optional fraction), milliseconds, microseconds or nanoseconds. */
 const UNIX_TIME_PATTERN = /^@?(\d{10})(?:\.(\d+)|(\d{3}|\d{6}|\d{9}))?$/;
@@ -56,10 +55,8 @@ export function parseTime(text: string, { nowMs = Date.now(), what = 'a time', i
   throw createUsageError(`Expected ${what}, such as 2026-12-21T14:05 or 15m (ago), not "${text}".`);
 }
 
-/** Parses a time to search for in a log. A bare time of day is on the day of `currentEntryMs`. Errors: `usage`. */
-export function parseSearchTimeMs(text: string, currentEntryMs = Date.now()): number {
-  const isTimeOfDay = /^\s*\d{1,2}:\d\d/.test(text);
-  return parseTime(text, { what: 'an index or a time', ...(isTimeOfDay ? { nowMs: currentEntryMs } : {}) }).getTime();
+export function isTimeOfDay(text: string): boolean {
+  return /^\s*\d{1,2}:\d\d/.test(text);
 }
 
 /** Shows each time flag with its zone, so that the user notices a wrong zone. Undefined if the local zone is UTC. */
@@ -81,7 +78,7 @@ function parseAgeMs(text: string): number | undefined {
 /** Replaces `today` and `yesterday` with the date, and prefixes a bare time of day with today's date. */
 function expandRelativeDate(text: string, nowMs: number): string {
   const today = formatLocalTime(nowMs).replace(/ .*/, '');
-  if (TIME_OF_DAY_PATTERN.test(text)) return `${today} ${text}`;
+  if (isTimeOfDay(text)) return `${today} ${text}`;
   const yesterday = formatUtcTime(Date.parse(today) - DAY_MS).replace(/T.*/, '');
   return text.replace(/^today\b/, today).replace(/^yesterday\b/, yesterday);
 }

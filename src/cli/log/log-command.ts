@@ -7,6 +7,7 @@ import { throwIfNotALog } from '../../inspect/open/require-log.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { maxBigInt } from '../../lib/math.ts';
 import { BaseCommand } from '../base-command.ts';
+import { explainFutureTime } from '../flags/future-time.ts';
 import { addBackups } from './backup-flag.ts';
 import type { EncryptionFlag } from './encryption-flag.ts';
 import { findEtcdDatabase, findLog, type ResolvedLog } from './find-log.ts';
@@ -39,6 +40,13 @@ export abstract class LogCommand extends BaseCommand {
   static override enableJsonFlag = true;
 
   readonly #doubts = new Set<string>();
+
+  protected override async init(): Promise<void> {
+    await super.init();
+    // Only a warning, because the clock that wrote the log may have been ahead.
+    const future = explainFutureTime(this);
+    if (future !== undefined) this.note([future.message, ...future.suggestions].join('\n'));
+  }
 
   /** Finds the log that an argument names. Throws `damaged` for a file that is not a log. */
   protected async requireLog(name: string, clusterDir: string | undefined, find = findLog): Promise<ResolvedLog> {

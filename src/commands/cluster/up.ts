@@ -106,7 +106,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     const snapshot =
       flags.restore === undefined
         ? undefined
-        : await loadSnapshotArgument(flags.restore, flags, this.note).catch(askForMachineIfNeeded);
+        : await loadSnapshotArgument(flags.restore, flags, this.note, this).catch(askForMachineIfNeeded);
     if (snapshot !== undefined) requireRestorable(snapshot, machine ?? CLUSTER_DEFAULTS.machine);
     const layoutFlags = { count: flags.nodes, basePort: flags['base-port'] };
     const preparedCluster = await prepareCluster({

@@ -28,7 +28,7 @@ export class SnapshotInspect extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotInspect);
-    const stats = computeSnapshotStats(await loadSnapshotArgument(args.file, flags, this.note));
+    const stats = computeSnapshotStats(await loadSnapshotArgument(args.file, flags, this.note, this));
     this.printResult({ file: args.file, ...stats }, () => formatSnapshotStats(args.file, stats));
   }
 }

@@ -88,7 +88,7 @@ the backup is from another cluster, a warning shows how many keys will be delete
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotRestore);
     const { peers, output: outputDir, prefix, to: targetDirOrAddresses } = flags;
-    const loadSnapshot = () => loadSnapshotArgument(args.file, flags, this.note);
+    const loadSnapshot = () => loadSnapshotArgument(args.file, flags, this.note, this);
     if (peers !== undefined && outputDir !== undefined)
       return await this.#createDataDirectories(await loadSnapshot(), peers, outputDir, flags.machine);
     if (prefix === undefined || targetDirOrAddresses === undefined) throw createNoTargetError(args.file);

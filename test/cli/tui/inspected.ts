@@ -1,4 +1,4 @@
-import { parseSearchTimeMs } from '../../../src/cli/flags/time-flag.ts';
+import { parseTime } from '../../../src/cli/flags/time-flag.ts';
 import { readClipboardText } from '../../../src/cli/tui/inspector/clipboard-text.ts';
 import { EntryEffectLoader, findChangeJumpTarget } from '../../../src/cli/tui/inspector/history-loader.ts';
 import { reduceInspector } from '../../../src/cli/tui/inspector/inspector-reducer.ts';
@@ -147,7 +147,7 @@ export class Inspected {
           ? await findRowByTime(
               this.#location,
               this.#rows.rows,
-              { resolveTimeMs: (near) => parseSearchTimeMs(search.time, near), fromRow: search.fromRow },
+              parseTime(search.time, { what: 'an index or a time' }).getTime(),
               signal,
             )
           : await findNearestMatch(this.#rows.rows, search, { signal }).then((row) =>

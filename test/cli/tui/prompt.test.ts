@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { entriesOf, TIME_MS } from '../../inspect/entries.ts';
 import { TempDir } from '../../inspect/temp-dir.ts';
@@ -43,7 +43,7 @@ describe('a line that is typed', () => {
 describe('a time after :', () => {
   const HOUR_MS = 3_600_000;
 
-  it('goes to the first entry since then, on the day of the selected one', async () => {
+  it('goes to the first entry since then, and takes a bare time for today', async () => {
     await using dir = await TempDir.make();
     const entries = entriesOf(
       Array.from({ length: 500 }, (_, i) =>
@@ -57,9 +57,11 @@ describe('a time after :', () => {
       return [date.getFullYear(), date.getMonth() + 1, date.getDate()].map((n) => String(n).padStart(2, '0')).join('-');
     };
     const hour = (i: number) => `${String(clock(i).getHours()).padStart(2, '0')}:00`;
+    vi.setSystemTime(clock(150));
+    onTestFinished(() => void vi.useRealTimers());
     for (const [keys, index] of [
       [`:${dayOf(101)} ${hour(101)}<enter>`, '102'],
-      [`:${hour(102)}:30<enter>`, '104'],
+      [`:${hour(150)}:30<enter>`, '152'],
       // The entry of this hour has no time.
       [`:${dayOf(200)} ${hour(200)}<enter>`, '202'],
       [':1999-01-01<enter>', '2'],
@@ -71,6 +73,10 @@ describe('a time after :', () => {
     await screen.press(':2999-01-01<enter>');
     await screen.search();
     expect(screen.frame).toContain('No entry was written at or after 2999-01-01.');
+    vi.setSystemTime(clock(100_000));
+    await screen.press(':20:36<enter>');
+    await screen.search();
+    expect(screen.frame).toContain('No entry since 20:36 today. Try :yesterday 20:36, or a date.');
     screen.close();
   });
 

@@ -229,6 +229,8 @@ describe('the key-value state of a log', () => {
 });
 
 describe('a time', () => {
+  const AFTER_MIDNIGHT = `data:text/javascript,Date.now=()=>${Date.parse('2026-12-22T00:30Z')}`;
+
   it('selects entries, and ends the state of a log', async () => {
     const log = join(temporaryDirectory(), 'kv.log');
     const put = (sequence: number, time: string) => {
@@ -238,12 +240,16 @@ describe('a time', () => {
     const entries = entriesOf([put(1, '2026-12-21T14:05:00Z'), put(2, '2026-12-21T14:06:00Z')]);
     await writeFile(log, encodeFrames(entries));
 
-    const [dump, state, unknown] = await Promise.all([
+    const [dump, state, unknown, future] = await Promise.all([
       raft(['log', 'dump', log, '--since', '2026-12-21 14:05:30']),
       raft(['log', 'state', log, '--at', '2026-12-21T15:05:30+01:00']),
       raft(['log', 'state', log, '--at', 'noon']),
+      raft(['log', 'state', log, '--at', '20:36'], { env: { TZ: 'UTC', NODE_OPTIONS: `--import=${AFTER_MIDNIGHT}` } }),
     ]);
 
+    expect(future).toMatchObject({ code: 0, stdout: expect.stringContaining('a = 2') });
+    expect(future.stderr).toContain('2026-12-22 20:36:00 UTC is in the future.');
+    expect(future.stderr).toContain(`raft log state ${log} --at 'yesterday 20:36'`);
     expect(jsonLines(dump.stdout)).toMatchObject([{ index: '2', time: '2026-12-21T14:06:00.000Z' }]);
     expect(state.stdout).toBe('1 key as of index 1 (term 1):\na = 1  (index 1)\n');
     expect(unknown).toMatchObject({

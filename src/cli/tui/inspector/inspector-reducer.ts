@@ -4,6 +4,7 @@
 import type { RowLookup } from '../../../inspect/log/index/row-index.ts';
 import type { SearchRequest } from '../../../inspect/tools/browse/search.ts';
 import { assertNever } from '../../../lib/assert.ts';
+import { isTimeOfDay } from '../../flags/time-flag.ts';
 import { getKeyName, type Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
 import { getPageScrollMax, scrollPage } from '../screen/page-view.ts';
@@ -140,9 +141,12 @@ function handleSearchEnded(
   const withoutSearch = { ...state, search: undefined };
   switch (outcome.type) {
     case 'found':
-      return { ...jumpRememberingOrigin(withoutSearch, outcome.row, log), message: outcome.note };
+      return {
+        ...jumpRememberingOrigin(withoutSearch, outcome.row, log),
+        message: outcome.note && (describeBareTime('Earliest possible match for', search) ?? outcome.note),
+      };
     case 'nothing':
-      return { ...withoutSearch, message: describeNoMatch(search) };
+      return { ...withoutSearch, message: describeBareTime('No entry since', search) ?? describeNoMatch(search) };
     case 'refused':
       // An invalid pattern is forgotten, so that `n` does not repeat it.
       return 'time' in search
@@ -151,6 +155,12 @@ function handleSearchEnded(
     default:
       return assertNever(outcome, 'outcome');
   }
+}
+
+/** A bare time means today, which is easy to overlook after midnight or in an old log. */
+function describeBareTime(result: string, search: RunningSearch): string | undefined {
+  if (!('time' in search && isTimeOfDay(search.time))) return undefined;
+  return `${result} ${search.time} today. Try :yesterday ${search.time}, or a date.`;
 }
 
 /** Describes a failed search. The pattern comes last, because a narrow screen truncates the end. */

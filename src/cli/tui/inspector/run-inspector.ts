@@ -13,7 +13,7 @@ import { prioritize, throttleBackgroundRuns } from '../../../inspect/tools/histo
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import type { MachineType } from '../../../raft/create-machine.ts';
-import { parseSearchTimeMs } from '../../flags/time-flag.ts';
+import { parseTime } from '../../flags/time-flag.ts';
 import { loadMemberNames } from '../../log/member-names.ts';
 import { copyToClipboard, getTerminalSize } from '../screen/full-screen.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
@@ -278,12 +278,12 @@ class Inspector {
   }
 
   /** Finds the first row at or after a time. Retries while rows are still loading. */
-  async #searchByTime({ time, fromRow }: TimeSearch, signal: AbortSignal): Promise<TimeMatch | undefined> {
+  async #searchByTime({ time }: TimeSearch, signal: AbortSignal): Promise<TimeMatch | undefined> {
     const { location } = this.#request;
-    const resolveTimeMs = (nearMs: number | undefined) => parseSearchTimeMs(time, nearMs);
+    const timeMs = parseTime(time, { what: 'an index or a time' }).getTime();
     for (;;) {
       const wereRowsLoaded = areRowsLoaded(this.#state);
-      const match = await findRowByTime(location, this.#filter.rows, { resolveTimeMs, fromRow }, signal);
+      const match = await findRowByTime(location, this.#filter.rows, timeMs, signal);
       if (match !== undefined || wereRowsLoaded || signal.aborted) return match;
       await sleep(SEARCH_PROGRESS_INTERVAL_MS, signal);
     }

@@ -5,13 +5,6 @@ import { decodeRowEntry, readEntryExcerpts } from '../../log/index/row-content.t
 import type { RowLookup } from '../../log/index/row-index.ts';
 import type { LogLocation } from '../../log/locate.ts';
 
-export interface TimeSearchRequest {
-  /** Returns the Unix time to find. `nearMs`, the time of the selected entry, supplies the date for `14:05`. */
-  readonly resolveTimeMs: (nearMs: number | undefined) => number;
-  /** The row of the selected entry. */
-  readonly fromRow: number;
-}
-
 export interface TimeMatch {
   readonly row: number;
   /** A caveat for the user, if the entries have no timestamps and the row is an estimate. */
@@ -37,21 +30,16 @@ interface TimestampedRow {
 export async function findRowByTime(
   location: LogLocation,
   log: RowLookup,
-  { resolveTimeMs, fromRow }: TimeSearchRequest,
+  sinceMs: number,
   signal: AbortSignal,
 ): Promise<TimeMatch | undefined> {
   const estimatedTimes = await createLogSource(location).estimateTimes();
   // Times are estimated only if most entries lack one, as in etcd. The few timestamps in such a log are "hints".
   if (estimatedTimes === undefined) {
-    const probeEnd = Math.min(log.rowCount, fromRow + PROBE_ROWS_MAX);
-    const selectedTime = await findFirstTimestampedRow(log, fromRow, probeEnd, signal);
-    const row = await findFirstRowSince(log, resolveTimeMs(selectedTime?.timeMs), signal);
+    const row = await findFirstRowSince(log, sinceMs, signal);
     return row === undefined ? undefined : { row };
   }
   if (!estimatedTimes.hasHints) throw createNoTimestampsError();
-  const selectedRow = fromRow < log.rowCount ? log.getRow(fromRow) : undefined;
-  const selectedTime = selectedRow?.type === 'entry' ? estimatedTimes.estimateTime(selectedRow.index) : undefined;
-  const sinceMs = resolveTimeMs(selectedTime?.timeMs);
   const firstIndex = estimatedTimes.findIndexRange(sinceMs, Number.POSITIVE_INFINITY).from;
   const indexMatch = firstIndex > log.extent.index ? undefined : log.findRowByIndex(firstIndex);
   return indexMatch && { row: indexMatch.row, note: ESTIMATED_TIME_NOTE };
