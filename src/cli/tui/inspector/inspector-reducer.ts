@@ -4,6 +4,7 @@
 import type { RowLookup } from '../../../inspect/log/index/row-index.ts';
 import type { SearchRequest } from '../../../inspect/tools/browse/search.ts';
 import { assertNever } from '../../../lib/assert.ts';
+import { isTimeOfDay } from '../../flags/time-flag.ts';
 import { getKeyName, type Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
 import { getPageScrollMax, scrollPage } from '../screen/page-view.ts';
@@ -140,9 +141,12 @@ function handleSearchEnded(
   const withoutSearch = { ...state, search: undefined };
   switch (outcome.type) {
     case 'found':
-      return { ...jumpRememberingOrigin(withoutSearch, outcome.row, log), message: outcome.note };
+      return {
+        ...jumpRememberingOrigin(withoutSearch, outcome.row, log),
+        message: outcome.note && (describeBareTime('Earliest possible match for', search) ?? outcome.note),
+      };
     case 'nothing':
-      return { ...withoutSearch, message: describeNoMatch(search) };
+      return { ...withoutSearch, message: describeBareTime('No entry since', search) ?? describeNoMatch(search) };
     case 'refused':
       // An invalid pattern is forgotten, so that `n` does not repeat it.
       return 'time' in search
@@ -151,6 +155,12 @@ function handleSearchEnded(
     default:
       return assertNever(outcome, 'outcome');
   }
+}
+
+/** A bare time means today, which is easy to overlook after midnight or in an old log. */
+function describeBareTime(result: string, search: RunningSearch): string | undefined {
+  if (!('time' in search && isTimeOfDay(search.time))) return undefined;
+  return `${result} ${search.time} today. Try :yesterday ${search.time}, or a date.`;
 }
 
 /** Describes a failed search. The pattern comes last, because a narrow screen truncates the end. */
@@ -166,6 +176,7 @@ const HALF_PAGE = 0.5;
 function handleKey(state: InspectorState, key: Key, log: RowLookup): InspectorState {
   if (key.type === 'interrupt') return { ...state, exitReason: 'interrupted' };
   if (state.prompt !== undefined) return handlePromptKey(state, state.prompt, key, log);
+  if (key.type === 'paste') return state;
   if (state.helpTop !== undefined) {
     // The help is open, and `helpTop` is its first visible line. Any key that does not scroll closes the help.
     const { size } = state;
@@ -182,7 +193,7 @@ function handleKey(state: InspectorState, key: Key, log: RowLookup): InspectorSt
 /** Handles the keys that move the cursor or scroll, mostly those of `less`. Returns undefined for any other key. */
 function handleMovementKey(state: InspectorState, key: Key, log: RowLookup): InspectorState | undefined {
   const { cursor } = state;
-  const ctrlLetter = key.type === 'text' ? undefined : key.ctrlLetter;
+  const ctrlLetter = 'ctrlLetter' in key ? key.ctrlLetter : undefined;
   const { pane, listRows, detailRows } = computeInspectorLayout(state);
   const scrollPages = (pages: number) => {
     const rows = Math.max(1, Math.floor(((pane === 'detail' ? detailRows : listRows) - 1) * Math.abs(pages)));
