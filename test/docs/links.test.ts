@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { documents, proseOf, ROOT, readDocument } from './markdown.ts';
+import { codeIn, documents, proseOf, ROOT, readDocument } from './markdown.ts';
 
 /** The links of a document that lead to a place in this checkout. */
 function linksOf(markdown: string): readonly string[] {
@@ -59,4 +59,29 @@ describe('every relative link', () => {
     expect(problemOf('docs/reference/http.md', '../../README.md#nowhere')).toMatch('no such heading');
     expect(problemOf('docs/reference/http.md', '#errors')).toBeUndefined();
   });
+});
+
+describe('the installed package', () => {
+  // npm always adds the README and the license.
+  const shipped: readonly string[] = [...JSON.parse(readDocument('package.json')).files, 'README.md', 'LICENSE'];
+  const isShipped = (file: string) => shipped.some((entry) => `${file}/`.startsWith(`${entry}/`));
+  const pages = new Set([...documents().filter(isShipped), ...shipped.filter((file) => file.endsWith('.md'))]);
+
+  it.for([...pages])('has every file that %s links to', (page) => {
+    const paths = linksOf(readDocument(page)).flatMap((target) => target.split('#')[0] || []);
+    expect(paths.filter((path) => !isShipped(posix.join(page, '..', path)))).toEqual([]);
+  });
+});
+
+it('no page for users leads into the source', () => {
+  const pages = documents().filter((page) => /^(README|docs\/(?!internals))/.test(page));
+  expect(pages.filter((page) => /\bsrc\/|see the source/i.test(readDocument(page)))).toEqual([]);
+});
+
+it('the files that documents name by their path exist', () => {
+  const paths = documents()
+    .flatMap((page) => codeIn(proseOf(readDocument(page))))
+    .filter((code) => /^(src|test|scripts|examples)\/[\w./-]+$/.test(code));
+  expect(paths.length).toBeGreaterThan(30);
+  expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
 });
