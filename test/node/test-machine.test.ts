@@ -105,6 +105,18 @@ describe('a mistake', () => {
     await expect(queries.count()).rejects.toEqual(failure('The query m.count is not deterministic'));
   });
 
+  it('is a change to a default that the module shares', async () => {
+    const defaults = { tags: [] };
+    const { commands } = createSubject(({ items }) => {
+      if (items.has('a')) Object(items.get('a')).tags.push('x');
+      else items.set('a', { ...defaults });
+    });
+    await commands.run();
+    await expect(commands.run()).rejects.toEqual(
+      failure('The command m.run changed state.items.get("a").tags[0], but'),
+    );
+  });
+
   it('is an answer that a restart changes', async () => {
     const tier = {};
     const { commands } = createSubject(({ items }) => items.get('a') === tier || void items.set('a', tier));

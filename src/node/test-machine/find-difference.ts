@@ -5,9 +5,15 @@ import { classifyObject } from '../../raft/defined/value-json.ts';
 
 /**
  * Returns the path of the first difference between two storable values, such as `state.jobs.get(7).owner`. Order
- * counts, but identity does not: a restored state has copies of the constants that the original shared.
+ * counts, but identity does not: a restored state has copies of the constants that the original shared. `onShared`
+ * gets the outermost objects that are part of both values.
  */
-export function findDifference(rootName: string, left: unknown, right: unknown): string | undefined {
+export function findDifference(
+  rootName: string,
+  left: unknown,
+  right: unknown,
+  onShared?: (object: object, getPath: () => string) => void,
+): string | undefined {
   const lefts: Cursor[] = [];
   const rights: Cursor[] = [];
   openObject([left], 'array', lefts);
@@ -15,6 +21,10 @@ export function findDifference(rootName: string, left: unknown, right: unknown):
   const compared = new Map<object, Set<object>>();
   const canMatch = (a: unknown, b: unknown): boolean => {
     if (!isObjectOrArray(a) || !isObjectOrArray(b)) return Object.is(a, b);
+    if (a === b) {
+      onShared?.(a, () => formatPath(rootName, lefts));
+      return true;
+    }
     const partners = compared.get(a) ?? new Set();
     if (partners.has(b)) return true;
     compared.set(a, partners.add(b));

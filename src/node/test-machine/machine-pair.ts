@@ -9,6 +9,7 @@ import { decodeDefinedSnapshot } from '../../raft/defined/defined-snapshot.ts';
 import type { UntypedDefinition } from '../../raft/defined/definition.ts';
 import { generateTokens } from '../../raft/defined/state-tokens.ts';
 import { formatValue, parseValue } from '../../raft/defined/value-json.ts';
+import { copyState } from '../../raft/defined/versions.ts';
 import { type Handler, wrapHandlers } from '../../raft/defined/wrap-handlers.ts';
 import { findDifference } from './find-difference.ts';
 import { type ForbiddenCall, trapGlobals } from './trap-globals.ts';
@@ -27,6 +28,8 @@ export type Send = (machine: DefinedMachine) => Uint8Array;
 export class MachinePair {
   readonly #running: DefinedMachine;
   readonly #restarted: DefinedMachine;
+  /** The objects that both copies have stored, which must therefore come from outside, as they were first seen. */
+  readonly #constants = new Map<object, { readonly path: string; readonly copy: unknown }>();
   /** The last valid snapshot of `#restarted`. */
   #saved: Uint8Array;
   #runs: Run[] = [];
@@ -92,8 +95,24 @@ export class MachinePair {
       throw new RaftError('usage', `${handler.label} ${problem}${formatFrames(stack)}`);
     }
     const [running, restarted] = [this.#save(this.#running), this.#save(this.#restarted)];
+    this.#checkConstants();
     if (!areBytesEqual(running, restarted)) this.#requireEqual('state', this.#running.state, this.#restarted.state);
     return restarted;
+  }
+
+  /** The copies can still agree after a constant has changed, because they share a process. Nodes would not. */
+  #checkConstants(): void {
+    for (const [constant, { path, copy }] of this.#constants) {
+      const changedPath = findDifference(path, copy, constant);
+      if (changedPath === undefined) continue;
+      this.#constants.clear();
+      throw this.#createMistake(
+        `changed ${changedPath}, but ${path} is an object of your module, which a restart resets. Store a structuredClone() of it.`,
+      );
+    }
+    findDifference('state', this.#running.state, this.#restarted.state, (constant, getPath) => {
+      if (!this.#constants.has(constant)) this.#constants.set(constant, { path: getPath(), copy: copyState(constant) });
+    });
   }
 
   #save(machine: DefinedMachine): Uint8Array {
