@@ -132,6 +132,7 @@ describe('a mistake', () => {
     const state = () => ({ ...seatsV2.state(), value: getValue() });
     expect(() => testMachine({ ...seatsV2, state })).toThrow(text);
     const migrating = { ...seatsV2, migrate: state };
+    expect(() => testMachine(migrating)).toThrow(text);
     expect(() => testMachine(migrating, { snapshot: saveSnapshot() })).toThrow(text);
   });
 });

@@ -1,10 +1,12 @@
 import { readFileSync } from 'node:fs';
 import type { MachineCaller } from '../../client/machine-client.ts';
+import { concatBytes } from '../../lib/bytes.ts';
 import { createUsageError, isError, RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { decodeSnapshot } from '../../logfmt/snapshot.ts';
+import { DefinedMachine } from '../../raft/defined/defined-machine.ts';
 import { decodeDefinedSnapshot } from '../../raft/defined/defined-snapshot.ts';
-import { assertDefinition, type MachineDefinition } from '../../raft/defined/definition.ts';
+import { assertDefinition, listVersions, type MachineDefinition } from '../../raft/defined/definition.ts';
 import { decodeResponse, encodeCall } from '../../raft/defined/protocol.ts';
 import { describeMismatch, findSnapshotMachine, UNNAMED_MACHINE } from '../../raft/machine/machine-name.ts';
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
@@ -28,8 +30,8 @@ export interface TestMachine<State, Commands, Queries> extends MachineCaller<Com
 
 /**
  * Runs a machine in memory, without ports or timers. Calls answer as on a node, but reject with `usage` if they reveal
- * a mistake that would harm a cluster. Throws `usage` for such a mistake in `state()` or `migrate`. With a snapshot,
- * also throws `no-such-file`, `damaged`, `configuration`, or `machine-error` if the migration fails.
+ * a mistake that would harm a cluster. Throws `usage` for such a mistake in `state()` or `migrate`, and
+ * `machine-error` if a migration fails. With a snapshot, also throws `no-such-file`, `damaged` or `configuration`.
  *
  * @example
  * ```ts
@@ -47,6 +49,9 @@ export function testMachine(machine: unknown, options?: TestMachineOptions): Tes
   assertDefinition(machine);
   const start = options?.snapshot === undefined ? undefined : readStart(options.snapshot, machine.name);
   const pair = new MachinePair(machine, start?.machineSnapshot);
+  // Without a snapshot, the initial states of earlier versions are all that `migrate` can be checked on.
+  for (const earlier of start === undefined ? listVersions(machine).slice(0, -1) : [])
+    new MachinePair(machine, concatBytes([...new DefinedMachine(earlier).snapshot()]));
   let { index, nowMs } = start ?? { index: INDEX_ZERO, nowMs: Date.now() };
   const createCalls = (handlers: object, send: (request: Uint8Array) => unknown) =>
     Object.fromEntries(
