@@ -29,7 +29,7 @@ import {
   parseVersionEntry,
 } from './protocol.ts';
 import { hashValues } from './value-hash.ts';
-import { copyState, migrateState, requireVersion } from './versions.ts';
+import { copyState, migrateState, migrateStateTwice, requireVersion } from './versions.ts';
 
 /** Runs a definition as a state machine: decodes the calls, and derives the snapshots from the state. */
 export class DefinedMachine implements BuiltInMachine, CommandSet {
@@ -43,7 +43,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
   #definition: UntypedDefinition;
   #names: readonly string[];
   #enabledCommands = new Set<string>();
-  /** `migrated` is not replicated: it only saves a leader from migrating twice. */
+  /** `migrated` is not replicated: it only saves a leader from migrating again. */
   #upgrade: { readonly prepared: VersionedCommands; migrated?: unknown } | undefined;
   #state: unknown;
   #nowMs = 0;
@@ -130,7 +130,9 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
   }
 
   tryMigration(): void {
-    if (this.#upgrade !== undefined) this.#upgrade.migrated ??= this.#migrate(this.#upgrade.prepared.version);
+    if (this.#upgrade === undefined) return;
+    const target = requireVersion(this.#newest, this.#upgrade.prepared.version);
+    this.#upgrade.migrated ??= migrateStateTwice(this.#state, this.version, target);
   }
 
   encodeChange(change: VersionChange): Uint8Array {

@@ -5,6 +5,7 @@ import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { describeMachine, WrongMachineError } from '../machine/machine-name.ts';
 import { getVersion, listVersions, type UntypedDefinition } from './definition.ts';
 import { buildState, generateTokens } from './state-tokens.ts';
+import { hashValues } from './value-hash.ts';
 
 /** Returns the definition of a version that a log or snapshot needs. */
 export function requireVersion(newest: UntypedDefinition, version: number): UntypedDefinition {
@@ -48,4 +49,22 @@ export function migrateState(state: unknown, from: number, target: UntypedDefini
     const message = `Could not migrate ${describeMachine(target.name)} to version ${version}: ${getErrorMessage(cause)}`;
     throw new RaftError('machine-error', message, { cause });
   }
+}
+
+/** Like `migrateState`, but fails unless two runs agree. Compares hashes, so that only one result is in memory. */
+export function migrateStateTwice(state: unknown, from: number, target: UntypedDefinition): unknown {
+  const firstHash = hashState(migrateState(state, from, target));
+  const migrated = migrateState(state, from, target);
+  if (hashState(migrated) === firstHash) return migrated;
+  throw new RaftError(
+    'machine-error',
+    `Could not migrate ${describeMachine(target.name)} to version ${getVersion(target)}: two runs of migrate gave different states. Look for a random value, the clock, or a variable outside the state.`,
+  );
+}
+
+function hashState(state: unknown): number {
+  const steps = hashValues(state);
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  return step.value;
 }

@@ -132,6 +132,7 @@ describe('an upgrade', () => {
       },
     ],
     ['returns what cannot be stored', () => ({ run: () => {} })],
+    ['is random', (old: object) => ({ ...old, credit: Math.random() })],
     ['returns nothing', () => {}],
   ])('changes nothing if migrate %s, even in a replay with other code', async (_, migrate) => {
     const { call, deploy, finish, query, listVersions } = await startRollout({ ...seatsV2, migrate });
@@ -205,7 +206,7 @@ describe('a simulation', () => {
   });
 
   it.each([
-    [/seats:version 2.* has a different state/, (old: object) => ({ ...old, credit: Math.random() })],
+    [/two runs of migrate gave different states/, (old: object) => ({ ...old, credit: Math.random() })],
     [/Could not migrate .* must return/, () => {}],
   ])('reports %s', async (detail, migrate) => {
     expect((await run({ ...seatsV2, migrate })).violation?.detail).toMatch(detail);
