@@ -21,6 +21,7 @@ interface ApplyFault {
  */
 export class ApplyError extends RaftError {
   readonly index: LogIndex;
+  readonly #behavior: string;
 
   constructor(index: LogIndex, { behavior, advice, cause }: ApplyFault) {
     super(
@@ -32,6 +33,17 @@ export class ApplyError extends RaftError {
       },
     );
     this.index = index;
+    this.#behavior = behavior;
+  }
+
+  /** The same failure in a tool's replay, which says nothing about the nodes. */
+  toReplayError(): RaftError {
+    const { code, index, cause } = this;
+    const suggestions = isResourceError(cause) ? [] : ['Check that --machine has the code that the nodes ran.'];
+    return new RaftError(code, `Could not replay entry ${index}: the machine ${this.#behavior}.`, {
+      suggestions,
+      cause,
+    });
   }
 
   /** Formats the error for the node's log, with the stack trace of the exception that `apply` threw. */

@@ -12,6 +12,7 @@ import { DefinedMachine } from '../../../raft/defined/defined-machine.ts';
 import { findLogOwner } from '../../../raft/defined/protocol.ts';
 import { KvHistory } from '../../../raft/kv/kv-history.ts';
 import { KvMachine } from '../../../raft/kv/kv-machine.ts';
+import { ApplyError } from '../../../raft/machine/apply-error.ts';
 import { SessionMachine } from '../../../raft/machine/session-machine.ts';
 import { logIndex, term } from '../../../raft/model/brands.ts';
 import { decodePayload, getEntryFeatureLevel, getPayloadTime, type Payload } from '../../../raft/model/entry.ts';
@@ -125,8 +126,16 @@ export class Replay {
     });
   }
 
-  /** Applies the next entry. Errors: `unsupported` for an unknown kind of entry. */
+  /** Applies the next entry. Errors: `unsupported` for an unknown kind of entry, `machine-error`. */
   apply(entry: LogEntry): ReplayedEffect {
+    try {
+      return this.#applyEntry(entry);
+    } catch (error) {
+      throw error instanceof ApplyError ? error.toReplayError() : error;
+    }
+  }
+
+  #applyEntry(entry: LogEntry): ReplayedEffect {
     const index = logIndex(Number(entry.index));
     const payload = decodePayload(entry.command);
     const level = getEntryFeatureLevel(payload, this.#featureLevel);

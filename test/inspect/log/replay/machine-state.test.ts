@@ -80,6 +80,23 @@ it('says that a state contains itself', async () => {
   await expect(readMachineState(await writeLog(dir), { machine: cyclic })).rejects.toThrow(/index 6.*contains itself/);
 });
 
+it('points to the given code, and not to the nodes, if a migration fails', async () => {
+  await using dir = await TempDir.make();
+  const entries = entriesOf([
+    [1, 'seats:enable buy'],
+    [1, 'seats:prepare 2 buy'],
+    [1, 'seats:version 2 buy'],
+  ]);
+  const location = await locateLog(await dir.write('seats.log', encodeFrames(entries)));
+  const failing = toDefinedType({ ...seatsV2, migrate: () => BigInt('x') });
+
+  await expect(readMachineState(location, { machine: failing })).rejects.toMatchObject({
+    code: 'machine-error',
+    message: expect.stringMatching(/^Could not replay entry 3: .*Could not migrate/),
+    suggestions: [expect.stringContaining('--machine')],
+  });
+});
+
 it('spreads a long state over lines that are still JSON', () => {
   const state = { jobs: Array.from({ length: 20 }, (_, id) => [id, 'a\nb']) };
   const lines = renderMachineState({ state });
