@@ -27,6 +27,7 @@ export function suggestReadingKeys(path: string): readonly string[] {
     'To read its keys, restore it to a scratch directory. This starts no node:',
     `raft snapshot restore ${quoteShellArg(path)} --peers 1=http://127.0.0.1:7600 --output scratch`,
     'raft log state scratch/node-1',
+    'Add --at to the restore for an earlier state of a backup, and --machine to each command for your own machine.',
   ];
 }
 

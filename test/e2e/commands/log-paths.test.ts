@@ -46,7 +46,9 @@ it("diff --keys says that it does not read raft's own backups, and what does", a
   const diff = (name: string) => raft(['log', 'diff', '--keys', name, name], { cwd });
   const [backup, snapshot] = await Promise.all([diff('backup'), diff('saved')]);
   expect([backup.code, snapshot.code]).toEqual([66, 65]);
-  expect(backup.stderr).toMatch(/backup is a backup directory, not a log.*raft snapshot restore backup /s);
+  expect(backup.stderr).toMatch(
+    /backup is a backup directory, not a log.*raft snapshot restore backup .*--at .*--machine /s,
+  );
   expect(snapshot.stderr).toMatch(/saved is a snapshot, not a log.*raft snapshot restore saved /s);
 });
 
