@@ -84,6 +84,7 @@ describe('a mistake', () => {
     ['state.items.get("a").id differs', (state) => void state.items.set('a', { id: counter++ })],
     ['response.result.id differs', () => ({ id: createId() })],
     ['state.items.get("a")[0]: A value of type Seat', (state) => void state.items.set('a', [new Seat()])],
+    ['result: An iterator cannot', (state) => state.names.values()],
     ['result.seat: A value of type Seat', () => ({ seat: new Seat() })],
     ['changed state.items.get("a") and then threw', (state) => state.items.set('a', 1) && BigInt('x')],
     ['changed state.names[1] and then threw', (state) => state.names.pop() && BigInt('x')],

@@ -156,6 +156,8 @@ export function classifyObject(value: NonNullable<unknown>): ObjectKind {
   const className = prototype.constructor?.name;
   const [namedKind, isGenuine] = KINDS_BY_CLASS_NAME.get(className) ?? [];
   if (namedKind !== undefined && isGenuine?.(value) === true) return namedKind;
+  if (typeof prototype.next === 'function' && Symbol.iterator in prototype)
+    throw new RaftError('bad-request', 'An iterator cannot be stored. Convert it with Array.from().');
   if (className === 'Object')
     throw new RaftError(
       'bad-request',
