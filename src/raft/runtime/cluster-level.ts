@@ -158,7 +158,12 @@ export class ClusterLevel {
     const isBehindPeer =
       [...this.#peerVersions.values()].some(({ levelMax }) => levelMax > level) ||
       this.#findLaggingMembers((peer) => getNewestVersion(peer) <= newestVersion).lacking.length > 0;
-    if (isBehindPeer) throw createNotUpgradedError([name]);
+    if (isBehindPeer) {
+      const { lacking } = this.#findLaggingMembers(
+        (peer) => peer.levelMax > level || getNewestVersion(peer) > newestVersion,
+      );
+      throw createNotUpgradedError([name, ...lacking]);
+    }
     // Until a new leader has applied the entries of earlier terms, it does not know the version.
     if (newestVersion > 1) await applier.waitUntilApplied(await readIndex({}), limits);
     const isFinished = () => this.current >= level && this.#findNextVersion() === undefined;

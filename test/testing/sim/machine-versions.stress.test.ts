@@ -117,9 +117,10 @@ describe('an upgrade', () => {
     expect(await finish()).toBe('unsupported');
   });
 
-  it('is refused by a leader with the old code', async () => {
-    const { deploy, getFollower, finish } = await startRollout(seatsV1);
+  it('is refused by a leader with the old code, which names both old members', async () => {
+    const { deploy, getFollower, getLeader, finish } = await startRollout(seatsV1);
     await deploy(seatsV2, [getFollower()]);
+    await expect(serverOf(getLeader()).finishUpgrade()).rejects.toThrow(/: [^,]+, [^,]+ must be upgraded first/);
     expect(await finish()).toBe('unsupported');
   });
 
