@@ -35,7 +35,7 @@ export function formatAlternatives(plan: UndeletePlan, invocation: Invocation): 
 }
 
 function formatBlameCommand(key: string, { log, flags }: Invocation): string {
-  return formatCommand('blame', [key, log], pickFlags(flags, HISTORY_FLAGS));
+  return formatCommand('raft log blame', [key, log], pickFlags(flags, HISTORY_FLAGS));
 }
 
 function formatUndeleteCommand(request: UndeleteRequest, { log, flags }: Invocation): string {
@@ -43,7 +43,7 @@ function formatUndeleteCommand(request: UndeleteRequest, { log, flags }: Invocat
   const since = request.since && formatUtcTime(request.since.getTime()).replace('.000Z', 'Z');
   const until = request.until && formatUtcTime(request.until.getTime()).replace('.999Z', 'Z');
   const selection = { namespace, prefix, since, until, earlier, secrets, output };
-  return formatCommand('undelete', [log, ...names], { ...pickFlags(flags, SOURCE_FLAGS), ...selection });
+  return formatCommand('raft log undelete', [log, ...names], { ...pickFlags(flags, SOURCE_FLAGS), ...selection });
 }
 
 export function adviseOnNames(unmatched: readonly string[]): string {
@@ -71,7 +71,7 @@ export function adviseOnExistingKey(key: string, version: OldVersion | undefined
   const format = version.isObject ? 'yaml' : undefined;
   return [
     `${key} exists, but was overwritten. To print the last earlier version in these files:`,
-    formatCommand('state', [log], { ...sources, ...version.moment, value: key, format, secrets: true }),
+    formatCommand('raft log state', [log], { ...sources, ...version.moment, value: key, format, secrets: true }),
     ...(version.isObject ? ['To restore that version, pipe it into:', REPLACE_COMMAND] : []),
     'If that version is wrong too, find an earlier one among all its changes:',
     formatBlameCommand(key, { log, flags }),
@@ -87,7 +87,7 @@ function formatCommand(command: string, args: readonly string[], flags: FlagValu
     [values ?? []].flat().flatMap((value) => (value === true ? `--${name}` : [`--${name}`, String(value)])),
   );
   const words = args.some((arg) => /^-./.test(arg)) ? [...options, '--', ...args] : [...args, ...options];
-  return `raft log ${command} ${words.map(quoteShellArg).join(' ')}`;
+  return `${command} ${words.map(quoteShellArg).join(' ')}`;
 }
 
 /** undelete never overwrites a file. */

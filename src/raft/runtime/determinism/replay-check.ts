@@ -156,7 +156,7 @@ export class ReplayCheck {
 }
 
 function describeMismatch({ after, through }: HashRecord): string {
-  return `A replay of entries ${after + 1} to ${through} gave different results than their first run: the machine's code has changed without a new version, or is not deterministic. \`raft status\` shows what to do.`;
+  return `A replay of entries ${after + 1} to ${through} gave different results than their first run: the machine's code has changed without a new version, or is not deterministic. See what to do: raft status`;
 }
 
 function describeFileError(error: unknown): string {
