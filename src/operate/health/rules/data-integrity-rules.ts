@@ -23,7 +23,8 @@ const PREVIOUS_CODE_SUGGESTION =
 
 const CHOOSE_STATE_SUGGESTIONS: readonly Suggestion[] = [
   'If the states still differ, keep the one that clients were told of, even if only one node has it: usually the leader at those entries.',
-  'Make that node the leader (raft leader transfer NODE), then stop and rejoin those that differ from it, one at a time: raft node rejoin --help',
+  'Make that node the leader: raft leader transfer NODE',
+  'Then stop and rejoin those that differ from it, one at a time: raft node rejoin --help',
 ];
 
 /** Reports that too many voters are outdated to ever elect a leader, as after a rollback of all nodes. */
