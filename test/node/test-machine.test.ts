@@ -84,6 +84,7 @@ describe('a mistake', () => {
     ['state.items.get("a").id differs', (state) => void state.items.set('a', { id: counter++ })],
     ['response.result.id differs', () => ({ id: createId() })],
     ['state.items.get("a")[0]: A value of type Seat', (state) => void state.items.set('a', [new Seat()])],
+    ['result: An iterator cannot', (state) => state.names.values()],
     ['result.seat: A value of type Seat', () => ({ seat: new Seat() })],
     ['changed state.items.get("a") and then threw', (state) => state.items.set('a', 1) && BigInt('x')],
     ['changed state.names[1] and then threw', (state) => state.names.pop() && BigInt('x')],
@@ -105,6 +106,18 @@ describe('a mistake', () => {
     await expect(queries.count()).rejects.toEqual(failure('The query m.count is not deterministic'));
   });
 
+  it('is a change to a default that the module shares', async () => {
+    const defaults = { tags: [] };
+    const { commands } = createSubject(({ items }) => {
+      if (items.has('a')) Object(items.get('a')).tags.push('x');
+      else items.set('a', { ...defaults });
+    });
+    await commands.run();
+    await expect(commands.run()).rejects.toEqual(
+      failure('The command m.run changed state.items.get("a").tags[0], but'),
+    );
+  });
+
   it('is an answer that a restart changes', async () => {
     const tier = {};
     const { commands } = createSubject(({ items }) => items.get('a') === tier || void items.set('a', tier));
@@ -120,6 +133,7 @@ describe('a mistake', () => {
     const state = () => ({ ...seatsV2.state(), value: getValue() });
     expect(() => testMachine({ ...seatsV2, state })).toThrow(text);
     const migrating = { ...seatsV2, migrate: state };
+    expect(() => testMachine(migrating)).toThrow(text);
     expect(() => testMachine(migrating, { snapshot: saveSnapshot() })).toThrow(text);
   });
 });
