@@ -30,7 +30,8 @@ export class LearnerOrigins {
       if (containsId(previous.learners, id)) continue;
       // A demoted node that rejoins is removed and added again, which must not make it look new.
       const mayHaveBeenDemoted = this.#origins.has(id) && this.find(id) !== 'added';
-      if (getVoterIds(previous).has(id)) this.#origins.set(id, 'demoted');
+      // A node that joined does not know the initial voters, but the joint configuration of a demotion lists them.
+      if (getVoterIds(previous).has(id) || getVoterIds(next).has(id)) this.#origins.set(id, 'demoted');
       else this.#origins.set(id, mayHaveBeenDemoted ? undefined : 'added');
     }
   }
