@@ -120,6 +120,8 @@ it('takes a service from release 0.3.0 through two versions under writes', async
   const crashed = await Promise.race(processes.map(({ ended }, i) => ended.then(() => i)));
   expect(processes[crashed]?.child.signalCode).toBe('SIGKILL');
   await deploy('v3', [crashed]);
+  // The next leader may cancel the upgrade, and the process that would ask again may be the one that crashed.
+  await waitForOutput('upgrade finish', /at version 3/);
   using client = createClient({ servers: peers, timeoutMs: 60_000 });
   await eventually('all nodes have migrated', async () => {
     const statuses = collectStatuses(await client.statusAll());
