@@ -8,18 +8,13 @@ import { getExitCode } from '../lib/errors.ts';
 import { classifyDiskError } from '../lib/fs-errors.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';
 import { escapeMultilineText } from '../lib/text/terminal-escape.ts';
-import { DEFAULT_CLUSTER_DIR, prefixWithNpxIfNeeded } from '../operate/local/names.ts';
-import {
-  appendClusterFlags,
-  getServerEnvVar,
-  parseClusterFlags,
-  pickClusterFlags,
-  type ServerFlags,
-} from './cluster/cluster-flags.ts';
+import { DEFAULT_CLUSTER_DIR } from '../operate/local/names.ts';
+import { getServerEnvVar, parseClusterFlags, pickClusterFlags, type ServerFlags } from './cluster/cluster-flags.ts';
 import { type Failure, getRequestedExitCode, renderFailure, toFailure, toFailureJson } from './failure.ts';
 import { rejectInvalidUtf8 } from './flags/parse-values.ts';
 import { getSignalExitCode, onTerminationSignal, type TerminationSignal } from './io/signals.ts';
 import { escapeMultilineIfTty, writeStderr } from './io/terminal.ts';
+import { appendClusterFlags, getProgramName, needsLocalCluster, renderSuggestions } from './render-suggestions.ts';
 import { addUsageSuggestions } from './unknown-command.ts';
 
 /** Flags or arguments by name, as oclif parses them. */
@@ -216,13 +211,17 @@ export abstract class BaseCommand extends Command {
 
   /** Prints a message, if there is one, on standard error. The `raft` commands in it are rewritten for pasting. */
   protected readonly note = (text: string | undefined): void => {
-    if (text !== undefined) writeStderr(`${this.rewriteSuggestedCommands(text)}\n`);
+    if (text !== undefined) writeStderr(`${this.renderSuggestions(text)}\n`);
   };
 
   /** Makes the `raft` commands in `text` ready to paste: appends the cluster flags, and prefixes `npx` if needed. */
-  protected rewriteSuggestedCommands(text: string): string {
-    return prefixWithNpxIfNeeded(appendClusterFlags(text, this.#clusterFlags));
+  protected renderSuggestions(text: string): string {
+    return renderSuggestions(text, this.#clusterFlags);
   }
+
+  /** Like `renderSuggestions`, for a suggestion that stays on one line, because it is part of a JSON report. */
+  protected readonly completeSuggestion = (line: string): string =>
+    appendClusterFlags(line, this.#clusterFlags, getProgramName());
 
   async #explainOtherCluster(error: unknown): Promise<unknown> {
     if (!(error instanceof OtherClusterError) || this.#isSelectedByAddress) return error;
@@ -232,7 +231,7 @@ export abstract class BaseCommand extends Command {
 
   #rewriteFailureSuggestions(failure: Failure): Failure {
     const suggestions = failure.suggestions
-      .filter((line) => !this.#isSelectedByAddress || !/\braft cluster (?!up\b)/.test(line))
+      .filter((line) => !this.#isSelectedByAddress || !needsLocalCluster(line))
       .map((line) => appendClusterFlags(line, this.#clusterFlags));
     return { ...failure, suggestions };
   }

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { getExitCode, type LeaderHint, RaftError, type RaftErrorCode } from '../lib/errors.ts';
-import { prefixWithNpxIfNeeded } from '../operate/local/names.ts';
+import { renderSuggestions } from './render-suggestions.ts';
 
 /** The error of a failed command, as it is reported to the user. */
 export interface Failure {
@@ -58,7 +58,7 @@ export function toFailureJson(failure: Failure): unknown {
 
 /** Renders the failure for standard error. */
 export function renderFailure(failure: Failure): string {
-  const suggestions = failure.suggestions.map((suggestion) => `  ${prefixWithNpxIfNeeded(suggestion)}\n`);
+  const suggestions = failure.suggestions.map((suggestion) => renderSuggestions(`  ${suggestion}\n`));
   return `Error: ${failure.message}\n${suggestions.join('')}`;
 }
 

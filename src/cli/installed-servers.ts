@@ -2,7 +2,7 @@
 
 import { findInstalledServers, type InstalledServer } from '../inspect/open/installed-servers.ts';
 import { RaftError } from '../lib/errors.ts';
-import { quoteShellArg } from '../lib/text/quote.ts';
+import { addReason, suggest } from '../lib/text/suggestion.ts';
 
 export interface DiscoveryOptions {
   readonly isJson: boolean;
@@ -24,7 +24,7 @@ export function requireInstalledServers(options: DiscoveryOptions, root = '/'): 
   const usable = servers.filter(canUse);
   if (usable.length > 0 && process.stdout.isTTY && !isJson) return usable;
   const suggestions = [
-    ...servers.map((server) => `${formatCommand(server)}   # ${describeServer(server)}`),
+    ...servers.map((server) => addReason(formatCommand(server), describeServer(server))),
     ...(wasDenied ? ['Permission denied for some etcd, Consul, Nomad or Vault files on this host. Try sudo.'] : []),
     ...failure.suggestions,
   ];
@@ -43,5 +43,5 @@ export function describeServer({ program, kind = 'service' }: InstalledServer): 
 }
 
 export function formatVerifyCommand({ dataDirectory }: InstalledServer): string {
-  return `raft log verify ${quoteShellArg(dataDirectory)}`;
+  return suggest('log verify', [dataDirectory]);
 }

@@ -4,7 +4,6 @@ import type { Interfaces } from '@oclif/core';
 import { run } from '@oclif/core/run';
 import { ux } from '@oclif/core/ux';
 import { formatJsonLine } from '../lib/text/json-line.ts';
-import { prefixWithNpxIfNeeded } from '../operate/local/names.ts';
 import { expandAlias } from './aliases.ts';
 import { saveUserEnvironment } from './environment.ts';
 import { getRequestedExitCode, isUnknownCommand, renderFailure, toFailure, toFailureJson } from './failure.ts';
@@ -32,7 +31,7 @@ export async function main(
   applyNoColor();
   const unexpandedArgs = expandHelpAndVersion(typedArgs);
   const args = expandAlias(unexpandedArgs);
-  if (args.every((arg) => arg === '--help' || arg === '-h')) return ux.stdout(prefixWithNpxIfNeeded(ROOT_HELP));
+  if (args.every((arg) => arg === '--help' || arg === '-h')) return ux.stdout(ROOT_HELP);
   try {
     await run(args, { root: fileURLToPath(root), plugins });
   } catch (error) {

@@ -49,7 +49,7 @@ function formatCommandLine({ parts }: Suggestion, flags: ServerFlags, program: s
   const words = parts.flatMap((part) => {
     if (typeof part === 'string') return part;
     // Releases up to 0.3.0 leave some words bare that zsh expands, such as an IPv6 address.
-    const args = part.args.map((word) => (/['"\\]/.test(word) ? word : quoteShellArg(word)));
+    const args = part.args.map((word) => (/^=|[[*?!]/.test(word) && !/['"]/.test(word) ? quoteShellArg(word) : word));
     const end = args.includes('--') ? args.indexOf('--') : args.length;
     const hasSource = args.slice(0, end).some((word) => SOURCE_FLAGS.has(word.split('=')[0] ?? ''));
     const added = hasSource ? [] : listClusterArgs(part, flags).map(quoteShellArg);

@@ -1,10 +1,14 @@
+import { getProgramName } from './render-suggestions.ts';
+
+const RAFT = getProgramName();
+
 /** The text of `raft --help`, grouped by task. oclif's own lists only topics, in alphabetical order. */
 export const ROOT_HELP = `Run Raft clusters. Inspect and rescue those of etcd, Consul, Nomad and Vault.
 
 EXAMPLES
-  raft cluster up -n 5              # start five local nodes (-d: background)
-  raft kv put greeting hello        # write a key to them
-  raft log undelete /var/lib/etcd   # list what was deleted from etcd
+  Start five local nodes (-d: background):  ${RAFT} cluster up -n 5
+  Write a key to them:                      ${RAFT} kv put greeting hello
+  List what was deleted from etcd:          ${RAFT} log undelete /var/lib/etcd
 
 RUN A CLUSTER
   cluster up|down|restart     Start, stop or restart a cluster on this host
@@ -58,4 +62,4 @@ TEST
   bench                       Measure throughput and latency
 
 Flags and examples: raft COMMAND --help. The commands above accept --json.
-Shell completion: raft autocomplete. Version: raft --version.`;
+Shell completion: ${RAFT} autocomplete. Version: ${RAFT} --version.`;

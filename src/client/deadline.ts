@@ -1,4 +1,5 @@
 import { RaftError } from '../lib/errors.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import type { ResponseCounts } from './response-counts.ts';
 import { OtherClusterError } from './transport/other-cluster-error.ts';
 import { type AttemptOutcome, isFromOutsider } from './transport/response-outcome.ts';
@@ -127,7 +128,7 @@ export function createDeadlineError(
   return new RaftError(
     code,
     `${summary}${shortfall}.${obstacle === undefined ? '' : ` ${describeObstacle(obstacle)}`}${NO_EFFECT_SUFFIXES[callKind]}`,
-    { suggestions: ['raft status   # shows the cause'], cause: lastError },
+    { suggestions: [suggest('status', [], 'shows the cause')], cause: lastError },
   );
 }
 

@@ -1,5 +1,6 @@
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { WATCH_IDLE_TIMEOUT_MS } from '../lib/limits.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import { PATHS } from '../net/http/paths.ts';
 import { chooseCluster } from './cluster-choice.ts';
@@ -73,7 +74,7 @@ export async function* fetchSnapshotFromServers(
 ): AsyncGenerator<Uint8Array, void> {
   const agents = new HttpAgents({}, credentials, new ExpectedCluster(clusterId));
   let lastError = new RaftError('unreachable', 'No node answered.', {
-    suggestions: ['raft status   # shows the cause'],
+    suggestions: [suggest('status', [], 'shows the cause')],
   });
   try {
     for (const server of servers) {

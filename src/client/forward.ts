@@ -9,6 +9,7 @@ import {
   MEMBERSHIP_CHANGE_WAIT_MS_MAX,
   RESPONSE_BYTES_MAX,
 } from '../lib/limits.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import { type ExchangeRequest, type ExchangeResult, sendExchange } from '../net/http/exchange.ts';
 import { openPool } from '../net/http/open-pool.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
@@ -167,7 +168,7 @@ export class HttpForwarder implements Forwarder {
       // The leader may have just crashed. Report `no-leader`, so that the client retries after the election.
       if (!exchange.sent) throw createLeaderUnreachableError(leader, exchange.reason, 'no-leader');
       throw new RaftError('outcome-unknown', `The leader ${leader} did not answer: ${exchange.reason}.`, {
-        suggestions: ['raft config get   # shows the members, and the progress of a change'],
+        suggestions: [suggest('config get', [], 'shows the members, and the progress of a change')],
       });
     }
     if (exchange.status === 200) return exchange.body;
@@ -243,6 +244,6 @@ function createLeaderUnreachableError(
   code: 'unreachable' | 'no-leader' = 'unreachable',
 ): RaftError {
   return new RaftError(code, `The leader ${leader} cannot be reached: ${reason}.`, {
-    suggestions: ['raft status   # shows the cause'],
+    suggestions: [suggest('status', [], 'shows the cause')],
   });
 }

@@ -15,6 +15,7 @@ import {
 import { getDefaultScheme, parseBaseUrl, parseBaseUrls } from '../lib/node-url.ts';
 import { readTimeoutMs } from '../lib/number-option.ts';
 import { hasPreciseUptime } from '../lib/sys/platform/clocks.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import type { ExchangeResult } from '../net/http/exchange.ts';
 import { PATHS } from '../net/http/paths.ts';
@@ -567,7 +568,7 @@ export function requireMachine(expected: string | undefined, actual: string | un
 function createWrongMachineError(expected: string, actual: string): RaftError {
   return new WrongMachineError(
     `This cluster runs ${describeMismatch(actual, expected)}. Nothing was sent.`,
-    ['Check the address.', 'raft query --help   # queries any state machine'],
+    ['Check the address.', suggest('query', [{ help: true }], 'queries any state machine')],
     'bad-request',
   );
 }

@@ -1,4 +1,5 @@
 import { RaftError } from '../lib/errors.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 
 /** Parses a key-value response. Throws `machine-error` if it is an error or from another state machine. */
@@ -23,6 +24,6 @@ export function createKvRefusalError(message: string): RaftError {
 
 export function createNotKvStoreError(): RaftError {
   return new RaftError('machine-error', 'This cluster does not run the key-value store.', {
-    suggestions: ['Use commands that its state machine understands: raft command --help'],
+    suggestions: [`Use commands that its state machine understands: ${suggest('command', [{ help: true }])}`],
   });
 }

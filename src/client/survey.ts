@@ -3,6 +3,7 @@
 
 import { RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { RESPONSE_BYTES_MAX } from '../lib/limits.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import type { HttpAgents } from '../net/http/agents.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
@@ -130,7 +131,7 @@ export function assertOneCluster(reports: readonly ServerReport[]): void {
     throw new RaftError(
       'configuration',
       `${sameClusterReport.server} and ${otherClusterReport.server} belong to different clusters. Nothing was changed.`,
-      { suggestions: ['Specify nodes of a single cluster.', 'raft status   # helps to choose one'] },
+      { suggestions: ['Specify nodes of a single cluster.', suggest('status', [], 'helps to choose one')] },
     );
 }
 

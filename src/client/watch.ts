@@ -5,6 +5,7 @@ import { getSystemErrorCode } from '../lib/fs-errors.ts';
 import { WATCH_HEARTBEAT_MS, WATCH_IDLE_TIMEOUT_MS, WATCH_STALE_MS } from '../lib/limits.ts';
 import { readNumber, readTimeoutMs } from '../lib/number-option.ts';
 import { sleep } from '../lib/sys/sleep.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import type { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
@@ -380,6 +381,6 @@ function createStaleServerFailure(server: string, knowsLeader: boolean): ServerF
   const message = knowsLeader
     ? `${server} is behind the other servers.`
     : `${server} has no leader, and may be behind the other servers.`;
-  const error = new RaftError('no-leader', message, { suggestions: ['raft status   # shows the cause'] });
+  const error = new RaftError('no-leader', message, { suggestions: [suggest('status', [], 'shows the cause')] });
   return { server, error, reportedBy: 'client' };
 }

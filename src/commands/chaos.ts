@@ -12,6 +12,7 @@ import { requirePresent } from '../lib/assert.ts';
 import { createUsageError, toRaftError } from '../lib/errors.ts';
 import { requireSignals } from '../lib/sys/platform/signals.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import { requireCluster } from '../operate/local/cluster-file.ts';
 import type { Cluster } from '../operate/local/cluster-format.ts';
 import { watchCluster } from '../operate/monitor/watch-cluster.ts';
@@ -129,7 +130,7 @@ commands instead, which change its state permanently, and is checked against a r
       ? runChaos()
       : runAndWriteHistory(flags.history, workload?.sent ?? chaosRun.history.operations, runChaos)
     ).finally(() => recordingStopController.abort());
-    this.printResult(report, () => this.rewriteSuggestedCommands(renderChaosSummary(report)));
+    this.printResult(report, () => this.renderSuggestions(renderChaosSummary(report)));
     const recordingError = await recordingErrorPromise;
     if (recordingError === undefined && flags.record !== undefined) this.note(recorder.renderSummary());
     if (report.violation !== null) this.exit(VIOLATION_EXIT_CODE[report.violation.kind]);
@@ -153,7 +154,7 @@ async function createMachineWorkload(
 function parseHistoryPath(text: string): string {
   if (text !== STDIO_PATH) return text;
   throw createUsageError('--history needs a file, because the report goes to standard output.', [
-    'raft chaos --history history.ndjson',
+    suggest('chaos', [{ history: 'history.ndjson' }]),
   ]);
 }
 

@@ -60,7 +60,7 @@ anything is sent.`;
     const [text, ...input] = words;
     if ((text === undefined) === (flags.file === undefined)) {
       throw createUsageError('Give one command: a TEXT, - for standard input, or --file FILE.', [
-        "raft command 'put greeting hello'",
+        suggest('command', ['put greeting hello']),
       ]);
     }
     if (text === STDIO_PATH) {

@@ -16,7 +16,7 @@ import { createUsageError, toRaftError } from '../lib/errors.ts';
 import { LEASE_TTL_MS, LOCK_SLOTS_MAX } from '../lib/limits.ts';
 import { formatLocalTime } from '../lib/sys/format-time.ts';
 import { requireSignals } from '../lib/sys/platform/signals.ts';
-import { quoteShellArg } from '../lib/text/quote.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import { formatLockHolders, type LockState } from '../raft/model/lock.ts';
 
 const USAGE_SYNTAX = 'raft lock NAME -- COMMAND';
@@ -87,7 +87,7 @@ increases with each holder. If the lock is lost or cannot be renewed, the comman
     if (flags.list) return await withClient(flags, (client) => this.#listLocks(client, name));
     if (!name || !childArgv[0])
       throw createUsageError(`Give the name of a lock and a command (${USAGE_SYNTAX}).`, [
-        'raft lock --list   # shows the locks',
+        suggest('lock', [{ list: true }], 'shows the locks'),
       ]);
     const options = { slots: flags.slots, ttlMs: flags.ttl, owner: flags.owner, waitMs: flags.try ? 0 : flags.wait };
     requireSignals('To stop its command, raft lock');
@@ -126,7 +126,7 @@ increases with each holder. If the lock is lost or cannot be renewed, the comman
   ): Promise<ExitStatus> {
     const lastRunMs = intervalMs === undefined ? undefined : await claimRun(client, lock, intervalMs);
     if (lastRunMs !== undefined) {
-      const reset = `raft kv delete ${quoteShellArg(formatLastRunKey(lock.name))}`;
+      const reset = suggest('kv delete', [formatLastRunKey(lock.name)]);
       return this.#reportSkip(`The last run started at ${formatLocalTime(lastRunMs)}. To reset that: ${reset}`);
     }
     let hasStarted = false;

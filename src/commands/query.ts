@@ -17,7 +17,10 @@ rejects the query.`;
   static override examples = [
     "<%= config.bin %> <%= command.id %> 'get greeting'",
     "<%= config.bin %> <%= command.id %> 'get greeting' --stale",
-    '<%= config.bin %> <%= command.id %> size   # a query that your own state machine defines',
+    {
+      description: 'A query that your own state machine defines:',
+      command: '<%= config.bin %> <%= command.id %> size',
+    },
   ];
 
   static override args = {

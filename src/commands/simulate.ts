@@ -17,7 +17,7 @@ import {
   VIOLATION_EXIT_CODE,
 } from '../cli/trials/simulation-report.ts';
 import { createUsageError, toRaftError } from '../lib/errors.ts';
-import { quoteShellArg } from '../lib/text/quote.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import type { CommandCounts } from '../testing/check/command-sampler.ts';
 
 const SEEDS_MAX = 1_000_000;
@@ -84,7 +84,7 @@ command that reproduces the failure.`;
     const { record: recordingFile } = flags;
     if (recordingFile !== undefined && firstSeed !== lastSeed)
       throw createUsageError('--record needs one seed.', [
-        `raft simulate --seeds ${firstSeed} --record ${quoteShellArg(recordingFile)}`,
+        suggest('simulate', [{ seeds: firstSeed, record: recordingFile }]),
       ]);
     const machineModule = flags.machine === undefined ? undefined : await loadMachineModule(flags.machine);
     // Restore default signal handling: a handler could never run while the user's state machine is in an infinite loop.
@@ -100,7 +100,7 @@ command that reproduces the failure.`;
       const { recordSeed } = await import('../cli/trials/record-seed.ts');
       // This run only records. The same seed runs again below to produce the report.
       await recordSeed(recordingFile, { seed: firstSeed, ...options });
-      this.note(`To watch it: raft top --replay ${quoteShellArg(recordingFile)}`);
+      this.note(`To watch it: ${suggest('top', [{ replay: recordingFile }])}`);
     }
     const jobs = Math.min(flags.jobs ?? availableParallelism(), lastSeed - firstSeed + 1);
     const failedReports: SeedReport[] = [];

@@ -5,7 +5,7 @@ import { renderClusterStatus, rewriteSuggestions } from '../cli/cluster/status-r
 import { optionalArgument } from '../cli/flags/arguments.ts';
 import { serverFlags } from '../cli/flags/flags.ts';
 import { createUsageError, getExitCode, RaftError } from '../lib/errors.ts';
-import { quoteShellArg } from '../lib/text/quote.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import { hasLeftCluster } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { renderRemovedNodes } from '../operate/local/cluster-status.ts';
@@ -47,18 +47,15 @@ If all members are down, pass their data directories, or copies of them, to see 
       if (!(error instanceof RaftError) || error.code !== 'no-such-file') throw error;
       return findInstalledEtcd(flags, error, this.jsonEnabled(), this.note);
     });
-    const overview = rewriteSuggestions(await fetchClusterOverview(targetCluster), (text) =>
-      this.rewriteSuggestedCommands(text),
-    );
-    const text = this.rewriteSuggestedCommands(await formatStatusReport(overview, targetCluster));
+    const overview = rewriteSuggestions(await fetchClusterOverview(targetCluster), this.completeSuggestion);
+    const text = this.renderSuggestions(await formatStatusReport(overview, targetCluster));
     this.printResult(overview, () => text);
     this.exit(overview.leader === null ? getExitCode('no-leader') : 0);
   }
 
   async #inspectOffline(directories: readonly string[]): Promise<void> {
     const url = directories.find((each) => /^https?:/.test(each));
-    if (url !== undefined)
-      throw createUsageError(`${url} is not a directory.`, [`raft status --server ${quoteShellArg(url)}`]);
+    if (url !== undefined) throw createUsageError(`${url} is not a directory.`, [suggest('status', [{ server: url }])]);
     const argv = [...directories, ...(this.jsonEnabled() ? ['--json'] : [])];
     if (directories.length === 1) await (await import('./log/verify.ts')).LogVerify.run(argv, this.config);
     else await (await import('./log/diff.ts')).LogDiff.run(argv, this.config);

@@ -105,7 +105,7 @@ addresses, but no keys or values.`;
   async *#watchAndRecord(options: WatchClusterOptions, recorder: Recorder): AsyncGenerator<ClusterOverview> {
     for await (const overview of watchCluster(options)) {
       recorder.add(overview);
-      yield rewriteSuggestions(overview, (text) => this.rewriteSuggestedCommands(text));
+      yield rewriteSuggestions(overview, this.completeSuggestion);
     }
   }
 

@@ -1,3 +1,5 @@
+import { suggest } from './text/suggestion.ts';
+
 /**
  * The code of every error that users see. Codes are stable, because scripts and other nodes rely on them. Each maps
  * to an exit code and an HTTP status.
@@ -166,7 +168,9 @@ export function createNotUpgradedError(
   unresponsiveNodes: readonly string[] = [],
 ): RaftError {
   const message = `Not every node supports this: ${describeLaggingNodes(oldNodes, unresponsiveNodes)}. Nothing was done.`;
-  return new RaftError('unsupported', message, { suggestions: ['raft status   # shows the version of each node'] });
+  return new RaftError('unsupported', message, {
+    suggestions: [suggest('status', [], 'shows the version of each node')],
+  });
 }
 
 /** Describes what keeps a cluster from using a new feature. Returns an empty string if both lists are empty. */

@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type HostPort, toHostPort } from '../client/addresses.ts';
 import { createUsageError, RaftError } from '../lib/errors.ts';
 import { isWildcardUrl } from '../lib/node-url.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import {
   describeMismatch,
   isBuiltInName,
@@ -177,7 +178,7 @@ function findSelfUrlInPeers(
 function requireLoopback({ host, port }: HostPort, format: SettingFormatter): void {
   if (isLoopback(host)) return;
   throw createUsageError(`Other hosts can connect to ${host}:${port}, so the node needs a certificate.`, [
-    `Add ${format('tls', 'FILE')}. To create certificates: raft tls init`,
+    `Add ${format('tls', 'FILE')}. To create certificates: ${suggest('tls init')}`,
     `Or add ${format('insecure')}, if you trust everyone on this network.`,
   ]);
 }

@@ -1,5 +1,6 @@
 import { RaftError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import type { TlsOptions } from '../net/http/tls-acceptor.ts';
 import { Credentials, type Identity } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
@@ -25,7 +26,12 @@ export function loadNodeTls(
     throw new RaftError(
       'configuration',
       `${files.join(', ')} has no certificate for node ${id}: ${ownerDescription}.`,
-      { suggestions: [`Use its own file, usually node-${id}.pem.`, `raft tls issue --node ${id}   # if it has none`] },
+      {
+        suggestions: [
+          `Use its own file, usually node-${id}.pem.`,
+          suggest('tls issue', [{ node: id }], 'if it has none'),
+        ],
+      },
     );
   };
   const credentials = new Credentials(files, { check: checkIdentity, warn: (message) => logger.warn(message) });

@@ -7,7 +7,7 @@ import type { RaftError } from '../lib/errors.ts';
 import { LINK_FAULTS_POLL_MS, NO_LINK_FAULTS, parseLinkFaults } from '../lib/link-faults.ts';
 import { createSafeLogger, type Logger } from '../lib/logger.ts';
 import { pluralize } from '../lib/text/pluralize.ts';
-import { formatTlsFlag } from '../lib/text/quote.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import { systemClock } from '../raft/clock.ts';
 import { createBuiltInMachine, type MachineType } from '../raft/create-machine.ts';
@@ -183,7 +183,7 @@ async function startJoin(options: NodeOptions, node: StartedNode): Promise<Pick<
   const isStandby = pending?.part === 'none';
   if (isStandby)
     logger.info(
-      `waiting to be added: raft config add ${url} --server ${pending.servers.join(',')}${formatTlsFlag(credentials?.files)}`,
+      `waiting to be added: ${suggest('config add', [url, { server: pending.servers.join(','), tls: credentials?.files?.join(',') }])}`,
     );
   // A member's restart must not depend on a leader, which may need that very node. `--auto-join` asks in the background.
   const isKnownMember = wanted === undefined && own.isMember === true && autoJoin === undefined;

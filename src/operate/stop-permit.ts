@@ -10,7 +10,7 @@ import { isTransientClusterError } from '../client/coordination/kv-connection.ts
 import { createLightClient } from '../client/http-client.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
-import { quoteShellArg } from '../lib/text/quote.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import { isUserMachine } from '../raft/machine/machine-name.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { LockHolder } from '../raft/model/lock.ts';
@@ -163,14 +163,14 @@ async function fetchReservations(client: RaftClient): Promise<ReadonlyMap<string
 
 function createStopDeniedError(name: string, reason: string, reservedNames: readonly string[]): RaftError {
   return new RaftError('quorum-at-risk', `Do not stop ${name}. ${reason}`, {
-    suggestions: ['raft status   # shows the state of each node', ...suggestRelease(reservedNames)],
+    suggestions: [suggest('status', [], 'shows the state of each node'), ...suggestRelease(reservedNames)],
   });
 }
 
 function suggestRelease(names: readonly string[]): readonly string[] {
   if (names.length === 0) return [];
   return [
-    `raft lock --list ${RESERVATION_PREFIX}   # shows who has reserved a stop`,
-    ...names.map((name) => `raft node may-stop ${quoteShellArg(name)} --release   # if that is no longer needed`),
+    suggest('lock', [{ list: true }, RESERVATION_PREFIX], 'shows who has reserved a stop'),
+    ...names.map((name) => suggest('node may-stop', [name, { release: true }], 'if that is no longer needed')),
   ];
 }

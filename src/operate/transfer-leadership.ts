@@ -11,7 +11,7 @@ import { createLightClient } from '../client/http-client.ts';
 import type { NodeStatus } from '../client/protocol/schema.ts';
 import { RaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
-import { quoteShellArg } from '../lib/text/quote.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { TargetCluster } from './target-cluster.ts';
 
@@ -46,15 +46,15 @@ function assertCanLead(
   const member = clusterStatus.members.find((each) => each.id === id);
   if (member === undefined || member.part === 'learner') {
     throw new RaftError('usage', `${name} cannot become the leader: it is not a voter.`, {
-      suggestions: member === undefined ? [] : [`raft config promote ${quoteShellArg(name)}   # makes it a voter`],
+      suggestions: member === undefined ? [] : [suggest('config promote', [name], 'makes it a voter')],
     });
   }
   if (member.isHeard !== false || view.answers.some(({ status }) => status?.id === id)) return;
   throw new RaftError('unreachable', `${name} cannot become the leader: it does not answer. Nothing was changed.`, {
     suggestions: [
       localCluster === undefined
-        ? 'raft status   # shows the cause'
-        : `Start it: raft cluster start ${quoteShellArg(name)}`,
+        ? suggest('status', [], 'shows the cause')
+        : `Start it: ${suggest('cluster start', [name])}`,
     ],
   });
 }

@@ -22,7 +22,7 @@ it('lists only commands that exist', () => {
 });
 
 it('begins with three examples that can be typed', () => {
-  const examples = LINES.slice(3, 6).map((line) => /^ {2}raft (.*?) +#/.exec(line)?.[1] ?? line);
+  const examples = LINES.slice(3, 6).map((line) => /: +raft (.*)/.exec(line)?.[1] ?? line);
 
   expect(examples.flatMap((example) => problemOf(example, 'complete') ?? [])).toEqual([]);
 });

@@ -1,114 +1,115 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+// Finds each call of `suggest` in the source, and gives the printed command to that command's own parser.
+
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Command, Parser } from '@oclif/core';
 import ts from 'typescript';
-import { describe, expect, it } from 'vitest';
-import { appendClusterFlags } from '../../src/cli/cluster/cluster-flags.ts';
-import { quoteShellArg } from '../../src/lib/text/quote.ts';
-import { problemOf } from '../support/calls.ts';
+import { expect, it } from 'vitest';
+import { renderSuggestions } from '../../src/cli/render-suggestions.ts';
+import { type CommandName, type SuggestedFlags, suggest } from '../../src/lib/text/suggestion.ts';
 
 const SOURCES = join(import.meta.dirname, '../../src');
-const MENTION = /\braft (cluster|command|config|kv|leader|status)\b(?! --help)/g;
-const PLACE = ` --dir ${quoteShellArg(resolve('/the/place'))}`;
-/** Suggested commands that need no cluster: at the beginning of a text, or after a colon. */
-const ELSEWHERE = /(?<=^|: )raft ((?:log|node) .*?)(?=$| {3}#| names | lists | prints | …)/g;
+const SELECTIONS = [{}, { dir: '/clusters/one' }, { server: ['https://127.0.0.1:1'], tls: ['ann.pem'] }];
+/** Stands for a value that is computed. Like a placeholder, it need not be valid. */
+const UNKNOWN = 'VALUE';
 
-/** Help mentions commands in sentences. Those are not suggestions. */
-const HELP: ReadonlySet<string> = new Set(['summary', 'description', 'examples']);
-
-/** Every text in a file that mentions a command on a cluster, other than help. Values in a template become `X`. */
-function textsIn(source: ts.Node): readonly string[] {
-  const texts: string[] = [];
+function listNodes(path: string, text: string): readonly ts.Node[] {
+  const nodes: ts.Node[] = [];
   const visit = (node: ts.Node): void => {
-    const isNamed = ts.isPropertyDeclaration(node) || ts.isPropertyAssignment(node);
-    if (isNamed && ts.isIdentifier(node.name) && HELP.has(node.name.text)) return;
-    if (ts.isStringLiteralLike(node)) texts.push(node.text);
-    if (ts.isTemplateExpression(node)) texts.push(textOfTemplate(node));
+    nodes.push(node);
     ts.forEachChild(node, visit);
   };
-  visit(source);
-  return texts.filter((text) => text.match(MENTION) !== null || text.match(ELSEWHERE) !== null);
+  if (/suggest\(|raft /.test(text)) visit(ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true));
+  return nodes;
 }
 
-function textOfTemplate({ head, templateSpans }: ts.TemplateExpression): string {
-  const spans = templateSpans.map(({ expression, literal }) => {
-    const isPlace = /^((flag|dirFlag)$|formatDirFlag)/.test(expression.getText());
-    return `${isPlace ? PLACE : 'X'}${literal.text}`;
-  });
-  return `${head.text}${spans.join('')}`;
+async function loadCommand(name: string): Promise<typeof Command> {
+  const path = join(SOURCES, 'commands', ...name.split(' '));
+  const exported = Object.values<typeof Command>(
+    await import(existsSync(path) ? join(path, 'index.ts') : `${path}.ts`),
+  );
+  return exported.find((each) => each.summary !== undefined) ?? expect.unreachable(name);
 }
 
-/** Paths in a command without `quoteShellArg`. A shell would split them at a space. */
-function bareIn(source: ts.Node): readonly string[] {
-  const bare: string[] = [];
-  const visit = (node: ts.Node): void => {
-    if (ts.isTemplateExpression(node)) {
-      let before = node.head.text;
-      for (const { expression, literal } of node.templateSpans) {
-        const text = expression.getText();
-        const isPath = /^(?!quoted)[\w.]*(path|directory|dataDir|dir)$/i.test(text);
-        if (isPath && /(^|: )raft [a-z]+ [^#]*$/.test(before)) bare.push(text);
-        before += `X${literal.text}`;
-      }
-    }
-    ts.forEachChild(node, visit);
-  };
-  visit(source);
-  return bare;
+function readValue(node: ts.Node): string {
+  return ts.isStringLiteral(node) || ts.isNumericLiteral(node) ? node.text : UNKNOWN;
 }
 
-/** The problems of a suggestion. */
-function problemsOf(line: string): readonly string[] {
-  const elsewhere = [...line.matchAll(ELSEWHERE)].flatMap(([, call = '']) => problemOf(call, 'mentioned') ?? []);
-  // The log of a node names the place itself.
-  if (line.includes(' --server X')) return [...elsewhere, ...problemsAt(line, ' --server X')];
-  // Data directories take the place of the cluster.
-  if (line.startsWith('raft status DIR') || line.match(MENTION) === null) return elsewhere;
-  return [...elsewhere, ...problemsAt(appendClusterFlags(line, { dir: '/the/place' }), PLACE)];
+/** A switch that is computed counts as off, since it may exclude another flag. */
+function readFlags({ properties }: ts.ObjectLiteralExpression, { flags }: typeof Command): SuggestedFlags {
+  const entries = properties.flatMap((property) => {
+    if (property.name === undefined || ts.isComputedPropertyName(property.name)) return [];
+    const { text: name } = property.name;
+    const value = ts.isPropertyAssignment(property) ? property.initializer : property;
+    return [[name, value.getText() === 'true' || (flags[name]?.type !== 'boolean' && readValue(value))]];
+  });
+  return Object.fromEntries(entries);
 }
 
-function problemsAt(line: string, place: string): readonly string[] {
-  const calls = line
-    .split(place)
-    .slice(0, -1)
-    .map((before) => before.slice(before.lastIndexOf('raft ') + 'raft '.length));
-  const missed = calls.length >= (line.match(MENTION) ?? []).length ? [] : ['a command without the place'];
-  return [...missed, ...calls.flatMap((call) => problemOf(call, 'mentioned') ?? [])];
+function acceptPlaceholders<T extends object>(definitions: T): T {
+  const entries = Object.entries(definitions).map(([name, each]) => {
+    const parse = (text: string, ...rest: unknown[]) => (/[A-Z]/.test(text) ? text : each.parse(text, ...rest));
+    return [name, { ...each, parse, options: each.options && [...each.options, UNKNOWN] }];
+  });
+  return Object.fromEntries(entries);
 }
 
-describe('every suggested command', () => {
-  const files = readdirSync(SOURCES, { recursive: true, encoding: 'utf8' })
-    .filter((path) => /\.tsx?$/.test(path))
-    .map((path) => {
-      const text = readFileSync(join(SOURCES, path), 'utf8');
-      const source = ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true);
-      return { path, texts: textsIn(source), bare: bareIn(source) };
-    });
+async function findProblems(node: ts.Node): Promise<readonly string[]> {
+  if (!isSuggestion(node) || node.getText().includes('help: true')) return [];
+  const [first, list] = node.arguments;
+  if (first === undefined || !ts.isStringLiteral(first)) return [];
+  const command = await loadCommand(first.text);
+  const elements = list === undefined ? [] : ts.isArrayLiteralExpression(list) ? list.elements : [list];
+  const args = elements.map((each) =>
+    ts.isObjectLiteralExpression(each) ? readFlags(each, command) : readValue(each),
+  );
+  const problems = new Set<string>();
+  for (const selection of SELECTIONS) {
+    const line = renderSuggestions(suggest(first.text as CommandName, args), selection);
+    const words = line.slice(`raft ${first.text}`.length).match(/'[^']*'|\S+/g) ?? [];
+    const argv = words.map((word) => word.replaceAll("'", '')).filter((word) => word !== '--json');
+    await Parser.parse(argv, {
+      flags: acceptPlaceholders(command.flags),
+      args: acceptPlaceholders(command.args),
+      strict: command.strict,
+      context: { argv } as Command,
+    }).catch((error: Error) => problems.add(`${node.getText()}: ${error.message}`));
+  }
+  return [...problems];
+}
 
-  it('is valid, and finds the cluster', () => {
-    const problems = files.flatMap(({ path, texts }) =>
-      texts.flatMap((line) => problemsOf(line).map((problem) => `${path}: ${line}: ${problem}`)),
-    );
-    expect(problems).toEqual([]);
-    expect(files.flatMap(({ texts }) => texts).length).toBeGreaterThan(40);
-  });
+function isSuggestion(node: ts.Node): node is ts.CallExpression {
+  return ts.isCallExpression(node) && node.expression.getText() === 'suggest';
+}
 
-  it('has its paths quoted', () => {
-    expect(files.flatMap(({ path, bare }) => bare.map((text) => `${path}: ${text}`))).toEqual([]);
-    const source = `const text = \`raft log verify $\{directory}   # lists all damage\`;`;
-    expect(bareIn(ts.createSourceFile('a.ts', source, ts.ScriptTarget.Latest, true))).toEqual(['directory']);
-  });
+const nodes = readdirSync(SOURCES, { recursive: true, encoding: 'utf8' })
+  .filter((path) => /\.tsx?$/.test(path))
+  .flatMap((path) => listNodes(path, readFileSync(join(SOURCES, path), 'utf8')));
+const calls = nodes.filter(isSuggestion);
 
-  it('contains no --force, and no placeholder that could be written', () => {
-    const texts = files.flatMap(({ texts }) => texts);
-    expect(texts.filter((text) => /raft (config \w+ .*--force|command TEXT)/.test(text))).toEqual([]);
-  });
+it('each suggested command is accepted by its parser, however the cluster was selected', async () => {
+  expect((await Promise.all(calls.map(findProblems))).flat()).toEqual([]);
+  expect(calls.length).toBeGreaterThan(200);
+});
 
-  it('is found if it is invalid', () => {
-    expect(problemsOf('raft cluster status shows where the logs are.')).toEqual([
-      expect.stringContaining('too many arguments'),
-    ]);
-    expect(problemsOf('Waiting for node2. raft config get says more.')).toEqual(['a command without the place']);
-    expect(problemsOf('See which nodes answer: raft status')).toEqual([]);
-    expect(problemsOf('raft log polish DIR   # makes it shine')).toEqual([expect.stringContaining('no such command')]);
-  });
+it.for([
+  ["suggest('cluster status', ['now'])", 'Unexpected argument'],
+  ["suggest('kv get')", 'Missing 1 required arg'],
+  ["suggest('log verify', [path, { polish: true }])", 'Nonexistent flag'],
+  ["suggest('cluster up', [{ n: 'five' }])", 'five'],
+] as const)('%s would be found', async ([source, problem]) => {
+  const problems = await Promise.all(listNodes('a.ts', source).map(findProblems));
+  expect(problems.flat()).toEqual([expect.stringContaining(problem)]);
+});
+
+it('no suggestion with a reason or an intro is assembled as text', () => {
+  const texts = nodes.filter((node) => ts.isStringLiteralLike(node) || ts.isTemplateExpression(node));
+  const handmade = /^.\s*raft [a-z].* {3}# |(?<!Usage): raft (cluster|config|kv|leader|status)\b/;
+  expect(texts.map((node) => node.getText()).filter((text) => handmade.test(text))).toEqual([]);
+});
+
+it('no suggestion forces a change of members, or has a placeholder that could be written', () => {
+  expect(
+    calls.map((call) => call.getText()).filter((text) => /'config .*force:|'command', \['TEXT/s.test(text)),
+  ).toEqual([]);
 });

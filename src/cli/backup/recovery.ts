@@ -6,13 +6,13 @@ import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { createUsageError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
+import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import type { Survivor } from '../../operate/recovery/read-survivor.ts';
 import { planRecovery, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
-import { formatMachineArgument, loadOptionalMachine } from '../flags/machine-flag.ts';
+import { getMachineFlagValue, loadOptionalMachine } from '../flags/machine-flag.ts';
 import { parseDirectory } from '../flags/parse-values.ts';
 import { alignRight, renderTable } from '../io/table.ts';
 import { renderDiffSummary } from '../log/diff-lines.ts';
@@ -35,7 +35,7 @@ export async function loadRecoveryPlan(
   const cluster = await readCluster(clusterDir ?? DEFAULT_CLUSTER_DIR).catch(() => undefined);
   if (namesOrPaths.length === 0 && cluster === undefined)
     throw createUsageError('Name the data directories of the surviving nodes, or a local cluster with --dir DIR.', [
-      'raft recover plan /var/lib/raft',
+      suggest('recover plan', ['DIR']),
     ]);
   const directories =
     namesOrPaths.length > 0
@@ -111,23 +111,16 @@ export function suggestRecoveryCommands(
   const { survivors, voting, isMajority: canElectLeader, repairable } = plan;
   const [bestSurvivor] = survivors;
   if (canElectLeader || bestSurvivor.damage !== undefined) return [];
-  const stopCommands = cluster === undefined ? [] : ['raft cluster down'];
-  if (repairable.length === 0)
-    return [
-      ...stopCommands,
-      `raft recover apply${survivorArgs.map((name) => ` ${quoteShellArg(name)}`).join('')}${formatMachineArgument(machine)}`,
-    ];
-  const repairs = repairable.map(
-    ({ directory }) =>
-      `raft log repair ${quoteShellArg(directory)} --from ${quoteShellArg(bestSurvivor.directory)} --apply`,
+  const stopCommands = cluster === undefined ? [] : [suggest('cluster down')];
+  if (repairable.length === 0) return [...stopCommands, suggest('recover apply', [...survivorArgs, { machine }])];
+  const repairs = repairable.map(({ directory }) =>
+    suggest('log repair', [directory, { from: bestSurvivor.directory, apply: true }]),
   );
   if (cluster === undefined) return repairs;
   const nodesToRejoin = survivors.filter((each) => !voting.includes(each) && !repairable.includes(each));
   const getNodeName = ({ identity, name }: Survivor) => findNode(cluster.nodes, identity.id)?.name ?? name;
-  const rejoins = nodesToRejoin.map(
-    (each) => `raft node rejoin ${quoteShellArg(getNodeName(each))}${formatDirFlagIfNeeded(cluster.dir)}`,
-  );
-  return [...stopCommands, ...repairs, 'raft cluster start', ...rejoins];
+  const rejoins = nodesToRejoin.map((each) => suggest('node rejoin', [getNodeName(each)]));
+  return [...stopCommands, ...repairs, suggest('cluster start'), ...rejoins];
 }
 
 /** Returns the commands that extract the data that is still readable in a damaged directory. */
@@ -136,12 +129,16 @@ export function suggestSalvageCommands(
   machine?: string,
 ): readonly string[] {
   if (readableThrough === 0n) return [];
-  const machineArgument = formatMachineArgument(machine, recordedMachine);
+  const machineArgument = getMachineFlagValue(machine, recordedMachine);
   // No `location` means that the directory has no log to replay.
   return location === undefined && snapshotPath !== undefined
-    ? [`raft snapshot inspect ${quoteShellArg(snapshotPath)}   # can be restored like a backup`]
+    ? [suggest('snapshot inspect', [snapshotPath], 'can be restored like a backup')]
     : [
-        `raft log state ${quoteShellArg(directory)} --at ${readableThrough}${machineArgument} --json   # the ${machineArgument === '' ? 'keys and values' : 'state'} before the damage`,
+        suggest(
+          'log state',
+          [directory, { at: readableThrough, machine: machineArgument, json: true }],
+          `the ${machineArgument === undefined ? 'keys and values' : 'state'} before the damage`,
+        ),
       ];
 }
 
@@ -161,7 +158,7 @@ function explainBestSurvivor({ survivors: [best, ...others], strayed }: Recovery
     `Start from ${best.name}: no other intact log has newer entries.`,
     ...longerDamagedLogs.map(
       ({ name, lastIndex, directory }) =>
-        `The log of ${name} has entries up to ${lastIndex}, but is damaged. First try to repair it: raft log repair ${quoteShellArg(directory)} --from ${quoteShellArg(best.directory)} --apply`,
+        `The log of ${name} has entries up to ${lastIndex}, but is damaged. First try to repair it: ${suggest('log repair', [directory, { from: best.directory, apply: true }])}`,
     ),
   ];
 }
@@ -185,7 +182,10 @@ function describePreservedWrites(plan: RecoveryPlan, machine: string | undefined
     ...(plan.differences.conflicts > 0 && strayed.length > 0
       ? [
           `To keep the writes of ${formatSurvivorNames(strayed)} instead (if you recreated the cluster on purpose):`,
-          `  raft recover plan ${strayed.map((each) => quoteShellArg(each.name)).join(' ')}`,
+          `  ${suggest(
+            'recover plan',
+            strayed.map((each) => each.name),
+          )}`,
         ]
       : []),
     ...(committedThrough > safeThrough

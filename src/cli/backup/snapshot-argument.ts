@@ -6,6 +6,7 @@ import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { requiredArgument } from '../flags/arguments.ts';
@@ -106,7 +107,7 @@ async function requireSnapshot(path: string): Promise<Snapshot> {
   throw new RaftError('damaged', `${path} is not a snapshot that raft wrote, or it is damaged.`, {
     suggestions: [
       'Use a file from raft snapshot save, or a directory from raft backup.',
-      'raft log verify FILE   # checks a backup of etcd, Consul, Nomad or Vault',
+      suggest('log verify', ['FILE'], 'checks a backup of etcd, Consul, Nomad or Vault'),
     ],
   });
 }

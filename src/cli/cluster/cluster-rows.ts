@@ -1,9 +1,11 @@
 // The process states of the nodes of a local cluster, as the `raft cluster` commands print them.
 
 import type { LinkFaults } from '../../lib/link-faults.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { type LocalClusterStatus, renderRemovedNodes } from '../../operate/local/cluster-status.ts';
 import { type Column, renderTable } from '../io/table.ts';
+import { renderSuggestions } from '../render-suggestions.ts';
 
 /** Renders the nodes as a table. If given, `roles` (by node id) and `rolesTitle` replace the state column. */
 export function renderClusterTable(
@@ -24,7 +26,10 @@ export function renderClusterTable(
     url,
   ]);
   const removed = status.nodes.filter((node) => node.removed).map(({ name }) => name);
-  return [renderTable(columns, rows), ...renderRemovedNodes(removed, status.dir)].join('\n');
+  return [
+    renderTable(columns, rows),
+    ...renderRemovedNodes(removed, status.dir).map((line) => renderSuggestions(line)),
+  ].join('\n');
 }
 
 /** Lists the injected network faults, if any, and the command that removes them. */
@@ -37,5 +42,5 @@ export function renderNetworkFaults(
     return unreachable.length === 0 ? [] : [`${name} cannot reach ${unreachable.map((to) => to.name).join(', ')}.`];
   });
   if (delayMs > 0) lines.push(`Latency added between the nodes: ${delayMs} ms.`);
-  return lines.length === 0 ? [] : [...lines, 'To repair the network: raft cluster heal'];
+  return lines.length === 0 ? [] : [...lines, `To repair the network: ${suggest('cluster heal')}`];
 }

@@ -7,7 +7,7 @@ import { findInstallationByCertificate, type InstallationKind } from '../../insp
 import type { InstalledServer } from '../../inspect/open/installed-servers.ts';
 import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { MemberTlsOptions } from '../../operate/etcd/member-client.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
@@ -97,9 +97,9 @@ export async function findInstalledEtcd(
   if ((flags.dir ?? flags.tls ?? (await resolveEndpoints(flags)).endpoints) !== undefined) throw failure;
   const { describeServer, formatVerifyCommand, requireInstalledServers } = await import('../installed-servers.ts');
   const formatCommand = (server: InstalledServer) => {
-    const words = Object.entries(server.client ?? {}).map(([name, value]) => `--${name} ${quoteShellArg(value)}`);
+    const client = { ...server.client };
     // Of Consul, Nomad and Vault, only the files can be diagnosed.
-    return words.length === 0 ? formatVerifyCommand(server) : `raft status ${words.join(' ')}`;
+    return Object.keys(client).length === 0 ? formatVerifyCommand(server) : suggest('status', [client]);
   };
   const canUse = ({ client }: InstalledServer) => client !== undefined;
   const [etcd] = requireInstalledServers({ isJson, failure, canUse, formatCommand });

@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import type { OtherClusterError } from '../../client/transport/other-cluster-error.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { findNodeProcess } from '../../operate/local/node-process.ts';
@@ -24,7 +25,7 @@ export async function explainOtherClusterError(
       ? 'a node'
       : `${responderStatus.name || `node ${responderStatus.id}`}, process ${responderStatus.pid},`;
   const message = `The cluster in ${resolve(dir)} is stopped, and another one uses its addresses: ${responder} answers at ${error.server}. Nothing was changed.`;
-  const suggestions = ['raft cluster up   # starts this cluster, once the other one is stopped'];
+  const suggestions = [suggest('cluster up', [], 'starts this cluster, once the other one is stopped')];
   if (responderStatus !== undefined)
     suggestions.unshift(`ps -o args= -p ${responderStatus.pid}   # shows the directory of the other cluster`);
   return new RaftError('configuration', message, { suggestions, cause: error });

@@ -6,7 +6,7 @@ import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { getLocalZone } from '../../lib/sys/time-zone.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { tryParseJsonBytes } from '../../net/http/json.ts';
 import { VERSION } from '../../node/version.ts';
 import type { ClusterOverview } from '../../operate/health/overview.ts';
@@ -91,7 +91,7 @@ export class Recorder {
     const { record, html } = this.#outputPaths;
     const countAndDuration = `${pluralize(this.#overviewCount, 'sample')} in ${formatDuration(this.#lastOverviewAtMs - (this.#firstOverviewAtMs ?? 0))}`;
     return [
-      ...(record === undefined ? [] : [`Recorded ${countAndDuration}: raft top --replay ${quoteShellArg(record)}`]),
+      ...(record === undefined ? [] : [`Recorded ${countAndDuration}: ${suggest('top', [{ replay: record }])}`]),
       ...(html === undefined ? [] : [`Wrote ${html}. Open it in a browser.`]),
     ].join('\n');
   }

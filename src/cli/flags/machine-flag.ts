@@ -81,10 +81,9 @@ function suggestLoadFix(file: string, error: unknown): readonly string[] {
 }
 
 /**
- * Returns the `--machine` flag for a suggested command, with a leading space. If the user gave no `flagValue` but the
+ * Returns the value of `--machine` for a suggested command. If the user gave no `flagValue` but the
  * data belongs to a user's machine, the value is the placeholder FILE: commands never load code unless the user asks.
  */
-export function formatMachineArgument(flagValue: string | undefined, dataMachineName?: string): string {
-  if (flagValue !== undefined) return ` --machine ${quoteShellArg(flagValue)}`;
-  return dataMachineName !== undefined && isUserMachine(dataMachineName) ? ' --machine FILE' : '';
+export function getMachineFlagValue(flagValue: string | undefined, dataMachineName?: string): string | undefined {
+  return flagValue ?? (dataMachineName !== undefined && isUserMachine(dataMachineName) ? 'FILE' : undefined);
 }

@@ -1,5 +1,6 @@
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { addSuggestions } from '../failure.ts';
 import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
 import { type InputLines, suggestTailCommand } from '../io/standard-input.ts';
@@ -109,7 +110,7 @@ export class LineTracker {
     const exceptions =
       rejectedCount === 0 ? '' : `, except ${rejectedCount} that the state machine refused (${this.#rejections[0]})`;
     return [
-      `${appliedText}${exceptions}. ${intro}: ${suggestTailCommand(this.#lastAnsweredLine + 1)} | raft command -`,
+      `${appliedText}${exceptions}. ${intro}: ${suggestTailCommand(this.#lastAnsweredLine + 1)} | ${suggest('command', ['-'])}`,
     ];
   }
 }

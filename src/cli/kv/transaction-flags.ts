@@ -5,6 +5,7 @@ import { createUsageError, type RaftError } from '../../lib/errors.ts';
 import { isRecord, type JsonObject, tryParseJson } from '../../lib/json.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { describeInvalidJson } from '../../lib/text/error-place.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import { parseTxn } from '../../raft/kv/txn-command.ts';
 import type { Condition, Transaction, Write } from '../../raft/model/transaction.ts';
@@ -73,7 +74,7 @@ const TRANSACTION_START_PATTERN = /^\s*(\{.*"(changes|conditions)"\s*:|[a-z]+\("
 export function throwIfStdinHasTransaction(): void {
   if (!TRANSACTION_START_PATTERN.test(peekAtInput())) return;
   throw createUsageError('To use the transaction on standard input, add "-". Nothing was changed.', [
-    'raft kv txn -   # reads a transaction in JSON, and adds the flags to it',
+    suggest('kv txn', ['-'], 'reads a transaction in JSON, and adds the flags to it'),
   ]);
 }
 

@@ -3,7 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { type LogLocation, openHistory } from '../../inspect/log/locate.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { getReadablePath } from './find-log.ts';
 
 export const backupFlag = {
@@ -27,7 +27,7 @@ export async function addBackups(location: LogLocation, names: readonly string[]
     await access(path).catch((cause: unknown) => Promise.reject(createReadError(name, cause)));
     await throwIfUnrecognizable(path, name);
     if ((await detectStateFormat(path)) !== location.segments[0].format?.database.format)
-      throw createUsageError(`${name} is not an etcd backup.`, [`raft log verify ${quoteShellArg(name)}`]);
+      throw createUsageError(`${name} is not an etcd backup.`, [suggest('log verify', [name])]);
     backups.push({ path, name });
   }
   return { ...location, backups };

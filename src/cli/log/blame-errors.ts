@@ -9,7 +9,7 @@ import { readStateAt } from '../../inspect/log/replay/read-state.ts';
 import { throwIfNotALog } from '../../inspect/open/require-log.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { type SuggestedArgs, suggest } from '../../lib/text/suggestion.ts';
 import { findEtcdDatabase, findLog } from './find-log.ts';
 import type { WalDirFlag } from './wal-dir-flag.ts';
 
@@ -24,7 +24,7 @@ interface BlameFlags extends WalDirFlag {
 export async function explainSwappedArguments(error: unknown, key: string, logName: string, flags: BlameFlags) {
   if (!(error instanceof RaftError) || error.code !== 'no-such-file') return error;
   if (key.startsWith('-') || logName.startsWith('-') || !(await isLog(key, flags.dir))) return error;
-  const suggestion = `${formatBlameCommand(logName, formatLog(key, flags))}   # the key comes first`;
+  const suggestion = suggest('log blame', [logName, ...listSources(key, flags)], 'the key comes first');
   return new RaftError(error.code, error.message, { suggestions: [suggestion, ...error.suggestions], cause: error });
 }
 
@@ -43,7 +43,7 @@ export async function createNoChangeError(
   key: string,
   flags: BlameFlags,
 ): Promise<RaftError> {
-  const log = formatLog(logName, flags);
+  const log = listSources(logName, flags);
   const source = createLogSource(location);
   const finder = new RootFinder();
   const needsValue = (each: string, value?: Uint8Array) => {
@@ -57,7 +57,7 @@ export async function createNoChangeError(
     isKubernetes ||= parseObjectKey(item.key, finder.roots) !== undefined;
     if (item.key !== key) continue;
     const message = `"${key}" exists, and was last written at revision ${item.revision}. etcd has compacted its history.`;
-    const suggestion = `raft log state ${log} --value ${quoteShellArg(key)}`;
+    const suggestion = suggest('log state', [...log, { value: key }]);
     return new RaftError('answered-no', message, { suggestions: [suggestion] });
   }
   const [{ format }] = location.segments;
@@ -65,12 +65,12 @@ export async function createNoChangeError(
   const suggestions =
     isKubernetes && !key.startsWith('/')
       ? await suggestObjectKeys(location, log, key).catch(() => [])
-      : (format?.suggestKeyLookup?.((await source.identifyOrigin()).program, quoteShellArg(logName)) ?? []);
+      : (format?.suggestKeyLookup?.((await source.identifyOrigin()).program, logName) ?? []);
   return new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`, { suggestions });
 }
 
 /** Suggests the existing and deleted Kubernetes objects that have a name such as `deployment/api`, or just `api`. */
-async function suggestObjectKeys(location: LogLocation, log: string, name: string): Promise<readonly string[]> {
+async function suggestObjectKeys(location: LogLocation, log: SuggestedArgs, name: string): Promise<readonly string[]> {
   const { existing, deletions, roots } = await readDeletions(createLogSource(location), isContainerKey);
   const keys = [...new Set([...existing.keys(), ...deletions.map(({ key }) => key)])].filter((key) => {
     const object = parseObjectKey(key, roots);
@@ -79,15 +79,10 @@ async function suggestObjectKeys(location: LogLocation, log: string, name: strin
   const omittedCount = keys.length - SUGGESTED_KEYS_MAX;
   const more =
     omittedCount > 0 ? [`${pluralize(omittedCount, 'more object has', 'more objects have')} that name.`] : [];
-  return [...keys.slice(0, SUGGESTED_KEYS_MAX).map((key) => formatBlameCommand(key, log)), ...more];
+  return [...keys.slice(0, SUGGESTED_KEYS_MAX).map((key) => suggest('log blame', [key, ...log])), ...more];
 }
 
-function formatBlameCommand(key: string, log: string): string {
-  return `raft log blame ${quoteShellArg(key)} ${log}`;
-}
-
-/** Formats a log as shell arguments. It includes the backups, because a suggested key may exist only in them. */
-function formatLog(name: string, { backup = [], 'wal-dir': walDirectory }: BlameFlags): string {
-  const walFlag = walDirectory === undefined ? [] : ['--wal-dir', walDirectory];
-  return [name, ...walFlag, ...backup.flatMap((file) => ['--backup', file])].map((arg) => quoteShellArg(arg)).join(' ');
+/** The arguments that name a log. They include the backups, because a suggested key may exist only in them. */
+function listSources(name: string, flags: BlameFlags): SuggestedArgs {
+  return [name, { 'wal-dir': flags['wal-dir'], backup: flags.backup }];
 }

@@ -5,12 +5,13 @@ import type { InstalledServer } from '../../inspect/open/installed-servers.ts';
 import { locateAnyLog } from '../../inspect/open/locate-any.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { isPipe } from '../../lib/sys/platform/descriptors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { type CommandName, type SuggestedArgs, suggest } from '../../lib/text/suggestion.ts';
 import { findLocalCluster, isClusterDirectory } from './find-log.ts';
 
 interface LogRequest {
-  /** The command line up to LOG, for suggestions. */
-  readonly command: string;
+  /** The command and its arguments before LOG, for suggestions. */
+  readonly command: CommandName;
+  readonly args?: SuggestedArgs;
   readonly flags: { readonly dir?: string | undefined; readonly json?: boolean | undefined };
   readonly note: (text: string) => void;
   readonly codeIfMissing?: 'usage' | 'no-such-file';
@@ -71,14 +72,16 @@ export async function chooseInstalledLog(request: LogRequest, root = '/'): Promi
 }
 
 async function findInstalledLogs(request: LogRequest, root = '/'): Promise<readonly string[]> {
-  const { command, flags, note, program, codeIfMissing = 'usage' } = request;
+  const { command, args = [], flags, note, program, codeIfMissing = 'usage' } = request;
   const message = flags.dir === undefined ? 'An argument is missing.' : `There is no cluster in ${flags.dir}.`;
-  const failure = new RaftError(codeIfMissing, message, { suggestions: [`Name a log: ${command} LOG`] });
+  const failure = new RaftError(codeIfMissing, message, {
+    suggestions: [`Name a log: ${suggest(command, [...args, 'LOG'])}`],
+  });
   if (flags.dir !== undefined) throw failure;
   const { describeServer, formatVerifyCommand, requireInstalledServers } = await import('../installed-servers.ts');
   const canUse = (server: InstalledServer) => program === undefined || server.program === program;
   const formatCommand = (server: InstalledServer) =>
-    canUse(server) ? `${command} ${quoteShellArg(server.dataDirectory)}` : formatVerifyCommand(server);
+    canUse(server) ? suggest(command, [...args, server.dataDirectory]) : formatVerifyCommand(server);
   const servers = requireInstalledServers({ isJson: flags.json === true, failure, canUse, formatCommand }, root);
   for (const server of servers) note(`Found ${describeServer(server)}: ${formatCommand(server)}`);
   return servers.map(({ dataDirectory }) => dataDirectory);

@@ -7,7 +7,7 @@ import type { Note } from '../../inspect/tools/report/key-comparison.ts';
 import { findPlannerWithoutLog } from '../../inspect/tools/report/recovery-source.ts';
 import { createUsageError, type RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
 import { chooseLogs, listLogs } from './choose-log.ts';
 import { findLocalCluster, type ResolvedLog, resolveLogPath } from './find-log.ts';
@@ -55,7 +55,7 @@ async function listNames(
   args: readonly (string | undefined)[],
   { flags, note }: DiffRequest,
 ): Promise<readonly string[]> {
-  const request = { command: 'raft log diff --alone', flags, note };
+  const request = { command: 'log diff', args: [{ alone: true }], flags, note } as const;
   // An installed server has only one log, which is too few without --alone.
   const findNames = (name?: string) => (flags.alone ? chooseLogs(name, request) : listLogs(name, flags.dir));
   const names = (await Promise.all(args.map(findNames))).flat();
@@ -63,11 +63,11 @@ async function listNames(
   if (flags.alone && names.length !== 1) throw createUsageError(`--alone takes 1 log, not ${names.length}.`);
   if (!flags.alone && (names.length < 2 || names.length > MEMBERS_MAX)) {
     const nodes = (await findLocalCluster(flags.dir))?.nodes.map(({ name }) => name) ?? [];
-    const examples = [nodes.length < 2 ? 'raft log diff LOG LOG' : `raft log diff ${nodes.join(' ')}`];
+    const examples = [nodes.length < 2 ? suggest('log diff', ['LOG', 'LOG']) : suggest('log diff', nodes)];
     if (names.length === 1 && firstName !== STDIO_PATH && !existsSync(await resolveLogPath(firstName, flags.dir)))
       throw createUsageError(`${firstName} does not exist.`, examples);
     if (names.length === 1)
-      examples.push(`raft log diff ${quoteShellArg(firstName)} --alone   # if no other member is left`);
+      examples.push(suggest('log diff', [firstName, { alone: true }], 'if no other member is left'));
     throw createUsageError(`Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`, examples);
   }
   if (new Set(names).size < names.length)

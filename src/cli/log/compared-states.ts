@@ -10,6 +10,7 @@ import {
   openSide,
 } from '../../inspect/tools/report/key-comparison.ts';
 import { createUsageError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { parseTime } from '../flags/time-flag.ts';
 import { isDirectory } from './compared-logs.ts';
 import { getReadablePath } from './find-log.ts';
@@ -37,7 +38,9 @@ export async function openComparedStates(
 ): Promise<ComparedStates> {
   const [first, second] = args;
   if (first === undefined || second === undefined || args.length > 2)
-    throw createUsageError(`--keys compares 2 states, not ${args.length}.`, ['raft log diff --keys BACKUP DIRECTORY']);
+    throw createUsageError(`--keys compares 2 states, not ${args.length}.`, [
+      suggest('log diff', [{ keys: true }, 'BACKUP', 'DIRECTORY']),
+    ]);
   const open = async (moment: Moment) => await openSide(moment, await getReadablePath(moment.name), findLog);
   const [a, b] = [await open(parseMoment(first)), await open(parseMoment(second))];
   return { names: [a.name, b.name], doubts: [...a.doubts, ...b.doubts], sources: await openKeySources(a, b, note) };

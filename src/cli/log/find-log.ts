@@ -15,6 +15,7 @@ import { findNode } from '../../lib/find-node.ts';
 import { isPipe } from '../../lib/sys/platform/descriptors.ts';
 import { copyToTempFile } from '../../lib/sys/temp-copy.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { listBackup } from '../../operate/backup/directory.ts';
 import { type Cluster, getNodePaths } from '../../operate/local/cluster-format.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
@@ -113,9 +114,9 @@ export async function findNativeLog(
   if (createLogSource(log.location).system === 'raft') return log;
   throw new RaftError('unsupported', `${name} is from another system. This command supports only raft's own logs.`, {
     suggestions: [
-      `raft log verify ${quoteShellArg(name)}   # shows what to do about damage`,
-      `raft log inspect ${quoteShellArg(name)}`,
-      `raft log blame KEY ${quoteShellArg(name)}`,
+      suggest('log verify', [name], 'shows what to do about damage'),
+      suggest('log inspect', [name]),
+      suggest('log blame', ['KEY', name]),
     ],
   });
 }
@@ -130,7 +131,7 @@ async function locateLogOrExplain(path: string, clusterDir: string | undefined):
     await throwIfLogLost(path);
     if ((await listBackup(path).catch(() => undefined))?.incarnations.length)
       throw new RaftError(code, `${path} is a backup directory, not a log.`, {
-        suggestions: [`raft backup verify ${quoteShellArg(path)}`, ...suggestReadingKeys(path)],
+        suggestions: [suggest('backup verify', [path]), ...suggestReadingKeys(path)],
       });
     const isCluster = isClusterDirectory(path);
     const nodeNames = (await findLocalCluster(isCluster ? path : clusterDir))?.nodes.map((node) => node.name) ?? [];

@@ -1,7 +1,7 @@
 // The advice of `raft log diff`: how to examine or repair the damaged logs, and how to recover if the quorum is lost.
 
 import type { RecoveryChoice } from '../../inspect/model/recovery.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 
 /** `onlyLog` is the argument of `--alone`. */
 export function renderRecovery(
@@ -17,14 +17,13 @@ function renderRepairs({ repairs = [] }: RecoveryChoice): readonly string[] {
   if (repairs.length === 0) return [];
   return [
     'If the cluster has a leader, restart the damaged nodes one at a time. If not, preview a repair:',
-    ...repairs.map(({ log, donor }) => `  raft log repair ${quoteShellArg(log)} --from ${quoteShellArg(donor)}`),
+    ...repairs.map(({ log, donor }) => `  ${suggest('log repair', [log, { from: donor }])}`),
   ];
 }
 
 function renderAdvice(choice: RecoveryChoice, onlyLog: string | undefined, walDirectory?: string): readonly string[] {
   const { damagedServers } = choice;
-  const walFlag = walDirectory === undefined ? '' : ` --wal-dir ${quoteShellArg(walDirectory)}`;
-  const suggestVerify = (log: string) => `  raft log verify ${quoteShellArg(log)}${walFlag}`;
+  const suggestVerify = (log: string) => `  ${suggest('log verify', [log, { 'wal-dir': walDirectory }])}`;
   const steps = renderSteps(choice, onlyLog !== undefined);
   const verifyCommands = damagedServers.map(suggestVerify);
   if (steps.length === 0 && onlyLog !== undefined)
@@ -39,7 +38,10 @@ function renderSteps({ best, newerServers, rescue }: RecoveryChoice, isAlone: bo
     const standing = `, but ${rescue.isKnownNewest ? 'has' : 'may have'} the newest data`;
     const steps = [`${rescue.log} is damaged${isAlone ? '' : standing}.`, ...rescue.steps];
     if (best === undefined || best.log === rescue.log) return steps;
-    return [...steps, `To accept losing any newer writes, run \`raft log diff --alone ${quoteShellArg(best.log)}\`.`];
+    return [
+      ...steps,
+      `To accept losing any newer writes, run \`${suggest('log diff', [{ alone: true }, best.log])}\`.`,
+    ];
   }
   if (best === undefined) return [];
   const { log, command, notes, firstSteps = [], isRestore } = best;

@@ -2,6 +2,7 @@ import type { RepairedFile } from '../../inspect/tools/repair/apply.ts';
 import type { ActionReport, PlanReport } from '../../inspect/tools/repair/report.ts';
 import { assertNever } from '../../lib/assert.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 
 const VERDICT_TEXTS: Readonly<Record<PlanReport['verdict'], string>> = {
   whole: 'nothing to repair: the log is not damaged.',
@@ -31,7 +32,7 @@ function renderAbstention(throughIndex: string, isInDataDirectory: boolean): rea
     ];
   return [
     '  do not copy the repaired file into a data directory: its node could vote without the lost entries.',
-    '  To repair a node: raft log repair DATA-DIRECTORY',
+    `  To repair a node: ${suggest('log repair', ['DATA-DIRECTORY'])}`,
   ];
 }
 

@@ -5,7 +5,7 @@ import type { DoubtfulKey, SalvageReport } from '../../inspect/etcd/salvage/salv
 import { formatSalvagedRestore } from '../../inspect/etcd/startup/procedures.ts';
 import { groupDigits } from '../../lib/text/format.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { type SuggestedArgs, suggest } from '../../lib/text/suggestion.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 
 /** A key with several doubts is counted under the first. */
@@ -26,8 +26,8 @@ const NAMED_KEYS_MAX = 10;
 export interface SalvageNames {
   readonly output: string;
   readonly report: string;
-  /** The arguments that name the inputs, quoted for a shell. */
-  readonly inputs: string;
+  /** The arguments that name the inputs. */
+  readonly inputs: SuggestedArgs;
 }
 
 /** Lists the lines of the report file: the summary, the lost ranges, and each key that is not certain. */
@@ -73,7 +73,7 @@ export function renderSalvage(report: SalvageReport, names: SalvageNames): strin
   const dropAdvice = mayBeDeleted.some(({ kept }) => kept)
     ? [
         `The backup includes the keys that may have been deleted${exception}. To leave them out:`,
-        `  raft log salvage ${names.inputs} --doubtful drop --output ${quoteShellArg(names.output.replace(/(\.db)?$/, '-strict$1'))}`,
+        `  ${suggest('log salvage', [...names.inputs, { doubtful: 'drop', output: names.output.replace(/(\.db)?$/, '-strict$1') }])}`,
       ]
     : ['The keys that may have been deleted are left out.'];
   return [
@@ -137,7 +137,7 @@ function listWarnings(report: SalvageReport): readonly string[] {
       `The log begins with a restore, so revision ${groupDigits(revision)} may be too low. If that restore used --bump-revision, add its amount to the new --bump-revision, or etcd's revision can decrease.`,
     ...report.uncommitted.map(
       (end) =>
-        `The backup leaves out ${countNoun(Number(end.last - end.first) + 1, 'log entry', 'log entries')} that may have been acknowledged. To write the changes again, list them before you restore: raft log inspect ${quoteShellArg(end.path)} --from ${end.first}`,
+        `The backup leaves out ${countNoun(Number(end.last - end.first) + 1, 'log entry', 'log entries')} that may have been acknowledged. To write the changes again, list them before you restore: ${suggest('log inspect', [end.path, { from: end.first }])}`,
     ),
     ...contradictedLogs.map((path) => `The log in ${path} is ignored, because the databases contradict it.`),
     authentication === 'lost' &&

@@ -9,9 +9,9 @@ import type { GroupStats, KeyStats, LogStats, PrefixStats } from '../../inspect/
 import { sum } from '../../lib/math.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
-import { prefixWithNpxIfNeeded } from '../../operate/local/names.ts';
+import { renderSuggestions } from '../render-suggestions.ts';
 import { measureText } from '../tui/screen/text-width.ts';
 import { formatFactName } from './log-lines.ts';
 
@@ -41,7 +41,7 @@ export function renderLogStats(stats: LogStats, terminalWidth?: number): string 
   const damage =
     problems === 0
       ? ''
-      : `\n${pluralize(problems, 'damaged range')}: ${prefixWithNpxIfNeeded(`raft log verify ${quoteShellArg(log)}`)}`;
+      : renderSuggestions(`\n${pluralize(problems, 'damaged range')}: ${suggest('log verify', [log])}`);
   return [
     `${log}: ${pluralize(entries, 'entry', 'entries')}, ${formatBytes(bytes, 'binary')} in ${files}${range}${damage}`,
     renderChart('by kind', listKindBars(stats)),
@@ -135,9 +135,10 @@ function renderKeyStats(
 export function renderSpaceReport({ file, isExact, parts, contents }: DiskUsageReport): string {
   const shown = parts.filter(({ bytes }) => bytes > 0);
   const width = Math.max(...shown.map(({ name }) => formatFactName(name).length));
-  const lines = shown.map(({ name, bytes, freedBy = '' }) =>
-    `  ${formatFactName(name).padEnd(width)}  ${formatBytes(bytes, 'binary').padStart(9)}  ${freedBy}`.trimEnd(),
-  );
+  const lines = shown.map(({ name, bytes, freedBy }) => {
+    const row = `  ${formatFactName(name).padEnd(width)}  ${formatBytes(bytes, 'binary').padStart(9)}`;
+    return freedBy === undefined ? row : `${row}\n${renderSuggestions(`    ${freedBy}`)}`;
+  });
   const heading = `disk usage of ${file}${isExact ? '' : ' (estimated: the file is in use or damaged)'}`;
   return [heading, ...lines, ...(contents === undefined ? [] : renderKeyUsage(contents))].join('\n');
 }

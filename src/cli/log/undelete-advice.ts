@@ -7,7 +7,7 @@ import type { UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
 import { ALTERNATIVES, type Remark } from '../../inspect/etcd/undelete/remarks.ts';
 import type { UndeleteRequest } from '../../inspect/etcd/undelete/select.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { type SuggestedFlags, suggest } from '../../lib/text/suggestion.ts';
 
 type FlagValues = Readonly<Record<string, unknown>>;
 
@@ -35,7 +35,7 @@ export function formatAlternatives(plan: UndeletePlan, invocation: Invocation): 
 }
 
 function formatBlameCommand(key: string, { log, flags }: Invocation): string {
-  return formatCommand('raft log blame', [key, log], pickFlags(flags, HISTORY_FLAGS));
+  return suggest('log blame', [key, log, { ...pickFlags(flags, HISTORY_FLAGS) }]);
 }
 
 function formatUndeleteCommand(request: UndeleteRequest, { log, flags }: Invocation): string {
@@ -43,7 +43,7 @@ function formatUndeleteCommand(request: UndeleteRequest, { log, flags }: Invocat
   const since = request.since && formatUtcTime(request.since.getTime()).replace('.000Z', 'Z');
   const until = request.until && formatUtcTime(request.until.getTime()).replace('.999Z', 'Z');
   const selection = { namespace, prefix, since, until, earlier, secrets, output };
-  return formatCommand('raft log undelete', [log, ...names], { ...pickFlags(flags, SOURCE_FLAGS), ...selection });
+  return suggest('log undelete', [log, ...names, { ...pickFlags(flags, SOURCE_FLAGS), ...selection }]);
 }
 
 export function adviseOnNames(unmatched: readonly string[]): string {
@@ -71,23 +71,15 @@ export function adviseOnExistingKey(key: string, version: OldVersion | undefined
   const format = version.isObject ? 'yaml' : undefined;
   return [
     `${key} exists, but was overwritten. To print the last earlier version in these files:`,
-    formatCommand('raft log state', [log], { ...sources, ...version.moment, value: key, format, secrets: true }),
+    suggest('log state', [log, { ...sources, ...version.moment, value: key, format, secrets: true }]),
     ...(version.isObject ? ['To restore that version, pipe it into:', REPLACE_COMMAND] : []),
     'If that version is wrong too, find an earlier one among all its changes:',
     formatBlameCommand(key, { log, flags }),
   ];
 }
 
-function pickFlags(flags: FlagValues, names: readonly string[]): FlagValues {
-  return Object.fromEntries(names.map((name) => [name, flags[name]]));
-}
-
-function formatCommand(command: string, args: readonly string[], flags: FlagValues): string {
-  const options = Object.entries(flags).flatMap(([name, values]) =>
-    [values ?? []].flat().flatMap((value) => (value === true ? `--${name}` : [`--${name}`, String(value)])),
-  );
-  const words = args.some((arg) => /^-./.test(arg)) ? [...options, '--', ...args] : [...args, ...options];
-  return `${command} ${words.map(quoteShellArg).join(' ')}`;
+function pickFlags(flags: FlagValues, names: readonly string[]): SuggestedFlags {
+  return Object.fromEntries(names.map((name) => [name, [flags[name] ?? []].flat().map(String)]));
 }
 
 /** undelete never overwrites a file. */

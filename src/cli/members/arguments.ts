@@ -9,6 +9,7 @@ import type { Membership } from '../../client/protocol/membership-plan.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { isValidNewName } from '../../operate/local/node-list.ts';
 import { type NodeId, nodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
@@ -30,7 +31,7 @@ export function rejectDuplicateMembers(view: ClusterView, { voters, learners }: 
   const repeated = ids.find((id, position) => ids.indexOf(id) !== position);
   if (repeated === undefined) return;
   throw createUsageError(`${getNodeNameOrId(view, repeated)} is listed twice. Nothing was changed.`, [
-    'List each member once. To see the current members: raft config get',
+    `List each member once. To see the current members: ${suggest('config get')}`,
   ]);
 }
 
@@ -41,7 +42,7 @@ export function rejectMissingLocalNodes(view: ClusterView, argv: readonly unknow
   const isMissing = (text: string) => isValidNewName(text) && !isKnown(text) && !isKnown(text.toLowerCase());
   const names = [...new Set(splitMemberArguments(view, argv).filter(isMissing))];
   if (names.length === 0) return;
-  const command = names.map((name) => `raft cluster add ${name}${areLearners ? ' --learner' : ''}`).join(' && ');
+  const command = names.map((name) => suggest('cluster add', [name, { learner: areLearners }])).join(' && ');
   throw createUsageError(`The cluster has no node named ${names.join(' or ')}. Nothing was changed.`, [
     `To create and add ${names.length === 1 ? 'it' : 'them'}: ${command}`,
     `For a node that is already running, give its address: ${names[0]}=${getDefaultScheme(view.credentials)}://HOST:PORT`,

@@ -15,6 +15,7 @@ import { INDEX_MAX, MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { compareNaturally } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { getField } from '../../net/http/json.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
 import { createLocalSubmitter } from '../../operate/local/returning-nodes.ts';
@@ -55,7 +56,7 @@ export abstract class MembershipCommand extends BaseCommand {
     const progressController = new AbortController();
     this.exitOnSignal(() => {
       liveArea.clear();
-      this.note('If the change has started, it will continue. To see its progress: raft config get');
+      this.note(`If the change has started, it will continue. To see its progress: ${suggest('config get')}`);
     });
     const showsProgress = process.stderr.isTTY && !this.jsonEnabled();
     const progressTask = showsProgress

@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { formatDirFlag, formatDirFlagIfNeeded } from '../../operate/local/names.ts';
-import { type ClusterUpOptions, formatInheritedFlags, getNodePort } from '../../operate/local/prepare.ts';
+import { omitDefaultDir } from '../../operate/local/names.ts';
+import { type ClusterUpOptions, getInheritedFlags, getNodePort } from '../../operate/local/prepare.ts';
 
 /**
  * Describes the flags of `raft cluster up` that are ignored because the cluster already exists, and suggests commands
@@ -25,16 +26,24 @@ export function describeIgnoredFlags(
   return [
     `${ignored.join(' and ')} ${ignored.length === 1 ? 'was' : 'were'} ignored: ${dir} already has a cluster with ${existingSummary}.`,
     ...(hasOtherSize ? [`  ${suggestResize(count, { dir, nodes })}`] : []),
-    `  raft cluster up -n ${count ?? nodes.length} --base-port ${suggestedPort}${formatInheritedFlags(cluster)}${formatDirFlag(findUnusedDirectory(dir))}   # starts another cluster`,
+    `  ${suggest('cluster up', [{ n: count ?? nodes.length, 'base-port': suggestedPort, ...getInheritedFlags(cluster), dir: findUnusedDirectory(dir) }], 'starts another cluster')}`,
   ].join('\n');
 }
 
 function suggestResize(count: number, { dir, nodes }: Pick<Cluster, 'dir' | 'nodes'>): string {
   const nodesToAdd = count - nodes.length;
   if (nodesToAdd > 0)
-    return `raft cluster add -n ${nodesToAdd}${formatDirFlagIfNeeded(dir)}   # adds ${pluralize(nodesToAdd, 'node')} once it is running`;
+    return suggest(
+      'cluster add',
+      [{ n: nodesToAdd, dir: omitDefaultDir(dir) }],
+      `adds ${pluralize(nodesToAdd, 'node')} once it is running`,
+    );
   const names = nodes.slice(count).map(({ name }) => name);
-  return `raft cluster remove ${names.join(' ')}${formatDirFlagIfNeeded(dir)}   # removes ${pluralize(names.length, 'node')} once it is running`;
+  return suggest(
+    'cluster remove',
+    [...names, { dir: omitDefaultDir(dir) }],
+    `removes ${pluralize(names.length, 'node')} once it is running`,
+  );
 }
 
 /** Returns the first of `DIR-2`, `DIR-3`, … that does not exist. */

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { toHostPort } from '../../client/addresses.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { isLoopback } from '../../node/node-settings.ts';
 import { resolveCaDirectory } from './certificates.ts';
 
@@ -17,19 +17,22 @@ export function isHttpsUrl(url: string): boolean {
 }
 
 /** Returns the command that starts a node for the first time. Its certificate path works from any directory. */
-export function suggestStartCommand({ id, url, dataDir }: UnstartedNode & { readonly dataDir: string }): string {
+export function suggestStartCommand(
+  { id, url, dataDir }: UnstartedNode & { readonly dataDir: string },
+  machine?: string,
+): string {
   const { host, port } = toHostPort(url);
   const listen = `${host.includes(':') ? `[${host}]` : host}:${port}`;
-  const command = `raft node run --id ${id} --data-dir ${quoteShellArg(dataDir)} --listen ${quoteShellArg(listen)}`;
-  if (isHttpsUrl(url)) return `${command} --tls ${quoteShellArg(resolve(getNodeCertificatePath(id)))}`;
+  const tls = isHttpsUrl(url) ? resolve(getNodeCertificatePath(id)) : undefined;
   // The user deliberately chose a non-loopback address without TLS, which requires `--insecure`.
-  return isLoopback(host) ? command : `${command} --insecure`;
+  const insecure = tls === undefined && !isLoopback(host);
+  return suggest('node run', [{ id, 'data-dir': dataDir, listen, tls, insecure, machine }]);
 }
 
 /** Returns the command with which a node without data joins a cluster. The user fills in the placeholders. */
-export function suggestJoinCommand(server = 'URL-OF-A-MEMBER', dataDir = 'DIR'): string {
-  const tls = isHttpsUrl(server) ? ' --tls FILE' : '';
-  return `raft node run --id ID --data-dir ${quoteShellArg(dataDir)} --listen HOST:PORT${tls} --join ${server}`;
+export function suggestJoinCommand(server = 'URL-OF-A-MEMBER', dataDir = 'DIR', machine?: string): string {
+  const tls = isHttpsUrl(server) && 'FILE';
+  return suggest('node run', [{ id: 'ID', 'data-dir': dataDir, listen: 'HOST:PORT', tls, join: server, machine }]);
 }
 
 /** Returns the command that adds a removed node again, with `--server` if the data directory lists no peers. */
@@ -38,7 +41,7 @@ export function suggestRejoinCommand(
   hasKnownPeers: boolean,
   servers: readonly string[] = ['URL-OF-A-MEMBER'],
 ): string {
-  return `raft node rejoin --data-dir ${quoteShellArg(dataDir)}${hasKnownPeers ? '' : ` --server ${servers.join(',')}`}`;
+  return suggest('node rejoin', [{ 'data-dir': dataDir, server: !hasKnownPeers && servers.join(',') }]);
 }
 
 /** Returns the commands that create the missing certificates of nodes with https addresses. */
@@ -49,8 +52,8 @@ export function suggestCertificateCommands(nodes: readonly UnstartedNode[]): rea
   if (nodesWithoutCertificate.length === 0) return [];
   const hasAuthority = existsSync(join(resolveCaDirectory(undefined), 'ca.key'));
   return [
-    ...(hasAuthority ? [] : ['raft tls init']),
-    ...nodesWithoutCertificate.map(({ id, url }) => `raft tls issue --node ${id} --host ${toHostPort(url).host}`),
+    ...(hasAuthority ? [] : [suggest('tls init')]),
+    ...nodesWithoutCertificate.map(({ id, url }) => suggest('tls issue', [{ node: id, host: toHostPort(url).host }])),
   ];
 }
 

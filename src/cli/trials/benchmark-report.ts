@@ -1,6 +1,7 @@
 // Output and progress of `raft bench`.
 
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import {
   type BenchmarkOptions,
   type BenchmarkResult,
@@ -41,7 +42,7 @@ export function describeLeaderLoss(
   if (errors[0] !== connections) return undefined;
   const elapsedText = `after ${seconds.toFixed(1)} of ${durationMs / 1000} s`;
   const symptom = seconds * 1000 < durationMs ? `closed all connections ${elapsedText}` : 'stopped answering';
-  return `The leader ${symptom}. To see why: raft status`;
+  return `The leader ${symptom}. To see why: ${suggest('status')}`;
 }
 
 function renderHistogram({ histogram }: BenchmarkResult): readonly string[] {

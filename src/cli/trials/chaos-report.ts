@@ -2,6 +2,7 @@
 
 import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { markEstablished } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { getCurrentProgramArgs, launchNodes } from '../../operate/local/launch.ts';
@@ -51,7 +52,7 @@ export function renderChaosSummary(report: ChaosReport): string {
         ]),
     describeLongestGap(longestGap),
     // `keptKeys` is the prefix of the test's keys, if they were left in the store.
-    ...(keptKeys === null ? [] : [`The test keys were kept: raft kv list ${keptKeys}`]),
+    ...(keptKeys === null ? [] : [`The test keys were kept: ${suggest('kv list', [keptKeys])}`]),
     '',
     // A liveness failure explains the gap better than a guess about the host.
     ...(longestGap.ms < LONG_WRITE_GAP_MS || violation?.kind === 'liveness'
@@ -67,7 +68,7 @@ function describeLongestGap({ ms, after }: ChaosReport['longestGap']): string {
 }
 
 function formatLongGapWarning(gapMs: number): string {
-  return `WARNING: Writes were unavailable for ${(gapMs / 1_000).toFixed(1)} s, longer than a single fault should cause. Check whether the host is overloaded: raft status`;
+  return `WARNING: Writes were unavailable for ${(gapMs / 1_000).toFixed(1)} s, longer than a single fault should cause. Check whether the host is overloaded: ${suggest('status')}`;
 }
 
 function describeVerdict({ violation, faults, writes, linearizable }: ChaosReport): string {
@@ -146,7 +147,7 @@ export async function createChaosActions(cluster: Cluster): Promise<ChaosActions
       const cause = (await Promise.all(exited.map(describeExitCause))).find((text) => text !== '') ?? '';
       return new RaftError(
         'unreachable',
-        `${names.join(', ')} exited without being stopped by chaos. ${cause}See the output: raft cluster logs ${names.join(' ')}`,
+        `${names.join(', ')} exited without being stopped by chaos. ${cause}See the output: ${suggest('cluster logs', names)}`,
       );
     },
   };

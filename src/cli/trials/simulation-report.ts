@@ -2,8 +2,10 @@
 
 import { sum } from '../../lib/math.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { addReason } from '../../lib/text/suggestion.ts';
 import type { CommandCounts } from '../../testing/check/command-sampler.ts';
 import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
+import { renderSuggestions } from '../render-suggestions.ts';
 import type { LoadedMachineModule } from './load-machine.ts';
 import { formatSimulateCommand, type Scenario, type SeedReport, type SeedsRequest } from './run-seeds.ts';
 
@@ -25,7 +27,12 @@ export function renderSeedFailure({ seed, violation, faults, transcript }: SeedR
     '',
     `Seed ${seed} failed the ${violation?.property} check: ${violation?.detail}`,
     ...(scenario.machineFile === undefined ? [] : (USUAL_CAUSES[violation?.property ?? ''] ?? [])),
-    `  ${formatSimulateCommand(seed, { ...scenario, faults })}   # reproduces it, with ${pluralize(faults.length, 'fault')}`,
+    renderSuggestions(
+      addReason(
+        `  ${formatSimulateCommand(seed, { ...scenario, faults })}`,
+        `reproduces it, with ${pluralize(faults.length, 'fault')}`,
+      ),
+    ),
     '  To watch it, add --record FILE, then run raft top --replay FILE.',
     '',
   ].join('\n');

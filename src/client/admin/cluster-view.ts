@@ -5,6 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { findNode, type KnownNode } from '../../lib/find-node.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { ExpectedCluster } from '../../net/http/agents.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
@@ -126,7 +127,7 @@ export function requireKnownNode(view: ClusterView, nameOrId: string): KnownNode
   if (node !== undefined) return node;
   const names = view.known.map(({ id }) => getNodeNameOrId(view, id)).join(', ');
   throw new RaftError('usage', `The cluster has no node "${nameOrId}". Its nodes are ${names}.`, {
-    suggestions: ['raft config get   # lists the members'],
+    suggestions: [suggest('config get', [], 'lists the members')],
   });
 }
 
@@ -146,7 +147,7 @@ export function requireLeader(view: ClusterView): NodeStatus {
   if (view.leader !== undefined) return view.leader;
   if (view.rejectionError !== undefined) throw view.rejectionError;
   throw new RaftError('no-leader', `${describeMissingLeader(view)}: ${view.responseSummary}. Nothing was changed.`, {
-    suggestions: ['raft status   # shows what is wrong'],
+    suggestions: [suggest('status', [], 'shows what is wrong')],
   });
 }
 

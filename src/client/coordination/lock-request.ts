@@ -1,6 +1,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 import { readInteger, readNumber } from '../../lib/number-option.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { sleepOnClock } from '../../lib/time.ts';
 import { formatLockHolders, type LockHolder, type LockState } from '../../raft/model/lock.ts';
 import { isTransientClusterError, type KvConnection, OUTAGE_RETRY_MS } from './kv-connection.ts';
@@ -117,7 +118,7 @@ export class LockRequest {
         ? `is ${formatLockHolders(this.#contendedLock)}`
         : `was not acquired within ${waitMs / 1_000} s`;
     return new RaftError('answered-no', `The lock ${JSON.stringify(name)} ${reason}.`, {
-      suggestions: ['raft lock --list   # shows who holds it, and since when'],
+      suggestions: [suggest('lock', [{ list: true }], 'shows who holds it, and since when')],
     });
   }
 }

@@ -1,6 +1,7 @@
 // Computes the target membership for adding, promoting or removing a node, and the request that applies it.
 
 import { RaftError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { logIndex, type NodeId, nodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { MembershipRequest } from '../../raft/service.ts';
@@ -18,7 +19,7 @@ export function getStableMembership(status: MembershipView): Membership {
   const { phase } = status.configuration;
   if (phase !== 'stable') {
     throw new RaftError('change-in-progress', `A membership change is in progress (${phase}).`, {
-      suggestions: ['raft config get   # shows its progress'],
+      suggestions: [suggest('config get', [], 'shows its progress')],
     });
   }
   return { voters: listMemberAddresses(status, 'voter'), learners: listMemberAddresses(status, 'learner') };
@@ -84,6 +85,6 @@ function listMemberAddresses({ members }: MembershipView, suffrage: MemberStatus
 
 function createNotMemberError(id: NodeId): RaftError {
   return new RaftError('usage', `Node ${id} is not a member of this cluster.`, {
-    suggestions: ['raft config get   # lists the members'],
+    suggestions: [suggest('config get', [], 'lists the members')],
   });
 }

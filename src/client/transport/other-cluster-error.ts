@@ -1,4 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 
 /** Thrown if the node at an address belongs to another cluster. The request had no effect. */
 export class OtherClusterError extends RaftError {
@@ -8,7 +9,7 @@ export class OtherClusterError extends RaftError {
   constructor(server: string, reason: string) {
     super('configuration', `${server} is a node of another cluster: ${reason}. Nothing was changed.`, {
       suggestions: [
-        'raft status   # shows which nodes answer',
+        suggest('status', [], 'shows which nodes answer'),
         'If the cluster was restored or recovered, restart the programs that use it.',
       ],
     });

@@ -3,6 +3,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { stripScheme } from '../../lib/node-url.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { parseErrorBody } from '../../net/http/error-body.ts';
 import type { ExchangeResult } from '../../net/http/exchange.ts';
 import { classifyTlsError } from '../../net/http/tls-problem.ts';
@@ -118,7 +119,7 @@ export function classifyAdminResult<T>(
     throw new RaftError(
       'outcome-unknown',
       `${describeMissingAnswer(server, exchange)} The request may still take effect.`,
-      { suggestions: ['raft config get   # shows the members, and the progress of a change'] },
+      { suggestions: [suggest('config get', [], 'shows the members, and the progress of a change')] },
     );
   }
   if (exchange.status === 200) return { type: 'done', value: parseResult(exchange.body) };
@@ -169,7 +170,7 @@ export function classifyReadError(error: RaftError): AttemptOutcome<never> {
 
 function createOldReleaseError(server: string, cause: RaftError): RaftError {
   return new RaftError('unsupported', `${server} runs an older version of raft. Nothing was changed.`, {
-    suggestions: ['raft status   # shows the version of each node'],
+    suggestions: [suggest('status', [], 'shows the version of each node')],
     cause,
   });
 }
@@ -212,7 +213,7 @@ export function createExchangeError(server: string, failure: ExchangeFailure): R
 
 export function createUnreachableError(server: string, reason: string): RaftError {
   return new RaftError('unreachable', `${server} does not answer: ${reason}.`, {
-    suggestions: ['raft status   # shows the cause'],
+    suggestions: [suggest('status', [], 'shows the cause')],
   });
 }
 
@@ -229,13 +230,14 @@ function explainCertificateProblem({ reason, code }: TlsFailure) {
   // Mention both certificates, because either one may be the wrong one.
   const why =
     cause === 'server-untrusted' ? "its certificate and this client's are from different authorities" : reason;
-  if (cause !== 'server-expired') return { why, suggestions: ['raft tls --help   # shows and creates certificates'] };
+  if (cause !== 'server-expired')
+    return { why, suggestions: [suggest('tls', [{ help: true }], 'shows and creates certificates')] };
   const today = new Date().toISOString().slice(0, 10);
   return {
     why: `${reason}, according to this host's clock (${today})`,
     suggestions: [
       'If that date is wrong, set the clock. Otherwise:',
-      "raft tls renew   # then copy the node's new file to its host",
+      suggest('tls renew', [], "then copy the node's new file to its host"),
     ],
   };
 }
@@ -248,7 +250,7 @@ export function createAllDownError(addressCount: number, cause: RaftError): Raft
     });
   }
   return new RaftError('unreachable', `None of the ${addressCount} nodes answered.`, {
-    suggestions: ['Start them: raft cluster start'],
+    suggestions: [`Start them: ${suggest('cluster start')}`],
     cause,
   });
 }

@@ -1,5 +1,6 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { requireNoDisplacedNodes, stopNodes } from '../../operate/local/stop-nodes.ts';
@@ -21,7 +22,7 @@ export class ClusterDown extends BaseCommand {
     await stopNodes(cluster.nodes, { command: 'raft cluster down' });
     const status = await readLocalClusterStatus(cluster, cluster.nodes);
     this.printResult(status, () =>
-      this.rewriteSuggestedCommands('All nodes have stopped. To start them again: raft cluster up'),
+      this.renderSuggestions(`All nodes have stopped. To start them again: ${suggest('cluster up')}`),
     );
   }
 }

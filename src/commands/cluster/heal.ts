@@ -1,6 +1,7 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { setLinkFaults } from '../../operate/local/link-faults.ts';
@@ -26,7 +27,7 @@ export class ClusterHeal extends BaseCommand {
     // Wait for the nodes to reconnect. Until then, `raft status` would report their links as broken.
     const isConnected = await pollUntil(async () => (await areAllLinksUp(cluster)) || undefined, RECONNECT_TIMEOUT_MS);
     this.printResult({ dir: cluster.dir, network: NO_LINK_FAULTS }, () => 'Removed all injected network faults.');
-    if (!isConnected) this.note('Some nodes have not reconnected yet. To see which: raft status');
+    if (!isConnected) this.note(`Some nodes have not reconnected yet. To see which: ${suggest('status')}`);
   }
 }
 

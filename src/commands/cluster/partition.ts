@@ -35,7 +35,7 @@ earlier one, and lasts until raft cluster heal or the next raft cluster up.`;
     const faults = { cuts: blockedLinks, delayMs: 0 };
     await setLinkFaults(cluster, faults);
     this.printResult({ dir: cluster.dir, network: faults }, () =>
-      this.rewriteSuggestedCommands(renderNetworkFaults(cluster, faults).join('\n')),
+      this.renderSuggestions(renderNetworkFaults(cluster, faults).join('\n')),
     );
   }
 }

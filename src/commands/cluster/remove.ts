@@ -7,6 +7,7 @@ import { changeMembers, type MembershipPlanner } from '../../client/admin/change
 import { getStableMembership, planRemoval } from '../../client/protocol/membership-plan.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { removeNodeFiles } from '../../operate/local/join-node.ts';
@@ -65,7 +66,7 @@ stays on disk unless you pass --purge, but the cluster cannot reuse it.`;
       const memberIds = nodes.map(({ id }) => id).filter((id) => leader.members.some((member) => member.id === id));
       const members = memberIds.map(nodeId).reduce(planRemoval, getStableMembership(leader));
       if (members.voters.length > 0) return members;
-      throw createUsageError('This would remove every voter.', ['To stop all nodes: raft cluster down']);
+      throw createUsageError('This would remove every voter.', [`To stop all nodes: ${suggest('cluster down')}`]);
     };
     const request = {
       targetCluster: toTargetCluster(cluster),

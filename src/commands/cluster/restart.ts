@@ -5,6 +5,7 @@ import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { optionalNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { requireLoadableMachine } from '../../cli/node/machine-checks.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { saveMachineFile } from '../../operate/local/cluster-machine.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
@@ -64,8 +65,8 @@ leader restarts last. The nodes come back on this version of raft, so this is al
       interruptController.abort();
       this.note(`Interrupted. Finishing the current step, for at most ${INTERRUPT_GRACE_MS / 1_000} s.`);
       setTimeout(() => {
-        this.note('A node may still be down. To start it: raft cluster start');
-        this.note('It may still be reserved: raft node may-stop NODE --release');
+        this.note(`A node may still be down. To start it: ${suggest('cluster start')}`);
+        this.note(`It may still be reserved: ${suggest('node may-stop', ['NODE', { release: true }])}`);
         process.exit(this.#interruptedExitCode);
       }, INTERRUPT_GRACE_MS).unref();
     });

@@ -21,7 +21,7 @@ one has stopped, use raft status.`;
     const cluster = await requireCluster(flags.dir);
     const status = await readLocalClusterStatus(cluster, cluster.nodes);
     const linkFaults = await readLinkFaults(cluster);
-    const faultLines = renderNetworkFaults(cluster, linkFaults).map((line) => this.rewriteSuggestedCommands(line));
+    const faultLines = renderNetworkFaults(cluster, linkFaults).map((line) => this.renderSuggestions(line));
     this.printResult({ ...status, network: linkFaults }, () => [renderClusterTable(status), ...faultLines].join('\n'));
   }
 }

@@ -14,9 +14,11 @@ import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { describeIgnoredFlags } from '../../cli/node/ignored-flags.ts';
 import { loadClusterMachine, requireLoadableMachine, requireRestorable } from '../../cli/node/machine-checks.ts';
 import { formatOutputLine } from '../../cli/node/output-line.ts';
+import { renderSuggestions } from '../../cli/render-suggestions.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { ELECTION_TIMEOUT_RANGE_MS, MEMBERS_MAX } from '../../lib/limits.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { saveMachineFile } from '../../operate/local/cluster-machine.ts';
@@ -30,7 +32,7 @@ import {
   stopChildren,
 } from '../../operate/local/launch.ts';
 import { clearLinkFaults } from '../../operate/local/link-faults.ts';
-import { DEFAULT_CLUSTER_DIR, formatDirFlagIfNeeded, prefixWithNpxIfNeeded } from '../../operate/local/names.ts';
+import { DEFAULT_CLUSTER_DIR, omitDefaultDir } from '../../operate/local/names.ts';
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS, prepareCluster, saveElectionTimeout } from '../../operate/local/prepare.ts';
 import { type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
@@ -147,7 +149,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
         signal: this.#stopController.signal,
         onWait: this.note,
         onFailure: ({ message, suggestions }) =>
-          this.note([message, ...suggestions.map((line) => `  ${this.rewriteSuggestedCommands(line)}`)].join('\n')),
+          this.note([message, ...suggestions.map((line) => `  ${line}`)].join('\n')),
       });
       await markEstablished(cluster);
       await this.#printReady(cluster, ready, launchMode);
@@ -197,10 +199,10 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     });
     if (!stoppedCleanly) {
       throw new RaftError('unexpected', `All nodes of the cluster in ${cluster.dir} have died.`, {
-        suggestions: ['raft cluster logs   # shows their last output'],
+        suggestions: [suggest('cluster logs', [], 'shows their last output')],
       });
     }
-    this.print(this.rewriteSuggestedCommands('All nodes have stopped. To start them again: raft cluster up'));
+    this.print(this.renderSuggestions(`All nodes have stopped. To start them again: ${suggest('cluster up')}`));
   }
 
   /** Reports that a node has exited or was removed. An exit is not reported while the whole cluster is stopping. */
@@ -215,7 +217,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
         return this.note(`${node.name} was removed from the cluster, and has stopped.`);
     }
     if (this.#stopController.signal.aborted) return;
-    this.note(`${node.name} ${describeExit(exit)}. Start it again: raft cluster start ${node.name}`);
+    this.note(`${node.name} ${describeExit(exit)}. Start it again: ${suggest('cluster start', [node.name])}`);
   }
 }
 
@@ -243,26 +245,25 @@ function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): st
 }
 
 function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMode, hasExistingData: boolean): string {
-  const dirFlag = formatDirFlagIfNeeded(dir);
   const isDetached = launchMode === 'detached';
   const commands = [
-    ...listFirstRequests(machine, hasExistingData).map((request) => `${request}${dirFlag}`),
-    `raft status${dirFlag}`,
-    `raft log inspect ${nodes[0]?.name}${dirFlag}`,
-    ...(isDetached ? [`raft cluster down${dirFlag}`] : []),
+    ...listFirstRequests(machine, hasExistingData),
+    suggest('status'),
+    suggest('log inspect', [nodes[0]?.name ?? 'NODE']),
+    ...(isDetached ? [suggest('cluster down')] : []),
   ];
   return [
     isDetached ? 'The nodes are running in the background. Next:' : 'Next, in another terminal:',
-    ...commands.map((command) => `  ${prefixWithNpxIfNeeded(command)}`),
+    ...commands.map((command) => renderSuggestions(`  ${command}`, { dir: omitDefaultDir(dir) })),
     ...(isDetached ? [] : ['Ctrl-C stops all nodes and keeps their data.', '']),
   ].join('\n');
 }
 
 function listFirstRequests(machine: Cluster['machine'], hasExistingData: boolean): readonly string[] {
   // The sample write could overwrite one of the user's keys.
-  if (machine === 'kv' && hasExistingData) return ['raft kv list'];
-  if (machine === 'kv') return ['raft kv put greeting hello', 'raft kv get greeting'];
-  if (isBuiltInName(machine)) return ['raft command hello'];
-  const request = isDefinedName(machine) ? 'NAME JSON' : 'TEXT';
-  return [`raft command ${request}`, `raft query ${request}`];
+  if (machine === 'kv' && hasExistingData) return [suggest('kv list')];
+  if (machine === 'kv') return [suggest('kv put', ['greeting', 'hello']), suggest('kv get', ['greeting'])];
+  if (isBuiltInName(machine)) return [suggest('command', ['hello'])];
+  const request = isDefinedName(machine) ? ['NAME', 'JSON'] : ['TEXT'];
+  return [suggest('command', request), suggest('query', request)];
 }

@@ -6,6 +6,7 @@ import { MembershipCommand, membershipChangeFlags } from '../../cli/members/memb
 import { getNodeNameOrId } from '../../client/admin/cluster-view.ts';
 import { getStableMembership, planAddOrUpdateMember } from '../../client/protocol/membership-plan.ts';
 import { createUsageError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 
 export class ConfigAdd extends MembershipCommand {
   static override summary = 'Add running nodes to a cluster.';
@@ -42,7 +43,7 @@ was removed.`;
         const member = await resolveMemberAddress(clusterView, memberArgument);
         if (flags.learner && membership.voters.some(({ id }) => id === member.id)) {
           throw createUsageError(`${getNodeNameOrId(clusterView, member.id)} is already a voter.`, [
-            'To make it a learner, name all members: raft config set NODE NODE --learner NODE',
+            `To make it a learner, name all members: ${suggest('config set', ['NODE', 'NODE', { learner: 'NODE' }])}`,
           ]);
         }
         membership = planAddOrUpdateMember(membership, member, flags.learner ? 'learner' : 'voter');

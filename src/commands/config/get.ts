@@ -4,6 +4,7 @@ import { serverFlags } from '../../cli/flags/flags.ts';
 import { buildConfigReport, renderConfigReport } from '../../cli/members/config-report.ts';
 import { fetchClusterView } from '../../client/admin/cluster-view.ts';
 import { getExitCode, RaftError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 
 const LEADER_WAIT_MS = 1_000;
 
@@ -29,7 +30,7 @@ code is 69.`;
     // `membersSource` is the status that lists the members: the leader's, or else the most up-to-date one.
     if (clusterView.membersSource === undefined) {
       const message = `Could not get the member list: ${clusterView.responseSummary}.`;
-      const suggestions = ['raft status   # shows the cause'];
+      const suggestions = [suggest('status', [], 'shows the cause')];
       throw clusterView.rejectionError ?? new RaftError('unreachable', message, { suggestions });
     }
     const report = buildConfigReport(clusterView, clusterView.membersSource);

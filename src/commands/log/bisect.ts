@@ -26,7 +26,6 @@ import {
 } from '../../inspect/tools/history/bisect.ts';
 import { bisectLargeLog, isLargeHistory } from '../../inspect/tools/history/bisect-large.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogBisect extends LogCommand {
   static override summary = 'Find the first entry after which a condition holds.';
@@ -61,8 +60,12 @@ defineMachine.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogBisect);
-    const command = `raft log bisect --when ${quoteShellArg(flags.when)}`;
-    const log = await chooseLog(args.log, { command, flags, note: this.note });
+    const log = await chooseLog(args.log, {
+      command: 'log bisect',
+      args: [{ when: flags.when }],
+      flags,
+      note: this.note,
+    });
     const machine = await loadReplayMachine(flags.machine);
     const { location, writerStatus } = await this.requirePast(log, flags);
     throwIfForeignLog(location, machine);

@@ -20,7 +20,7 @@ import { formatLockChange } from '../../inspect/log/replay/lock-changes.ts';
 import { valueToText } from '../../inspect/model/key-state.ts';
 import { readKeyHistory } from '../../inspect/tools/history/blame.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 
 export class LogBlame extends LogCommand {
   static override summary = 'Show the history of a key or a lock, oldest change first.';
@@ -59,8 +59,8 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
     const { args, flags } = await this.parse(LogBlame);
     const { key } = args;
     let hasFoundChange = false;
-    const command = `raft log blame ${quoteShellArg(key)}`;
-    const logName = await chooseLog(args.log, { command, flags, note: this.note, codeIfMissing: 'no-such-file' });
+    const request = { command: 'log blame', args: [key], flags, note: this.note } as const;
+    const logName = await chooseLog(args.log, { ...request, codeIfMissing: 'no-such-file' });
     const { location, writerStatus } = await this.requirePast(logName, flags).catch(async (error: unknown) => {
       throw await explainSwappedArguments(error, key, logName, flags);
     });
@@ -83,7 +83,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
         this.note(`A snapshot has replaced the log up to index ${keyHistory.startIndex}. Earlier changes are gone.`);
       if (keyHistory.indexAfterLastGap !== undefined)
         this.note(
-          `Entries are missing before index ${keyHistory.indexAfterLastGap}. Their changes are unknown. To check for damage: raft log verify ${quoteShellArg(logName)}`,
+          `Entries are missing before index ${keyHistory.indexAfterLastGap}. Their changes are unknown. To check for damage: ${suggest('log verify', [logName])}`,
         );
       const renderer = new KeyChangeRenderer(process.stdout.columns);
       for await (const change of keyHistory.changes) {

@@ -116,7 +116,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
       newerButDamaged: recoveryChoice.newerServers,
       withoutLog: namesWithoutLog,
     };
-    const steps = separateCommandBlocks(nextSteps).map((line) => this.rewriteSuggestedCommands(line));
+    const steps = separateCommandBlocks(nextSteps).map((line) => this.renderSuggestions(line));
     const advice = steps.length === 0 ? [] : ['', ...steps];
     this.printResult(json, () => [renderDiffSummary(summary), ...advice].join('\n'));
     const needsRescue = json.continueWith === null || json.continueWith.isRestore === true;
@@ -125,7 +125,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
   }
 
   async #compareKeys(names: readonly string[], flags: KeysFlags): Promise<void> {
-    const request = { command: 'raft log diff --keys', flags, note: this.note };
+    const request = { command: 'log diff', args: [{ keys: true }], flags, note: this.note } as const;
     const findLog = async (name: string) => (await this.requirePast(await chooseLog(name, request), flags)).location;
     const states = await openComparedStates(names, findLog, this.note);
     this.markUnconfirmed(states.doubts);

@@ -33,7 +33,7 @@ data directory that stores its log in segment files, every object also names its
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogDump);
-    const log = await chooseLog(args.log, { command: 'raft log dump', flags, note: this.note });
+    const log = await chooseLog(args.log, { command: 'log dump', flags, note: this.note });
     const { location, writerStatus } = await this.requireLog(log, flags.dir);
     const selection = await resolveSelection(location, flags, this.note);
     const matchCount = new MatchCount();

@@ -17,7 +17,7 @@ import { type ExportCounters, exportAsText, exportPeterbourgonLog } from '../../
 import { exportParquet } from '../../inspect/tools/report/export-parquet.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 
 /** `original` is the log file format of peterbourgon/raft, the Go implementation. */
 const FORMATS = ['ndjson', 'csv', 'parquet', 'original'] as const;
@@ -60,7 +60,7 @@ pass a data directory or --committed.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogExport);
-    const log = await chooseLog(args.log, { command: 'raft log export', flags, note: this.note });
+    const log = await chooseLog(args.log, { command: 'log export', flags, note: this.note });
     const { format, committed: committedIndex, 'escape-formulas': escapesFormulas } = flags;
     const outputPath = flags.output === STDIO_PATH ? undefined : flags.output;
     if (format === 'original' && describeSelection(flags) !== undefined)
@@ -71,10 +71,7 @@ pass a data directory or --committed.`;
       throw createUsageError('--committed needs --format original. For other formats, use --to INDEX.');
     if (format !== 'csv' && escapesFormulas) throw createUsageError('--escape-formulas needs --format csv.');
     if (outputPath === undefined && (format === 'original' || format === 'parquet'))
-      requireRedirectedOutput(
-        `--format ${format}`,
-        `raft log export ${quoteShellArg(log)} --format ${format} --output FILE`,
-      );
+      requireRedirectedOutput(`--format ${format}`, suggest('log export', [log, { format, output: 'FILE' }]));
     const { location, writerStatus } = await this.requireLog(
       log,
       flags.dir,
@@ -106,9 +103,7 @@ pass a data directory or --committed.`;
 
   #reportCounts({ path }: LogLocation, { problems, nonCommands, formulas }: ExportCounters): void {
     if (problems > 0)
-      this.note(
-        `Skipped ${pluralize(problems, 'damaged range')}. To list them: raft log verify ${quoteShellArg(path)}`,
-      );
+      this.note(`Skipped ${pluralize(problems, 'damaged range')}. To list them: ${suggest('log verify', [path])}`);
     if (formulas > 0)
       this.note(
         `Warning: a spreadsheet would run ${pluralize(formulas, 'cell as a formula', 'cells as formulas')}. To prevent that, add --escape-formulas.`,
@@ -125,6 +120,6 @@ async function resolveCommitIndex(location: LogLocation, committedFlag: bigint |
   if (commitIndex > 0n) return commitIndex;
   throw createUsageError(`${location.path} does not record which entries are committed.`, [
     'Use the data directory of a node, or give the last committed index: --committed INDEX',
-    'raft status   # shows it for a running cluster',
+    suggest('status', [], 'shows it for a running cluster'),
   ]);
 }

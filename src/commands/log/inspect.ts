@@ -28,7 +28,7 @@ import { getIndexName, type LogLocation } from '../../inspect/log/locate.ts';
 import { startReplay } from '../../inspect/log/replay/replay.ts';
 import { tailLog } from '../../inspect/log/tail-log.ts';
 import { createUsageError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 
 export class LogInspect extends LogCommand {
   static override summary = 'Browse a log, including any damaged regions.';
@@ -69,10 +69,10 @@ on a live node, where a write in progress does not count as damage.`;
     const isFullScreen = canUseFullScreen() && !this.jsonEnabled();
     // Ink, the terminal UI library, is slow to load, so it loads only if needed, and while the log is being opened.
     const inspectorModule = isFullScreen ? import('../../cli/tui/inspector/run-inspector.ts') : undefined;
-    const log = await chooseLog(args.log, { command: 'raft log inspect', flags, note: this.note });
+    const log = await chooseLog(args.log, { command: 'log inspect', flags, note: this.note });
     if (flags.follow && (await isStreamOrArchive(log)))
       throw createUsageError('--follow does not work with standard input or an archive.', [
-        `raft log inspect ${quoteShellArg(log)}   # shows the whole log`,
+        suggest('log inspect', [log], 'shows the whole log'),
       ]);
     const { location, writerStatus } = await this.requirePast(log, flags);
     const selection = await resolveSelection(location, flags, this.note);
@@ -84,8 +84,7 @@ on a live node, where a write in progress does not count as damage.`;
       const { runInspector } = await inspectorModule;
       const selectionLabel = describeSelection(flags);
       const selectionOptions = selectionLabel === undefined ? {} : { selection, selectionLabel };
-      const walFlags = flags['wal-dir'] === undefined ? [] : ['--wal-dir', flags['wal-dir']];
-      const sourceFlags = [...walFlags, ...(flags.backup ?? []).flatMap((path) => ['--backup', path])];
+      const sourceFlags = { 'wal-dir': flags['wal-dir'], backup: flags.backup };
       const request = { location, sourceFlags, writerStatus, machine, ...selectionOptions, name: log };
       const exit = await runInspector({ ...request, isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
       noteUntimedEntries(selection, this.note);

@@ -15,7 +15,7 @@ import { findLocalDonor, previewRepair, type RepairRequest, repairLog } from '..
 import type { RepairPlan } from '../../inspect/tools/repair/plan.ts';
 import { readLostRows, toPlanReport } from '../../inspect/tools/repair/report.ts';
 import { createUsageError, getExitCode } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 
 export class LogRepair extends BaseCommand {
   static override summary = 'Repair a damaged log, or preview the repair and any data loss.';
@@ -55,7 +55,7 @@ pass --apply while a node is using the log.`;
     const names =
       flags.apply || flags.from !== undefined
         ? [requireNamedLog(args.log, flags)]
-        : await chooseLogs(args.log, { command: 'raft log repair', program: 'raft', flags, note: this.note });
+        : await chooseLogs(args.log, { command: 'log repair', program: 'raft', flags, note: this.note });
     const repair = async (name: string) => {
       const request = await this.#resolveRequest(name, flags);
       const { verdict } = flags.apply ? await this.#apply(request) : await this.#preview(request);
@@ -67,7 +67,7 @@ pass --apply while a node is using the log.`;
   async #resolveRequest(name: string, flags: RepairFlags): Promise<RepairRequest> {
     if (await isStreamOrArchive(name))
       throw createUsageError('A log from standard input or an archive cannot be repaired.', [
-        `${name === STDIO_PATH ? 'Save it to a file' : 'Unpack or copy it to a plain file'} first: raft log repair FILE`,
+        `${name === STDIO_PATH ? 'Save it to a file' : 'Unpack or copy it to a plain file'} first: ${suggest('log repair', ['FILE'])}`,
       ]);
     if (flags.from !== undefined && (await isStreamOrArchive(flags.from)))
       throw createUsageError('--from cannot read standard input or an archive.', ['Save the log to a file first.']);
@@ -84,9 +84,9 @@ pass --apply while a node is using the log.`;
     const plan = await previewRepair(request);
     await this.#printPlan(plan, 'what would be lost:');
     if (plan.verdict !== 'repairable' || this.jsonEnabled()) return plan;
-    const formatCommand = (donorPath: string | undefined) =>
-      `raft log repair ${quoteShellArg(request.log.location.path)}${donorPath === undefined ? '' : ` --from ${quoteShellArg(donorPath)}`}`;
-    this.note(`Nothing was changed. To apply this plan: ${formatCommand(request.donor?.location.path)} --apply`);
+    const formatCommand = (from: string | undefined, apply = false) =>
+      suggest('log repair', [request.log.location.path, { from, apply }]);
+    this.note(`Nothing was changed. To apply this plan: ${formatCommand(request.donor?.location.path, true)}`);
     const donor = plan.abstainThrough === undefined ? undefined : await findLocalDonor(plan, request);
     if (donor !== undefined) this.note(`To keep more entries: ${formatCommand(donor.name)}`);
     return plan;
@@ -104,7 +104,7 @@ pass --apply while a node is using the log.`;
       // `abstainThrough` is set if the node may have lost acknowledged entries, and so must not start an election.
       plan.abstainThrough === undefined
         ? 'The log is repaired.'
-        : 'The log is repaired. The node can catch up only when another node is the leader. If none is elected, run: raft recover plan',
+        : `The log is repaired. The node can catch up only when another node is the leader. If none is elected, run: ${suggest('recover plan')}`,
     );
     return plan;
   }
@@ -114,7 +114,7 @@ pass --apply while a node is using the log.`;
     // `survey` is the result of scanning the damaged log.
     const directory = getDataDirectory(plan.survey.location);
     const report = toPlanReport(plan);
-    this.printResult(report, () => this.rewriteSuggestedCommands(renderRepairPlan(report, directory !== undefined)));
+    this.printResult(report, () => this.renderSuggestions(renderRepairPlan(report, directory !== undefined)));
     const loss: RepairLoss = { entryCount: 0, damagedRangeCount: 0, firstIndex: undefined, lastIndex: undefined };
     const members = this.jsonEnabled() ? undefined : await loadMemberNames(plan.survey.location);
     for await (const row of readLostRows(plan, members)) {
@@ -140,6 +140,6 @@ interface RepairFlags {
 function requireNamedLog(name: string | undefined, { apply }: RepairFlags): string {
   if (name !== undefined) return name;
   throw createUsageError(`With ${apply ? '--apply' : '--from'}, you must name the log to repair.`, [
-    'raft log repair   # shows which local nodes are damaged',
+    suggest('log repair', [], 'shows which local nodes are damaged'),
   ]);
 }

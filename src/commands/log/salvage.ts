@@ -15,7 +15,6 @@ import { createUsageError } from '../../lib/errors.ts';
 import { createWriteError } from '../../lib/fs-errors.ts';
 import { createExistsError, writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { formatJsonLine } from '../../lib/text/json-line.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class LogSalvage extends BaseCommand {
   static override summary = 'Build a restorable backup from corrupt etcd data.';
@@ -58,13 +57,12 @@ members, use raft log diff; to see how to replace the damaged one, run raft log 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(LogSalvage);
     const { output, backup: backups = [], 'wal-dir': walDirectory } = flags;
-    const request = { command: `raft log salvage --output ${quoteShellArg(output)}`, flags, note: this.note };
+    const request = { command: 'log salvage', args: [{ output }], flags, note: this.note } as const;
     const paths = argv.length > 0 ? argv.map(String) : [await chooseInstalledLog({ ...request, program: 'etcd' })];
-    const quotedInputs = [...paths.map(quoteShellArg), ...backups.map((name) => `--backup ${quoteShellArg(name)}`)];
     if (walDirectory !== undefined && paths.filter(isDirectory).length !== 1)
       throw createUsageError('--wal-dir names the log of one data directory.');
-    if (walDirectory !== undefined) quotedInputs.push(`--wal-dir ${quoteShellArg(walDirectory)}`);
-    const names = { output, report: `${output}.report.ndjson`, inputs: quotedInputs.join(' ') };
+    const sources = [...paths, { backup: backups, 'wal-dir': walDirectory }];
+    const names = { output, report: `${output}.report.ndjson`, inputs: sources };
     const inputs = [];
     for (const name of new Set([...paths, ...backups]))
       inputs.push(await findRemains(await getReadablePath(await resolveLogPath(name, undefined)), name, walDirectory));
@@ -83,7 +81,7 @@ members, use raft log diff; to see how to replace the damaged one, run raft log 
     const lines = [...listReportLines(report, names)];
     await writeReport(names.report, lines, output);
     if (this.jsonEnabled()) for (const line of lines) await this.writeResult(line, () => '');
-    else this.print(this.rewriteSuggestedCommands(renderSalvage(report, names)));
+    else this.print(this.renderSuggestions(renderSalvage(report, names)));
   }
 }
 

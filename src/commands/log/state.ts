@@ -30,6 +30,7 @@ import type { KeyState, KeyStateItem } from '../../inspect/model/key-state.ts';
 import { readStateFileKeys } from '../../inspect/open/state-file.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import { describeMachine } from '../../raft/machine/machine-name.ts';
 
@@ -90,7 +91,7 @@ defineMachine.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogState);
-    const log = await chooseLog(args.log, { command: 'raft log state', flags, note: this.note });
+    const log = await chooseLog(args.log, { command: 'log state', flags, note: this.note });
     const machine = await loadReplayMachine(flags.machine);
     if (machine !== undefined) return await this.#printMachineState(log, flags, machine);
     const { prefix = '', value: requestedKey } = flags;
@@ -121,7 +122,7 @@ defineMachine.`;
     }
     if (!this.jsonEnabled()) await this.write(renderObjects(selectedObjects));
     if (allItems.length + objects.length === 0 && state.rows?.size)
-      this.note(`To see what else the backup contains: raft log stats ${quoteShellArg(log)}`);
+      this.note(`To see what else the backup contains: ${suggest('log stats', [log])}`);
     this.warnIfSecretsShown(flags, masker);
     keyring?.throwIfEncrypted();
   }

@@ -59,7 +59,7 @@ backup, counts rows by type or key prefix.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogStats);
-    const log = await chooseLog(args.log, { command: 'raft log stats', flags, note: this.note });
+    const log = await chooseLog(args.log, { command: 'log stats', flags, note: this.note });
     const file = await getReadablePath(log);
     // For a state file (a database or backup of another system, such as etcd), only the disk usage is reported.
     const stateFileUsage = await withThroughputBar('Measuring', ({ update }) => measureStateFile(file, update, flags));

@@ -27,7 +27,7 @@ import { createLogProgress } from '../../inspect/log/progress.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { createWriteError } from '../../lib/fs-errors.ts';
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 
 export class LogUndelete extends LogCommand {
   static override summary = 'List deleted etcd keys or Kubernetes objects, and write a file to restore them.';
@@ -99,12 +99,12 @@ cluster is modified.`;
     if (output === '-') throw createUsageError('--output needs a file name.');
     const keyring = await loadKeyring(flags);
     const log =
-      args.log ?? (await chooseInstalledLog({ command: 'raft log undelete', program: 'etcd', flags, note: this.note }));
+      args.log ?? (await chooseInstalledLog({ command: 'log undelete', program: 'etcd', flags, note: this.note }));
     const { location } = await this.requirePast(log, flags);
     const source = createLogSource(location);
     if (openHistory(location) === undefined)
       throw new RaftError('unsupported', `${log} is not etcd data.`, {
-        suggestions: [`raft log blame KEY ${quoteShellArg(log)}   # shows the earlier values of a key`],
+        suggestions: [suggest('log blame', ['KEY', log], 'shows the earlier values of a key')],
       });
     this.note(describeTimeFlags({ since, until }));
     const { listNeedingKeys, planUndelete } = await import('../../inspect/etcd/undelete/plan.ts');
@@ -152,7 +152,7 @@ cluster is modified.`;
     reviewSelection({ plan, history, request });
     const alternatives = formatAlternatives(plan, { log, flags });
     this.printResult({ ...toJsonPlan(plan), alternatives: Object.fromEntries(alternatives) }, () =>
-      renderPlan(plan, history, alternatives),
+      this.renderSuggestions(renderPlan(plan, history, alternatives)),
     );
     if (plan.files.length === 0) throw new RaftError('answered-no', `Nothing is left to write to ${output}.`);
   }

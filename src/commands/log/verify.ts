@@ -49,7 +49,7 @@ directory, a final object says whether the server would start, in fields such as
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogVerify);
-    const names = await chooseLogs(args.log, { command: 'raft log verify', flags, note: this.note });
+    const names = await chooseLogs(args.log, { command: 'log verify', flags, note: this.note });
     const verify = async (name: string) => {
       const stateFile = await verifyStateFile(name);
       if (stateFile !== undefined) this.#printStateFileReport(stateFile);
@@ -89,7 +89,7 @@ directory, a final object says whether the server would start, in fields such as
   }
 
   #printAdvice(advice: readonly string[]): void {
-    for (const line of separateCommandBlocks(advice)) this.print(this.rewriteSuggestedCommands(line));
+    for (const line of separateCommandBlocks(advice)) this.print(this.renderSuggestions(line));
   }
 }
 

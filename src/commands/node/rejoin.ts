@@ -12,7 +12,7 @@ import { suggestJoinCommand } from '../../cli/node/suggest-start.ts';
 import { clearVariables } from '../../cli/node/variables.ts';
 import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
 import { requireSavedMachine } from '../../node/node-settings.ts';
 import { upgradeScheme } from '../../node/own-address.ts';
@@ -167,11 +167,11 @@ async function createNoSettingsError(dataDir: string, flags: ServerFlags): Promi
   const identity = await readNodeIdentity(dataDir);
   if (identity === undefined)
     return createUsageError(`${dataDir} has no data from a previous run of a node.`, [
-      'raft config remove ID   # on another node',
+      suggest('config remove', ['ID'], 'on another node'),
       suggestJoinCommand(flags.server?.[0], dataDir),
     ]);
   return createUsageError(`${dataDir} has no saved settings. It may belong to a server from createServer.`, [
-    `raft config remove ${identity.id}   # on another node`,
+    suggest('config remove', [identity.id], 'on another node'),
     'Then start it with an empty data directory: startNode({ machine, dataDir, listen, join })',
     `Or, for the key-value store: ${suggestJoinCommand(flags.server?.[0])}`,
   ]);
@@ -185,7 +185,7 @@ async function findOtherMembers(dataDir: string, flags: ServerFlags): Promise<re
     const { code } = toRaftError(error);
     if (code !== 'no-such-file' || flags.dir !== undefined) throw error;
     throw new RaftError(code, 'This node needs the address of another member. Nothing was changed.', {
-      suggestions: [`raft node rejoin --data-dir ${quoteShellArg(dataDir)} --server URL`],
+      suggestions: [suggest('node rejoin', [{ 'data-dir': dataDir, server: 'URL' }])],
     });
   }
 }

@@ -26,6 +26,7 @@ import { createSafeLogger, type Logger } from '../../lib/logger.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
 import { acceptSigterm } from '../../lib/sys/platform/signals.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { IdentityPeer } from '../../logfmt/identity.ts';
 import { parseAllowedHosts } from '../../net/http/host-guard.ts';
 import type { Seeds } from '../../node/auto-join/survey.ts';
@@ -320,7 +321,7 @@ async function requireNodeFiles(dataDir: string): Promise<void> {
   throw new RaftError('usage', `${dataDir} is empty or missing, but --established requires the node's data.`, {
     suggestions: [
       'Check that this is the right directory, and that its disk is mounted. If the data is lost:',
-      'raft config remove ID   # on another node',
+      suggest('config remove', ['ID'], 'on another node'),
       suggestJoinCommand(undefined, dataDir),
     ],
   });

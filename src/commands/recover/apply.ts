@@ -7,10 +7,10 @@ import { loadRecoveryPlan, suggestSalvageCommands } from '../../cli/backup/recov
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { createMachineFlag, formatMachineArgument } from '../../cli/flags/machine-flag.ts';
+import { createMachineFlag, getMachineFlagValue } from '../../cli/flags/machine-flag.ts';
 import { suggestJoinCommand, suggestStartCommand } from '../../cli/node/suggest-start.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { addReason, suggest } from '../../lib/text/suggestion.ts';
 import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
 import { editCluster } from '../../operate/local/cluster-file.ts';
@@ -54,10 +54,10 @@ All old data is kept in subdirectories. Nodes from the old cluster are rejected 
       throw new RaftError(
         'answered-no',
         'The surviving nodes are a majority, so no recovery is needed. Start them. No data will be lost.',
-        { suggestions: localCluster === undefined ? [] : ['raft cluster start'] },
+        { suggestions: localCluster === undefined ? [] : [suggest('cluster start')] },
       );
     const [bestSurvivor] = plan.survivors;
-    const planCommand = ['raft recover plan', ...argv.map((name) => quoteShellArg(String(name)))].join(' ');
+    const planCommand = suggest('recover plan', argv.map(String));
     if (plan.repairable.length > 0 && !flags.force)
       throw new RaftError(
         'answered-no',
@@ -71,14 +71,14 @@ All old data is kept in subdirectories. Nodes from the old cluster are rejected 
         {
           suggestions: [
             ...suggestSalvageCommands(bestSurvivor, flags.machine),
-            'raft snapshot restore --help   # starts a new cluster from a backup',
+            suggest('snapshot restore', [{ help: true }], 'starts a new cluster from a backup'),
           ],
         },
       );
     const lossDescription = describeDataLoss(plan);
     if (lossDescription !== undefined && !flags.force)
       throw new RaftError('answered-no', `${lossDescription} Nothing was changed.`, {
-        suggestions: [`${planCommand}   # shows what each node has`, 'Or continue without them: --force'],
+        suggestions: [addReason(planCommand, 'shows what each node has'), 'Or continue without them: --force'],
       });
     if (localCluster !== undefined) await requireAllNodesStopped(localCluster);
     // If `cluster.json` and the survivor have different cluster ids, an interrupted recovery has already written a new
@@ -91,7 +91,7 @@ All old data is kept in subdirectories. Nodes from the old cluster are rejected 
     const nextSteps =
       localCluster === undefined
         ? suggestNextSteps(bestSurvivor, survivorUrl, hasSettings, flags.machine)
-        : ['Next: raft cluster start'];
+        : [`Next: ${suggest('cluster start')}`];
     if (localCluster !== undefined) await resetOtherNodes(localCluster, bestSurvivor, clusterId);
     const oldDataDir = await recoverNode(bestSurvivor, survivorUrl, clusterId);
     this.printResult(
@@ -99,7 +99,7 @@ All old data is kept in subdirectories. Nodes from the old cluster are rejected 
       () =>
         [
           `${bestSurvivor.name} is the only member of a new cluster. Its old data is in ${oldDataDir}.`,
-          ...nextSteps.map((line) => this.rewriteSuggestedCommands(line)),
+          ...nextSteps.map((line) => this.renderSuggestions(line)),
         ].join('\n'),
     );
   }
@@ -119,7 +119,7 @@ async function requireAllNodesStopped({ nodes }: Cluster): Promise<void> {
   for (const node of nodes) {
     if ((await findNodeProcess(node)).state === 'stopped') continue;
     throw new RaftError('already-running', `${node.name} is running. Nothing was changed.`, {
-      suggestions: ['Stop all nodes: raft cluster down'],
+      suggestions: [`Stop all nodes: ${suggest('cluster down')}`],
     });
   }
 }
@@ -155,17 +155,17 @@ function suggestNextSteps(
   hasSettings: boolean,
   machineFlag: string | undefined,
 ): readonly string[] {
-  const machineArgument = formatMachineArgument(machineFlag, machineName);
+  const machine = getMachineFlagValue(machineFlag, machineName);
   const startCommand = hasSettings
-    ? `raft node run --data-dir ${quoteShellArg(dataDir)}`
-    : suggestStartCommand({ id, url, dataDir });
+    ? suggest('node run', [{ 'data-dir': dataDir, machine }])
+    : suggestStartCommand({ id, url, dataDir }, machine);
   return [
-    `Start it as before: ${startCommand}${machineArgument}`,
-    `Then, on each remaining node's host: raft node rejoin --data-dir DIR --server=${url}${machineArgument}`,
-    `If its disk is empty: ${suggestJoinCommand(url)}${machineArgument}`,
+    `Start it as before: ${startCommand}`,
+    `Then, on each remaining node's host: ${suggest('node rejoin', [{ 'data-dir': 'DIR', server: url, machine }])}`,
+    `If its disk is empty: ${suggestJoinCommand(url, 'DIR', machine)}`,
     'With --auto-join, start this node and the empty ones with their usual flags instead.',
     // `raft node run` would run the machine without the rest of the program, such as its `whileLeader` tasks.
-    ...(machineArgument === ''
+    ...(machine === undefined
       ? []
       : ['If your program calls startNode, start it yourself, and omit `--machine` from rejoin.']),
   ];

@@ -37,13 +37,16 @@ date, which writes are certain to be preserved, and how the logs differ. Changes
     const nodesOrDirs = argv.map(String);
     const loadedPlan = await loadRecoveryPlan(nodesOrDirs, flags.dir, flags.machine);
     const { plan, cluster } = loadedPlan;
+    // Directories outside the local cluster are recovered without it.
+    if (cluster === undefined && plan.survivors.every(({ name, directory }) => name === directory))
+      this.overrideClusterFlags({});
     const nextCommands = suggestRecoveryCommands(loadedPlan, nodesOrDirs);
     const mayRecoverCopy = cluster === undefined && nextCommands.length > 0 && plan.repairable.length === 0;
     this.printResult(toRecoveryPlanJson(plan), () =>
       [
-        renderRecoveryPlan(plan, flags.machine),
+        this.renderSuggestions(renderRecoveryPlan(plan, flags.machine)),
         ...(nextCommands.length > 0
-          ? ['', 'Next:', ...nextCommands.map((line) => `  ${this.rewriteSuggestedCommands(line)}`)]
+          ? ['', 'Next:', ...nextCommands.map((line) => `  ${this.renderSuggestions(line)}`)]
           : []),
         ...(mayRecoverCopy
           ? [`If ${plan.survivors[0].name} is a copy, recover the original instead, on its host.`]

@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
-import { getTypedCommandName } from '../../cli/aliases.ts';
 import { parseClusterTarget } from '../../cli/backup/arguments.ts';
 import { formatKeyDifference } from '../../cli/backup/backup-lines.ts';
 import {
@@ -14,7 +13,7 @@ import {
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { directoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
-import { createMachineFlag, formatMachineArgument } from '../../cli/flags/machine-flag.ts';
+import { createMachineFlag, getMachineFlagValue } from '../../cli/flags/machine-flag.ts';
 import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/suggest-start.ts';
 import { parsePeers } from '../../client/addresses.ts';
 import type { RaftClient } from '../../client/client-types.ts';
@@ -22,7 +21,7 @@ import { createLightClient } from '../../client/http-client.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { MachineNeededError } from '../../operate/backup/files.ts';
 import {
   buildRestoreTransaction,
@@ -157,15 +156,15 @@ the backup is from another cluster, a warning shows how many keys will be delete
     }));
     for (const node of nodes) await restoreNode({ snapshot, clusterId, members, node });
     const certificateCommands = suggestCertificateCommands(nodes);
-    const machineArgument = formatMachineArgument(machine, getSnapshotMachineName(snapshot));
+    const machineArgument = getMachineFlagValue(machine, getSnapshotMachineName(snapshot));
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>
-      this.rewriteSuggestedCommands(
+      this.renderSuggestions(
         [
           `Restored ${pluralize(nodes.length, 'node')} to the state after ${formatSnapshotPosition(snapshot)}.${certificateCommands.length === 0 ? '' : ' Create certificates:'}`,
           ...certificateCommands.map((command) => `  ${command}`),
           'Start each node on its host:',
-          ...nodes.map((node) => `  ${suggestStartCommand(node)}${machineArgument}`),
-          ...(machineArgument === '' ? [] : ['Or in your program: startNode({ machine, dataDir, listen })']),
+          ...nodes.map((node) => `  ${suggestStartCommand(node, machineArgument)}`),
+          ...(machineArgument === undefined ? [] : ['Or in your program: startNode({ machine, dataDir, listen })']),
           INDEX_JUMP_NOTICE,
         ].join('\n'),
       ),
@@ -174,11 +173,10 @@ the backup is from another cluster, a warning shows how many keys will be delete
 }
 
 function createNoTargetError(file: string): Error {
-  const command = `raft ${getTypedCommandName(SnapshotRestore.id)} ${quoteShellArg(file)}`;
   return createUsageError('Choose where to restore to.', [
-    `raft cluster up --restore ${quoteShellArg(file)}   # a new local cluster`,
-    `${command} --peers ID=URL,… --output DIR   # a new cluster on other hosts`,
-    `${command} --prefix PREFIX --to CLUSTER   # keys in a running cluster`,
+    suggest('cluster up', [{ restore: file }], 'a new local cluster'),
+    suggest('snapshot restore', [file, { peers: 'ID=URL,…', output: 'DIR' }], 'a new cluster on other hosts'),
+    suggest('snapshot restore', [file, { prefix: 'PREFIX', to: 'CLUSTER' }], 'keys in a running cluster'),
   ]);
 }
 

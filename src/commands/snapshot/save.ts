@@ -12,6 +12,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { formatBytes } from '../../lib/text/format.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { checkSnapshot, createStreamReader } from '../../logfmt/snapshot.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 
@@ -33,7 +34,7 @@ encoded. The file is verified before the command reports success.`;
     const { args, flags } = await this.parse(SnapshotSave);
     const isStdout = args.file === STDIO_PATH;
     if (isStdout) {
-      requireRedirectedOutput('A snapshot', 'raft snapshot save FILE');
+      requireRedirectedOutput('A snapshot', suggest('snapshot save', ['FILE']));
       if (this.jsonEnabled())
         throw createUsageError('--json and - both need standard output.', ['Save to a FILE, or leave out --json.']);
     }

@@ -2,7 +2,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { parseDirectory } from '../../cli/flags/parse-values.ts';
 import { DEFAULT_TLS_DIR } from '../../cli/node/certificates.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { CertificateAuthority } from '../../net/tls/authority.ts';
 
 export class TlsInit extends BaseCommand {
@@ -21,13 +21,15 @@ not copy the directory to the nodes.`;
   async run(): Promise<void> {
     const { directory = DEFAULT_TLS_DIR } = (await this.parse(TlsInit)).args;
     await CertificateAuthority.create(directory);
-    const caFlag = directory === DEFAULT_TLS_DIR ? '' : ` --ca ${quoteShellArg(directory)}`;
+    const ca = directory === DEFAULT_TLS_DIR ? undefined : directory;
     this.printResult({ directory }, () =>
-      [
-        `The certificate authority is in ${directory}. Keep ca.key secret. Next:`,
-        `  raft tls issue --node 1${caFlag}             # for each node`,
-        `  raft tls issue NAME --role admin${caFlag}    # for each person or program`,
-      ].join('\n'),
+      this.renderSuggestions(
+        [
+          `The certificate authority is in ${directory}. Keep ca.key secret. Next:`,
+          `  ${suggest('tls issue', [{ node: 1, ca }], 'for each node')}`,
+          `  ${suggest('tls issue', ['NAME', { role: 'admin', ca }], 'for each person or program')}`,
+        ].join('\n'),
+      ),
     );
   }
 }

@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { createFileRereader } from '../log/foreign/bounded-memory.ts';
 import { runFileParser } from '../log/foreign/server-files.ts';
 import type { SavedReplay } from '../model/foreign-replay.ts';
@@ -51,9 +51,6 @@ export class DatabaseFile {
 
 export function createUnreadableFileError(name: string): RaftError {
   return new RaftError('damaged', `${name} is damaged, or it keeps changing.`, {
-    suggestions: [
-      `raft log verify ${quoteShellArg(name)}`,
-      'If etcd is running, use a copy, or etcdctl snapshot save.',
-    ],
+    suggestions: [suggest('log verify', [name]), 'If etcd is running, use a copy, or etcdctl snapshot save.'],
   });
 }

@@ -2,9 +2,10 @@
 // none presents as certain what another rejects. Nothing is read before it is asked for.
 
 import { assert } from '../../lib/assert.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { beginsWithEmptyState, readForeignBatches } from '../log/foreign/read.ts';
 import { createLogFiles } from '../log/foreign/server-files.ts';
-import { formatLogArguments, isRevisionLog, resolveBesideLog } from '../log/locate.ts';
+import { isRevisionLog, listLogArguments, resolveBesideLog } from '../log/locate.ts';
 import type { DoubtBasis } from '../model/history.ts';
 import type { LogLocation } from '../model/log-format.ts';
 import { DatabaseFile } from './database-file.ts';
@@ -152,7 +153,7 @@ export class EtcdMember {
   async #listDatabaseDoubts(basis: DoubtBasis): Promise<readonly string[]> {
     const { trust, report } = await this.judgeDatabase();
     const { path } = this.location;
-    const advice = `See raft log verify ${formatLogArguments(this.location)}.`;
+    const advice = `See ${suggest('log verify', listLogArguments(this.location))}.`;
     if (trust === 'other-history')
       return [
         `The log and the database in ${path} are from different clusters, or from before and after a restore, so this may mix their keys. ${advice}`,

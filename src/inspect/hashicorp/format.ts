@@ -1,3 +1,4 @@
+import { suggest } from '../../lib/text/suggestion.ts';
 import { isBoltFile } from '../../logfmt/containers/bbolt-pages.ts';
 import { measureMsgpack } from '../../logfmt/containers/msgpack.ts';
 import {
@@ -109,14 +110,13 @@ function createFileReaders(raftDirectory: string) {
   } satisfies Partial<ForeignFormat>;
 }
 
-function suggestKeyLookup(program: string | undefined, quotedLog: string): readonly string[] {
-  const listKeys = `raft log state ${quotedLog}`;
-  if (program === 'Nomad') return [`${listKeys}   # lists the variables and jobs`];
+function suggestKeyLookup(program: string | undefined, log: string): readonly string[] {
+  if (program === 'Nomad') return [suggest('log state', [log], 'lists the variables and jobs')];
   if (program !== 'Vault') return [];
   return [
     'Vault stores the secret MOUNT/NAME as logical/UUID/NAME. Version 2 of the KV engine also encrypts NAME.',
     'vault secrets list -detailed   # shows the UUID of each mount',
-    `${listKeys} --prefix logical/`,
+    suggest('log state', [log, { prefix: 'logical/' }]),
   ];
 }
 

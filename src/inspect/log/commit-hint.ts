@@ -1,6 +1,7 @@
 import { basename, dirname, join, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { Problem } from '../../logfmt/damage.ts';
 import { decodeCommitHint } from '../../logfmt/records.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
@@ -42,7 +43,7 @@ export async function throwIfLogLost(path: string): Promise<void> {
       suggestions: [
         `If ${LOG_DIRECTORY_NAME}/00000000000000000001.log and later files were moved, put them back.`,
         'Otherwise, if the other nodes have a leader, restart this node to copy their data. If not:',
-        'raft recover plan   # shows what the other logs can restore',
+        suggest('recover plan', [], 'shows what the other logs can restore'),
       ],
     },
   );

@@ -2,7 +2,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { isNotFoundError } from '../../lib/fs-errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import type { SuggestedArgs } from '../../lib/text/suggestion.ts';
 import type { History } from '../model/history.ts';
 import type { LogLocation, SegmentFile, SegmentItem } from '../model/log-format.ts';
 import { createUnreadableLogError } from './read-error.ts';
@@ -15,10 +15,9 @@ export function resolveBesideLog({ segments, defaultDirectory }: LogLocation, pa
   return join(defaultDirectory ?? dirname(segments[0].path), path);
 }
 
-/** Formats the shell arguments that name this log in a suggested command. */
-export function formatLogArguments({ path, segments, defaultDirectory }: LogLocation): string {
-  const flag = defaultDirectory === undefined ? '' : ` --wal-dir ${quoteShellArg(dirname(segments[0].path))}`;
-  return `${quoteShellArg(path)}${flag}`;
+/** Lists the arguments that name this log in a suggested command. */
+export function listLogArguments({ path, segments, defaultDirectory }: LogLocation): SuggestedArgs {
+  return [path, { 'wal-dir': defaultDirectory !== undefined && dirname(segments[0].path) }];
 }
 
 /** Returns undefined unless the system keeps past revisions outside its log. */

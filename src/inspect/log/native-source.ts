@@ -1,6 +1,6 @@
 import { basename, resolve } from 'node:path';
 import { requirePresent } from '../../lib/assert.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { OLD_DATA_PREFIX } from '../../raft/storage/layout.ts';
 import type { EntryWrites, KeyWrite, LogEntry, WritesExtractor } from '../model/foreign-entry.ts';
 import { readCommitHint } from './commit-hint.ts';
@@ -70,7 +70,7 @@ export class NativeSource implements LogSource {
       // Repair cannot recover anything from a file that is not a log.
       isRepairable ||= report.problems.some(({ fatal, problem }) => fatal && problem !== 'not-a-log');
     }
-    const repairCommand = `raft log repair ${quoteShellArg(getRepairPath(location))}   # shows what can be done`;
+    const repairCommand = suggest('log repair', [getRepairPath(location)], 'shows what can be done');
     const healingNote = 'If the other nodes have a leader, restart this node to copy their data. If not:';
     // No node starts from data that a rejoin has set aside.
     const isInUse = directory !== undefined && !basename(resolve(directory)).startsWith(OLD_DATA_PREFIX);

@@ -1,13 +1,16 @@
 // Plans the recovery of one of raft's own clusters.
 
 import { compareBigInts } from '../../lib/math.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { type Candidate, type PlanRecovery, rankUsable } from '../model/recovery.ts';
 
 export const planNativeRecovery: PlanRecovery = async (candidates, directoriesWithoutLog) => {
   const [best] = rankUsable(candidates);
   // `raft recover plan` also compares the nodes' votes and snapshots, and reports what is lost.
-  const command = `raft recover plan ${candidates.map(({ name }) => quoteShellArg(name)).join(' ')}`;
+  const command = suggest(
+    'recover plan',
+    candidates.map(({ name }) => name),
+  );
   return {
     best: best && { log: best.name, command, notes: [] },
     damagedServers: directoriesWithoutLog,

@@ -2,6 +2,7 @@
 // `Item` is an entry as it was read, with its file.
 
 import { RaftError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { LogEntry } from './foreign-entry.ts';
 import type { ForeignEffect, SavedStateSource } from './foreign-replay.ts';
 import type { KeyState, KeyStateItem } from './key-state.ts';
@@ -98,7 +99,7 @@ export interface KeySource {
   findKeys(isWanted: (key: string) => boolean): Promise<ReadonlyMap<string, () => Promise<KeyStateItem>>>;
 }
 
-export const ASK_FOR_ONE_KEY = 'The value of a single key may still be known: raft log state … --value KEY';
+export const ASK_FOR_ONE_KEY = `The value of a single key may still be known: ${suggest('log state', ['…', { value: 'KEY' }])}`;
 
 /** The files do not show the whole state at some moment. A single key may still be known. */
 export class UnknownStateError extends RaftError {}

@@ -290,7 +290,7 @@ export interface ForeignFormat {
   /** Defined if the names of servers take another pass over the log. A failed read only costs names. */
   loadServerNames?(search: ServerNameSearch): Promise<void>;
   /** Explains how to find a key, if the program's keys are not what its users type. */
-  suggestKeyLookup?(program: string | undefined, quotedLog: string): readonly string[];
+  suggestKeyLookup?(program: string | undefined, log: string): readonly string[];
   createReplay(options: ForeignReplayOptions): ForeignReplay;
   /** The database that accompanies the log. `path` is relative to the log directory. */
   readonly database: { readonly path: string; readonly format: StateFormat };

@@ -1,6 +1,7 @@
 // What a system's `planRecovery()` gets and returns. It chooses the data from which to recover a cluster that has lost
 // a majority: a server's log, or a "saved state" (a snapshot or database next to a log).
 
+import type { SuggestedArgs } from '../../lib/text/suggestion.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { Peer } from './metadata.ts';
 
@@ -14,7 +15,7 @@ export type PlanRecovery = (
 export interface Candidate extends RecoveryDiagnosis {
   readonly name: string;
   /** The quoted arguments that name it in a suggested command. */
-  readonly logArguments: string;
+  readonly logArguments: SuggestedArgs;
   readonly memberId: string | undefined;
   /** The last entry in its log or saved state. */
   readonly lastPosition: Position | undefined;

@@ -4,7 +4,7 @@ import { realpath, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { hasEtcdRecords } from '../etcd/format/detect-records.ts';
 import type { SourceFile } from '../etcd/salvage/evidence.ts';
 import type { Remains } from '../etcd/salvage/read-remains.ts';
@@ -39,10 +39,10 @@ export async function findRemains(path: string, name: string, walDirectory?: str
   if (log !== undefined || databases.length > 0) return { databases, log };
   if (found === undefined)
     throw new RaftError('no-such-file', `${name} has neither etcd's member/snap/db nor its member/wal.`, {
-      suggestions: ['If only a backup is left, check and restore that: raft log verify FILE'],
+      suggestions: [`If only a backup is left, check and restore that: ${suggest('log verify', ['FILE'])}`],
     });
   throw new RaftError('unsupported', `${name} is not etcd data. Only etcd data can be salvaged.`, {
-    suggestions: [`raft log verify ${quoteShellArg(name)}   # shows what to do about damage`],
+    suggestions: [suggest('log verify', [name], 'shows what to do about damage')],
   });
 }
 
@@ -61,6 +61,6 @@ async function requireDatabase(path: string, name: string): Promise<SourceFile> 
   const isEtcd = (await detectStateFormat(path))?.system === 'etcd' || (await runFileParser(path, hasEtcdRecords));
   if (isEtcd) return await toSourceFile(path, name);
   throw new RaftError('damaged', `${name} is not an etcd database or backup, or it has no keys left.`, {
-    suggestions: [`raft log verify ${quoteShellArg(name)}   # shows what it is`],
+    suggestions: [suggest('log verify', [name], 'shows what it is')],
   });
 }

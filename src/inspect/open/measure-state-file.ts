@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { measureFile } from '../log/foreign/disk-usage.ts';
 import type { DiskUsageReport } from '../log/log-source.ts';
 import type { OnProgress } from '../log/progress.ts';
@@ -16,5 +16,5 @@ export async function measureStateFile(
   if (format === undefined) return undefined;
   const usage = await measureFile(path, format, onProgress, options);
   if (usage !== undefined) return usage;
-  throw new RaftError('damaged', `${path} is damaged.`, { suggestions: [`raft log verify ${quoteShellArg(path)}`] });
+  throw new RaftError('damaged', `${path} is damaged.`, { suggestions: [suggest('log verify', [path])] });
 }

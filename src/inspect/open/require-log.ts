@@ -1,6 +1,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import { toSlashPath } from '../../lib/sys/platform/files.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { createLogSource } from '../log/create-source.ts';
 import type { LogLocation } from '../log/locate.ts';
 import { verifyLoneSnapshot } from '../log/snapshot-file.ts';
@@ -25,8 +26,8 @@ export async function throwIfNotALog(location: LogLocation): Promise<void> {
 export function suggestReadingKeys(path: string): readonly string[] {
   return [
     'To read its keys, restore it to a scratch directory. This starts no node:',
-    `raft snapshot restore ${quoteShellArg(path)} --peers 1=http://127.0.0.1:7600 --output scratch`,
-    'raft log state scratch/node-1',
+    suggest('snapshot restore', [path, { peers: '1=http://127.0.0.1:7600', output: 'scratch' }]),
+    suggest('log state', ['scratch/node-1']),
     'Add --at to the restore for an earlier state of a backup, and --machine to each command for your own machine.',
   ];
 }
@@ -40,6 +41,6 @@ async function throwIfStateFile(path: string): Promise<void> {
   const stateFile = keyState && (await checkStateFile(path, quotedPath));
   if (stateFile === undefined) return;
   throw new RaftError('damaged', `${path} is a database or a backup of ${stateFile.system}, not a log.`, {
-    suggestions: [`raft log state ${quotedPath}   # shows its keys`],
+    suggestions: [suggest('log state', [toSlashPath(path)], 'shows its keys')],
   });
 }

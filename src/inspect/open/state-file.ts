@@ -7,7 +7,7 @@ import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { ETCD_SNAPSHOT_BYTES_MAX, SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import {
   type BucketRoot,
   type BucketVisitor,
@@ -156,7 +156,7 @@ export async function throwIfUnrecognizable(path: string, name: string): Promise
   if (!isDatabase || (await readBucketNames(path)).length > 0) return;
   if (await runFileParser(path, isTreeIntact)) return;
   throw new RaftError('damaged', `${name} is damaged: its buckets cannot be read.`, {
-    suggestions: [`raft log verify ${quoteShellArg(name)}`],
+    suggestions: [suggest('log verify', [name])],
   });
 }
 
@@ -187,7 +187,7 @@ export async function readStateFileKeys(
     };
   }
   throw new RaftError('damaged', `${name} is damaged, or it keeps changing.`, {
-    suggestions: [`raft log verify ${quoteShellArg(name)}`],
+    suggestions: [suggest('log verify', [name])],
   });
 }
 

@@ -11,6 +11,7 @@ import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
 import { copyToTempFile } from '../../lib/sys/temp-copy.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { readBytes } from '../log/log-file.ts';
 import { createUnreadableLogError } from '../log/read-error.ts';
 
@@ -45,12 +46,16 @@ const ZIP_PATTERN = /^PK\x03\x04/;
 const HASHICORP_TAR_PATTERN = /^(\.\/)?(meta\.json|state\.bin|SHA256SUMS(\.sealed)?)\0/;
 
 const UNREAD_FORMATS: readonly (readonly [pattern: RegExp, description: string, command: string])[] = [
-  [/^\x28\xb5\x2f\xfd/, 'compressed with zstd', 'zstd -dc FILE | raft log verify -'],
-  [/^\xfd7zXZ\0/, 'compressed with xz', 'xz -dc FILE | raft log verify -'],
-  [/^BZh\d1AY&SY/, 'compressed with bzip2', 'bzip2 -dc FILE | raft log verify -'],
-  [/^\x04\x22\x4d\x18/, 'compressed with lz4', 'lz4 -dc FILE | raft log verify -'],
+  [/^\x28\xb5\x2f\xfd/, 'compressed with zstd', `zstd -dc FILE | ${suggest('log verify', ['-'])}`],
+  [/^\xfd7zXZ\0/, 'compressed with xz', `xz -dc FILE | ${suggest('log verify', ['-'])}`],
+  [/^BZh\d1AY&SY/, 'compressed with bzip2', `bzip2 -dc FILE | ${suggest('log verify', ['-'])}`],
+  [/^\x04\x22\x4d\x18/, 'compressed with lz4', `lz4 -dc FILE | ${suggest('log verify', ['-'])}`],
   [/^(age-encryption\.org\/|Salted__|-----BEGIN (PGP MESSAGE|AGE))/, 'encrypted', 'Decrypt it first.'],
-  [HASHICORP_TAR_PATTERN, 'a decompressed backup of Consul, Nomad or Vault', 'gzip -c FILE | raft log verify -'],
+  [
+    HASHICORP_TAR_PATTERN,
+    'a decompressed backup of Consul, Nomad or Vault',
+    `gzip -c FILE | ${suggest('log verify', ['-'])}`,
+  ],
   [/^.{257}ustar[\0 ]{1,2}[\0\d]/s, 'a tar archive', 'Unpack it first. This lists its files: tar -tf FILE'],
 ];
 

@@ -4,8 +4,8 @@ import { CONTROL_CHARACTERS } from './terminal-escape.ts';
 
 /** Quotes `text`, if needed, as one argument of a shell command that the user can paste. */
 export function quoteShellArg(text: string): string {
-  // zsh replaces `=word` with the path of that program.
-  if (/^(?!=)[\w./:@%+=,…-]+$/.test(text)) return text;
+  // zsh replaces `=word` with the path of that program. A final period would look like the end of a sentence.
+  if (/^(?!=)[\w./:@%+=,…-]+(?<!\w\.)$/.test(text)) return text;
   return `'${text.replaceAll("'", "'\\''").replaceAll(CONTROL_CHARACTERS, (each) => `'${quoteAsOctal(each)}'`)}'`;
 }
 
@@ -23,11 +23,6 @@ export function requireVariable(name: string, meaning: string): string {
 /** Returns `value` quoted for a shell or, if it is missing or empty, a variable that the user must set. */
 export function quoteOrRequire(value: string | undefined, name: string, meaning: string): string {
   return value ? quoteShellArg(value) : requireVariable(name, meaning);
-}
-
-/** Returns ` --tls FILE` for a suggested command, or an empty string if there is no certificate. */
-export function formatTlsFlag(files: readonly string[] | undefined): string {
-  return files === undefined ? '' : ` --tls ${quoteShellArg(files.join(','))}`;
 }
 
 /** Formats a value on one line: a JSON object or array as it is, any other text in quotes. */

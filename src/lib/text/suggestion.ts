@@ -39,11 +39,16 @@ const SCOPES: ReadonlyMap<string, Scope> = new Map(
   Object.entries(COMMANDS).flatMap(([scope, names]) => names.map((name) => [name, scope as Scope])),
 );
 
+/** The first words of commands and their aliases. */
+const TOPICS = new Set(['--help', 'member', ...Array.from(SCOPES.keys(), (name) => name.split(' ')[0])]);
+
 /** Other programs whose commands can follow an intro. None of these names begins a clause of a sentence. */
-const OTHER_PROGRAMS = new Set('curl etcdctl etcdutl iconv kubeadm ls npx systemctl tail tar unzip'.split(' '));
+const OTHER_PROGRAMS = new Set('curl etcdctl etcdutl iconv kubeadm ls mv npx oc systemctl tail tar unzip'.split(' '));
 
 const REASON_MARK = '   # ';
 const SHELL_WORD = /(?:\\.|'[^']*'|"[^"]*"|[^ ])+/g;
+/** An unquoted word with punctuation shows that a sentence only mentions a command. */
+const PROSE_WORD = /^[^'"]*(\w\.|[);]\.?)$/;
 const SHELL_OPERATORS = new Set(['&&', '||', '|', '<', '>']);
 
 type Value = string | number | bigint;
@@ -69,13 +74,15 @@ export interface Suggestion {
 
 /** Writes a suggestion. Pass values unquoted, and leave out the flags that select the user's cluster. */
 export function suggest(command: CommandName, args: SuggestedArgs = [], reason?: string): string {
-  const [operands, flags] = [
-    args.filter((arg) => typeof arg !== 'object'),
-    args.filter((arg) => typeof arg === 'object'),
-  ];
+  return addReason(['raft', command, ...quoteArguments(args)].join(' '), reason);
+}
+
+export function quoteArguments(args: SuggestedArgs): readonly string[] {
+  const operands = args.filter((arg) => typeof arg !== 'object');
+  const flags = args.filter((arg) => typeof arg === 'object');
   const ordered = operands.some(looksLikeFlag) ? [...flags, '--', ...operands] : args;
   const words = ordered.flatMap((arg) => (typeof arg === 'object' ? listFlagWords(arg) : String(arg)));
-  return addReason(['raft', command, ...words.map(quoteShellArg)].join(' '), reason);
+  return words.map(quoteShellArg);
 }
 
 export function addReason(commandLine: string, reason: string | undefined): string {
@@ -89,8 +96,10 @@ export function parseSuggestion(line: string): Suggestion | undefined {
   const start = starts.find((index) => beginsWithCommand(line.slice(index)));
   const text = line.slice(start);
   const mark = [...text.matchAll(SHELL_WORD)].find((word) => text.endsWith(REASON_MARK, word.index + 2));
-  const parts = groupCalls(text.slice(0, mark?.index).match(SHELL_WORD) ?? []);
-  if (start === undefined && mark === undefined && parts.every((part) => typeof part === 'string')) return undefined;
+  const words = text.slice(0, mark?.index).match(SHELL_WORD) ?? [];
+  const parts = groupCalls(words);
+  const hasCommand = start !== undefined || parts.some((part) => typeof part !== 'string');
+  if (mark === undefined && (!hasCommand || words.some((word) => PROSE_WORD.test(word)))) return undefined;
   return { intro: start ? line.slice(0, start - 1) : undefined, parts, reason: mark && text.slice(mark.index + 2) };
 }
 
@@ -133,10 +142,10 @@ function readCall([program, ...words]: readonly string[]): RaftCall | undefined 
   if (program !== 'raft') return undefined;
   for (const length of [2, 1]) {
     const command = words.slice(0, length).join(' ');
-    const scope = command.endsWith('--help') ? 'none' : SCOPES.get(command);
+    const scope = SCOPES.get(command);
     if (scope !== undefined) return { command, scope, args: words.slice(length) };
   }
-  return undefined;
+  return TOPICS.has(words[0]) ? { command: words[0] ?? '', scope: 'none', args: words.slice(1) } : undefined;
 }
 
 function listTopic<Topic extends string, const Name extends string>(topic: Topic, names: readonly Name[]) {

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Denial } from '../../lib/denial.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { closeAtExpiry } from '../tls/close-at-expiry.ts';
 import type { Identity } from '../tls/credentials.ts';
 import { type Caller, includesRole, parseCertificateSubject, type Role } from '../tls/roles.ts';
@@ -120,7 +121,7 @@ export interface CallerProblem {
 }
 
 function suggestIssueCommand(role: Role): string {
-  return role === 'peer' ? 'raft tls issue --node ID' : `raft tls issue NAME --role ${role}`;
+  return role === 'peer' ? suggest('tls issue', [{ node: 'ID' }]) : suggest('tls issue', ['NAME', { role }]);
 }
 
 /** Explains why a token was rejected. If `tokenClaims` is set, the signature was valid but the token has expired. */
@@ -148,7 +149,7 @@ function diagnoseCertificate(socket: Socket, requiredRole: Role): CallerProblem 
   if (endsMs < nowMs)
     return {
       ...describeExpiry(label, endsMs),
-      suggestion: 'raft tls renew   # if that clock is right; then copy the new file over the old one',
+      suggestion: suggest('tls renew', [], 'if that clock is right; then copy the new file over the old one'),
     };
   if (startsMs > nowMs)
     return {

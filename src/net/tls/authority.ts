@@ -7,6 +7,7 @@ import { createWriteError, isNotFoundError } from '../../lib/fs-errors.ts';
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { makeDirectories, PUBLIC_DIRECTORY_MODE } from '../../lib/sys/owner.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import type { CertificateContent, Issuer } from './certificate.ts';
 import { findPemPrivateKey, isRootCertificate, listCertificateHosts, parsePemCertificates, toPemFile } from './pem.ts';
@@ -55,7 +56,7 @@ export class CertificateAuthority {
     });
     if (existsSync(join(directory, KEY_FILE)))
       throw new RaftError('cannot-create', `${directory} already has a certificate authority.`, {
-        suggestions: ['To replace it: raft tls renew --new-ca'],
+        suggestions: [`To replace it: ${suggest('tls renew', [{ 'new-ca': true }])}`],
       });
     const content = buildAuthorityContent();
     return CertificateAuthority.#save(directory, await selfSignCertificate(content), content.key);
@@ -82,7 +83,7 @@ export class CertificateAuthority {
       throw new RaftError(
         isNotFoundError(cause) ? 'no-such-file' : 'configuration',
         `${directory} has no ${isNotFoundError(cause) ? '' : 'readable '}certificate authority.`,
-        { suggestions: [`raft tls init ${quoteShellArg(directory)}   # creates one`], cause },
+        { suggestions: [suggest('tls init', [directory], 'creates one')], cause },
       );
     }
   }

@@ -10,7 +10,7 @@ import {
   type SecureContextOptions,
 } from 'node:tls';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { findPemPrivateKey, isRootCertificate, parsePemCertificates, readPem } from './pem.ts';
 import { findPemMistake } from './pem-mistake.ts';
@@ -183,7 +183,7 @@ function readIdentity(files: readonly string[]): Identity {
   const fileToShow = pems.find((pem) => pem.text.includes('BEGIN CERTIFICATE')) ?? pems[0];
   const createInvalidError = (problem: string): RaftError =>
     new RaftError('configuration', `${fileNames} ${problem}.`, {
-      suggestions: [`raft tls show ${quoteShellArg(fileToShow?.path ?? '')}`],
+      suggestions: [suggest('tls show', [fileToShow?.path ?? ''])],
     });
   try {
     const certificates = parsePemCertificates(text);

@@ -3,9 +3,10 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { PemFile } from './pem.ts';
 
-const ISSUE_SUGGESTION = 'raft tls issue --help   # creates a certificate';
+const ISSUE_SUGGESTION = suggest('tls issue', [{ help: true }], 'creates a certificate');
 
 /** Matches a passphrase-protected private key, in PKCS#8 or the legacy PEM format. */
 const ENCRYPTED_KEY_PATTERN = /BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: 4,ENCRYPTED/;

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createReadError } from '../../lib/fs-errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 
 /** A file that is expected to contain PEM certificates and keys. */
@@ -16,7 +17,7 @@ export function readPem(file: string): PemFile {
   try {
     return toPemFile(file, readFileSync(file));
   } catch (cause) {
-    throw createReadError(file, cause, ['raft tls issue --help   # creates a certificate']);
+    throw createReadError(file, cause, [suggest('tls issue', [{ help: true }], 'creates a certificate')]);
   }
 }
 

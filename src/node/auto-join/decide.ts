@@ -2,7 +2,7 @@
 
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { stripScheme } from '../../lib/node-url.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { deriveClusterId } from '../cluster-id.ts';
 import { findMember, type Wait } from '../join/decide-step.ts';
@@ -148,7 +148,7 @@ function agreesWithPeers({ members }: NodeStatus, peers: readonly PeerAddress[])
 }
 
 function describeOtherCluster({ id, dataDir, clusterId }: Volume, leader: NodeStatus): string {
-  const rejoin = `raft node rejoin --data-dir ${quoteShellArg(dataDir)} --server ${leader.leaderUrl}`;
+  const rejoin = suggest('node rejoin', [{ 'data-dir': dataDir, server: leader.leaderUrl ?? 'URL' }]);
   return (
     `its volume belongs to cluster ${clusterId}, which has no leader, while node ${leader.id} leads another cluster ` +
     `(if that one has your data, stop node ${id}, and delete its volume or run: ${rejoin})`

@@ -5,6 +5,7 @@ import type { ProgressRunner } from '../../client/admin/change-members.ts';
 import type { ClusterEndpoints } from '../../client/admin/cluster-view.ts';
 import { type RaftError, toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { TlsOptions } from '../../net/http/tls-acceptor.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
 import { LOG_DIRECTORY, NODE_FILE } from '../../raft/storage/layout.ts';
@@ -167,7 +168,7 @@ async function resetVolume(
   });
   logger.info(`joining as a new member${state === 'empty' ? '' : `; the old data is in ${oldDataDir}`}`);
   if (rejoin.join.part === 'learner')
-    logger.warn(`Node ${id} was a learner, and stays one. To let it vote: raft config promote ${id}`);
+    logger.warn(`Node ${id} was a learner, and stays one. To let it vote: ${suggest('config promote', [id])}`);
   return { ...rejoin, clusterId, ...(state === 'damaged' && { healed: { atMs: Date.now(), oldDataDir } }) };
 }
 

@@ -6,7 +6,7 @@ import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import type { Server } from '../../raft/server.ts';
 import {
@@ -164,7 +164,7 @@ export class ClusterJoin {
 
   #leaveToOperator(obstacle: Obstacle, { configuration }: MembershipView): Wait | Obstacle {
     const { server, dataDir, servers, wanted, logger } = this.#context;
-    const rejoin = `raft node rejoin --data-dir ${quoteShellArg(dataDir)} --server ${servers.join(',')}`;
+    const rejoin = suggest('node rejoin', [{ 'data-dir': dataDir, server: servers.join(',') }]);
     switch (obstacle.type) {
       case 'removed': {
         // A former member stops by itself after a while. Until then, `raft config add` can bring it back.
@@ -212,7 +212,7 @@ function createRemovalError(index: number, isCertain: boolean): RaftError {
   return new RaftError(
     'outcome-unknown',
     `The outcome of the join is unknown, and this node is not in the configuration at index ${index}. It may have been removed.`,
-    { suggestions: ['raft config get   # lists the members', 'Restart the node to join again.'] },
+    { suggestions: [suggest('config get', [], 'lists the members'), 'Restart the node to join again.'] },
   );
 }
 

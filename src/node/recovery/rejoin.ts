@@ -17,7 +17,7 @@ import {
   PEER_TIMEOUT_MS,
 } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { IDENTITY_FORMAT_VERSION } from '../../logfmt/identity.ts';
 import { HttpAgents } from '../../net/http/agents.ts';
 import { parseErrorBody } from '../../net/http/error-body.ts';
@@ -98,7 +98,11 @@ export async function requireNoForeignMember(
   if (!areServersRemembered || (member.url !== null && isOwnUrl(startup, member.url))) return;
   throw new RaftError('configuration', `${problem}. ${doubt}`, {
     suggestions: [
-      `raft node rejoin --data-dir ${quoteShellArg(dataDir)} --server URL   # replaces node ${member.id} in the cluster at URL`,
+      suggest(
+        'node rejoin',
+        [{ 'data-dir': dataDir, server: 'URL' }],
+        `replaces node ${member.id} in the cluster at URL`,
+      ),
     ],
   });
 }
@@ -201,7 +205,7 @@ async function requireQuorumWithout(targetCluster: ClusterEndpoints, id: string)
   }
   if (leader.configuration.phase !== 'stable')
     throw new RaftError('change-in-progress', 'A membership change is in progress. Nothing was changed.', {
-      suggestions: ['raft config get   # shows the progress'],
+      suggestions: [suggest('config get', [], 'shows the progress')],
     });
   const { reachableVoters, totalVoters, hasQuorum } = checkQuorumWithout(leader, id);
   // A sole voter never passes this check, which is right: it has no peer to copy the data from.
@@ -211,8 +215,8 @@ async function requireQuorumWithout(targetCluster: ClusterEndpoints, id: string)
     `Without this node, the leader can reach ${reachableVoters} of ${pluralize(totalVoters, 'voter')}, and needs ${getQuorumSize(totalVoters)}. Nothing was changed.`,
     {
       suggestions: [
-        'raft status   # shows which nodes to start first',
-        'raft recover plan   # if most nodes have lost their data',
+        suggest('status', [], 'shows which nodes to start first'),
+        suggest('recover plan', [], 'if most nodes have lost their data'),
       ],
     },
   );
@@ -268,6 +272,6 @@ async function requireLeaderWouldAdmit(
   throw new RaftError(
     hasLeaderResponded ? 'unsupported' : 'unreachable',
     `The leader ${hasLeaderResponded ? 'would refuse this node' : 'did not confirm that it would accept this node'} if it joined again. Nothing was changed. ${reason ?? ''}`.trim(),
-    { suggestions: ['raft status   # shows the other nodes'] },
+    { suggestions: [suggest('status', [], 'shows the other nodes')] },
   );
 }

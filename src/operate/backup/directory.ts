@@ -5,7 +5,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 
 /** A file with the state after entry `index`. */
 export interface BackupSnapshotFile {
@@ -132,12 +132,12 @@ export async function listBackup(dir: string): Promise<BackupListing> {
 async function requireBackup(dir: string): Promise<BackupListing> {
   if ((await stat(dir).catch(() => undefined))?.isFile())
     throw new RaftError('no-such-file', `${dir} is a file, not a directory written by raft backup.`, {
-      suggestions: [`raft log verify ${quoteShellArg(dir)}   # checks a snapshot, or another system's backup`],
+      suggestions: [suggest('log verify', [dir], "checks a snapshot, or another system's backup")],
     });
   const backup = await listBackup(dir);
   if (backup.snapshots.length > 0) return backup;
   throw new RaftError('no-such-file', `${dir} contains no backup snapshot, so nothing can be restored from it.`, {
-    suggestions: ['raft backup --help'],
+    suggestions: [suggest('backup', [{ help: true }])],
   });
 }
 

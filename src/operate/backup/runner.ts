@@ -4,7 +4,7 @@ import { createWriteError } from '../../lib/fs-errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import { WrongMachineError } from '../../raft/machine/machine-name.ts';
 import type { TargetCluster } from '../target-cluster.ts';
@@ -234,7 +234,7 @@ class BackupRunner {
       const remainingProblem = await this.#findLatestStateProblem(withTestRestore);
       if (remainingProblem !== undefined)
         throw new RaftError('damaged', `The latest state cannot be restored: ${remainingProblem}`, {
-          suggestions: [`raft backup verify ${quoteShellArg(dir)}   # shows what can be restored`],
+          suggestions: [suggest('backup verify', [dir], 'shows what can be restored')],
         });
     }
     if (withTestRestore) this.#lastTestRestoreAtMs = performance.now();

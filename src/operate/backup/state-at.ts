@@ -4,7 +4,7 @@
 import { TimeSearch } from '../../inspect/log/replay/time-search.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import { WrongMachineError } from '../../raft/machine/machine-name.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
@@ -169,12 +169,12 @@ async function readEntryTimes(
 
 function withVerifyAdvice({ dir }: BackupListing, { message }: RaftError): RaftError {
   return new RaftError('damaged', message, {
-    suggestions: [`raft backup verify ${quoteShellArg(dir)}   # shows what can be restored`],
+    suggestions: [suggest('backup verify', [dir], 'shows what can be restored')],
   });
 }
 
 function createNotInBackupError({ dir }: BackupListing, pointDescription: string): RaftError {
   return new RaftError('compacted', `${dir} does not have the state ${pointDescription}.`, {
-    suggestions: [`raft backup list ${quoteShellArg(dir)}   # shows what can be restored`],
+    suggestions: [suggest('backup list', [dir], 'shows what can be restored')],
   });
 }

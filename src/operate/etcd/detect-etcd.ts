@@ -5,6 +5,7 @@ import { HTTP2_ONLY_CODE } from '../../client/transport/http-request.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { isHandshakeReset, MemberClient, type MemberTlsOptions } from './member-client.ts';
 import { parsePrometheusText } from './metrics.ts';
@@ -76,7 +77,7 @@ export async function detectEtcd(
   // Do not fall back to http: the user expects encryption, and may be about to send a password.
   if (detected === undefined && plainUrl !== undefined)
     throw new RaftError('not-permitted', `The etcd at ${plainUrl} does not use TLS.`, {
-      suggestions: [`raft status --server ${urls.map(toHttpUrl).join(',')}`],
+      suggestions: [suggest('status', [{ server: urls.map(toHttpUrl).join(',') }])],
     });
   if (!hasResponse && detected === undefined && urls.every((url) => new URL(url).port === ETCD_PORT)) return urls;
   if (detected !== 'certificate') return detected;

@@ -2,6 +2,7 @@
 
 import { ELECTION_TIMEOUT_RANGE_MS } from '../../lib/limits.ts';
 import { sum } from '../../lib/math.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { LATENCY_BOUNDS_MS } from '../../raft/stats.ts';
 import type { Suggestion } from './finding.ts';
 import { getElectionTimeoutMs, isRunning, type NodeWithReport, type Observation } from './observation.ts';
@@ -30,11 +31,11 @@ export function proposeElectionTimeoutMs(delayMs: number): number {
 
 export function suggestElectionTimeout(timeoutMs: number | undefined): readonly Suggestion[] {
   if (timeoutMs === undefined) return [];
-  const flag = `--election-timeout-ms ${timeoutMs}`;
+  const start = suggest('cluster up', [{ detach: true, 'election-timeout-ms': timeoutMs }]);
   return [
     {
-      localClusterArgs: `cluster down && raft cluster up --detach ${flag}`,
-      fallbackText: `If their hosts stay this slow, start all nodes with ${flag}, one at a time.`,
+      localCommand: `${suggest('cluster down')} && ${start}`,
+      fallbackText: `If their hosts stay this slow, start all nodes with --election-timeout-ms ${timeoutMs}, one at a time.`,
     },
   ];
 }

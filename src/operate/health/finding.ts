@@ -3,7 +3,7 @@
 import type { Denial } from '../../lib/denial.ts';
 import { stripScheme } from '../../lib/node-url.ts';
 import { parseLegacyDenial } from '../../lib/text/legacy-messages.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
 import { hasProbeFailure, NO_RESPONSE_FAILURES } from './observation.ts';
 import type { Problem } from './overview.ts';
@@ -18,15 +18,15 @@ export interface Finding extends Omit<Problem, 'nodes' | 'suggestions'> {
 }
 
 /**
- * A next step for the user: plain text, or the arguments of a `raft` command. `fallbackText` replaces the command if
- * it cannot be used: `localClusterArgs` need a local cluster, and `authorityArgs` need the directory of the
- * certificate authority, which is appended to them. `nonLocalText` is omitted for a local cluster.
+ * A next step for the user: plain text, or a `raft` command. `fallbackText` replaces the command if
+ * it cannot be used: `localCommand` needs a local cluster, and `authorityCommand` needs the directory of the
+ * certificate authority, which is its argument. `nonLocalText` is omitted for a local cluster.
  */
 export type Suggestion =
   | string
   | { readonly nonLocalText: string }
-  | { readonly localClusterArgs: string; readonly fallbackText: string }
-  | { readonly authorityArgs: string; readonly fallbackText: string };
+  | { readonly localCommand: string; readonly fallbackText: string }
+  | { readonly authorityCommand: 'tls renew'; readonly fallbackText: string };
 
 export function hasDamagedData({ probeFailure }: ObservedNode): boolean {
   return probeFailure?.isDamaged === true;
@@ -50,11 +50,11 @@ export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Sugges
   // Unresponsive and unreachable nodes may still be running, and a restart could destroy evidence of the cause.
   const notListening = others.filter((node) => !hasProbeFailure(node, 'stopped', ...NO_RESPONSE_FAILURES));
   const resume = {
-    localClusterArgs: `cluster resume ${formatNodeArguments(paused)}`,
+    localCommand: suggest('cluster resume', listNodeNames(paused)),
     fallbackText: `kill -CONT PID   # on ${formatNodeNames(paused)}`,
   };
   const start = {
-    localClusterArgs: `cluster start ${formatNodeArguments(stopped)}`,
+    localCommand: suggest('cluster start', listNodeNames(stopped)),
     fallbackText: formatRestartAdvice(stopped),
   };
   return [
@@ -76,19 +76,18 @@ export function suggestNetworkChecks(nodes: readonly ObservedNode[]): readonly s
   ];
 }
 
-/** Calls `suggest` with the names of the nodes whose probe failed in one of these ways, if there are any. */
+/** Calls `advise` with the names of the nodes whose probe failed in one of these ways, if there are any. */
 export function suggestForFailure(
   nodes: readonly ObservedNode[],
   types: readonly ProbeFailure['type'][],
-  suggest: (names: string) => readonly string[],
+  advise: (names: string) => readonly string[],
 ): readonly string[] {
   const failed = nodes.filter((node) => hasProbeFailure(node, ...types));
-  return failed.length === 0 ? [] : suggest(formatNodeNames(failed));
+  return failed.length === 0 ? [] : advise(formatNodeNames(failed));
 }
 
-/** Joins node names for a shell command. */
-export function formatNodeArguments(nodes: readonly ObservedNode[]): string {
-  return nodes.map(({ name }) => quoteShellArg(name)).join(' ');
+export function listNodeNames(nodes: readonly ObservedNode[]): readonly string[] {
+  return nodes.map(({ name }) => name);
 }
 
 /** If nothing listens at an address, the process may have exited or may listen elsewhere. */

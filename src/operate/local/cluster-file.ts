@@ -11,6 +11,7 @@ import { describeSystemError, getSystemErrorCode, isPermissionError } from '../.
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
@@ -72,7 +73,7 @@ export async function createCluster(directory: string, plan: ClusterPlan): Promi
   } catch (cause) {
     if (getSystemErrorCode(cause) === 'EEXIST' && existsSync(join(cluster.dir, CLUSTER_FILE)))
       throw new RaftError('already-running', `Another command has just created a cluster in ${cluster.dir}.`, {
-        suggestions: ['raft cluster status   # shows its nodes'],
+        suggestions: [suggest('cluster status', [], 'shows its nodes')],
       });
     throw new RaftError(
       isPermissionError(cause) ? 'not-permitted' : 'cannot-create',
@@ -184,6 +185,6 @@ export async function requireCluster(
   const cluster = await readCluster(directory);
   if (cluster !== undefined) return cluster;
   throw new RaftError('no-such-file', `There is no cluster in ${resolve(directory)}.`, {
-    suggestions: ['Create one: raft cluster up -n 5', alternativeSuggestion],
+    suggestions: [`Create one: ${suggest('cluster up', [{ n: '5' }])}`, alternativeSuggestion],
   });
 }

@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { describeMachine, isBuiltInName, WrongMachineError } from '../../raft/machine/machine-name.ts';
 import { editCluster } from './cluster-file.ts';
 import type { Cluster } from './cluster-format.ts';
@@ -15,8 +16,8 @@ export function requireMachineArgument({ dir, machine, machineFile }: Cluster): 
   const problem = machineFile === undefined ? 'its file is not known' : `${machineFile} does not exist`;
   throw new RaftError('no-such-file', `The cluster in ${dir} runs ${describeMachine(machine)}, but ${problem}.`, {
     suggestions: [
-      'raft cluster up --machine FILE   # if the cluster is stopped',
-      'raft cluster restart --machine FILE   # if it is running',
+      suggest('cluster up', [{ machine: 'FILE' }], 'if the cluster is stopped'),
+      suggest('cluster restart', [{ machine: 'FILE' }], 'if it is running'),
     ],
   });
 }
@@ -25,7 +26,7 @@ export function requireMachineArgument({ dir, machine, machineFile }: Cluster): 
 export function requireSameMachine(cluster: Cluster, { machine, machineFile }: ClusterMachine): void {
   if (machine === cluster.machine) return;
   const origin = machineFile === undefined ? '' : ` of ${machineFile}`;
-  const command = isBuiltInName(cluster.machine) ? 'raft cluster up' : 'raft cluster up --machine FILE';
+  const command = isBuiltInName(cluster.machine) ? suggest('cluster up') : suggest('cluster up', [{ machine: 'FILE' }]);
   throw new WrongMachineError(
     `The cluster in ${cluster.dir} runs the state machine "${cluster.machine}", not "${machine}"${origin}.`,
     [`Continue with it: ${command}`, 'Or create another one: add --base-port 0 --dir DIR'],

@@ -2,8 +2,9 @@ import { join } from 'node:path';
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { findLeaderWithQuorum } from '../../client/protocol/leadership.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
-import { formatDirFlagIfNeeded } from './names.ts';
+import { omitDefaultDir } from './names.ts';
 import { findNodeProcess, type NodeState } from './node-process.ts';
 
 /** A node in `raft cluster status --json`. */
@@ -44,11 +45,11 @@ export async function readLocalClusterStatus(
 export function renderRemovedNodes(names: readonly string[], dir: string): readonly string[] {
   if (names.length === 0) return [];
   const pronoun = names.length === 1 ? 'it' : 'them';
-  const args = `${names.join(' ')}${formatDirFlagIfNeeded(dir)}`;
+  const args = [...names, { dir: omitDefaultDir(dir) }];
   return [
     `${names.join(', ')} ${names.length === 1 ? 'was' : 'were'} removed from the cluster.`,
-    `To add ${pronoun} again: raft config add ${args}`,
-    `To remove ${pronoun} from the cluster directory too: raft cluster remove ${args}`,
+    `To add ${pronoun} again: ${suggest('config add', args)}`,
+    `To remove ${pronoun} from the cluster directory too: ${suggest('cluster remove', args)}`,
   ];
 }
 

@@ -1,5 +1,6 @@
 // Explains why a local cluster has not started in time, with the health rules of `raft status`.
 
+import { suggest } from '../../lib/text/suggestion.ts';
 import { diagnose } from '../health/diagnose.ts';
 import { findBetterElectionTimeoutMs, proposeElectionTimeoutMs } from '../health/election-timeout.ts';
 import { observeCluster } from '../monitor/watch-cluster.ts';
@@ -24,9 +25,9 @@ export async function diagnoseStart(cluster: Cluster, allowedDelayMs: number): P
     causes: problems.map(({ message }) => message),
     suggestions: [
       timeoutMs === undefined
-        ? 'Start the nodes without waiting, and see what would help: raft cluster start && raft status'
-        : `Give a slow host more time: raft cluster up --election-timeout-ms ${timeoutMs}`,
-      'Read their output: raft cluster logs',
+        ? `Start the nodes without waiting, and see what would help: ${suggest('cluster start')} && ${suggest('status')}`
+        : `Give a slow host more time: ${suggest('cluster up', [{ 'election-timeout-ms': timeoutMs }])}`,
+      `Read their output: ${suggest('cluster logs')}`,
     ],
   };
 }

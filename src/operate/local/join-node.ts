@@ -5,6 +5,7 @@ import { createLightClient } from '../../client/http-client.ts';
 import { NodeProbe } from '../../client/node-probe.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import { markEstablished } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
@@ -31,7 +32,7 @@ export async function joinNode(cluster: Cluster, options: NewNode & JoinOptions)
   const { name, joins } = options;
   if (cluster.nodes.some((node) => node.name === name && isRemovedNode(node, leader))) {
     throw new RaftError('usage', `${name} already exists, but was removed from the cluster.`, {
-      suggestions: [`To add it again: raft config add ${name}${joins === 'learner' ? ' --learner' : ''}`],
+      suggestions: [`To add it again: ${suggest('config add', [name ?? 'NODE', { learner: joins === 'learner' }])}`],
     });
   }
   const { cluster: updatedCluster, node } = await addToClusterFile(cluster, options);
@@ -81,8 +82,8 @@ async function rollBackJoin(cluster: Cluster, node: ClusterNode, error: RaftErro
   if (!isKnownNonMember || code === 'outcome-unknown') {
     const suggestions = [
       ...error.suggestions,
-      `raft cluster start ${node.name}   # tries again`,
-      `raft cluster remove ${node.name}   # removes it`,
+      suggest('cluster start', [node.name], 'tries again'),
+      suggest('cluster remove', [node.name], 'removes it'),
     ];
     return new RaftError(code, message, { suggestions, cause: error });
   }
@@ -90,7 +91,7 @@ async function rollBackJoin(cluster: Cluster, node: ClusterNode, error: RaftErro
   await removeFromClusterFile(cluster, [node.id]);
   await removeNodeFiles(node);
   return new RaftError(code, `${message}\n${node.name} was deleted. The membership is unchanged.`, {
-    suggestions: ['raft config get'],
+    suggestions: [suggest('config get')],
     cause: error,
   });
 }

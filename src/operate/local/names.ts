@@ -1,7 +1,6 @@
-// Names of a local cluster's files and environment variables, and helpers for suggested commands.
+// Names of a local cluster's files and environment variables.
 
 import { resolve } from 'node:path';
-import { quoteShellArg } from '../../lib/text/quote.ts';
 
 /** The cluster directory if `--dir` is not given. */
 export const DEFAULT_CLUSTER_DIR = 'raft-data';
@@ -24,27 +23,7 @@ export const NO_JOB = 'none';
 /** Begins the line that a removed node logs before it exits. */
 export const READD_ADVICE = 'To add it again:';
 
-/**
- * Matches where a command starts in a suggestion: at line start, or after `:`, `|`, `&&` or `&& VAR=value`. Without the
- * word boundary, a run of spaces would take quadratic time.
- */
-export const COMMAND_START_PATTERN = '\\b(?<=^ *|: |\\| |&& (?:[A-Z_]+=\\S+ )?)';
-
-const PROGRAM_NAME_PATTERN = new RegExp(`${COMMAND_START_PATTERN}raft (?=[a-z-])`, 'gm');
-
-/** Replaces `raft` with `npx raft` in the commands in `text`, if this program was started through npx. */
-export function prefixWithNpxIfNeeded(text: string): string {
-  const { npm_lifecycle_event: npmEvent, npm_lifecycle_script: npmScript = '' } = process.env;
-  const isStartedByNpx = npmEvent === 'npx' && /^['"]?raft\b/.test(npmScript);
-  return isStartedByNpx ? text.replaceAll(PROGRAM_NAME_PATTERN, 'npx raft ') : text;
-}
-
-/** Returns ` --dir DIR`. The default directory needs no flag, unless `RAFT_SERVER` is set and would override it. */
-export function formatDirFlagIfNeeded(dir: string): string {
-  const isDefault = dir === resolve(DEFAULT_CLUSTER_DIR) && (process.env.RAFT_SERVER ?? '') === '';
-  return isDefault ? '' : formatDirFlag(dir);
-}
-
-export function formatDirFlag(dir: string): string {
-  return ` --dir ${quoteShellArg(dir)}`;
+/** The default directory needs no `--dir`, unless `RAFT_SERVER` is set and would override it. */
+export function omitDefaultDir(dir: string): string | undefined {
+  return dir === resolve(DEFAULT_CLUSTER_DIR) && (process.env.RAFT_SERVER ?? '') === '' ? undefined : dir;
 }

@@ -2,6 +2,7 @@
 
 import { RaftError } from '../../lib/errors.ts';
 import { requireSignals } from '../../lib/sys/platform/signals.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import { transferLeadership } from '../transfer-leadership.ts';
 import { markEstablished, requireCluster, selectNodes } from './cluster-file.ts';
@@ -73,7 +74,7 @@ export async function signalNodes(
   for (const node of nodes) {
     if ((await findNodeProcess(node)).state !== 'stopped') continue;
     throw new RaftError('unreachable', `${node.name} is not running.`, {
-      suggestions: [`Start it: raft cluster start ${node.name}`],
+      suggestions: [`Start it: ${suggest('cluster start', [node.name])}`],
     });
   }
   await signalAndWait(nodes, signal, command);
@@ -91,7 +92,7 @@ export async function signalAndWait(
   for (const [i, node] of nodes.entries()) {
     if (!(await waitForProcessState(node, expectedState, SIGNAL_TIMEOUT_MS))) {
       const message = `${node.name} is still not ${expectedState} ${SIGNAL_TIMEOUT_MS / 1000} s after ${signal}.`;
-      throw new RaftError('unexpected', message, { suggestions: ['raft cluster status   # shows its state'] });
+      throw new RaftError('unexpected', message, { suggestions: [suggest('cluster status', [], 'shows its state')] });
     }
     // A node that is shutting down may exit before it gets the signal.
     if (signal === 'SIGKILL' && signalled[i] !== undefined) await recordStop(node, 'killed', command);

@@ -6,6 +6,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { renameWhenFree } from '../../lib/sys/platform/files.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { editCluster, generateNodeId } from './cluster-file.ts';
 import { type Cluster, type ClusterNode, getNodePaths, isNodeName } from './cluster-format.ts';
 import { isTlsNode } from './cluster-tls.ts';
@@ -93,14 +94,14 @@ function assertNameUsable(cluster: Cluster, name: string, usedNames: readonly st
   }
   if (cluster.nodes.some((node) => node.name === name)) {
     throw new RaftError('usage', `The cluster in ${cluster.dir} already has a node "${name}".`, {
-      suggestions: ['raft cluster status   # lists its nodes'],
+      suggestions: [suggest('cluster status', [], 'lists its nodes')],
     });
   }
   // On macOS and Windows, `Node1` is the directory of `node1`, which a failed join would delete.
   const hasFiles = Object.values(getNodePaths(cluster.dir, name)).some((path) => existsSync(path));
   if (!usedNames.includes(name) && !hasFiles) return;
   throw new RaftError('cannot-create', `${cluster.dir} already contains ${name}.`, {
-    suggestions: ['Choose another name, or use the next free one: raft cluster add'],
+    suggestions: [`Choose another name, or use the next free one: ${suggest('cluster add')}`],
   });
 }
 

@@ -4,6 +4,7 @@ import { copyFileSync, fstatSync, truncateSync } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { hasRepairSuggestion } from '../../lib/text/legacy-messages.ts';
+import { joinPrintedLines } from '../../lib/text/suggestion.ts';
 import type { ClusterNode } from './cluster-format.ts';
 
 /** Size limit of a node's output file. One rotated file of the same size is kept beside it. */
@@ -129,7 +130,7 @@ export async function* tailOutputs(
 }
 
 /** How many lines to search for the last error: enough for the message and the suggestions after it. */
-const ERROR_LINES_MAX = 8;
+export const ERROR_LINES_MAX = 20;
 
 export interface NodeExitError {
   /** The first sentence of the error message, without the full stop. */
@@ -149,6 +150,6 @@ export async function readLastError({
   // Suggestions are indented. Any other line after the error comes from a later run.
   if (errorPosition === -1 || !linesAfterError.every((line) => line.startsWith('  '))) return undefined;
   const [reason = ''] = (lines[errorPosition] ?? '').slice('Error: '.length).split(/\.(?: |$)/);
-  const suggestions = linesAfterError.map((line) => line.trim());
+  const suggestions = joinPrintedLines(linesAfterError);
   return { reason, suggestions, isDamaged: hasRepairSuggestion(suggestions) };
 }

@@ -1,5 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { type SuggestedFlags, suggest } from '../../lib/text/suggestion.ts';
 import { createCluster, editCluster, readCluster } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { requireSameMachine } from './cluster-machine.ts';
@@ -38,7 +38,7 @@ export async function prepareCluster(options: ClusterUpOptions, processLookup?: 
     });
   assertFlagsMatchCluster(existing, options);
   await assertNoNodeRunning(existing, options, processLookup);
-  await assertPortsFree(existing.nodes.map(getNodePort), 'Start the other nodes: raft cluster start');
+  await assertPortsFree(existing.nodes.map(getNodePort), `Start the other nodes: ${suggest('cluster start')}`);
   return existing;
 }
 
@@ -74,7 +74,7 @@ function assertFlagsMatchCluster(cluster: Cluster, { machine, machineFile, tls }
   if (machine !== undefined) requireSameMachine(cluster, { machine, machineFile });
   if (tls === true && !cluster.nodes.some(isTlsNode))
     throw new RaftError('configuration', `The cluster in ${cluster.dir} does not use TLS.`, {
-      suggestions: ['Continue with it: raft cluster up', 'Or create another one: add --base-port 0 --dir DIR'],
+      suggestions: [`Continue with it: ${suggest('cluster up')}`, 'Or create another one: add --base-port 0 --dir DIR'],
     });
 }
 
@@ -88,13 +88,13 @@ async function assertNoNodeRunning(
   const names = running.map((node) => node.name).join(', ');
   throw new RaftError('already-running', `The cluster in ${cluster.dir} is already running: ${names}.`, {
     suggestions: [
-      ...(running.length < cluster.nodes.length ? ['Start the other nodes: raft cluster start'] : []),
+      ...(running.length < cluster.nodes.length ? [`Start the other nodes: ${suggest('cluster start')}`] : []),
       ...(machineFile === undefined
         ? []
-        : [`Upgrade it node by node: raft cluster restart --machine ${quoteShellArg(machineFile)}`]),
+        : [`Upgrade it node by node: ${suggest('cluster restart', [{ machine: machineFile }])}`]),
       electionTimeoutMs === undefined || electionTimeoutMs === cluster.electionTimeoutMs
-        ? 'Stop it: raft cluster down'
-        : `To change its timeout: raft cluster down && raft cluster up --election-timeout-ms ${electionTimeoutMs}`,
+        ? `Stop it: ${suggest('cluster down')}`
+        : `To change its timeout: ${suggest('cluster down')} && ${suggest('cluster up', [{ 'election-timeout-ms': electionTimeoutMs }])}`,
     ],
   });
 }
@@ -117,7 +117,6 @@ export function getNodePort(node: Pick<ClusterNode, 'url'>): number {
 }
 
 /** Returns the `raft cluster up` flags that give a new cluster the same TLS setting and state machine as this one. */
-export function formatInheritedFlags({ nodes, machine, machineFile }: Cluster): string {
-  const machineFlag = machine === CLUSTER_DEFAULTS.machine ? '' : ` --machine ${quoteShellArg(machineFile ?? machine)}`;
-  return `${nodes.some(isTlsNode) ? ' --tls' : ''}${machineFlag}`;
+export function getInheritedFlags({ nodes, machine, machineFile }: Cluster): SuggestedFlags {
+  return { tls: nodes.some(isTlsNode), machine: machine !== CLUSTER_DEFAULTS.machine && (machineFile ?? machine) };
 }

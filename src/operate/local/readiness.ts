@@ -7,11 +7,12 @@ import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { joinWithAnd } from '../health/finding.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { describeExit, type LaunchedNode, type ProcessExit } from './launch.ts';
 import { NodeNameResolver } from './node-names.ts';
-import { readLastLines } from './output.ts';
+import { ERROR_LINES_MAX, readLastLines } from './output.ts';
 import { pollUntil } from './poll-until.ts';
 
 interface WaitOptions {
@@ -198,7 +199,7 @@ async function createNotReadyError(
   const names = children.map(({ node }) => node.name).join(', ');
   const output = await Promise.all(children.map(formatLastOutput));
   return new RaftError(code, `Not ready after ${timeoutMs / 1000} s: ${names}.${output.join('')}`, {
-    suggestions: ['raft status   # shows what is wrong'],
+    suggestions: [suggest('status', [], 'shows what is wrong')],
   });
 }
 
@@ -228,7 +229,7 @@ async function createNotFollowingError({ child, certificateError }: ChildStatus)
       ? `${name} is running, but is not following the leader.${await formatLastOutput(child)}`
       : `${name} is running, but cannot join the cluster. ${certificateError.message}`;
   return new RaftError('unreachable', message, {
-    suggestions: certificateError?.suggestions ?? ['raft status   # shows what is wrong'],
+    suggestions: certificateError?.suggestions ?? [suggest('status', [], 'shows what is wrong')],
   });
 }
 
@@ -246,7 +247,9 @@ async function createEarlyExitError(child: LaunchedNode, exit: ProcessExit): Pro
 
 /** Formats the last lines that a launched node printed, excluding earlier runs, for an error message. */
 async function formatLastOutput({ node, outputStartOffset }: LaunchedNode): Promise<string> {
-  const lines = await readLastLines(node.outputPath, OUTPUT_LINES_SHOWN, outputStartOffset);
+  const recent = await readLastLines(node.outputPath, ERROR_LINES_MAX, outputStartOffset);
+  const errorPosition = recent.findLastIndex((line) => line.startsWith('Error: '));
+  const lines = recent.slice(-Math.max(OUTPUT_LINES_SHOWN, errorPosition === -1 ? 0 : recent.length - errorPosition));
   const names = new NodeNameResolver(dirname(node.outputPath));
   const namedLines = await Promise.all(lines.map((line) => names.replaceIds(line)));
   return namedLines.map((line) => `\n  ${node.name} | ${line}`).join('');

@@ -6,6 +6,7 @@ import { type ClusterView, requireLeader } from '../../client/admin/cluster-view
 import { getStableMembership, type Membership } from '../../client/protocol/membership-plan.ts';
 import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { MembershipRequest } from '../../raft/service.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
@@ -92,7 +93,7 @@ async function rejectDamagedNodes(nodes: readonly ClusterNode[]): Promise<void> 
 }
 
 function suggestRejoin(error: RaftError, nodes: readonly ClusterNode[]): RaftError {
-  const command = nodes.map(({ name }) => `raft node rejoin ${name}`).join(' && ');
+  const command = nodes.map(({ name }) => suggest('node rejoin', [name])).join(' && ');
   const suggestions = [`To rejoin with a new copy of the data: ${command}`];
   return new RaftError(error.code, error.message, { suggestions, cause: error });
 }

@@ -1,7 +1,7 @@
 import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { releaseStopPermit, requestStopPermit, type StopPermit, type StopPermitOptions } from '../stop-permit.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
@@ -38,7 +38,7 @@ export async function* runRollingRestart(
   const voters = members.filter(({ part }) => part !== 'learner');
   if (voters.length < VOTERS_MIN && nodes.some(({ id }) => voters.some((voter) => voter.id === id)))
     throw new RaftError('quorum-at-risk', `With fewer than ${VOTERS_MIN} voters, a restart interrupts writes.`, {
-      suggestions: ['raft cluster stop && raft cluster start   # if that is acceptable'],
+      suggestions: [`${suggest('cluster stop')} && ${suggest('cluster start', [], 'if that is acceptable')}`],
     });
   // Unresponsive members go first (0), then responsive followers (1), and the leader last (2).
   const getRestartRank = (id: string) =>
@@ -90,6 +90,6 @@ async function waitForCatchUp(cluster: Cluster, { name, url }: ClusterNode, time
   throw new RaftError(
     'unreachable',
     `${name} did not catch up within ${timeoutMs / 1_000} s. The remaining nodes were not restarted.`,
-    { suggestions: ['raft status', `raft cluster logs ${quoteShellArg(name)}`] },
+    { suggestions: [suggest('status'), suggest('cluster logs', [name])] },
   );
 }

@@ -1,4 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import {
@@ -8,7 +9,7 @@ import {
   signalNode,
   waitForProcessExit,
 } from './node-process.ts';
-import { formatInheritedFlags } from './prepare.ts';
+import { getInheritedFlags } from './prepare.ts';
 import { recordStop } from './stop-record.ts';
 
 export type StopResult =
@@ -46,10 +47,10 @@ export async function requireNoDisplacedNodes(cluster: Cluster, nodes = cluster.
       suggestions: [
         'To keep every write, stop the clients and rebuild the cluster from a snapshot:',
         `kill -CONT ${pidList}   # in case a node is paused`,
-        'raft snapshot save FILE   # must succeed before the next step',
+        suggest('snapshot save', ['FILE'], 'must succeed before the next step'),
         `kill -9 ${pidList}`,
-        'raft cluster down   # do not start it again',
-        `Move the outdated cluster directory aside, then run: raft cluster up -n ${cluster.nodes.length} --restore FILE${formatInheritedFlags(cluster)}`,
+        suggest('cluster down', [], 'do not start it again'),
+        `Move the outdated cluster directory aside, then run: ${suggest('cluster up', [{ n: cluster.nodes.length, restore: 'FILE', ...getInheritedFlags(cluster) }])}`,
       ],
     },
   );

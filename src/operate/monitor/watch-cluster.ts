@@ -6,7 +6,7 @@ import { Poller } from '../../client/poller.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { buildOverview } from '../health/build-overview.ts';
 import { HealedLinkFilter } from '../health/healing-links.ts';
 import {
@@ -243,7 +243,7 @@ class NativeClusterPoller implements ClusterPoller {
     }
     // The process is running, but waits for its data to be repaired.
     if (nodeProcess.waitReason !== undefined) {
-      const suggestions = [`raft log repair ${quoteShellArg(node.name)}   # shows what can be done`];
+      const suggestions = [suggest('log repair', [node.name], 'shows what can be done')];
       return { url, response: { type: 'starting', reason: nodeProcess.waitReason, suggestions, isDamaged: true } };
     }
     if (nodeProcess.url === url) return { url, response: { type: 'starting', reason: 'it is not listening yet' } };

@@ -3,6 +3,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { getLocalZone } from '../../lib/sys/time-zone.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { tryParseJsonBytes } from '../../net/http/json.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { OverviewDecoder, parseRecordingHeader, type RecordingHeader } from './format.ts';
@@ -66,7 +67,10 @@ function describeDamage(path: string, damagedLineNumber: number, lineCount: numb
 
 function createNotRecordingError(path: string): RaftError {
   return new RaftError('damaged', `${path} is not a recording.`, {
-    suggestions: ['raft top --record FILE   # records a cluster', 'raft log inspect FILE    # opens a log'],
+    suggestions: [
+      suggest('top', [{ record: 'FILE' }], 'records a cluster'),
+      suggest('log inspect', ['FILE'], 'opens a log'),
+    ],
   });
 }
 

@@ -4,6 +4,7 @@
 import { type DiffSummary, diffLogs } from '../../inspect/tools/report/diff.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { compareBigInts, maxBigInt, minBigInt } from '../../lib/math.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { canMachinesMix, describeMachine, isDefinedName, WrongMachineError } from '../../raft/machine/machine-name.ts';
 import { readSurvivor, type Survivor } from './read-survivor.ts';
 import { canVote, canVoteAfterRepair, canWinElection, isOutdated, mayHaveRunAlone } from './vote-eligibility.ts';
@@ -45,7 +46,7 @@ export async function planRecovery(
   const [first] = survivors;
   if (first === undefined)
     throw new RaftError('no-such-file', 'No node has any data left.', {
-      suggestions: ['raft snapshot restore --help   # starts a new cluster from a backup'],
+      suggestions: [suggest('snapshot restore', [{ help: true }], 'starts a new cluster from a backup')],
     });
   requireOneMachine(survivors, machineName);
   const fromOtherCluster = survivors.find(({ identity }) => identity.clusterId !== first.identity.clusterId);

@@ -2,6 +2,7 @@ import { types } from 'node:util';
 import { areBytesEqual, decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { findOwnValue } from '../../lib/json.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import {
   type BuiltInMachine,
   COMMAND_SET,
@@ -274,7 +275,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     return new RaftError(
       'unsupported',
       `The cluster still runs version ${this.version} of ${describeMachine(this.#definition.name)}, which has no ${kind} "${name}". Nothing was done.`,
-      { suggestions: ['raft upgrade finish   # once all nodes have the new version; cannot be undone'] },
+      { suggestions: [suggest('upgrade finish', [], 'once all nodes have the new version; cannot be undone')] },
     );
   }
 

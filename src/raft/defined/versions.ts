@@ -2,6 +2,7 @@
 
 import { types } from 'node:util';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { describeMachine, WrongMachineError } from '../machine/machine-name.ts';
 import { getVersion, listVersions, type UntypedDefinition } from './definition.ts';
 import { buildState, generateTokens } from './state-tokens.ts';
@@ -17,7 +18,7 @@ export function requireVersion(newest: UntypedDefinition, version: number): Unty
     [
       version > getVersion(newest)
         ? `Use code that has version ${version}. A finished upgrade cannot be rolled back.`
-        : `Use a definition whose "previous" leads back to version ${version}. A node whose newer snapshot is damaged or missing can instead copy the leader's: raft node rejoin --help`,
+        : `Use a definition whose "previous" leads back to version ${version}. A node whose newer snapshot is damaged or missing can instead copy the leader's: ${suggest('node rejoin', [{ help: true }])}`,
     ],
   );
 }

@@ -5,6 +5,7 @@ import { hashText } from '../../lib/hash.ts';
 import { LIST_BYTES_MAX, LIST_LOCKS_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import {
   ATTACH,
   type BuiltInMachine,
@@ -150,7 +151,7 @@ export class KvMachine implements BuiltInMachine {
     const { command } = parsed;
     if (command.op !== 'get' && command.op !== 'list') {
       throw new RaftError('machine-error', `"${command.op}" is not a query.`, {
-        suggestions: ['Send it as a command: raft command --help'],
+        suggestions: [`Send it as a command: ${suggest('command', [{ help: true }])}`],
       });
     }
     return encodeJson(this.#read(command));

@@ -3,6 +3,7 @@
 // and caught up; a restart shows as a higher start count, the number of times that the node has started.
 
 import { RaftError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { MachineHost } from '../built-in-machine.ts';
 import { estimateSyncsMs } from '../core/disk-timing.ts';
 import { hasRecentContact } from '../core/peers.ts';
@@ -268,7 +269,7 @@ function throwIfReservation(lock: string | undefined): void {
     `The lock ${JSON.stringify(lock)} is a reservation to stop a node, and requires the admin role. Nothing was changed.`,
     {
       suggestions: [
-        'raft tls issue NAME --role admin',
+        suggest('tls issue', ['NAME', { role: 'admin' }]),
         'If you have this role, send the request to the leader: older nodes do not forward roles.',
       ],
     },

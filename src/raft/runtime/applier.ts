@@ -2,6 +2,7 @@ import { assert, assertNever } from '../../lib/assert.ts';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { PENDING_READS_MAX } from '../../lib/limits.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { CommittedRange } from '../core/effects.ts';
 import type { ApplyResult, SessionMachine } from '../machine/session-machine.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, TERM_ZERO } from '../model/brands.ts';
@@ -323,6 +324,6 @@ function createTooManyReadsError(): RaftError {
 
 function createApplyTimeoutError(index: LogIndex, timeoutPhrase: string): RaftError {
   return new RaftError('unreachable', `The entry at index ${index} was not applied ${timeoutPhrase}.`, {
-    suggestions: ['raft top   # shows which disk or host is slow'],
+    suggestions: [suggest('top', [], 'shows which disk or host is slow')],
   });
 }

@@ -1,6 +1,7 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_WAIT_MS_MAX } from '../../lib/limits.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { MachineService } from '../built-in-machine.ts';
 import { hasCompleteData } from '../core/abstention.ts';
 import { getLatestConfiguration } from '../core/configuration-log.ts';
@@ -202,7 +203,7 @@ export class ClientRequests {
     if (core.outdatedBy !== undefined) throw createNotReadyError('it has lost data, and must rejoin');
     if (core.hasLostFiles)
       throw new RaftError('damaged', 'Data files of this node were deleted or replaced.', {
-        suggestions: ['raft status   # shows what to do before you stop it'],
+        suggestions: [suggest('status', [], 'shows what to do before you stop it')],
       });
     if (core.leaderId === null) throw createNoKnownLeaderError(getLeaderHint(core));
     const index =

@@ -4,6 +4,7 @@
 
 import { createNotUpgradedError, describeLaggingNodes, RaftError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { CommandSet, VersionChange, VersionedCommands } from '../built-in-machine.ts';
 import { isConfigurationCommitted } from '../core/configuration-log.ts';
 import type { CoreState } from '../core/state.ts';
@@ -137,7 +138,7 @@ export class ClusterLevel {
     throw (
       this.#findUpgradeBlocker(level) ??
       new RaftError('unsupported', 'This needs a feature that is not enabled in this cluster yet. Nothing was done.', {
-        suggestions: ['raft upgrade finish   # turns on new features; cannot be undone'],
+        suggestions: [suggest('upgrade finish', [], 'turns on new features; cannot be undone')],
       })
     );
   }

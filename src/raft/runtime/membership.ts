@@ -3,6 +3,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { throwIfWildcardUrl } from '../../lib/node-url.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { VersionedCommands } from '../built-in-machine.ts';
 import { hasReplacedDataDir } from '../core/abstention.ts';
 import type { CoreState } from '../core/state.ts';
@@ -17,7 +18,7 @@ export function validateMembershipRequest({ voters, learners }: MembershipReques
   const allMembers = [...voters, ...learners];
   if (voters.length === 0) {
     throw new RaftError('usage', 'A cluster needs at least one voter.', {
-      suggestions: ['List all voters: raft config set NODE NODE NODE'],
+      suggestions: [`List all voters: ${suggest('config set', ['NODE', 'NODE', 'NODE'])}`],
     });
   }
   if (allMembers.length > MEMBERS_MAX)
@@ -99,7 +100,7 @@ function createEarlierClusterDataError({ id, url }: PeerAddress): RaftError {
     `Node ${id} ${describeLocation(url)} has data from an earlier cluster that used the same flags. Nothing was changed.`,
     {
       suggestions: [
-        `Start it with an empty data directory: raft node run --id ${id} --data-dir DIR --listen HOST:PORT --join URL-OF-A-MEMBER`,
+        `Start it with an empty data directory: ${suggest('node run', [{ id, 'data-dir': 'DIR', listen: 'HOST:PORT', join: 'URL-OF-A-MEMBER' }])}`,
       ],
     },
   );
@@ -141,7 +142,7 @@ function verifyIdentity(
       `Node ${reportedIdentity.id} ${location} belongs to another cluster (${reportedIdentity.clusterId}, not ${self.clusterId}).`,
       {
         suggestions: [
-          `Start it with an empty data directory: raft node run --id ${reportedIdentity.id} --data-dir DIR --listen HOST:PORT --join URL-OF-A-MEMBER`,
+          `Start it with an empty data directory: ${suggest('node run', [{ id: reportedIdentity.id, 'data-dir': 'DIR', listen: 'HOST:PORT', join: 'URL-OF-A-MEMBER' }])}`,
         ],
       },
     );
@@ -150,7 +151,7 @@ function verifyIdentity(
     throw new RaftError('configuration', `Node ${reportedIdentity.id} has lost its data, including its votes.`, {
       suggestions: [
         'Restore its data directory, if it was moved or not mounted.',
-        `Or remove it: raft config remove ${reportedIdentity.id}   # then start it with an empty data directory and --join`,
+        `Or remove it: ${suggest('config remove', [reportedIdentity.id], 'then start it with an empty data directory and --join')}`,
       ],
     });
   }

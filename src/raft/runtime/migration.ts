@@ -4,6 +4,7 @@
 
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { CommandSet, VersionChange, VersionedCommands } from '../built-in-machine.ts';
 import type { CoreState } from '../core/state.ts';
 import { logIndex } from '../model/brands.ts';
@@ -62,7 +63,7 @@ export class Migration {
     while (this.#isPreparing || commandSet.prepared !== undefined)
       await this.#waitForEntry({ timeoutMs: MIGRATION_WAIT_MS, signal }).catch((cause: unknown) => {
         throw new RaftError('outcome-unknown', 'The upgrade has begun, and may still finish.', {
-          suggestions: ['raft upgrade finish   # is safe to repeat'],
+          suggestions: [suggest('upgrade finish', [], 'is safe to repeat')],
           cause,
         });
       });

@@ -1,5 +1,6 @@
 import { assertNever } from '../../lib/assert.ts';
 import { createApplyError, type LeaderHint, RaftError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { Outcome } from '../core/effects.ts';
 import type { ApplyError } from '../machine/apply-error.ts';
 import { type ApplyResult, createSessionRefusalError } from '../machine/session-machine.ts';
@@ -49,7 +50,9 @@ export class PendingRequests {
   /** Resolves with the read index once a majority has confirmed this leader. Apply that index before reading. */
   trackRead(limits: WaitLimits, submit: (readId: number) => void): Promise<LogIndex> {
     const createTimeoutError = (timeoutPhrase: string): RaftError =>
-      new RaftError('no-leader', `No majority confirmed the read ${timeoutPhrase}.`, { suggestions: ['raft status'] });
+      new RaftError('no-leader', `No majority confirmed the read ${timeoutPhrase}.`, {
+        suggestions: [suggest('status')],
+      });
     return this.#reads.wait(limits, createTimeoutError, submit);
   }
 
@@ -66,7 +69,7 @@ export class PendingRequests {
       new RaftError(
         'outcome-unknown',
         `Leadership was not transferred ${timeoutPhrase}. It may be transferred later.`,
-        { suggestions: ['raft leader show   # shows the current leader'] },
+        { suggestions: [suggest('leader show', [], 'shows the current leader')] },
       );
     return this.#transfers.wait(limits, createTimeoutError, submit);
   }
@@ -160,6 +163,6 @@ export function createCommandOutcomeUnknownError(problem: string): RaftError {
 function createChangeOutcomeUnknownError(problem: string): RaftError {
   const message = `The membership change ${problem}: the next leader will complete or revert it.`;
   return new RaftError('outcome-unknown', message, {
-    suggestions: ['raft config get   # shows the members, and the progress of a change'],
+    suggestions: [suggest('config get', [], 'shows the members, and the progress of a change')],
   });
 }

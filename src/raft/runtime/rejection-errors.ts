@@ -2,6 +2,7 @@
 
 import { type LeaderHint, RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { ChangeRefusal, RejectReason, TransferRejectReason } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
 import { listAllMembers } from '../model/configuration.ts';
@@ -17,7 +18,7 @@ export function createRejectionError(reason: RejectReason, leader?: LeaderHint):
   switch (reason) {
     case 'not-leader':
       return new RaftError('not-leader', 'This node is not the leader. The request was not processed.', {
-        suggestions: ['raft leader show   # shows where to send it'],
+        suggestions: [suggest('leader show', [], 'shows where to send it')],
         ...(leader && { leader }),
       });
     case 'overwritten':
@@ -34,7 +35,7 @@ export function createRejectionError(reason: RejectReason, leader?: LeaderHint):
         'disk-full',
         'Too few nodes can store this, because data files were deleted or replaced. Nothing was written.',
         {
-          suggestions: ['raft status   # shows which nodes, and what to do before you stop any'],
+          suggestions: [suggest('status', [], 'shows which nodes, and what to do before you stop any')],
         },
       );
     case 'disk-full':
@@ -43,7 +44,7 @@ export function createRejectionError(reason: RejectReason, leader?: LeaderHint):
         'A majority of the nodes have too little free disk space for this. Nothing was written.',
         {
           suggestions: [
-            'raft status   # shows which nodes',
+            suggest('status', [], 'shows which nodes'),
             'Free up disk space on those nodes, or delete keys: deletes work until a disk is completely full.',
           ],
         },
@@ -59,14 +60,14 @@ export function createChangeRejectionError(refusal: ChangeRefusal, leader?: Lead
       return new RaftError(
         'change-in-progress',
         'Another membership change is in progress. This one was not started.',
-        { suggestions: ['raft config get   # shows its progress'] },
+        { suggestions: [suggest('config get', [], 'shows its progress')] },
       );
     // The request named a configuration index (`expectIndex`) that is no longer the latest.
     case 'expectation-failed':
       return new RaftError(
         'answered-no',
         `The configuration has changed: its index is now ${refusal.index}. This change was not made.`,
-        { suggestions: ['raft config get   # shows the current members'] },
+        { suggestions: [suggest('config get', [], 'shows the current members')] },
       );
     case 'quorum-at-risk':
       return new RaftError(
@@ -87,7 +88,7 @@ export function createChangeRejectionError(refusal: ChangeRefusal, leader?: Lead
       return new RaftError(
         'unreachable',
         `The new voters ${refusal.behind.join(', ')} did not catch up in time, or do not answer. The voters are unchanged.`,
-        { suggestions: ['raft status   # shows whether they are running'] },
+        { suggestions: [suggest('status', [], 'shows whether they are running')] },
       );
   }
 }
@@ -98,17 +99,17 @@ export function createTransferRejectionError(reason: TransferRejectReason, leade
       return createRejectionError('not-leader', leader);
     case 'transfer-in-progress':
       return new RaftError('change-in-progress', 'A leadership transfer is already in progress.', {
-        suggestions: ['raft leader show'],
+        suggestions: [suggest('leader show')],
       });
     case 'no-such-voter':
       return new RaftError(
         'usage',
         'Leadership cannot be transferred: the target is not a voter, or there is no other voter.',
-        { suggestions: ['raft config get   # lists the voters'] },
+        { suggestions: [suggest('config get', [], 'lists the voters')] },
       );
     case 'timed-out':
       return new RaftError('unreachable', 'The other node did not take over within an election timeout.', {
-        suggestions: ['raft status   # shows the leader, and how far each node is behind'],
+        suggestions: [suggest('status', [], 'shows the leader, and how far each node is behind')],
       });
   }
 }
@@ -117,7 +118,7 @@ function createStopReservedError(reservedIds: readonly string[]): RaftError {
   const reasons = reservedIds.map((id) => `node ${id} is reserved for a restart`).join(', ');
   return new RaftError('quorum-at-risk', `The new voters could lose their majority: ${reasons}. Nothing was changed.`, {
     suggestions: [
-      ...reservedIds.map((id) => `raft node may-stop ${id} --release   # if that is no longer needed`),
+      ...reservedIds.map((id) => suggest('node may-stop', [id, { release: true }], 'if that is no longer needed')),
       'To change the members anyway, add --force. The cluster may then stop serving.',
     ],
   });

@@ -4,6 +4,7 @@ import { type LeaderHint, RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, MEMBERS_MAX } from '../../lib/limits.ts';
 import { throwIfWildcardUrl } from '../../lib/node-url.ts';
 import { suggestLargerHeap } from '../../lib/state-limit.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import { type SessionPlace, validateSessionPlace } from '../model/session-command.ts';
@@ -50,7 +51,7 @@ export function createStateFullError(stateBytesMax: number): RaftError {
 
 export function createNoKnownLeaderError(lastKnownLeader: LeaderHint | undefined): RaftError {
   return new RaftError('no-leader', 'There is no leader. The request was not processed.', {
-    suggestions: ['raft status   # shows the cause'],
+    suggestions: [suggest('status', [], 'shows the cause')],
     ...(lastKnownLeader === undefined ? {} : { leader: lastKnownLeader }),
   });
 }
@@ -58,6 +59,6 @@ export function createNoKnownLeaderError(lastKnownLeader: LeaderHint | undefined
 /** `reason` is a clause about the node. */
 export function createNotReadyError(reason: string): RaftError {
   return new RaftError('unreachable', `This node is not ready: ${reason}.`, {
-    suggestions: ['raft status   # shows what to do'],
+    suggestions: [suggest('status', [], 'shows what to do')],
   });
 }

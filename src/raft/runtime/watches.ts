@@ -1,5 +1,6 @@
 import { type LeaderHint, RaftError } from '../../lib/errors.ts';
 import { WATCH_HEARTBEAT_MS, WATCHES_MAX } from '../../lib/limits.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { CoreState } from '../core/state.ts';
 import { type LogIndex, logIndex } from '../model/brands.ts';
 import type { Clock } from '../ports.ts';
@@ -185,7 +186,7 @@ function truncateAtMultiKeyEntry(page: ChangePage): ChangePage {
 
 function createWatchUnsupportedError(): RaftError {
   return new RaftError('unsupported', 'The state machine of this cluster does not support watches.', {
-    suggestions: ['Use the key-value store: raft node run --machine kv'],
+    suggestions: [`Use the key-value store: ${suggest('node run', [{ 'data-dir': 'DIR', machine: 'kv' }])}`],
   });
 }
 
@@ -201,8 +202,8 @@ function createCompactedError(from: LogIndex, oldestIndex: LogIndex): RaftError 
     `Changes since index ${from} are no longer available. The oldest are from index ${oldestIndex}.`,
     {
       suggestions: [
-        'raft kv watch   # starts with the next change',
-        'raft kv list --json   # shows the current values',
+        suggest('kv watch', [], 'starts with the next change'),
+        suggest('kv list', [{ json: true }], 'shows the current values'),
       ],
     },
   );

@@ -4,6 +4,7 @@ import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { addReason, suggest } from '../../lib/text/suggestion.ts';
 import {
   decodeIdentity,
   encodeIdentity,
@@ -82,8 +83,8 @@ async function initializeDirectory(disk: Disk, options: DirectoryOptions): Promi
   if (expected.clusterId === undefined || peers === undefined) {
     throw new RaftError('configuration', `${directory} is empty. Node ${expected.id} needs --peers or --join.`, {
       suggestions: [
-        `raft node run --id ${expected.id} --data-dir ${quoteShellArg(directory)} --peers ID=URL,ID=URL,…`,
-        `raft node run --id ${expected.id} --data-dir ${quoteShellArg(directory)} --join URL-OF-A-MEMBER`,
+        suggest('node run', [{ id: expected.id, 'data-dir': directory, peers: 'ID=URL,ID=URL,…' }]),
+        suggest('node run', [{ id: expected.id, 'data-dir': directory, join: 'URL-OF-A-MEMBER' }]),
       ],
     });
   }
@@ -132,7 +133,7 @@ async function requireInitializable(disk: Disk, options: DirectoryOptions): Prom
   if ((await disk.list(LOG_DIRECTORY)).some((name) => parseSegmentName(name) !== undefined)) {
     throw new RaftError('damaged', `${directory} contains a log, but no ${NODE_FILE} that names its node.`, {
       suggestions: [
-        `raft log verify ${quoteShellArg(directory)}   # checks the log`,
+        suggest('log verify', [directory], 'checks the log'),
         `Restore ${NODE_FILE} and ${STATE_FILE} from a backup, or start a new node with a new id and an empty data directory.`,
       ],
     });
@@ -144,7 +145,7 @@ async function requireInitializable(disk: Disk, options: DirectoryOptions): Prom
     {
       suggestions: [
         'Restore the data directory, if it was moved or not mounted.',
-        `${suggestRejoin(directory)}   # in a local cluster`,
+        addReason(suggestRejoin(directory), 'in a local cluster'),
         `Elsewhere, remove node ${identity.id} from the cluster. Then start it with --listen and --join instead of --peers and --established.`,
       ],
     },
@@ -188,7 +189,7 @@ async function mayHaveParticipated(disk: Disk): Promise<boolean> {
 }
 
 export function suggestRejoin(directory: string): string {
-  return `Or copy everything from the other nodes: raft node rejoin --data-dir ${quoteShellArg(directory)}`;
+  return `Or copy everything from the other nodes: ${suggest('node rejoin', [{ 'data-dir': directory }])}`;
 }
 
 /** Ignores the URL scheme, because the cluster may have moved to TLS since its first start. */

@@ -4,7 +4,7 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import { type ScanResult, type ScanVisitor, scanLog } from '../../logfmt/scan.ts';
 import type { TermRun } from '../core/log.ts';
@@ -81,10 +81,10 @@ function describeMissingPrefix(directory: string, firstIndex: LogIndex): string 
 export function createDamagedLogError(directory: string, message: string): RaftError {
   return new RaftError('damaged', message, {
     suggestions: [
-      `raft log verify ${quoteShellArg(directory)}   # lists the damage`,
-      `raft log inspect ${quoteShellArg(directory)}   # shows the entries around it`,
-      `raft log repair ${quoteShellArg(directory)}   # shows what can be done`,
-      `raft node rejoin --data-dir ${quoteShellArg(directory)}   # copies the log from the other nodes`,
+      suggest('log verify', [directory], 'lists the damage'),
+      suggest('log inspect', [directory], 'shows the entries around it'),
+      suggest('log repair', [directory], 'shows what can be done'),
+      suggest('node rejoin', [{ 'data-dir': directory }], 'copies the log from the other nodes'),
     ],
   });
 }

@@ -1,6 +1,6 @@
 import { assert, requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { decodeEntries, FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import type { TermRun } from '../core/log.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, type Term } from '../model/brands.ts';
@@ -338,8 +338,8 @@ function createDamagedWhileRunningError(directory: string, path: string, offset:
   const message = `${directory}/${path} is damaged at offset ${offset}. It was intact when the node started.`;
   return new RaftError('damaged', message, {
     suggestions: [
-      `raft log verify ${quoteShellArg(directory)}   # lists the damage`,
-      `raft log repair ${quoteShellArg(directory)}   # shows what can be done`,
+      suggest('log verify', [directory], 'lists the damage'),
+      suggest('log repair', [directory], 'shows what can be done'),
       'Check the disk (dmesg | tail), then restore this node from the others.',
     ],
   });

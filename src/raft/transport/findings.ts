@@ -3,7 +3,7 @@
 // handshake header of each message.
 
 import { MEMBERS_MAX } from '../../lib/limits.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { Finding, FindingBasis } from '../core/inputs.ts';
 import type { LogIndex, NodeId } from '../model/brands.ts';
 import type { Member, VoterGroups } from '../model/configuration.ts';
@@ -90,6 +90,6 @@ export class DataFindings {
 export function describeDeferredFinding(peerId: NodeId, dataDir = 'DIR'): string {
   return (
     `Node ${peerId}, which is not an initial member, has seen this node with a different data directory. ` +
-    `If node ${peerId} is left over from a deleted cluster, stop it. If it joined this cluster, leave it running: this node has lost its data and must rejoin: raft node rejoin --data-dir ${quoteShellArg(dataDir)}`
+    `If node ${peerId} is left over from a deleted cluster, stop it. If it joined this cluster, leave it running: this node has lost its data and must rejoin: ${suggest('node rejoin', [{ 'data-dir': dataDir }])}`
   );
 }

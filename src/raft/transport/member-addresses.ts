@@ -4,7 +4,7 @@
 
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { isLoopbackUrl, isWildcardUrl } from '../../lib/node-url.ts';
-import { formatTlsFlag, quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { Member, PeerAddress } from '../model/configuration.ts';
 import type { Hello, KnownMembers } from '../ports.ts';
@@ -155,7 +155,7 @@ export function describeUnreachableSelf({
   if (!haveOthersMajority && dataDir !== undefined)
     return `${problem}, and have no majority without it. If it has moved, ${suggestRestartWithMove(dataDir, id, suggestedUrl)}`;
   const serverFlagUrl = isWildcardUrl(listenUrl) ? `${scheme}://127.0.0.1:${port}` : listenUrl;
-  return `${problem}. If it has moved, and no other copy of it is running, correct its address: raft config add ${id}=${suggestedUrl} --server ${serverFlagUrl}${formatTlsFlag(certificate)}`;
+  return `${problem}. If it has moved, and no other copy of it is running, correct its address: ${suggest('config add', [`${id}=${suggestedUrl}`, { server: serverFlagUrl, tls: certificate?.join(',') }])}`;
 }
 
 /** Returns the warning about a member that sends from a new address without a confirmed move. */
@@ -165,5 +165,5 @@ export function describeUnconfirmedMove(id: NodeId, { from, to }: AddressMove, d
 }
 
 function suggestRestartWithMove(dataDir: string, id: NodeId, address: string): string {
-  return `stop this node and start it with the new address: raft node run --data-dir ${quoteShellArg(dataDir)} --moved ${id}=${address}`;
+  return `stop this node and start it with the new address: ${suggest('node run', [{ 'data-dir': dataDir, moved: `${id}=${address}` }])}`;
 }

@@ -9,6 +9,7 @@ import { NodeProbe } from '../../client/node-probe.ts';
 import { getVoterSets } from '../../client/protocol/leadership.ts';
 import { getHttpStatus, RaftError, toRaftError } from '../../lib/errors.ts';
 import { REQUEST_TIMEOUT_MS } from '../../lib/limits.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { parseErrorBody } from '../../net/http/error-body.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
@@ -175,7 +176,7 @@ function ignoreWriteFailure(error: unknown): null {
 function createAllFailedError(errors: BenchmarkResult['errors']): RaftError {
   const statuses = Object.entries(errors).map(([status, count]) => `${count} with ${formatHttpStatus(status)}`);
   return new RaftError('unreachable', `No request succeeded: ${statuses.join(', ') || 'none was answered'}.`, {
-    suggestions: ['raft status'],
+    suggestions: [suggest('status')],
   });
 }
 

@@ -3,6 +3,7 @@ import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { findUnanimousLeader } from '../../client/protocol/leadership.ts';
 import { getStableMembership } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
@@ -27,16 +28,16 @@ export async function requireHealthyCluster(cluster: Cluster): Promise<Cluster> 
   const { voters } = getStableMembership(leader);
   if (voters.length < VOTERS_MIN)
     throw new RaftError('configuration', `Chaos needs at least ${VOTERS_MIN} voters, so that one can fail.`, {
-      suggestions: ['raft cluster add -n 2'],
+      suggestions: [suggest('cluster add', [{ n: '2' }])],
     });
   const nodes = cluster.nodes.filter(({ id }) => leader.members.some((member) => member.id === id));
   const memberCluster = { ...cluster, nodes };
   if (await waitForUnanimousLeader(memberCluster, TIMEOUT_MS)) return memberCluster;
   throw new RaftError('configuration', 'Chaos needs a healthy cluster, and this one has a problem.', {
     suggestions: [
-      'raft status   # shows it',
-      'Start all nodes: raft cluster start',
-      'Heal the network: raft cluster heal',
+      suggest('status', [], 'shows it'),
+      `Start all nodes: ${suggest('cluster start')}`,
+      `Heal the network: ${suggest('cluster heal')}`,
     ],
   });
 }

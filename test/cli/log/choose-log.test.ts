@@ -16,7 +16,7 @@ async function createClusterDirectory(): Promise<{ parent: string; dir: string }
 it('chooses a node for a missing argument or a cluster directory, and says which', async () => {
   const { dir } = await createClusterDirectory();
   const notes: string[] = [];
-  const request = { command: 'raft log dump', note: (text: string) => notes.push(text) };
+  const request = { command: 'log dump' as const, note: (text: string) => notes.push(text) };
 
   expect(await chooseLog(undefined, { ...request, flags: { dir } })).toBe(join(dir, 'node1'));
   expect(await chooseLog(dir, { ...request, flags: {} })).toBe(join(dir, 'node1'));
@@ -37,7 +37,7 @@ it('looks nowhere else if --dir has no cluster', async () => {
   const { parent } = await createClusterDirectory();
 
   await expect(
-    chooseLog(undefined, { command: 'raft log dump', flags: { dir: parent }, note: () => {} }),
+    chooseLog(undefined, { command: 'log dump' as const, flags: { dir: parent }, note: () => {} }),
   ).rejects.toMatchObject({
     code: 'usage',
     message: `There is no cluster in ${parent}.`,
@@ -53,7 +53,7 @@ it("chooses etcd's log for a command that reads no other, on a host that also ru
   onTestFinished(() => {
     process.stdout.isTTY = wasTTY;
   });
-  const request = { command: 'raft log undelete', flags: {}, note: () => {} };
+  const request = { command: 'log undelete' as const, flags: {}, note: () => {} };
 
   expect(await chooseInstalledLog({ ...request, program: 'etcd' }, root)).toBe(join(root, 'var/lib/etcd/default'));
   await expect(chooseInstalledLog({ ...request, program: 'raft' }, root)).rejects.toMatchObject({

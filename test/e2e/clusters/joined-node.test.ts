@@ -17,7 +17,7 @@ it('a node that joined, lost its disk, and is started with the same flags ends, 
   const again = await raft(['node', 'run', ...place, '--join', requirePresent(first, 'a member').url]);
   expect(again).toMatchObject({ code: 78, stderr: expect.stringContaining('does not have its data') });
 
-  const [, command] = requirePresent(/: raft (node rejoin .*)/.exec(again.stderr), 'a command');
+  const [, command] = requirePresent(/:\s+raft (node rejoin .*)/.exec(again.stderr), 'a command');
   const rejoined = startRaft(requirePresent(command, 'its arguments').split(' '));
   onTestFinished(() => void rejoined.child.kill('SIGKILL'));
   await rejoined.line(/is now a voter/);

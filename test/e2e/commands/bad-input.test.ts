@@ -63,7 +63,7 @@ describe('an invalid command line', () => {
 
 describe('a misspelled command line', () => {
   it.each([
-    [['comand', 'put a b'], `Unknown command: "comand".\n  Did you mean: raft command 'put a b'\n`],
+    [['comand', 'put a b'], `Unknown command: "comand".\n  Did you mean:\n    raft command 'put a b'\n`],
     [['log', 'bisect', 'x'], 'Missing required flag when.\n'],
   ])('gets an error that names the mistake: %j', async (args, said) => {
     const { code, stderr } = await raft(args, { cwd: directory.path });

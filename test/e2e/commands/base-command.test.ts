@@ -55,7 +55,7 @@ it('repeats an alias in a usage error, and offers every way to restore', async (
 
   expect(add).toMatchObject({ code: 2, stderr: expect.stringContaining('Usage: raft member add MEMBER') });
   expect(restore.code).toBe(2);
-  expect(restore.stderr).toMatch(/raft cluster up --restore bk .*raft backup restore bk --peers .* bk --prefix /s);
+  expect(restore.stderr).toMatch(/raft cluster up --restore bk\n.*raft snapshot restore bk --peers .* bk --prefix /s);
 });
 
 it('names the directory if a guessed backup command starts a backup', async () => {

@@ -167,7 +167,10 @@ it('a cluster in the foreground reports nodes that die, and stops all nodes at C
   expect(await cluster.status('node1')).toMatchObject({ pid });
   expect(await cluster.pids()).toContain(pid);
 
-  const reported = up.line(/^node2 was killed by SIGKILL\. Start it again: raft cluster start node2 --dir /);
+  const reported = Promise.all([
+    up.line(/^node2 was killed by SIGKILL\. Start it again:$/),
+    up.line(/^ {2}raft cluster start node2 --dir /),
+  ]);
   await cluster.kill('node2');
   await reported;
   const shown = up.line(/^node2 \| .* listens on /);

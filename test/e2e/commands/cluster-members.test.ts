@@ -46,7 +46,7 @@ it('nodes that were removed while they were down are shown as removed, and stop 
 
   expect(named).toMatchObject({ code: 78, stdout: '' });
   expect(named.stderr).toMatch(
-    /^Error: node3 was removed from the cluster\.\n {2}To add it again: raft config add node3 /,
+    /^Error: node3 was removed from the cluster\.\n {2}To add it again:\n {4}raft config add node3 /,
   );
   const advice = `raft cluster remove node3 reader --dir ${cluster.dir}\n`;
   expect(start).toMatchObject({ code: 0, stdout: expect.stringContaining(advice) });

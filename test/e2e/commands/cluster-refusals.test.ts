@@ -76,8 +76,10 @@ describe('a cluster of three', () => {
       code: 0,
       stderr: [
         `-n 5 was ignored: ${dir} already has a cluster with 3 nodes.`,
-        `  raft cluster add -n 2 --dir ${dir}   # adds 2 nodes once it is running`,
-        `  raft cluster up -n 5 --base-port 0 --dir ${dir}-2   # starts another cluster`,
+        `  raft cluster add -n 2 --dir ${dir}`,
+        '    # adds 2 nodes once it is running',
+        `  raft cluster up -n 5 --base-port 0 --dir ${dir}-2`,
+        '    # starts another cluster',
         '',
       ].join('\n'),
     });
@@ -149,7 +151,7 @@ describe('a cluster of three', () => {
 
     expect(alone.code).toBe(65);
     expect(alone.stdout).toMatch(
-      /node2: no safe repair was found\. .* must not be truncated\.\n {2}raft log repair \S+node2 --from \S+node[13] {3}#/,
+      /node2: no safe repair was found\. .* must not be truncated\.\n {2}raft log repair \S+node2 --from \S+node[13]\n {4}#/,
     );
     expect(running.code).toBe(73);
     expect(repair).toMatchObject({ code: 0, stdout: expect.stringContaining('from the other log') });

@@ -163,7 +163,7 @@ describe('the members of a cluster', () => {
     expect(ended).toMatchObject({
       code: 130,
       stdout: '',
-      stderr: expect.stringContaining(`To see its progress: raft config get --dir ${cluster.dir}\n`),
+      stderr: expect.stringContaining(`To see its progress:\n  raft config get --dir ${cluster.dir}\n`),
     });
     await eventually('it votes', async () => (await voters()).includes('reader'));
     await eventually('the change is done', async () => {
@@ -226,7 +226,7 @@ describe('a cluster without a leader', () => {
     expect(get.stdout).toMatch(/\nNo leader\. \w+ reported this configuration;/);
     expect(remove).toMatchObject({ code: 69, stderr: expect.stringContaining('Nothing was changed') });
     // Suggested commands find the same cluster.
-    expect(remove.stderr).toContain(`raft status --dir ${cluster.dir}   # shows what is wrong\n`);
+    expect(remove.stderr).toContain(`raft status --dir ${cluster.dir}\n    # shows what is wrong\n`);
   });
 
   it('can be started with a suggested command only if it has a directory', async () => {

@@ -32,7 +32,7 @@ it('new nodes that agree on --peers form their cluster, and the one with others 
   });
 
   const unused = await start('3', one, two, three).ended;
-  expect(unused).toMatchObject({ code: 78, stderr: expect.stringContaining(`  rm -r ${dirOf('3')}   #`) });
+  expect(unused).toMatchObject({ code: 78, stderr: expect.stringContaining(`  rm -r ${dirOf('3')}\n`) });
   await rm(dirOf('3'), { recursive: true });
   const corrected = start('3', one, two, three);
   right.push(corrected);

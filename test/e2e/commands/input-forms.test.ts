@@ -141,7 +141,7 @@ describe('commands from standard input', () => {
     expect(await sending.ended).toMatchObject({
       code: 2,
       stderr: expect.stringMatching(
-        /^Error: Line 3: (.*\n)+ {2}Line 1 was applied\. To send the rest: tail -n \+2 FILE \| raft command - --server /,
+        /^Error: Line 3: (.*\n)+ {2}Line 1 was applied\. To send the rest:\n {4}tail -n \+2 FILE \| raft command - --server /,
       ),
     });
     expect((await node.run('kv', 'get', 'late')).code).toBe(3);

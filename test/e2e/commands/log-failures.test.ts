@@ -58,7 +58,7 @@ describe('raft log verify', () => {
     const late = await raft(['log', 'verify', path]);
     expect(late.code).toBe(65);
     expect(late.stdout).toContain('index-gap at offset 0, 0 bytes: index 3 follows 0: 1 to 2 are missing');
-    expect(late.stdout).toContain(`\nraft log repair ${path}   #`);
+    expect(late.stdout).toContain(`\nraft log repair ${path}\n`);
   });
 
   it('names the missing node if it is given a cluster that has never run', async () => {

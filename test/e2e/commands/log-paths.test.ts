@@ -126,7 +126,7 @@ it('repair follows its plan with the command that applies it', async () => {
   const where = ['--dir', join(cwd, 'raft-data')];
 
   const { stderr } = await raft(['log', 'repair', 'node2', '--from', 'node3', ...where]);
-  const [, suggested = ''] = /Nothing was changed\. .*: raft (.*)/.exec(stderr) ?? [];
+  const [, suggested = ''] = /Nothing was changed\. .*:\n {2}raft (.*)/.exec(stderr) ?? [];
 
   expect(await raft(suggested.split(' '))).toMatchObject({ code: 0 });
   expect(readFileSync(damagedFile)).toEqual(readFileSync(damagedFile.replace('node2', 'node3')));
@@ -179,7 +179,7 @@ it('repair suggests the log that restores the most entries, if every repair trun
     node2: { committed: 3, damaged: [2, 5], tail: 'torn' },
     node3: { committed: 6, damaged: [] },
   });
-  expect((await raft(['log', 'repair', 'node2'], { cwd })).stdout).toMatch(/--from \S+node3 /);
+  expect((await raft(['log', 'repair', 'node2'], { cwd })).stdout).toMatch(/--from \S+node3\n/);
 });
 
 it('repair suggests no log if none has the damaged entry', async () => {
@@ -187,7 +187,7 @@ it('repair suggests no log if none has the damaged entry', async () => {
   const cwd = await createClusterLogs({ node1: node, node2: node, node3: node });
   const { code, stdout } = await raft(['log', 'repair', 'node2'], { cwd });
   expect([code, stdout]).toEqual([65, expect.not.stringContaining('--from')]);
-  expect(stdout).toMatch(/raft log repair \S+raft-data {3}# found no usable log to copy from/);
+  expect(stdout).toMatch(/raft log repair \S+raft-data\n +# found no usable log to copy from/);
 });
 
 it.each([
@@ -197,7 +197,7 @@ it.each([
   const peer = { committed: 6, damaged };
   const cwd = await createClusterLogs({ node1: peer, node2: { committed: 1, damaged: [2] }, node3: peer });
   const { code, stderr } = await raft(['log', 'repair', 'node2'], { cwd });
-  expect([code, /To keep more entries: .* --from \S+node1\n?$/.test(stderr)]).toEqual([0, isSuggested]);
+  expect([code, /To keep more entries:\n.* --from \S+node1\n?$/.test(stderr)]).toEqual([0, isSuggested]);
 });
 
 it('repair asks for a file if --from is standard input or an archive', async () => {
@@ -243,8 +243,8 @@ it('blame suggests the right order if the log is typed before the key', async ()
   ]);
 
   expect([file.code, node.code, wrong.code]).toEqual([66, 66, 66]);
-  expect(file.stderr).toContain('raft log blame a copy.log   # the key comes first');
-  expect(node.stderr).toContain('raft log blame a node1   # the key comes first');
+  expect(file.stderr).toContain('raft log blame a copy.log\n    # the key comes first');
+  expect(node.stderr).toContain('raft log blame a node1\n    # the key comes first');
   expect(wrong.stderr).not.toContain('the key comes first');
 });
 

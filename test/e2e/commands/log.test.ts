@@ -33,7 +33,7 @@ describe('raft log verify', () => {
 
     expect([plain.code, json.code]).toEqual([65, 65]);
     expect(plain.stdout).toContain('checksum-mismatch at offset 8850');
-    expect(plain.stdout.endsWith(`\nraft log repair ${DAMAGED}   # shows what can be done\n`)).toBe(true);
+    expect(plain.stdout.endsWith(`\nraft log repair ${DAMAGED}\n  # shows what can be done\n`)).toBe(true);
     expect(JSON.parse(json.stdout)).toMatchObject({
       file: DAMAGED,
       bytes: 101793,

@@ -144,17 +144,17 @@ async function places(): Promise<Readonly<Record<string, string>>> {
   return { DIR: dir, TLS: `${dir} ${tls}`, SERVER: `--server ${url} ${tls}` };
 }
 
-/** The commands in an output, as a person copies them: whole lines, or what follows a colon. */
+/** The commands in an output, as a person copies them: whole lines, or the end of a line in a node's log. */
 function commandsIn(output: string): readonly string[] {
   const whole = output.replaceAll(/ \\\n */g, ' ');
-  const copied = [...whole.matchAll(/^(?: *|(?!.*Usage).*?: )(raft .*)$/gm)];
+  const copied = [...whole.matchAll(/^(?: *|\S+ (?:info|warn) .*?: )(raft .*)$/gm)];
   return copied.map(([, command = '']) => command);
 }
 
 /** A printed command as the table has it. */
 function short(command: string): string {
   return command
-    .replace(/^raft | {3}#.*$/g, '')
+    .replace(/^raft /, '')
     .replaceAll(/ --(dir|server|tls) ('([^']|'\\'')*'|\S+)/g, '')
     .replaceAll(quoteShellArg(cluster.dir).slice(0, -1), 'DIR')
     .replaceAll(/(DIR\/\w+)'/g, '$1');

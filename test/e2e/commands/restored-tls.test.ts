@@ -23,7 +23,7 @@ afterAll(() => lost[Symbol.asyncDispose]());
 
 /** The commands in an output, without the name of the program. */
 function commandsIn(output: string): readonly (readonly string[])[] {
-  return [...output.matchAll(/^ +raft (.*?)(?: {3}#.*)?$/gm)].map(([, command = '']) => command.split(' '));
+  return [...output.matchAll(/^ +raft (.*)$/gm)].map(([, command = '']) => command.split(' '));
 }
 
 async function restore(output: string, scheme: string): Promise<{ readonly url: string } & Ended> {

@@ -28,7 +28,7 @@ async function change(cluster: TestCluster, command: string, options = STEADY_LE
 async function followAdvice(cluster: TestCluster, command: string, code: number): Promise<void> {
   const ended = await cluster.run(...command.split(' '));
   expect(ended.code, ended.stderr).toBe(code);
-  const [, advice = ended.stderr] = /^ {2}To [^:]+: raft (.*)$/m.exec(ended.stderr) ?? [];
+  const [, advice = ended.stderr] = /^ {2}To [^:]+:\n {4}raft (.*)$/m.exec(ended.stderr) ?? [];
   for (const each of advice.split(' && raft ')) {
     expect(each).toContain(` --dir ${cluster.dir}`);
     await change(cluster, each.replace(` --dir ${cluster.dir}`, ''));

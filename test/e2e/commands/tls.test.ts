@@ -92,7 +92,7 @@ it('every command says that the certificate has expired, and names the command t
 
     expect({ command, code }).toEqual({ command, code: 77 });
     expect(stderr).toMatch(/^Error: The certificate of late expired on \d{4}-\d\d-\d\d,/);
-    expect(stderr).toContain(`raft tls renew ${tls}   #`);
+    expect(stderr).toContain(`raft tls renew ${tls}\n`);
   }
 });
 

@@ -116,7 +116,7 @@ it('chaos fails if a node exits that it did not stop, and still checks the write
   const { code, stdout } = await chaos.ended;
 
   expect(stdout).toContain('none lost');
-  expect(stdout.trimEnd().split('\n').at(-1)).toMatch(/^FAILED: node2 exited without being stopped by chaos/);
+  expect(stdout.trimEnd().split('\n').at(-2)).toMatch(/^FAILED: node2 exited without being stopped by chaos/);
   expect(code).toBe(5);
 });
 

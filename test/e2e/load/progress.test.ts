@@ -57,7 +57,7 @@ describe('many commands from a file', () => {
     const text = await shown.shows(/ended with (69|75)/);
 
     expect(text).toMatch(/Error: Lines? \d+.*: /);
-    expect(text).toMatch(/Lines 1 to \d+ were applied\. To (send the rest|resend .* and continue): tail -n \+\d+ /);
+    expect(text).toMatch(/Lines 1 to \d+ were applied\. To (send the rest|resend .* and continue):\s+tail -n \+\d+ /);
     await cluster.do('cluster start');
     await cluster.leader();
   });
@@ -72,7 +72,7 @@ describe('many commands from a file', () => {
     const lost = terminal(['bench', '--dir', cluster.dir]);
     await lost.shows(/^Measuring .* s left$/m);
     await cluster.kill(name);
-    await lost.shows(/^The leader closed all connections after [\d.]+ of 10 s\. To see why: raft status/m);
+    await lost.shows(/^The leader closed all connections after [\d.]+ of 10 s\. To see why:\s+raft status/m);
     await lost.shows(/ended with 0/);
   });
 });
@@ -85,7 +85,7 @@ it('raft simulate shows how many seeds are done, and how to go on after Ctrl-C',
 
   const text = await shown.shows(/ended with 130/);
   expect(text).toMatch(
-    /^Interrupted: (\d+) of 500 seeds done\. To continue: raft simulate --seeds \d+\.\.500 --nodes 3 --duration 5 --faults 1,2$/m,
+    /^Interrupted: (\d+) of 500 seeds done\. To continue:\s+raft simulate --seeds \d+\.\.500 --nodes 3 --duration 5 --faults 1,2$/m,
   );
 });
 

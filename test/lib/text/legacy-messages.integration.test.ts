@@ -8,6 +8,7 @@ import {
   parseLegacyDenial,
   parseStopReason,
 } from '../../../src/lib/text/legacy-messages.ts';
+import { suggest } from '../../../src/lib/text/suggestion.ts';
 import { requireReleaseHistory } from '../../support/old-release.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
@@ -103,7 +104,13 @@ it('this release keeps the wording of the sentences that have no code', () => {
     .filter((path) => path.endsWith('.ts'))
     .map((path) => readFileSync(join(ROOT, 'src', path), 'utf8'))
     .join('\n');
-  expect(UNCODED.filter(({ text }) => !hasLiteral(source, text))).toEqual([]);
+  const suggested = [
+    suggest('log repair', ['node1'], 'shows what can be done'),
+    suggest('node rejoin', [{ 'data-dir': 'node1' }]),
+  ];
+  // Commands are not literals in the source.
+  expect(suggested.filter((text) => !hasRepairSuggestion([text]))).toEqual([]);
+  expect(UNCODED.filter(({ text }) => !hasRepairSuggestion([text]) && !hasLiteral(source, text))).toEqual([]);
 });
 
 it('other messages are not recognized', () => {

@@ -10,7 +10,7 @@ import {
   readCluster,
   selectNodes,
 } from '../../../src/operate/local/cluster-file.ts';
-import { CLUSTER_FILE, formatDirFlagIfNeeded, TLS_DIR } from '../../../src/operate/local/names.ts';
+import { CLUSTER_FILE, omitDefaultDir, TLS_DIR } from '../../../src/operate/local/names.ts';
 import { addToClusterFile, removeFromClusterFile } from '../../../src/operate/local/node-list.ts';
 import { parseNodeId } from '../../../src/raft/model/brands.ts';
 
@@ -213,19 +213,17 @@ describe('a node of a cluster', () => {
 
 describe('the --dir of a suggested command', () => {
   it('is omitted for the default directory, and quoted if necessary', () => {
-    expect(formatDirFlagIfNeeded(join(process.cwd(), 'raft-data'))).toBe('');
-    expect(formatDirFlagIfNeeded('/srv/raft-data')).toBe(' --dir /srv/raft-data');
-    expect(formatDirFlagIfNeeded('/srv/my data')).toBe(" --dir '/srv/my data'");
-    expect(formatDirFlagIfNeeded("/srv/it's")).toBe(" --dir '/srv/it'\\''s'");
+    expect(omitDefaultDir(join(process.cwd(), 'raft-data'))).toBeUndefined();
+    expect(omitDefaultDir('/srv/raft-data')).toBe('/srv/raft-data');
   });
 
   it('is written for the default directory if RAFT_SERVER is set', () => {
     const dir = join(process.cwd(), 'raft-data');
     vi.stubEnv('RAFT_SERVER', 'http://127.0.0.1:7600');
     onTestFinished(() => void vi.unstubAllEnvs());
-    expect(formatDirFlagIfNeeded(dir)).toBe(` --dir ${dir}`);
+    expect(omitDefaultDir(dir)).toBe(dir);
     vi.stubEnv('RAFT_SERVER', '');
-    expect(formatDirFlagIfNeeded(dir)).toBe('');
+    expect(omitDefaultDir(dir)).toBeUndefined();
   });
 });
 

@@ -13,7 +13,7 @@ import {
 import type { IndexedDamage, IndexedEntry, IndexedRow, RowLookup } from '../../../inspect/log/index/row-index.ts';
 import type { IndexName } from '../../../inspect/log/locate.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
-import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { FRAME_FIELD_OFFSETS } from '../../../logfmt/frame.ts';
 import {
   EMPTY_LINE,
@@ -159,7 +159,7 @@ function buildEntryDetail(
 
 function buildDamageDetail(row: IndexedDamage, { bytes }: RowBytes, name: string, size: TerminalSize): DetailContent {
   const { rows, columns } = size;
-  const command = wrapShellCommand(`raft log verify ${quoteShellArg(name)}   # shows what to do`, columns);
+  const command = wrapShellCommand(suggest('log verify', [name]), columns);
   const headline = wrapToLines(`${row.detail.charAt(0).toUpperCase()}${row.detail.slice(1)}.`, columns, 'bold');
   const effect = wrapField('effect', describeDamageEffect(row), columns, getDamageStyle(row));
   const advice = command.map((text) => line(text, 'kind'));

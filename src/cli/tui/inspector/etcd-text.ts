@@ -7,7 +7,7 @@ import { isContainer, isTransientKey, parseObjectKey } from '../../../inspect/et
 import { formatResource } from '../../../inspect/etcd/undelete/stored-object.ts';
 import type { RequestedChange } from '../../../inspect/model/foreign-entry.ts';
 import type { KeyChangeContext } from '../../../inspect/tools/history/key-history-loader.ts';
-import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { type SuggestedArgs, suggest } from '../../../lib/text/suggestion.ts';
 
 /** Formats a value as `kubectl get -o yaml` does, or an unknown kind field by field. Undefined if it is no object. */
 export function formatObject(value: Uint8Array): string | undefined {
@@ -26,22 +26,19 @@ export function formatWrittenValue({ bytes, value }: RequestedChange): string {
 export function formatUndeleteCommand(
   { key, change, next }: KeyChangeContext,
   roots: readonly string[],
-  logArguments: readonly string[],
+  logArguments: SuggestedArgs,
 ): string | undefined {
   // Such a key would be taken for a flag, or cannot be typed.
   if (/^-|[\p{C}\ufffd]/u.test(key) || isTransientKey(key, roots)) return undefined;
-  const format = (...words: string[]) =>
-    `raft log undelete ${[...logArguments, ...words].map(quoteShellArg).join(' ')}`;
+  const format = (...args: SuggestedArgs) => suggest('log undelete', [...logArguments, ...args]);
   const object = parseObjectKey(key, roots);
-  if (object === undefined) return next === undefined ? format(key, '--output', 'restore.txn') : undefined;
-  return format(
-    `${formatResource(object)}/${object.name}`,
-    ...(object.namespace === undefined ? [] : ['-n', object.namespace]),
+  if (object === undefined) return next === undefined ? format(key, { output: 'restore.txn' }) : undefined;
+  return format(`${formatResource(object)}/${object.name}`, {
+    n: object.namespace,
     // An object that was created again may also have been deleted again.
-    ...(next !== undefined && change?.time ? ['--until', change.time] : []),
-    ...(USUAL_ROOTS.includes(object.root) ? [] : ['--etcd-prefix', object.root]),
-    ...(object.resource === 'secrets' || isContainer(object) ? ['--secrets'] : []),
-    '--output',
-    `${object.name}.yaml`,
-  );
+    until: next !== undefined && (change?.time ?? undefined),
+    'etcd-prefix': !USUAL_ROOTS.includes(object.root) && object.root,
+    secrets: object.resource === 'secrets' || isContainer(object),
+    output: `${object.name}.yaml`,
+  });
 }

@@ -13,6 +13,7 @@ import {
   type KeyHistoryLoaderOptions,
   type KeyHistoryResult,
 } from '../../../inspect/tools/history/key-history-loader.ts';
+import type { SuggestedArgs } from '../../../lib/text/suggestion.ts';
 import { formatObject, formatUndeleteCommand } from './etcd-text.ts';
 import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';
 import { findRow, isSameRow } from './list-view.ts';
@@ -40,7 +41,7 @@ export interface EntryEffect {
 
 interface EffectLoaderOptions extends KeyHistoryLoaderOptions {
   /** The arguments with which another command reads the same files. */
-  readonly logArguments: readonly string[];
+  readonly logArguments: SuggestedArgs;
 }
 
 const NO_KEY_EFFECT: EntryEffect = {
@@ -74,7 +75,7 @@ type TruncatableLog = RowLookup & Pick<RowIndex, 'truncateListeners'>;
 export class EntryEffectLoader {
   readonly #log: TruncatableLog;
   readonly #historyLoader: KeyHistoryLoader;
-  readonly #logArguments: readonly string[];
+  readonly #logArguments: SuggestedArgs;
   readonly #isEtcd: boolean;
   readonly #rootFinder = new RootFinder();
   /** A large object is too slow to format on each redraw. */

@@ -12,6 +12,7 @@ import { findNearestMatch } from '../../../inspect/tools/browse/search.ts';
 import { prioritize, throttleBackgroundRuns } from '../../../inspect/tools/history/background-run.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
+import type { SuggestedFlags } from '../../../lib/text/suggestion.ts';
 import type { MachineType } from '../../../raft/create-machine.ts';
 import { parseTime } from '../../flags/time-flag.ts';
 import { loadMemberNames } from '../../log/member-names.ts';
@@ -38,7 +39,7 @@ export interface InspectRequest extends IndexerOptions {
   readonly location: LogLocation;
   readonly name: string;
   /** The flags with which another command reads the same files. */
-  readonly sourceFlags?: readonly string[];
+  readonly sourceFlags?: SuggestedFlags;
   /** The machine whose state is shown. Default: the key-value store. */
   readonly machine?: MachineType | undefined;
   /** Whether to start at the end of the log and stay there as it grows. */
@@ -95,7 +96,7 @@ class Inspector {
     this.#effectLoader = new EntryEffectLoader(request.location, this.#indexer.rows, {
       areSecretsMasked,
       writerStatus,
-      logArguments: [request.name, ...(request.sourceFlags ?? [])],
+      logArguments: [request.name, request.sourceFlags ?? {}],
       onUpdate: () => this.#redraw(),
     });
     this.#filter = new RowFilter(this.#indexer.rows, {

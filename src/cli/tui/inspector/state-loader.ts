@@ -6,7 +6,7 @@ import {
   StateTimeline,
   type TimelineOptions,
 } from '../../../inspect/tools/history/state-timeline.ts';
-import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { areRowsLoaded, computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 import { findRow } from './list-view.ts';
 
@@ -61,11 +61,8 @@ export class KvStateLoader {
       return { type: 'refused', reason: 'Select an entry to see the state after it.' };
     }
     if (createLogSource(this.#location).system !== 'raft') {
-      const log = quoteShellArg(this.#options.logName);
-      const command =
-        inspectorState.indexName === 'index'
-          ? `raft log state ${log} --at ${row.index}`
-          : `raft log state ${log} --revision ${row.index}`;
+      const flag = inspectorState.indexName === 'index' ? 'at' : 'revision';
+      const command = suggest('log state', [this.#options.logName, { [flag]: row.index }]);
       return { type: 'refused', reason: `For etcd, Consul, Nomad and Vault, run:\n${command}` };
     }
     const damageMessage = this.#describeEarlierDamage(inspectorState.cursor);

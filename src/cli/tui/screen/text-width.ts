@@ -1,6 +1,7 @@
 // Measures, truncates and wraps text by its width in terminal columns.
 
 import { eastAsianWidth } from 'get-east-asian-width';
+import { renderSuggestions } from '../../render-suggestions.ts';
 
 /** Matches text whose characters are all one column wide: the common case, and a fast path. */
 export const SINGLE_WIDTH_TEXT = /^[\x20-\x7e\u2500-\u25a0\u2800-\u28ff…★●○]*$/;
@@ -55,13 +56,18 @@ export function wrapParagraph(text: string, columns: number): readonly string[] 
   return lines;
 }
 
-/**
- * Wraps a shell command with backslash continuations, so that it still runs when pasted. A trailing `#` comment is
- * not wrapped, because truncating it does no harm.
- */
-export function wrapShellCommand(text: string, columns: number): readonly string[] {
-  const [command = '', ...comment] = text.split(/(?= {3}# )/);
-  if (measureText(command) <= columns) return [text];
+export function wrapSuggestion(suggestion: string, columns: number): readonly string[] {
+  const lines = renderSuggestions(suggestion).split('\n');
+  return lines.flatMap((text) => {
+    // A command starts in lowercase, or with a variable. Other lines are sentences.
+    const wrap = /^ *([a-z]|[A-Z_]+=)/.test(text) ? wrapShellCommand : wrapParagraph;
+    return wrap(text, columns);
+  });
+}
+
+/** Wraps a shell command with backslash continuations, so that it still runs when pasted. */
+export function wrapShellCommand(command: string, columns: number): readonly string[] {
+  if (measureText(command) <= columns) return [command];
   const lines: string[] = [];
   // A word includes its leading spaces, and is not split inside single quotes or at an escaped space.
   for (const word of command.match(/ *(?:\\.|'[^']*'|[^ ])+/g) ?? []) {
@@ -70,7 +76,7 @@ export function wrapShellCommand(text: string, columns: number): readonly string
     if (lines.length > 0 && measureText(extendedLine) <= columns - 2) lines[lines.length - 1] = extendedLine;
     else lines.push(word);
   }
-  return `${lines.join(' \\\n')}${comment.join('')}`.split('\n');
+  return lines.join(' \\\n').split('\n');
 }
 
 function measureCharacter(character: string): number {

@@ -3,6 +3,7 @@
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import { pluralize, pluralizeNoun } from '../../../lib/text/pluralize.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { mergeBusyHosts } from '../../../operate/health/busy-hosts.ts';
 import {
   describeFaultTolerance,
@@ -15,8 +16,9 @@ import type { ClusterEvent, ClusterOverview, Problem } from '../../../operate/he
 import { describeUpgrade, isUpgrading } from '../../../operate/health/upgrade.ts';
 import { getQuorumSize } from '../../../raft/model/configuration.ts';
 import { formatLockHolders, type LockHolder, parseReservationName } from '../../../raft/model/lock.ts';
+import { renderSuggestions } from '../../render-suggestions.ts';
 import { fitLine, type Line, line, type Style, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
-import { measureText, wrapParagraph, wrapShellCommand } from '../screen/text-width.ts';
+import { measureText, wrapParagraph, wrapSuggestion } from '../screen/text-width.ts';
 
 const INDENT = '  ';
 
@@ -100,8 +102,7 @@ function renderProblem({ message, suggestions }: Problem, columns: number): read
   return [
     ...messageLines.map((text, i) => [span(i === 0 ? '! ' : INDENT, 'fatal'), span(text, 'bold')]),
     ...suggestions
-      // A suggestion that starts in lowercase is a shell command. Others are sentences.
-      .flatMap((text) => (/^[a-z]/.test(text) ? wrapShellCommand : wrapParagraph)(text, columns - 2 * INDENT.length))
+      .flatMap((text) => wrapSuggestion(text, columns - 2 * INDENT.length))
       .map((text) => line(`${INDENT}${INDENT}${text}`)),
   ];
 }
@@ -121,7 +122,9 @@ export function describeMembershipChange(overview: ClusterOverview): string {
 /** Renders the node versions during an upgrade, and the notes on the monitored system. */
 export function renderUpgradeStatus(overview: ClusterOverview, columns: number): readonly Line[] {
   const notes = [...(isUpgrading(overview) ? describeUpgrade(overview) : []), ...(overview.system?.notes ?? [])];
-  return notes.flatMap((text) => wrapToLines(text, columns, 'note'));
+  return notes
+    .flatMap((text) => renderSuggestions(text).split('\n'))
+    .flatMap((text) => wrapToLines(text, columns, 'note'));
 }
 
 export function renderClusterEvents(
@@ -162,6 +165,6 @@ export function renderLocks({ locks, atMs, nodes }: ClusterOverview, rows: numbe
       span(formatLockName(lock.name), 'bold'),
       span(`: ${formatLockHolders(lock, describeHolder)}${lock.waiting === 0 ? '' : `, ${lock.waiting} waiting`}`),
     ]);
-  const totalLine = line(`${pluralize(locks.count, 'lock')} in total: raft lock --list`, 'dim');
+  const totalLine = line(`${pluralize(locks.count, 'lock')} in total: ${suggest('lock', [{ list: true }])}`, 'dim');
   return lines.length === locks.count ? lines : [...lines, totalLine];
 }

@@ -1,4 +1,5 @@
 import { assertNever } from '../../../lib/assert.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
@@ -158,7 +159,7 @@ function openOutputOrLog(state: TopState, key: Key, overview: ClusterOverview): 
   if (state.isLocal) return { ...state, exitReason: 'inspect' };
   // `system` is set only for an etcd cluster.
   const program = overview.system === undefined ? 'raft' : 'etcd';
-  const command = wantsOutput ? `journalctl -u ${program} -n 100` : `raft log inspect /var/lib/${program}`;
+  const command = wantsOutput ? `journalctl -u ${program} -n 100` : suggest('log inspect', [`/var/lib/${program}`]);
   return { ...state, message: { text: `Run on the host of ${getNodeLabel(node)}: ${command}`, isFailure: false } };
 }
 
@@ -190,7 +191,7 @@ function requestAction(state: TopState, character: string, overview: ClusterOver
     return refuse(`Wait for the ${busy} of ${nodeName} to finish.`);
   if (node.state === 'stopped' && action !== 'start') return refuse(`${nodeName} is down. Press R to start it.`);
   if (node.state === 'paused' && !isShutdown(request))
-    return refuse(`${nodeName} is paused: raft cluster resume ${nodeName}`);
+    return refuse(`${nodeName} is paused: ${suggest('cluster resume', [nodeName])}`);
   if (node.state === 'running' && action === 'start') return refuse(`${nodeName} is already running.`);
   if (node.id === overview.leader && action === 'transfer') return refuse(`${nodeName} is already the leader.`);
   return { ...state, pendingAction: request };

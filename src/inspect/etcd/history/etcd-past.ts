@@ -2,9 +2,9 @@
 // entries after which the exact state is known, so that a replay can start there. A replay never crosses a gap.
 
 import { RaftError } from '../../../lib/errors.ts';
-import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { readForeignBatches } from '../../log/foreign/read.ts';
-import { formatLogArguments, isRevisionLog, type LogLocation } from '../../log/locate.ts';
+import { isRevisionLog, type LogLocation, listLogArguments } from '../../log/locate.ts';
 import { readFileSize } from '../../log/progress.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
 import type { SavedReplay, SavedStateSource } from '../../model/foreign-replay.ts';
@@ -170,7 +170,7 @@ export class EtcdPast {
       suggestAlternatives: async () => {
         const revisions = isRevisionLog(location) ? '' : await this.describeKnownRevisions();
         return revisions
-          ? [`raft log state ${formatLogArguments(location)} --revision N   # for revisions ${revisions}`]
+          ? [suggest('log state', [...listLogArguments(location), { revision: 'N' }], `for revisions ${revisions}`)]
           : [];
       },
     };
@@ -272,7 +272,7 @@ function createOtherHistoryError(backup: string, other: string): RaftError {
     'usage',
     `${backup} and ${other} are from different clusters, or from before and after a restore.`,
     {
-      suggestions: [`Read the backup alone: raft log state ${quoteShellArg(backup)}`],
+      suggestions: [`Read the backup alone: ${suggest('log state', [backup])}`],
     },
   );
 }

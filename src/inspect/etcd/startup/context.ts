@@ -1,7 +1,8 @@
 // Collects what the suggested commands need to know about an etcd member, and formats the parts that they share.
 
 import { quoteOrRequire, quoteShellArg, requireVariable } from '../../../lib/text/quote.ts';
-import { formatLogArguments } from '../../log/locate.ts';
+import { quoteArguments } from '../../../lib/text/suggestion.ts';
+import { listLogArguments } from '../../log/locate.ts';
 import type { ForeignMember } from '../../model/foreign-entry.ts';
 import { type CheckedLog, findUnusedName, formatRefuseRepeat, type ServerFiles } from '../../model/log-format.ts';
 import type { EtcdDatabaseReport } from '../format/database.ts';
@@ -76,7 +77,8 @@ export async function collectAdviceContext(
   // A database without a log, or a log on its own, is also what a healthy member with `--wal-dir` looks like.
   const mayHaveWalDirectory = log === undefined || (path === undefined && !isCopy);
   const walDirectory = files.walDirectory && quoteShellArg(files.walDirectory);
-  const quotedCopy = log && walDirectory ? formatLogArguments(log.location) : quoteShellArg(files.directory);
+  const quotedCopy =
+    log && walDirectory ? quoteArguments(listLogArguments(log.location)).join(' ') : quoteShellArg(files.directory);
   const logArguments = walDirectory === undefined ? dataDirectory : `${dataDirectory} --wal-dir ${walDirectory}`;
   return {
     installation: await findInstallationOfFiles(files),

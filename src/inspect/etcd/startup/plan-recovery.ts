@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { RaftError } from '../../../lib/errors.ts';
 import { compareBigInts, maxBigInt } from '../../../lib/math.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { createServerFiles } from '../../log/foreign/server-files.ts';
 import {
   type Candidate,
@@ -140,7 +141,7 @@ function describeLoss(keptIndex: bigint, all: readonly Candidate[]): Pick<Recove
   if (newest?.lastPosition === undefined || newest.lastPosition.index <= keptIndex) return { notes };
   const firstSteps = [
     `Entries after ${keptIndex} may have been acknowledged, but the recovery below drops them. List them first, so that you can write them again:`,
-    `  raft log inspect ${newest.logArguments} --from ${keptIndex + 1n}`,
+    `  ${suggest('log inspect', [...newest.logArguments, { from: keptIndex + 1n }])}`,
   ];
   return { notes, firstSteps };
 }

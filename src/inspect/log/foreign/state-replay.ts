@@ -1,9 +1,10 @@
 import { assert } from '../../../lib/assert.ts';
 import { RaftError } from '../../../lib/errors.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import type { ForeignEffect, SavedReplay, SavedStateSource } from '../../model/foreign-replay.ts';
 import type { AppliedBatches, StatePlan } from '../../model/history.ts';
 import type { ForeignFormat, SegmentItem } from '../../model/log-format.ts';
-import { formatLogArguments, getIndexName, type LogLocation, openHistory } from '../locate.ts';
+import { getIndexName, type LogLocation, listLogArguments, openHistory } from '../locate.ts';
 import { applyEntries, type ReplayBase, type ResumePoint } from '../replay/apply-entries.ts';
 import type { LogReplay, StateRequest } from '../replay/log-replay.ts';
 import { createEntryRereader } from './bounded-memory.ts';
@@ -112,7 +113,7 @@ function createUncertainEntryError(index: bigint): RaftError {
 async function createLogGapError(location: LogLocation, lastIndex: bigint, plan: StatePlan): Promise<RaftError> {
   const alternatives = (await plan.suggestAlternatives?.()) ?? [];
   return new RaftError('damaged', `${location.path} cannot be replayed beyond index ${lastIndex}.`, {
-    suggestions: [...alternatives, `raft log verify ${formatLogArguments(location)}`],
+    suggestions: [...alternatives, suggest('log verify', listLogArguments(location))],
   });
 }
 
@@ -121,7 +122,7 @@ function createUnknownStateError(location: LogLocation, firstKnownIndex: bigint 
   return firstKnownIndex === undefined
     ? new RaftError('unsupported', `${reason}, and there is no complete state next to it.`, {
         suggestions: [
-          `raft log verify ${formatLogArguments(location)}`,
+          suggest('log verify', listLogArguments(location)),
           ...(openHistory(location) ? ['Or add a backup: --backup FILE'] : []),
         ],
       })

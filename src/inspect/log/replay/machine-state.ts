@@ -1,5 +1,6 @@
 import { getErrorMessage, RaftError } from '../../../lib/errors.ts';
 import { isObjectOrArray } from '../../../lib/json.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import type { MachineType } from '../../../raft/create-machine.ts';
 import { toTaggedJson } from '../../../raft/defined/value-json.ts';
@@ -33,7 +34,7 @@ export function captureMachineState(replay: Replay, index: bigint): MachineState
   } catch (error) {
     const message = `The state after index ${index} cannot be shown as JSON. ${getErrorMessage(error)}`;
     throw new RaftError('unsupported', message, {
-      suggestions: ['raft log bisect --help   # can still test conditions on it'],
+      suggestions: [suggest('log bisect', [{ help: true }], 'can still test conditions on it')],
     });
   }
 }

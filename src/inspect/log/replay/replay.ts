@@ -5,7 +5,7 @@ import { assertNever, requirePresent } from '../../../lib/assert.ts';
 import { concatBytes } from '../../../lib/bytes.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { INDEX_MAX } from '../../../lib/limits.ts';
-import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import type { BuiltInMachine } from '../../../raft/built-in-machine.ts';
 import type { MachineType } from '../../../raft/create-machine.ts';
 import { DefinedMachine } from '../../../raft/defined/defined-machine.ts';
@@ -285,8 +285,8 @@ function createDamagedLogError(location: LogLocation, index: bigint, reason: str
   const beyondIndexText = index === 1n ? '' : ` beyond index ${index - 1n}`;
   return new RaftError('damaged', `${location.path} cannot be replayed${beyondIndexText}: ${reason}.`, {
     suggestions: [
-      `raft log verify ${quoteShellArg(location.path)}   # lists the damage`,
-      `raft log repair ${quoteShellArg(location.path)}   # shows what can be done`,
+      suggest('log verify', [location.path], 'lists the damage'),
+      suggest('log repair', [location.path], 'shows what can be done'),
     ],
   });
 }

@@ -3,7 +3,7 @@
 import { realpath } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { createUsageError, RaftError } from '../../../lib/errors.ts';
-import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { createSystemProcessTable } from '../../../raft/processes.ts';
 import { acquireLock } from '../../../raft/storage/lock.ts';
 import { requireSameCluster } from '../../log/cluster-id.ts';
@@ -98,7 +98,11 @@ async function suggestLocalDonor(plan: RepairPlan, request: RepairRequest): Prom
   const donor = await findLocalDonor(plan, request);
   const suggestion =
     donor === undefined
-      ? `raft log repair ${quoteShellArg(dirname(peer.name))}   # found no usable log to copy from; if the others are damaged too, repair them first`
+      ? suggest(
+          'log repair',
+          [dirname(peer.name)],
+          'found no usable log to copy from; if the others are damaged too, repair them first',
+        )
       : suggestRepairFromDonor(survey, donor.name);
   const others = plan.suggestions.filter((line) => line !== suggestRepairFromDonor(survey));
   return { ...plan, suggestions: [suggestion, ...others] };
@@ -114,7 +118,7 @@ function throwIfSegmentOfLog(location: LogLocation): void {
   const directory = getDataDirectory(location);
   if (location.kind !== 'file' || directory === undefined) return;
   throw createUsageError(`${location.path} is only one segment of a log. Repair the whole log.`, [
-    `raft log repair ${quoteShellArg(directory)}`,
+    suggest('log repair', [directory]),
   ]);
 }
 
@@ -131,8 +135,8 @@ function throwIfInUse({ location, writerStatus }: Log): void {
   const subject = writerStatus === 'running' ? 'A node is using' : 'A node may be using';
   throw new RaftError('already-running', `${subject} ${location.path}. Nothing was changed.`, {
     suggestions: [
-      `Stop the node first: raft cluster stop ${quoteShellArg(nodeName)}`,
-      `To check it without changes: raft log verify ${quoteShellArg(location.path)}`,
+      `Stop the node first: ${suggest('cluster stop', [nodeName])}`,
+      `To check it without changes: ${suggest('log verify', [location.path])}`,
     ],
   });
 }

@@ -3,7 +3,7 @@
 
 import { INDEX_MAX } from '../../../lib/limits.ts';
 import { maxBigInt } from '../../../lib/math.ts';
-import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { FRAME_BYTES_MIN } from '../../../logfmt/frame.ts';
 import { getDataDirectory, type SegmentFile } from '../../log/locate.ts';
 import { hasSnapshotBeforeLog } from '../../log/read-log.ts';
@@ -12,7 +12,11 @@ import type { EntryFingerprint, Hole, JunkBytes, LogSurvey, ValidRange } from '.
 
 /** Returns the command to run if the log in a data directory cannot be repaired. */
 export function suggestNodeRejoin(directory: string): string {
-  return `raft node rejoin --data-dir ${quoteShellArg(directory)}   # copies everything from the other nodes, which must have a leader`;
+  return suggest(
+    'node rejoin',
+    [{ 'data-dir': directory }],
+    'copies everything from the other nodes, which must have a leader',
+  );
 }
 
 export type RepairAction = { readonly segment: SegmentFile; readonly offset: number; readonly why: string } & (
@@ -251,5 +255,5 @@ function createRefusedPlan(survey: LogSurvey, refusal: string, suggestions: read
 }
 
 export function suggestRepairFromDonor({ location }: LogSurvey, donorPath = 'NODE'): string {
-  return `raft log repair ${quoteShellArg(location.path)} --from ${quoteShellArg(donorPath)}   # shows whether another node has what is missing`;
+  return suggest('log repair', [location.path, { from: donorPath }], 'shows whether another node has what is missing');
 }

@@ -1,5 +1,5 @@
 import { RaftError } from '../../../lib/errors.ts';
-import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
 import { encodeRawFrame } from '../../../logfmt/frame.ts';
 import { createLogSource } from '../../log/create-source.ts';
@@ -138,8 +138,8 @@ function createIncompleteLogError(location: LogLocation, lastValidIndex: bigint,
       : `is only valid up to index ${lastValidIndex}`;
   return new RaftError('damaged', `${location.path} ${problem}, but the export needs entries up to ${throughIndex}.`, {
     suggestions: [
-      `raft log verify ${quoteShellArg(location.path)}   # lists the damage`,
-      `raft log repair ${quoteShellArg(location.path)}   # shows what can be done`,
+      suggest('log verify', [location.path], 'lists the damage'),
+      suggest('log repair', [location.path], 'shows what can be done'),
     ],
   });
 }

@@ -3,7 +3,7 @@
 import { createUsageError } from '../../../lib/errors.ts';
 import { minBigInt } from '../../../lib/math.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
-import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { throwIfDifferentPrograms } from '../../log/cluster-id.ts';
 import { createLogSource } from '../../log/create-source.ts';
 import { isRevisionLog, type LogLocation, openHistory } from '../../log/locate.ts';
@@ -85,7 +85,7 @@ async function findCommonMoment(a: Side, b: Side, note: Note): Promise<Omit<Mome
     return undefined;
   }
   note(`${lag}. Comparing at revision ${revision}, the newest that both have. To see what changed since:`);
-  note(`  raft log diff --keys ${quoteShellArg(slow)} ${quoteShellArg(`${fast}@rev:${ahead.revision}`)}`);
+  note(`  ${suggest('log diff', [{ keys: true }, slow, `${fast}@rev:${ahead.revision}`])}`);
   return { revision };
 }
 

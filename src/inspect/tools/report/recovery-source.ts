@@ -3,7 +3,7 @@
 import { requirePresent } from '../../../lib/assert.ts';
 import { maxBigInt } from '../../../lib/math.ts';
 import { createLogSource } from '../../log/create-source.ts';
-import { formatLogArguments } from '../../log/locate.ts';
+import { listLogArguments } from '../../log/locate.ts';
 import type { NamedLog } from '../../log/log-cursor.ts';
 import type { ServerExamination } from '../../log/log-source.ts';
 import type { OnProgress } from '../../log/progress.ts';
@@ -59,7 +59,7 @@ function toCandidate(log: ExaminedLog, { logs }: DiffSummary, logNumber: number)
   return {
     ...log.outcome,
     name: log.name,
-    logArguments: formatLogArguments({ ...log.location, path: log.name }),
+    logArguments: listLogArguments({ ...log.location, path: log.name }),
     memberId: log.outcome?.summary?.metadata.member,
     lastPosition,
     commitIndex,

@@ -2,6 +2,7 @@
 // `diagnosed` holds the members that an earlier rule has reported. A `silent` member accepts connections but hangs.
 
 import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import {
   describeMissingNodes,
   describeProbeFailure,
@@ -23,8 +24,11 @@ import { type EtcdMember, type EtcdObservation, getActivePeerSamples, isMemberRu
 import { type EtcdRule, type EtcdRuleContext, pickCommandTarget, suggestReplacement } from '../rule.ts';
 import { hasNoPeerTraffic } from '../traffic.ts';
 
-const COMPARE_DATA_SUGGESTION =
-  'raft status DIR DIR   # if quorum is permanently lost: compares copies of the surviving data directories, and shows which to recover from';
+const COMPARE_DATA_SUGGESTION = suggest(
+  'status',
+  ['DIR', 'DIR'],
+  'if quorum is permanently lost: compares copies of the surviving data directories, and shows which to recover from',
+);
 
 const MORE_ENDPOINTS_SUGGESTION = 'If it has other members, give their addresses too: --endpoints URL,URL';
 
@@ -72,7 +76,7 @@ export const findSplitBrain: EtcdRule = ({ splitBrainResults, running }) => {
   const message = `The cluster has split: writes to ${splitOffNames} do not reach ${others}. Each side has its own leader and member list. This happens if a member is started with --force-new-cluster.`;
   const suggestions = [
     'Send all clients to one side. Stop the other side, and keep its data directories: they may have writes that exist nowhere else.',
-    'raft log diff DIR DIR   # with a data directory from each side: shows where they differ',
+    suggest('log diff', ['DIR', 'DIR'], 'with a data directory from each side: shows where they differ'),
   ];
   return [{ code: 'other-cluster', nodes, message, suggestions }];
 };
@@ -177,7 +181,7 @@ function suggestMemberRestarts(
     // `stranger`: another member responds at this member's address.
     ...suggestForFailure(missing, ['refused', 'stranger'], (names) => [
       formatStep(names, advice.start),
-      `raft log verify ${quoteShellArg(advice.dataDirectory)}   # if etcd exits again: checks its data directory for damage`,
+      suggest('log verify', [advice.dataDirectory], 'if etcd exits again: checks its data directory for damage'),
     ]),
     ...suggestNetworkChecks(missing),
     ...missing.flatMap(({ name, probeFailure }) => suggestServerCertificateFix(probeFailure, name, advice) ?? []),
@@ -281,7 +285,7 @@ function suggestPeerTest(from: EtcdMember | undefined, to: EtcdMember | undefine
     ? ['--http1.1 --cacert CA --cert CERT --key KEY ', ' (take CA, CERT and KEY from its --peer-* flags)']
     : ['', ''];
   return [
-    `curl -m 2 ${tlsFlags}${url}/version   # on ${from.name}${filesNote}: does ${to.name} answer?`,
+    `curl -m 2 ${tlsFlags}${quoteShellArg(`${url}/version`)}   # on ${from.name}${filesNote}: does ${to.name} answer?`,
     `If it does, the log of ${from.name} shows why they cannot connect, such as an expired certificate.`,
   ];
 }

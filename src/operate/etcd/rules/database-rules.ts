@@ -1,5 +1,6 @@
 // Health rules for etcd's backend database: the space quota, fragmentation, and data that differs between members.
 
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { formatNodeNames } from '../../health/finding.ts';
 import { formatStep } from '../installation-advice.ts';
 import { getGauge } from '../metrics.ts';
@@ -172,7 +173,7 @@ export const findDivergedRevisions: EtcdRule = (observation, { etcdctl }) => {
   const suggestions = [
     'Stop the clients, then back up each side and compare:',
     ...groups.map(({ members, file }) => etcdctl(members.slice(0, 1), `snapshot save ${file}`)),
-    ...others.map(({ file }) => `raft log diff --keys ${first.file} ${file}`),
+    ...others.map(({ file }) => suggest('log diff', [{ keys: true }, first.file, file])),
     'Choose the backup to keep, and restore that same file on every member.',
   ];
   return [{ code: 'states-differ', nodes: comparable, message, suggestions }];

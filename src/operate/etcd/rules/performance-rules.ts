@@ -1,8 +1,10 @@
 // Health rules for etcd: slow disks and links, lagging members, frequent elections, promotable learners and mixed
 // versions. A reading is one scrape of a member's `/metrics`.
 
+import { toHostPort } from '../../../client/addresses.ts';
 import { compareNaturally } from '../../../lib/text/format.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { type Finding, formatNodeNames } from '../../health/finding.ts';
 import { computeCounterIncrease, computeHistogram, type DurationHistogram, getGauge } from '../metrics.ts';
 import type { EtcdMember, EtcdObservation, RunningMember } from '../observation.ts';
@@ -82,7 +84,7 @@ export const findSlowEtcdNetwork: EtcdRule = ({ running, leader }, { diagnosed }
     if (minRoundTripMs < SLOW_LINK_MS) return [];
     const message = `The network between ${leader.name}, the leader, and ${member.name} is slow: a round trip takes more than ${Math.round(minRoundTripMs)} ms.`;
     const [url = member.url] = member.peerUrls;
-    const suggestion = `ping -c 5 ${new URL(url).hostname}   # on ${leader.name}`;
+    const suggestion = `ping -c 5 ${quoteShellArg(toHostPort(url).host)}   # on ${leader.name}`;
     return [{ code: 'slow-network', nodes: [member], message, suggestions: [suggestion] }];
   });
 };

@@ -6,6 +6,8 @@ import type { NodeReport } from '../../../client/protocol/schema.ts';
 import type { DenialCause } from '../../../lib/denial.ts';
 import { stripScheme } from '../../../lib/node-url.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { DAY_MS } from '../../../lib/time.ts';
 import { isDueForRenewal } from '../../../net/tls/validity.ts';
 import { isUserMachine } from '../../../raft/machine/machine-name.ts';
@@ -21,7 +23,7 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
   const respondingNodes = nodes.filter(isRunning);
   if (respondingNodes.length === 0) {
     const message = `No node of this cluster answers, and another cluster uses its addresses: ${first.probeFailure?.reason}.`;
-    return [{ code: 'other-cluster', nodes: foreignNodes, message, suggestions: ['raft cluster status'] }];
+    return [{ code: 'other-cluster', nodes: foreignNodes, message, suggestions: [suggest('cluster status')] }];
   }
   // If neither our nodes nor the foreign ones have ever committed an entry, they probably never formed a cluster.
   const haveNeverCommitted =
@@ -50,7 +52,7 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
 
 const RESTORE_ONCE_SUGGESTIONS: readonly Suggestion[] = [
   'Was a backup restored on each host? Restore it only once, and copy one directory to each node:',
-  'raft snapshot restore --help',
+  suggest('snapshot restore', [{ help: true }]),
 ];
 
 /**
@@ -80,13 +82,21 @@ function suggestRejoins(
 
 function suggestRejoin(node: ObservedNode, target: ObservedNode): Suggestion {
   return {
-    localClusterArgs: `node rejoin ${node.name}   # if nobody uses the other cluster: moves its data aside, and resyncs from the others`,
+    localCommand: suggest(
+      'node rejoin',
+      [node.name],
+      'if nobody uses the other cluster: moves its data aside, and resyncs from the others',
+    ),
     fallbackText: formatRejoin(node, target),
   };
 }
 
 function formatRejoin({ name }: ObservedNode, target: ObservedNode): string {
-  return `raft node rejoin --data-dir DIR --server ${target.url}   # to keep the data of ${target.name}: stop ${name} and run this on its host, which moves its data aside`;
+  return suggest(
+    'node rejoin',
+    [{ 'data-dir': 'DIR', server: target.url }],
+    `to keep the data of ${target.name}: stop ${name} and run this on its host, which moves its data aside`,
+  );
 }
 
 /**
@@ -109,13 +119,17 @@ export function findMovedNodes({ leader, nodes, peerProbes }: Observation): read
     const configuredUrl = getConfiguredUrl(node);
     const addressText = `${node.name} is running at ${node.url}, but the others expect it at ${configuredUrl}`;
     if (leader !== null) {
-      const correction = `raft config add ${node.id}=${node.url}`;
+      const correction = suggest('config add', [`${node.id}=${node.url}`]);
       if (!isCutOffFromLeader(node, leader)) return [];
       return [{ code: 'node-moved', nodes: [node], message: `${addressText}.`, suggestions: [correction] }];
     }
     const message = `${addressText}, and do not vote for it.`;
-    const machineFlag = isUserMachine(node.report?.status.machine ?? 'kv') ? ' --machine FILE' : '';
-    const suggestion = `raft node run --data-dir DIR${machineFlag} --moved ${movedFlagValue}   # on its host, after you have stopped it`;
+    const machine = isUserMachine(node.report?.status.machine ?? 'kv') && 'FILE';
+    const suggestion = suggest(
+      'node run',
+      [{ 'data-dir': 'DIR', machine, moved: movedFlagValue }],
+      'on its host, after you have stopped it',
+    );
     return [{ code: 'node-moved', nodes: [node], message, suggestions: [suggestion] }];
   });
 }
@@ -157,8 +171,8 @@ function suggestIfReplaced(node: ObservedNode, nodes: readonly ObservedNode[]): 
   if (responder === undefined || node.id === null) return [];
   // The responder has a different address of its own, so the hostname of `node` may resolve to the wrong host.
   if (responder.url !== node.url)
-    return [`getent hosts ${new URL(node.url).hostname}   # is this ${node.name}'s host?`];
-  return [`raft config remove ${node.id}   # if ${responder.name} has replaced it`];
+    return [`getent hosts ${quoteShellArg(new URL(node.url).hostname)}   # is this ${node.name}'s host?`];
+  return [suggest('config remove', [node.id], `if ${responder.name} has replaced it`)];
 }
 
 function formatPortCheckCommand({ url }: ObservedNode): string {
@@ -179,8 +193,12 @@ export function findWrongLeaderAddresses({ leader, nodes }: Observation): readon
     if (assumedLeaderUrl == null || assumedLeaderUrl === leaderUrl || !isCutOffFromLeader(node, leader)) return [];
     const message = `${node.name} does not follow ${leaderName}, the leader: it uses the address ${assumedLeaderUrl} for the leader, not ${leaderUrl}.`;
     const suggestion = {
-      localClusterArgs: `node rejoin ${node.name}`,
-      fallbackText: `raft node rejoin --data-dir DIR --server ${leaderUrl}   # on ${node.name}, once it is stopped`,
+      localCommand: suggest('node rejoin', [node.name]),
+      fallbackText: suggest(
+        'node rejoin',
+        [{ 'data-dir': 'DIR', server: leaderUrl }],
+        `on ${node.name}, once it is stopped`,
+      ),
     };
     return [{ code: 'wrong-address', nodes: [node], message, suggestions: [suggestion] }];
   });
@@ -228,10 +246,14 @@ function suggestCertificateFix(
   if (cause === 'client-without-tls')
     return `Restart ${node.name} with --accept-plain, until all nodes and clients use TLS.`;
   if (suspectRejecterName !== undefined && (cause === 'server-untrusted' || cause === 'client-untrusted'))
-    return `raft tls show FILE   # compare the certificates of ${node.name} and ${suspectRejecterName}: they need the same authority`;
+    return suggest(
+      'tls show',
+      ['FILE'],
+      `compare the certificates of ${node.name} and ${suspectRejecterName}: they need the same authority`,
+    );
   return {
-    authorityArgs: 'tls renew',
-    fallbackText: `raft tls renew   # then copy ${node.name}'s new file to its host`,
+    authorityCommand: 'tls renew',
+    fallbackText: suggest('tls renew', [], `then copy ${node.name}'s new file to its host`),
   };
 }
 
@@ -258,9 +280,9 @@ export function findExpiringCertificates({ nodes }: Observation): readonly Findi
   if (expiring.length === 0) return [];
   const affected = expiring.map(({ node }) => node);
   const subject = `The ${affected.length === 1 ? 'certificate' : 'certificates'} of ${formatNodeNames(affected)}`;
-  const suggestion = {
-    authorityArgs: 'tls renew',
-    fallbackText: 'raft tls renew   # then copy the new files over the old ones on each host',
+  const suggestion: Suggestion = {
+    authorityCommand: 'tls renew',
+    fallbackText: suggest('tls renew', [], 'then copy the new files over the old ones on each host'),
   };
   const message = `${subject} ${describeExpiry(expiring.map(({ leftMs }) => leftMs))}.`;
   return [{ code: 'certificate-expires', nodes: affected, message, suggestions: [suggestion] }];

@@ -4,6 +4,8 @@
 // means that `raft cluster partition` is blocking links.
 
 import type { NodeReport } from '../../../client/protocol/schema.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { MINUTE_MS } from '../../../lib/time.ts';
 import { getQuorumSize } from '../../../raft/model/configuration.ts';
 import { findBetterElectionTimeoutMs, proposeElectionTimeoutMs, suggestElectionTimeout } from '../election-timeout.ts';
@@ -43,20 +45,27 @@ const BLOCKED_ELECTION_TIMEOUTS = 12;
 const CONTACT_TIMEOUT_MS = 3_000;
 
 const RECOVER_IF_LOST_SUGGESTION: Suggestion = {
-  localClusterArgs: 'recover plan   # if their data is permanently lost',
-  fallbackText: 'raft recover plan DIR   # if their data is permanently lost',
+  localCommand: suggest('recover plan', [], 'if their data is permanently lost'),
+  fallbackText: suggest('recover plan', ['DIR'], 'if their data is permanently lost'),
 };
 
 /** Suggested if nodes have lost data. The command compares all logs: each may have entries that the others lack. */
 const REPAIR_SUGGESTION: Suggestion = {
-  localClusterArgs: 'recover plan   # compares the data of all nodes, and shows how to restore quorum',
-  fallbackText: 'raft recover plan DIR DIR   # with copies of all data directories: shows how to restore quorum',
+  localCommand: suggest('recover plan', [], 'compares the data of all nodes, and shows how to restore quorum'),
+  fallbackText: suggest(
+    'recover plan',
+    ['DIR', 'DIR'],
+    'with copies of all data directories: shows how to restore quorum',
+  ),
 };
 
 /** For when the nodes may be healthy and only this host is cut off. */
 const OTHER_HOST_SUGGESTION = "Run this command on another host: this one's network may be down or slow.";
 
-export const HEAL_SUGGESTION: Suggestion = { localClusterArgs: 'cluster heal', fallbackText: 'raft cluster heal' };
+export const HEAL_SUGGESTION: Suggestion = {
+  localCommand: suggest('cluster heal'),
+  fallbackText: suggest('cluster heal'),
+};
 
 /** A new node that asks to join becomes a member within this time after it starts. */
 const JOIN_GRACE_MS = 10_000;
@@ -68,12 +77,12 @@ export function findIncompatibleNodes({ nodes }: Observation): readonly Finding[
   const message =
     `${formatNodeNames(incompatible)} ${describeProbeFailure(incompatible)}, which is incompatible with later ones. ` +
     'It is unknown whether nodes on that release are accepting writes.';
-  const nodeArguments = incompatible.map(({ name }) => name).join(' ');
+  const nodeArguments = incompatible.map(({ name }) => name);
   const suggestions: readonly Suggestion[] = [
-    { localClusterArgs: `cluster stop ${nodeArguments}`, fallbackText: `Stop ${formatNodeNames(incompatible)}.` },
+    { localCommand: suggest('cluster stop', nodeArguments), fallbackText: `Stop ${formatNodeNames(incompatible)}.` },
     'Copy their data directories: the first release cannot open them after the next step.',
     {
-      localClusterArgs: `cluster start ${nodeArguments}   # with this release`,
+      localCommand: suggest('cluster start', nodeArguments, 'with this release'),
       fallbackText: `Start ${formatNodeNames(incompatible)} with this release.`,
     },
   ];
@@ -143,7 +152,7 @@ export function suggestConnectionTest([from]: readonly ObservedNode[], [to]: rea
   // Test the address in the source node's own configuration: it may be a name that does not resolve there.
   const member = from?.report?.status.members.find(({ id }) => id === to?.id);
   const url = member?.url ?? to?.url ?? '';
-  return `curl -m 2 ${url.startsWith('https:') ? '-k ' : ''}${url}/raft/id   # on ${from?.name}: does it answer within a second?`;
+  return `curl -m 2 ${url.startsWith('https:') ? '-k ' : ''}${quoteShellArg(`${url}/raft/id`)}   # on ${from?.name}: does it answer within a second?`;
 }
 
 /** Reports a membership change (§6) that is waiting for unresponsive nodes. */
@@ -200,7 +209,7 @@ export function findPartitionedFollowers(
     leaderProbe === undefined || leaderProbe.type === 'report' || cutOff.length > 1 ? '' : `: ${leaderProbe.reason}`;
   const message = `${formatNodeNames(cutOff)} ${cutOff.length === 1 ? 'is' : 'are'} running, but ${formatNodeNames(leaderNodes)}, the leader, gets no response from ${cutOff.length === 1 ? 'it' : 'them'}${reasonSuffix}.`;
   const host = cutOff.map(({ url }) => new URL(url).hostname)[0];
-  const dnsSuggestion = `getent hosts ${host}   # on ${formatNodeNames(leaderNodes)}`;
+  const dnsSuggestion = `getent hosts ${quoteShellArg(host ?? 'HOST')}   # on ${formatNodeNames(leaderNodes)}`;
   const isUnresolved = cutOff.length === 1 && leaderProbe?.type === 'unresolved';
   // If the nodes reach the leader, test the other direction: the leader may have a wrong address.
   const isLeaderReachable = cutOff.every((node) =>
@@ -243,7 +252,7 @@ export function findBlockedElection(observation: Observation): readonly Finding[
 /** Reports an election in progress, if no earlier rule explains why there is no leader. */
 export function findMissingLeader(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   if (hasKnownLeader(observation) || observation.membershipSource === null || diagnosed.size > 0) return [];
-  const suggestions = [...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)), 'raft top'];
+  const suggestions = [...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)), suggest('top')];
   return [{ code: 'no-leader', nodes: [], message: 'No leader: an election is in progress.', suggestions }];
 }
 
@@ -305,9 +314,9 @@ export function findUnresponsiveLeader(
   const checkSuggestion =
     node.state === 'silent'
       ? `Check ${node.name}'s host: the node may have reached its open file limit (ulimit -n), or be overloaded.`
-      : `curl -m 2 ${node.url.startsWith('https:') ? '-k ' : ''}${node.url}/raft/id   # from here: is there a firewall in between?`;
+      : `curl -m 2 ${node.url.startsWith('https:') ? '-k ' : ''}${quoteShellArg(`${node.url}/raft/id`)}   # from here: is there a firewall in between?`;
   const otherVoters = nodes.filter((other) => other !== node && canVote(other));
-  const suggestions = ['raft leader transfer', checkSuggestion];
+  const suggestions = [suggest('leader transfer'), checkSuggestion];
   if (isMajority(otherVoters, membershipSource?.members ?? []))
     suggestions.push(`If neither helps, restart ${node.name}: the others then elect another leader.`);
   return [{ code: 'leader-silent', nodes: [node], message, suggestions }];
@@ -334,7 +343,8 @@ export function findMajorityOutOfReach(
   const reachableNames = formatNodeNames(observation.nodes.filter(({ report }) => report !== null));
   const message = `${describeMissingNodes(unreachable)}. If they are running and can reach each other, they accept writes without ${reachableNames}.`;
   const [first] = unreachable;
-  const checkSuggestion = `raft status --server ${first?.url}${first?.url.startsWith('https:') === true ? ' --tls FILE' : ''}   # on ${first?.name}: is it running?`;
+  const tls = first?.url.startsWith('https:') && 'FILE';
+  const checkSuggestion = suggest('status', [{ server: first?.url, tls }], `on ${first?.name}: is it running?`);
   return [{ code: 'no-quorum', nodes: unreachable, message, suggestions: [checkSuggestion] }];
 }
 
@@ -366,7 +376,7 @@ export function findNodesNotAdded({ nodes, leader, membershipSource }: Observati
   const isBeingAdded = (id: string): boolean =>
     membershipSource?.members.some((member) => member.id === id) === true ||
     leader?.status.configuration.waitsFor.includes(id) === true;
-  const serverFlag = membershipSource === null ? ' --server URL   # the address of a member' : '';
+  const server = membershipSource === null ? 'URL' : undefined;
   return nodes
     .filter(isRunning)
     .filter(({ report: { status, stats } }) => status.members.length === 0 && stats.uptimeMs >= JOIN_GRACE_MS)
@@ -375,6 +385,12 @@ export function findNodesNotAdded({ nodes, leader, membershipSource }: Observati
       code: 'not-added',
       nodes: [node],
       message: `${node.name} is running, but has not been added to the cluster.`,
-      suggestions: [`raft config add ${node.report.status.id}=${node.url}${serverFlag}`],
+      suggestions: [
+        suggest(
+          'config add',
+          [`${node.report.status.id}=${node.url}`, { server }],
+          server && 'the address of a member',
+        ),
+      ],
     }));
 }

@@ -1,5 +1,5 @@
 import { formatDuration } from '../../../lib/text/format.ts';
-import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { DAY_MS, MINUTE_MS } from '../../../lib/time.ts';
 import { formatNowReset } from '../../../raft/defined/protocol.ts';
 import { MACHINE_VERSION_LEVEL } from '../../../raft/model/level.ts';
@@ -61,8 +61,8 @@ export function findStuckNow(observation: Observation): readonly Finding[] {
   const { machine, level = 0 } = newest.status;
   const message = `The "now" of commands is ${formatDuration(aheadMs)} ahead of every node's clock. It stands still until the clocks catch up, so nothing expires.`;
   const suggestions = [
-    ...(level < MACHINE_VERSION_LEVEL ? ['raft upgrade finish   # needed first; cannot be undone'] : []),
-    `raft command ${quoteShellArg(formatNowReset(machine))}   # sets it back to the leader's clock`,
+    ...(level < MACHINE_VERSION_LEVEL ? [suggest('upgrade finish', [], 'needed first; cannot be undone')] : []),
+    suggest('command', [formatNowReset(machine)], "sets it back to the leader's clock"),
   ];
   return [{ code: 'now-ahead', nodes: [], message, suggestions }];
 }

@@ -1,11 +1,12 @@
 // Health rules for lost or diverged data: nodes that run on an older copy of their data ("outdated"), logs deleted
 // under a running node, and state machines that differ.
 
+import { suggest } from '../../../lib/text/suggestion.ts';
 import {
   type Finding,
-  formatNodeArguments,
   formatNodeNames,
   hasDamagedData,
+  listNodeNames,
   type Suggestion,
   suggestRestarts,
 } from '../finding.ts';
@@ -14,8 +15,8 @@ import { canVote, hasLostData, isMajority } from '../voter-groups.ts';
 
 /** The advice if the nodes with an intact log are not a majority. */
 const SAVE_AND_RESTORE_SUGGESTIONS: readonly Suggestion[] = [
-  'raft snapshot save backup.snapshot   # before you stop any of them',
-  'If the files do not come back, start a new cluster from the backup: raft snapshot restore --help',
+  suggest('snapshot save', ['backup.snapshot'], 'before you stop any of them'),
+  `If the files do not come back, start a new cluster from the backup: ${suggest('snapshot restore', [{ help: true }])}`,
 ];
 
 const PREVIOUS_CODE_SUGGESTION =
@@ -23,8 +24,8 @@ const PREVIOUS_CODE_SUGGESTION =
 
 const CHOOSE_STATE_SUGGESTIONS: readonly Suggestion[] = [
   'If the states still differ, keep the one that clients were told of, even if only one node has it: usually the leader at those entries.',
-  'Make that node the leader: raft leader transfer NODE',
-  'Then stop and rejoin those that differ from it, one at a time: raft node rejoin --help',
+  `Make that node the leader: ${suggest('leader transfer', ['NODE'])}`,
+  `Then stop and rejoin those that differ from it, one at a time: ${suggest('node rejoin', [{ help: true }])}`,
 ];
 
 /** Reports that too many voters are outdated to ever elect a leader, as after a rollback of all nodes. */
@@ -41,8 +42,12 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
     `If the lost data still exists: stop ${formatNodeNames(outdated)}, put it back, and start ${them} again.`,
     `Otherwise stop all nodes, including ${witnesses}, and continue from the best data that is left:`,
     {
-      localClusterArgs: 'recover plan',
-      fallbackText: 'raft recover plan DIR DIR   # with copies of all data directories, even of former members',
+      localCommand: suggest('recover plan'),
+      fallbackText: suggest(
+        'recover plan',
+        ['DIR', 'DIR'],
+        'with copies of all data directories, even of former members',
+      ),
     },
     `If the cluster was bootstrapped again on purpose, leave the data of ${witnesses} out of the plan.`,
   ];
@@ -57,8 +62,8 @@ export function findOutdatedNodes(observation: Observation, diagnosed: ReadonlyS
     const evidence = witnesses === '' ? '' : ` The loss was detected by ${witnesses}.`;
     const message = `${node.name} does not vote: it has lost data, or was restored from an older copy.${evidence}`;
     const suggestion = {
-      localClusterArgs: `node rejoin ${node.name}`,
-      fallbackText: `raft node rejoin --data-dir DIR   # on ${node.name}`,
+      localCommand: suggest('node rejoin', [node.name]),
+      fallbackText: suggest('node rejoin', [{ 'data-dir': 'DIR' }], `on ${node.name}`),
     };
     return { code: 'node-outdated', nodes: [node], message, suggestions: [suggestion] };
   });
@@ -111,13 +116,13 @@ function suggestRestartToCopyLog(
   nodesWithoutLog: readonly ObservedNode[],
   nodesToStart: readonly ObservedNode[],
 ): Suggestion {
-  const nodeArguments = formatNodeArguments(nodesWithoutLog);
+  const nodeArguments = listNodeNames(nodesWithoutLog);
   const [conditionPrefix, conditionSuffix] =
     nodesToStart.length === 0
       ? ['', '']
       : [`once ${formatNodeNames(nodesToStart)} can vote: `, ` once ${formatNodeNames(nodesToStart)} can vote`];
   return {
-    localClusterArgs: `cluster stop ${nodeArguments} && raft cluster start ${nodeArguments}   # ${conditionPrefix}copies the log from the others`,
+    localCommand: `${suggest('cluster stop', nodeArguments)} && ${suggest('cluster start', nodeArguments, `${conditionPrefix}copies the log from the others`)}`,
     fallbackText:
       nodesWithoutLog.length === 1
         ? `Restart ${formatNodeNames(nodesWithoutLog)}${conditionSuffix}: it copies the log from the others.`
@@ -150,12 +155,20 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
     : `The ${noun}s of ${formatNodeNames(outliers)} differ`;
   const message = `${subject}: a command between entries ${firstSuspectIndex} and ${lastSuspectIndex} gave different results on different nodes.`;
   const dumpSuggestion = {
-    localClusterArgs: `log dump ${outlier?.name} --from ${firstSuspectIndex} --to ${lastSuspectIndex}   # shows these commands`,
-    fallbackText: `raft log dump DIR --from ${firstSuspectIndex} --to ${lastSuspectIndex}   # shows these commands`,
+    localCommand: suggest(
+      'log dump',
+      [outlier?.name ?? 'NODE', { from: firstSuspectIndex, to: lastSuspectIndex }],
+      'shows these commands',
+    ),
+    fallbackText: suggest(
+      'log dump',
+      ['DIR', { from: firstSuspectIndex, to: lastSuspectIndex }],
+      'shows these commands',
+    ),
   };
   const rejoinSuggestion = {
-    localClusterArgs: `node rejoin ${outlier?.name}   # copies the log again`,
-    fallbackText: `raft node rejoin --data-dir DIR   # on ${outlier?.name}; copies the log again`,
+    localCommand: suggest('node rejoin', [outlier?.name ?? 'NODE'], 'copies the log again'),
+    fallbackText: suggest('node rejoin', [{ 'data-dir': 'DIR' }], `on ${outlier?.name}; copies the log again`),
   };
   const suggestions: Suggestion[] = [dumpSuggestion];
   const isDefinedMachine = nodes.some(({ report }) => report?.stats.machineNowMs !== undefined);
@@ -173,7 +186,7 @@ export function findReplayMismatches(observation: Observation): readonly Finding
   const message = `On ${formatNodeNames(nodes)}, a replay gave different results than the first run, starting between entries ${first.after + 1} and ${first.through}: the machine's code has changed without a new version, or is not deterministic.`;
   const suggestions = [
     mismatches.some(({ isInSnapshot }) => isInSnapshot)
-      ? 'A snapshot already has the new results. To undo them, restore a backup with the previous code: raft snapshot restore --help'
+      ? `A snapshot already has the new results. To undo them, restore a backup with the previous code: ${suggest('snapshot restore', [{ help: true }])}`
       : 'Deploy the previous code to get the original results back, then make the change as a new version.',
     'If these nodes are already back on the previous code, or to accept the new results: stop each in turn, delete the file "hashes" in its data directory, and start it again.',
   ];

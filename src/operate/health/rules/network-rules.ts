@@ -1,6 +1,8 @@
 // Health rules for the network between members: broken links, and round trips that are too slow.
 
+import { toHostPort } from '../../../client/addresses.ts';
 import { stripScheme } from '../../../lib/node-url.ts';
+import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { canSurviveWithout } from '../fault-tolerance.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import { canReach } from '../links.ts';
@@ -100,7 +102,7 @@ export function findSlowNetwork(observation: Observation, diagnosed: ReadonlySet
   const recommendedTimeoutMs = 100 * Math.ceil((ROUND_TRIPS_RECOMMENDED * roundTripMs) / 100);
   const message = `A round trip between ${from.name} and ${to.name} takes ${Math.round(roundTripMs)} ms, which is long for an election timeout of ${timeoutMs} ms: they are far apart, or packets are being dropped.`;
   const suggestions = [
-    `ping -c 20 ${new URL(to.url).hostname}   # on ${from.name}: shows latency and packet loss`,
+    `ping -c 20 ${quoteShellArg(toHostPort(to.url).host)}   # on ${from.name}: shows latency and packet loss`,
     `If they are that far apart, start all nodes with --election-timeout-ms ${recommendedTimeoutMs}, one at a time.`,
   ];
   // Without a leader, list no node: `findMissingLeader` reports nothing if an earlier finding lists a node.

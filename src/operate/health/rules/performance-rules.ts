@@ -5,6 +5,7 @@ import { CLIENT_TIMEOUT_MS } from '../../../lib/limits.ts';
 import { suggestLargerHeap } from '../../../lib/state-limit.ts';
 import { formatBytes, formatDuration } from '../../../lib/text/format.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { findBetterElectionTimeoutMs, suggestElectionTimeout } from '../election-timeout.ts';
 import { canTransferLeadership } from '../fault-tolerance.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
@@ -35,7 +36,7 @@ export function findFullDisks({ nodes }: Observation): readonly Finding[] {
   if (full.length === 0) return [];
   const message = `${formatNodeNames(full)} ${full.length === 1 ? 'is' : 'are'} low on disk space. If a majority are low on space or down, only deletes can succeed.`;
   const suggestions = [
-    `Free disk space on ${full.length === 1 ? 'its host' : 'their hosts'}, or delete keys before the disk is completely full: raft kv delete KEY`,
+    `Free disk space on ${full.length === 1 ? 'its host' : 'their hosts'}, or delete keys before the disk is completely full: ${suggest('kv delete', ['KEY'])}`,
   ];
   return [{ code: 'disk-full', nodes: full, message, suggestions }];
 }
@@ -74,7 +75,7 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     const cause = `its disk is slow${isWriteStuck ? ' or hung' : ''}${mayLackCpu ? ', or it is short of CPU' : ''}`;
     const message = `fsync on ${nodeLabel} ${symptom}: ${cause}.`;
     const suggestions = [
-      ...(isLeader && wouldTransferHelp ? ['raft leader transfer'] : []),
+      ...(isLeader && wouldTransferHelp ? [suggest('leader transfer')] : []),
       ...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)),
       ...suggestClientTimeout(stats.latencies.disk.recent.p50Ms ?? 0),
       `iostat -x 1   # on ${node.name}`,
@@ -169,7 +170,10 @@ export function findFullState({ leader, nodes }: Observation): readonly Finding[
   const { bytesMax } = leader.stats.state;
   const message = `The state has reached its limit of ${Math.round(bytesMax / 2 ** 20)} MiB, so only deletes are accepted.`;
   const leaderNodes = nodes.filter(({ report }) => report === leader);
-  const suggestions = ['Delete keys that are no longer needed: raft kv delete KEY', ...suggestMoreMemory(bytesMax)];
+  const suggestions = [
+    `Delete keys that are no longer needed: ${suggest('kv delete', ['KEY'])}`,
+    ...suggestMoreMemory(bytesMax),
+  ];
   return [{ code: 'state-full', nodes: leaderNodes, message, suggestions }];
 }
 
@@ -177,8 +181,8 @@ export function findFullState({ leader, nodes }: Observation): readonly Finding[
 function suggestMoreMemory(bytesMax: number): readonly Suggestion[] {
   const heapOption = suggestLargerHeap(bytesMax);
   if (heapOption === undefined) return [];
-  const localClusterArgs = `cluster down && NODE_OPTIONS=${heapOption} raft cluster start   # gives all nodes more memory`;
-  return [{ localClusterArgs, fallbackText: `Or start all nodes again with more memory: NODE_OPTIONS=${heapOption}` }];
+  const localCommand = `${suggest('cluster down')} && NODE_OPTIONS=${heapOption} ${suggest('cluster start', [], 'gives all nodes more memory')}`;
+  return [{ localCommand, fallbackText: `Or start all nodes again with more memory: NODE_OPTIONS=${heapOption}` }];
 }
 
 /** Reports writes that are slow because of large commands. All nodes write the same commands, so it is one finding. */
@@ -194,8 +198,8 @@ export function findLargeWrites({ nodes }: Observation): readonly Finding[] {
     `Large commands slow down writes: they average ${formatBytes(slowest.commandBytes)}, and ${formatNodeNames(affectedNodes)} ` +
     `${affectedNodes.length === 1 ? 'writes' : 'write'} ${formatBytes(slowest.writeBytes)} at a time, which takes ${slowest.tookMs} ms.`;
   const suggestion: Suggestion = {
-    localClusterArgs: `log stats ${slowest.node.name}   # lists the largest commands`,
-    fallbackText: `raft log stats DIR   # on ${slowest.node.name}: lists the largest commands`,
+    localCommand: suggest('log stats', [slowest.node.name], 'lists the largest commands'),
+    fallbackText: suggest('log stats', ['DIR'], `on ${slowest.node.name}: lists the largest commands`),
   };
   return [{ code: 'large-writes', nodes: affectedNodes, message, suggestions: [suggestion] }];
 }
@@ -215,7 +219,7 @@ export function findWatchOverload(observation: Observation, diagnosed: ReadonlyS
       `it uses ${Math.round(100 * coreFraction)}% of a core, and its timers fire up to ${loopDelayMs} ms late.`;
     const suggestions = [
       ...(status.role === 'leader' && canTransferLeadership(observation)
-        ? [`raft leader transfer   # the watches stay on ${node.name}`]
+        ? [suggest('leader transfer', [], `the watches stay on ${node.name}`)]
         : []),
       'Watch a prefix instead of many keys, or open watches on other nodes.',
     ];

@@ -1,4 +1,5 @@
 import { formatDuration } from '../../../lib/text/format.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import type { Restarts } from '../../../raft/stats.ts';
 import type { HealthRule } from '../finding.ts';
 import { describeProbeFailure, type Finding, type Suggestion, suggestRestarts } from '../finding.ts';
@@ -73,7 +74,7 @@ function findRestartLoops(observation: Observation, { isUp }: { readonly isUp: b
         ? `${node.name} ${describeProbeFailure([node])}. It ${restartsText}.`
         : `${node.name} ${restartsText}.${error === undefined ? '' : ` Its last error: ${error}.`}`;
     const logsSuggestion: Suggestion = {
-      localClusterArgs: `cluster logs ${node.name}`,
+      localCommand: suggest('cluster logs', [node.name]),
       fallbackText: `journalctl -u raft -n 50   # on ${node.name}`,
     };
     return {

@@ -1,4 +1,4 @@
-import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import type { Finding, Suggestion } from '../finding.ts';
 import type { ObservedNode } from '../observation.ts';
 import type { Problem } from '../overview.ts';
@@ -39,8 +39,7 @@ export function runRules<Rule>(
 function formatSuggestion(suggestion: Suggestion, { isLocal, tlsDirectory }: SuggestionContext): string | undefined {
   if (typeof suggestion === 'string') return suggestion;
   if ('nonLocalText' in suggestion) return isLocal ? undefined : suggestion.nonLocalText;
-  if ('localClusterArgs' in suggestion)
-    return isLocal ? `raft ${suggestion.localClusterArgs}` : suggestion.fallbackText;
-  const { authorityArgs, fallbackText } = suggestion;
-  return tlsDirectory === undefined ? fallbackText : `raft ${authorityArgs} ${quoteShellArg(tlsDirectory)}`;
+  if ('localCommand' in suggestion) return isLocal ? suggestion.localCommand : suggestion.fallbackText;
+  const { authorityCommand, fallbackText } = suggestion;
+  return tlsDirectory === undefined ? fallbackText : suggest(authorityCommand, [tlsDirectory]);
 }

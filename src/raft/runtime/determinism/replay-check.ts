@@ -1,5 +1,6 @@
 import { getErrorMessage } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { createLog, getTermAt } from '../../core/log.ts';
 import { type LogIndex, logIndex } from '../../model/brands.ts';
 import type { Entry } from '../../model/entry.ts';
@@ -156,7 +157,7 @@ export class ReplayCheck {
 }
 
 function describeMismatch({ after, through }: HashRecord): string {
-  return `A replay of entries ${after + 1} to ${through} gave different results than their first run: the machine's code has changed without a new version, or is not deterministic. See what to do: raft status`;
+  return `A replay of entries ${after + 1} to ${through} gave different results than their first run: the machine's code has changed without a new version, or is not deterministic. See what to do: ${suggest('status')}`;
 }
 
 function describeFileError(error: unknown): string {

@@ -1,5 +1,6 @@
 import { areBytesEqual, decodeUtf8 } from '../../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import type { CoreState } from '../../core/state.ts';
 import type { SessionMachine } from '../../machine/session-machine.ts';
 import { deriveTimeouts } from '../../model/timing.ts';
@@ -125,5 +126,5 @@ function isSameResult(result: LiveQuery['result'], other: LiveQuery['result'] | 
 
 function createCutOffError(silenceMs: number): RaftError {
   const message = `The watch has ended: for ${silenceMs / 1000} s, this node could not confirm that its state is current.`;
-  return new RaftError('no-leader', message, { suggestions: ['raft status   # shows the cause'] });
+  return new RaftError('no-leader', message, { suggestions: [suggest('status', [], 'shows the cause')] });
 }

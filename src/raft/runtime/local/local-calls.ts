@@ -1,5 +1,6 @@
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { PENDING_READS_MAX } from '../../../lib/limits.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import type { CoreState } from '../../core/state.ts';
 import type { SessionMachine } from '../../machine/session-machine.ts';
 import type { LogIndex } from '../../model/brands.ts';
@@ -112,5 +113,7 @@ export class LocalCalls implements LocalService {
 }
 
 function createReadTimeoutError(timeoutPhrase: string): RaftError {
-  return new RaftError('no-leader', `No leader confirmed the read ${timeoutPhrase}.`, { suggestions: ['raft status'] });
+  return new RaftError('no-leader', `No leader confirmed the read ${timeoutPhrase}.`, {
+    suggestions: [suggest('status')],
+  });
 }

@@ -1,6 +1,6 @@
 // Turns the state of the Raft core into the status for clients, the progress for peers, and log lines.
 
-import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { findMembershipIndex, isDataConfirmed } from '../../core/abstention.ts';
 import { getLatestConfiguration, isConfigurationCommitted, listKnownMembers } from '../../core/configuration-log.ts';
 import type { CoreEvent } from '../../core/effects.ts';
@@ -168,6 +168,6 @@ function formatIds(members: readonly Member[]): string {
 export function describeOutdatedData(dataDir = 'DIR'): string {
   return (
     'The data directory of this node was lost or restored from an older copy: the other nodes have seen votes or entries ' +
-    `that it no longer has. The node will not vote until it rejoins: raft node rejoin --data-dir ${quoteShellArg(dataDir)}`
+    `that it no longer has. The node will not vote until it rejoins: ${suggest('node rejoin', [{ 'data-dir': dataDir }])}`
   );
 }

@@ -51,11 +51,11 @@ describe('the width of a text on a terminal', () => {
   });
 
   it('breaks a command so that a shell joins it again', () => {
-    const command = "raft cluster start node2 --dir '/home/ann/Ann'\\''s own cluster'   # starts it";
+    const command = "raft cluster start node2 --dir '/home/ann/Ann'\\''s own cluster'";
     expect(wrapShellCommand(command, 30)).toEqual([
       'raft cluster start node2 \\',
       ' --dir \\',
-      " '/home/ann/Ann'\\''s own cluster'   # starts it",
+      " '/home/ann/Ann'\\''s own cluster'",
     ]);
     expect(wrapShellCommand(command, 65)).toEqual([command]);
   });

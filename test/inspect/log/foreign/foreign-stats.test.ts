@@ -112,9 +112,11 @@ it('a backup shows its space, and what frees it', async () => {
     [
       'disk usage of backup.db',
       '  current keys     1.4 KiB',
-      `  old revisions    2.6 KiB  ${etcdctl} snapshot save before-compact-36.db && ${etcdctl} compact --physical 36`,
+      '  old revisions    2.6 KiB',
+      `    ${etcdctl} snapshot save before-compact-36.db && ${etcdctl} compact --physical 36`,
       '  page overhead   20.0 KiB',
-      `  free pages      12.0 KiB  ${etcdctl} defrag --cluster`,
+      '  free pages      12.0 KiB',
+      `    ${etcdctl} defrag --cluster`,
     ].join('\n'),
   );
   expect(await measureStateFile(join(FIXTURES, 'raft-boltdb/consul.db'))).toBeUndefined();

@@ -95,7 +95,7 @@ describe('statistics', () => {
   it('count the damaged ranges, and the good entries around them', async () => {
     const found = await computeLogStats(await locateLog(fixturePath('damaged-log/two-bitflips.log')));
     expect(found).toMatchObject({ entries: 400, problems: 2 });
-    expect(renderLogStats(found)).toContain('2 damaged ranges: raft log verify ');
+    expect(renderLogStats(found)).toContain('2 damaged ranges:\n  raft log verify ');
   });
 
   it('find no damage in zeros that every crash leaves, and one place where there is one', async () => {
@@ -103,7 +103,7 @@ describe('statistics', () => {
     expect(zeros).toMatchObject({ entries: 402, problems: 0 });
     expect(renderLogStats(zeros)).not.toContain('damaged range');
     const torn = await computeLogStats(await locateLog(fixturePath('damaged-log/torn-tail.log')));
-    expect(renderLogStats(torn)).toContain('\n1 damaged range: ');
+    expect(renderLogStats(torn)).toContain('\n1 damaged range:\n');
   });
 
   it('of an empty log are zeros', async () => {

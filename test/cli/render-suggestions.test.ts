@@ -1,8 +1,10 @@
 import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { appendClusterFlags, pickClusterFlags } from '../../../src/cli/cluster/cluster-flags.ts';
-import { quoteShellArg } from '../../../src/lib/text/quote.ts';
-import { commands } from '../../support/calls.ts';
+import { pickClusterFlags } from '../../src/cli/cluster/cluster-flags.ts';
+import { appendClusterFlags, renderSuggestions } from '../../src/cli/render-suggestions.ts';
+import { quoteShellArg } from '../../src/lib/text/quote.ts';
+import { joinPrintedLines, suggest } from '../../src/lib/text/suggestion.ts';
+import { commands } from '../support/calls.ts';
 
 describe('a suggested command', () => {
   const DIR = { dir: '/clusters/one' };
@@ -21,10 +23,19 @@ describe('a suggested command', () => {
     expect(appendClusterFlags('raft status', { dir: 'a b' })).toBe(`raft status --dir '${resolve('a b')}'`);
   });
 
-  it('repeats it for each command in a line', () => {
-    expect(appendClusterFlags('raft config remove 7   # then add it again: raft config add URL', DIR)).toBe(
-      `raft config remove 7 --dir ${QUOTED_DIR}   # then add it again: raft config add URL --dir ${QUOTED_DIR}`,
-    );
+  it('repeats it for a node, whatever the key looks like, but not for a path', () => {
+    for (const key of ['color', 'app/color', 'DB', 'FILE', '-k']) {
+      expect(appendClusterFlags(suggest('log blame', [key, 'node1']), DIR)).toContain('--dir');
+      expect(appendClusterFlags(suggest('log blame', [key, 'a/node1']), DIR)).not.toContain('--dir');
+    }
+  });
+
+  it('has a line to itself, and can be read back from the output of a node', () => {
+    const suggestion = `Or remove it: ${suggest('config remove', [7], 'on another node')}`;
+    const lines = renderSuggestions(`  ${suggestion}`).split('\n');
+    expect(suggestion).toBe('Or remove it: raft config remove 7   # on another node');
+    expect(lines).toEqual(['  Or remove it:', '    raft config remove 7', '      # on another node']);
+    expect(joinPrintedLines([...lines, '  Or wait.'])).toEqual([suggestion, 'Or wait.']);
   });
 
   it('repeats it for commands that follow each other, also with a variable', () => {
@@ -66,7 +77,7 @@ describe('a suggested command', () => {
     for (const { id, flags } of commands.filter((command) => !command.id.startsWith('tls'))) {
       // A running node has all that it needs in its own directory.
       const has = id === 'node:rejoin' ? ['dir'] : Object.keys(flags);
-      const command = `raft ${id.replaceAll(':', ' ')} node1`;
+      const command = `raft ${id.replaceAll(':', ' ')}${id === 'status' ? '' : ' node1'}`;
       const only = (flag: string, text: string) => (has.includes(flag) ? text : '');
       const certificate = only('server', ' --tls ann.pem');
 
@@ -89,7 +100,7 @@ describe('a suggested command', () => {
   });
 
   it('repeats it in every line of a text', () => {
-    expect(appendClusterFlags('Next:\n  raft cluster down\n  raft recover apply node1', DIR)).toBe(
+    expect(renderSuggestions('Next:\n  raft cluster down\n  raft recover apply node1', DIR)).toBe(
       `Next:\n  raft cluster down --dir ${QUOTED_DIR}\n  raft recover apply node1 --dir ${QUOTED_DIR}`,
     );
   });
@@ -101,6 +112,8 @@ describe('a suggested command', () => {
       "raft log verify '/a b/node1'",
       'raft log diff DIR DIR',
       'raft command --help',
+      'raft recover plan DIR DIR',
+      'It waits (to see why: raft status).',
       'raft node run --id 1 --data-dir DIR --join URL-OF-A-MEMBER',
       'Or say it: --committed INDEX',
       'Give the right --data-dir.',
