@@ -2,10 +2,12 @@
 
 import { existsSync } from 'node:fs';
 import { extname } from 'node:path';
+import { isHelmRecordKey } from '../../inspect/etcd/undelete/helm.ts';
 import type { OldVersion } from '../../inspect/etcd/undelete/overwritten.ts';
 import type { UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
 import { ALTERNATIVES, type Remark } from '../../inspect/etcd/undelete/remarks.ts';
 import type { UndeleteRequest } from '../../inspect/etcd/undelete/select.ts';
+import { isStorageKey } from '../../inspect/etcd/undelete/volumes.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { type SuggestedFlags, suggest } from '../../lib/text/suggestion.ts';
 
@@ -69,10 +71,12 @@ export function adviseOnExistingKey(key: string, version: OldVersion | undefined
   if (version === undefined) return [`${key} exists. These files have no earlier version of it.`];
   const sources = pickFlags(flags, HISTORY_FLAGS);
   const format = version.isObject ? 'yaml' : undefined;
+  // A volume's earlier version may have the policy Delete, and that of a Helm record an operation in progress.
+  const isReplaceable = version.isObject && !isStorageKey(key) && !isHelmRecordKey(key);
   return [
     `${key} exists, but was overwritten. To print the last earlier version in these files:`,
     suggest('log state', [log, { ...sources, ...version.moment, value: key, format, secrets: true }]),
-    ...(version.isObject ? ['To restore that version, pipe it into:', REPLACE_COMMAND] : []),
+    ...(isReplaceable ? ['To restore that version, pipe it into:', REPLACE_COMMAND] : []),
     'If that version is wrong too, find an earlier one among all its changes:',
     formatBlameCommand(key, { log, flags }),
   ];

@@ -1,0 +1,11 @@
+import { expect, it } from 'vitest';
+import { adviseOnExistingKey } from '../../../src/cli/log/undelete-advice.ts';
+
+it.each([
+  ['/registry/secrets/shop/db', true],
+  ['/registry/persistentvolumes/data', false],
+  ['/registry/secrets/shop/sh.helm.release.v1.web.v1', false],
+])('offers to put back the earlier version of %s: %s', (key, isOffered) => {
+  const advice = adviseOnExistingKey(key, { moment: { revision: 7 }, isObject: true }, { log: 'copy', flags: {} });
+  expect(advice.join().includes('kubectl replace')).toBe(isOffered);
+});
