@@ -20,12 +20,16 @@ const SAVE_AND_RESTORE_SUGGESTIONS: readonly Suggestion[] = [
 ];
 
 const PREVIOUS_CODE_SUGGESTION =
-  "If the machine's code has changed without a new version, first deploy the previous code on all nodes.";
+  "If the machine's code has changed without a new version, deploy the previous code on all nodes.";
 
+/** A restart or a rejoin runs the commands again, so only a snapshot file is sure to keep the acknowledged state. */
 const CHOOSE_STATE_SUGGESTIONS: readonly Suggestion[] = [
-  'If the states still differ, keep the one that clients were told of, even if only one node has it: usually the leader at those entries.',
+  'Before any restart, find the node whose answers clients got, even if it is outvoted: usually the leader at those entries.',
   `Make that node the leader: ${suggest('leader transfer', ['NODE'])}`,
-  `Then stop and rejoin those that differ from it, one at a time: ${suggest('node rejoin', [{ help: true }])}`,
+  `Save its state: ${suggest('snapshot save', ['diverged.snapshot'])}`,
+  PREVIOUS_CODE_SUGGESTION,
+  `While that node leads and all members run, rejoin those that still differ, one at a time: ${suggest('node rejoin', [{ help: true }])}`,
+  `If a command is not deterministic, correct it and start a new cluster from the saved state instead: ${suggest('snapshot restore', [{ help: true }])}`,
 ];
 
 /** Reports that too many voters are outdated to ever elect a leader, as after a rollback of all nodes. */
@@ -172,7 +176,7 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
   };
   const suggestions: Suggestion[] = [dumpSuggestion];
   const isDefinedMachine = nodes.some(({ report }) => report?.stats.machineNowMs !== undefined);
-  if (isDefinedMachine) suggestions.push(PREVIOUS_CODE_SUGGESTION, ...(isResponseOnly ? [] : CHOOSE_STATE_SUGGESTIONS));
+  if (isDefinedMachine) suggestions.push(...(isResponseOnly ? [PREVIOUS_CODE_SUGGESTION] : CHOOSE_STATE_SUGGESTIONS));
   else if (hasSingleOutlier) suggestions.push(rejoinSuggestion);
   return [{ code: 'states-differ', nodes: outliers, message, suggestions }];
 }
@@ -184,11 +188,12 @@ export function findReplayMismatches(observation: Observation): readonly Finding
   const [first] = mismatches.toSorted((a, b) => a.through - b.through);
   if (first === undefined) return [];
   const message = `On ${formatNodeNames(nodes)}, a replay gave different results than the first run, starting between entries ${first.after + 1} and ${first.through}: the machine's code has changed without a new version, or is not deterministic.`;
+  const isPermanent = mismatches.some(({ isInSnapshot }) => isInSnapshot);
   const suggestions = [
-    mismatches.some(({ isInSnapshot }) => isInSnapshot)
+    isPermanent
       ? `A snapshot already has the new results. To undo them, restore a backup with the previous code: ${suggest('snapshot restore', [{ help: true }])}`
       : 'Deploy the previous code to get the original results back, then make the change as a new version.',
-    'If these nodes are already back on the previous code, or to accept the new results: stop each in turn, delete the file "hashes" in its data directory, and start it again.',
+    `${isPermanent ? 'To' : 'If these nodes are already back on the previous code, or to'} accept the new results: stop each in turn, delete the file "hashes" in its data directory, and start it again.`,
   ];
   return [{ code: 'replay-differs', nodes, message, suggestions }];
 }

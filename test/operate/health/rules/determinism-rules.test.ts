@@ -24,11 +24,12 @@ it.each([
   });
   expect(problems).toMatchObject([{ code: 'replay-differs', nodes: ['node1', 'node2'] }, { code: 'states-differ' }]);
   expect(problems[0]?.suggestions[0]).toContain(advice);
+  expect(problems[0]?.suggestions[1]?.includes('already back')).toBe(!isInSnapshot);
 });
 
 it('a node of a defined machine is not discarded for being in the minority', () => {
   const [problem] = findProblems({ machineNowMs: 0, differences: [{ id: nodeId('3'), ...RANGE }] });
-  expect(problem?.suggestions[1]).toContain('previous code');
+  expect(problem?.suggestions.join()).toMatch(/snapshot save.*previous code.*node rejoin/);
   expect(problem?.suggestions.join()).not.toContain('node3');
 });
 
