@@ -18,7 +18,7 @@ it('a cluster starts without the node whose certificate has expired, and says wh
   };
   await expire('node3');
   const why =
-    /node3 is running, but cannot join the cluster\. .*: its certificate has expired, according to this host's clock \(\S+\)\.\n.*\n {2}raft tls renew \S+tls /;
+    /node3 is running, but cannot join the cluster\. .*: its certificate has expired, according to this host's clock \(\S+\)\.\n.*\n {2}raft tls renew \S+tls\n/;
 
   expect(await cluster.run('cluster', 'up', '--detach')).toMatchObject({
     code: 0,
