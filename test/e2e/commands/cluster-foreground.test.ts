@@ -182,7 +182,7 @@ it('a cluster in the foreground reports nodes that die, and stops all nodes at C
   const { code, stdout, stderr } = await up.ended;
 
   expect(code).toBe(0);
-  expect(stderr).toMatch(/^node2 was killed by SIGKILL\..*\n$/);
+  expect(stderr).toMatch(/^node2 was killed by SIGKILL\..*\n {2}raft cluster start .*\n$/);
   expect(stdout).toMatch(/^node1 +(leader|follower) +\d+ +http:\/\/127\.0\.0\.1:\d+$/m);
   expect(stdout).toMatch(/^node2 \| .* stopping: /m);
   expect(areGone(pids)).toBe(true);
