@@ -31,7 +31,10 @@ import { readStartupSettings } from './startup-settings.ts';
 export interface StartNodeOptions {
   /** The directory for the node's log and snapshots. It is created if it is missing. */
   readonly dataDir: string;
-  /** `HOST:PORT`. Port 0 selects a free port, which the node then keeps. */
+  /**
+   * `HOST:PORT`. Port 0 selects a free port, which the node then keeps. The first start needs it, unless other options
+   * give this node a loopback address.
+   */
   readonly listen?: string | undefined;
   /** The address at which other nodes reach this one. Default: `listen`. */
   readonly advertise?: string | undefined;
@@ -58,7 +61,7 @@ export interface StartNodeOptions {
   readonly allowedHosts?: string | readonly string[] | undefined;
   /** The id of a new cluster. Default: derived from `peers`. */
   readonly clusterId?: string | undefined;
-  /** The minimum election timeout; the maximum is twice that. */
+  /** The minimum election timeout; the maximum is twice that. Default: 250. */
   readonly electionTimeoutMs?: number | undefined;
   /** Default: a tenth of the election timeout. */
   readonly heartbeatMs?: number | undefined;

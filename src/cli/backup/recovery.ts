@@ -93,7 +93,7 @@ export function renderRecoveryPlan(plan: RecoveryPlan, machine?: string): string
     ]),
   );
   const advice = canElectLeader
-    ? ['These nodes are a majority of the voters, so no recovery is needed. Start them. No data will be lost.']
+    ? ['These nodes are a majority of the voters, so no recovery is needed. Start any that are down. No data will be lost.']
     : repairable.length > 0
       ? [
           `${formatSurvivorNames(repairable)} can be repaired with the log of ${survivors[0].name}. Then a majority can vote again, and nothing is lost.`,

@@ -81,7 +81,7 @@ export function renderSalvage(report: SalvageReport, names: SalvageNames): strin
     ...(doubtfulKeys.length <= NAMED_KEYS_MAX ? doubtfulKeys.map(formatDoubtfulKey) : []),
     ...listWarnings(report),
     ...(mayBeDeleted.length === 0 ? [] : dropAdvice),
-    `Wrote ${names.output}. Use it as BACKUP in the steps that \`raft log verify\` prints, or restore it into a new directory:`,
+    `Wrote ${names.output}. Use it as BACKUP in the steps that \`raft log verify\` prints for a data directory, or restore it into a new directory:`,
     ...formatSalvagedRestore(names.output, members),
   ].join('\n');
 }
