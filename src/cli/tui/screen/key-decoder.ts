@@ -9,6 +9,15 @@ const ESCAPE = '\u001b';
 /** An ESC is the Esc key unless the rest of a sequence follows within this time. The value is Vim's. */
 const ESCAPE_TIMEOUT_MS = 100;
 
+/** After this much silence, the end of a paste counts as lost. */
+const PASTE_TIMEOUT_MS = 3_000;
+
+const SEQUENCE_BODY = String.raw`(\[\[?[0-?]*|O[\d;]*)`;
+const SEQUENCE = new RegExp(`${ESCAPE}${SEQUENCE_BODY}[$@-~]?`, 'g');
+const UNFINISHED_SEQUENCE = new RegExp(`${ESCAPE}${SEQUENCE_BODY}?$`);
+/** With any other sequence, readline swallows the next key, or takes the tail for keys. */
+const READLINE_SEQUENCE = /^.(\[\[?(\d{1,3}(;\d)?)?|O\d?)[A-Za-z~^$]$/;
+
 /** A paste can only go into a one-line prompt, so the rest of a longer one is dropped. */
 const PASTE_LENGTH_MAX = 1_000;
 
@@ -51,6 +60,17 @@ export function createKeyDecoder(onKey: (key: Key) => void): (bytes: Buffer) => 
   const input = new PassThrough();
   let pastedText: string | undefined;
   let isBurst = false;
+  let unfinished = '';
+  let silenceTimer: NodeJS.Timeout | undefined;
+  const endPaste = () => {
+    onKey({ type: 'paste', text: pastedText?.match(/\P{C}+/gu)?.join(' ') ?? '' });
+    pastedText = undefined;
+  };
+  const onSilence = () => {
+    if (pastedText !== undefined) endPaste();
+    else if (unfinished === ESCAPE) onKey({ type: 'escape' });
+    unfinished = '';
+  };
   emitKeypressEvents(input, createInterface({ input: new PassThrough(), escapeCodeTimeout: ESCAPE_TIMEOUT_MS }));
   input.on('keypress', (character: string | undefined, keypress: Keypress) => {
     if (keypress.name === 'paste-start') {
@@ -59,15 +79,22 @@ export function createKeyDecoder(onKey: (key: Key) => void): (bytes: Buffer) => 
       // A typed Ctrl-C works even if the end of a paste was lost.
       for (const key of toKeys(keypress)) onKey(key.type === 'text' ? { ...key, mayBePasted: isBurst } : key);
     } else if (keypress.name === 'paste-end') {
-      onKey({ type: 'paste', text: pastedText.match(/\P{C}+/gu)?.join(' ') ?? '' });
-      pastedText = undefined;
+      endPaste();
     } else if (pastedText.length < PASTE_LENGTH_MAX) {
       pastedText += character ?? '';
     }
   });
   return (bytes) => {
     isBurst = bytes.length > 1;
-    input.emit('data', bytes);
+    // Latin-1 keeps the bytes of a character that is split between reads.
+    const text = unfinished + bytes.toString('latin1');
+    unfinished = UNFINISHED_SEQUENCE.exec(text)?.[0] ?? '';
+    const readable = text
+      .slice(0, text.length - unfinished.length)
+      .replace(SEQUENCE, (sequence) => (READLINE_SEQUENCE.test(sequence) ? sequence : ''));
+    input.emit('data', Buffer.from(readable, 'latin1'));
+    clearTimeout(silenceTimer);
+    silenceTimer = setTimeout(onSilence, pastedText === undefined ? ESCAPE_TIMEOUT_MS : PASTE_TIMEOUT_MS).unref();
   };
 }
 

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createKeyDecoder } from '../../../../src/cli/tui/screen/key-decoder.ts';
 import { decodeKeys, keysFrom } from '../keys-from.ts';
 
@@ -52,6 +52,26 @@ describe('what a terminal sends', () => {
 
   it('is Ctrl-C even after a paste that never ends', () => {
     expect(keysFrom('<paste>a<ctrl-c>')).toEqual([{ type: 'interrupt', ctrlLetter: 'C' }]);
+  });
+
+  it.each(['[', 'O', '[1;', '[27;5;13~', '[?1;2c'])('is only Ctrl-C if that follows ESC %s', (rest) => {
+    expect(keysIn(`${ESC}${rest}\u0003`)).toEqual(['interrupt']);
+  });
+
+  it.each([
+    ['[', 300, ['text']],
+    ['O', 300, ['text']],
+    ['[200~a', 300, []],
+    ['[200~a', 5_000, ['paste', 'text']],
+  ])('ESC %s, %i ms of silence and a letter are %j', (rest, silenceMs, expected) => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const types: string[] = [];
+    const decode = createKeyDecoder(({ type }) => types.push(type));
+    decode(Buffer.from(`${ESC}${rest}`));
+    vi.advanceTimersByTime(silenceMs);
+    decode(Buffer.from('q'));
+    expect(types).toEqual(expected);
   });
 
   it('is text in any language', () => {
