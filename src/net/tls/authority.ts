@@ -56,7 +56,7 @@ export class CertificateAuthority {
     });
     if (existsSync(join(directory, KEY_FILE)))
       throw new RaftError('cannot-create', `${directory} already has a certificate authority.`, {
-        suggestions: [`To replace it: ${suggest('tls renew', [{ 'new-ca': true }])}`],
+        suggestions: [`To replace it: ${suggest('tls renew', [directory, { 'new-ca': true }])}`],
       });
     const content = buildAuthorityContent();
     return CertificateAuthority.#save(directory, await selfSignCertificate(content), content.key);
