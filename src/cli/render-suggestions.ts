@@ -8,11 +8,17 @@ import type { ServerFlags } from './cluster/cluster-flags.ts';
 
 /** A command with one of these flags names its own source, or needs none. */
 const SOURCE_FLAGS = new Set(['--dir', '--server', '--data-dir', '--ca', '--replay', '--help']);
-/** The flags without a value that can precede a log. */
-const SWITCHES = new Set(['--alone', '--keys']);
+/** The flags without a value that can precede an operand. */
+const SWITCHES = new Set(['--alone', '--keys', '--new-ca']);
 const PATH_PLACEHOLDERS = new Set(['BACKUP', 'DATA-DIRECTORY', 'DIR', 'DIRECTORY', 'FILE']);
 
-/** Gives each command in `text` a line to itself. Interactive zsh would take a comment after it for arguments. */
+/** `renderSuggestions` with the flags of the running command. */
+export type SuggestionRenderer = (text: string) => string;
+
+/**
+ * Gives each command in `text` a line to itself. Interactive zsh would take a comment after it for arguments.
+ * Pass only suggestions: a key or a value can look like one.
+ */
 export function renderSuggestions(text: string, flags: ServerFlags = {}): string {
   const lines = text.split('\n').flatMap((line) => {
     const content = line.trimStart();
@@ -77,7 +83,7 @@ function listClusterArgs(call: RaftCall, { dir, server, tls }: ServerFlags): rea
     case 'authority':
       if (dir === undefined) return [];
       if (call.command === 'tls issue') return ['--ca', resolve(dir, TLS_DIR)];
-      return call.args.length === 0 ? [resolve(dir, TLS_DIR)] : [];
+      return operands.length === 0 ? [resolve(dir, TLS_DIR)] : [];
     case 'none':
       return [];
   }

@@ -38,6 +38,17 @@ describe('a suggested command', () => {
     expect(joinPrintedLines([...lines, '  Or wait.'])).toEqual([suggestion, 'Or wait.']);
   });
 
+  it('is not joined to an earlier suggestion that ends in a colon', () => {
+    const suggestions = ['If the data is lost:', 'raft config remove ID   # on another node'];
+    const lines = suggestions.flatMap((each) => renderSuggestions(`  ${each}`).split('\n'));
+    expect(joinPrintedLines(lines)).toEqual(suggestions);
+  });
+
+  it.for(['a: ls b.yaml', "it's: raft top x"])('does not begin inside the quoted text %s', (text) => {
+    for (const line of [`kubectl create -f ${quoteShellArg(text)}`, `"${text}" is missing`])
+      expect(renderSuggestions(line, DIR)).toBe(line);
+  });
+
   it('repeats it for commands that follow each other, also with a variable', () => {
     expect(appendClusterFlags('raft cluster down && A_B=--c=1 raft cluster start   # again', DIR)).toBe(
       `raft cluster down --dir ${QUOTED_DIR} && A_B=--c=1 raft cluster start --dir ${QUOTED_DIR}   # again`,
@@ -68,6 +79,8 @@ describe('a suggested command', () => {
     for (const line of ['raft tls renew', 'raft tls issue NAME --role read'])
       expect(appendClusterFlags(line, SERVER)).toBe(line);
     expect(appendClusterFlags('raft tls issue --help   # creates a certificate', DIR)).not.toContain('--ca');
+    expect(appendClusterFlags('raft tls renew --new-ca', DIR)).toBe(`raft tls renew --new-ca ${QUOTED_CA}`);
+    expect(appendClusterFlags('raft tls renew --new-ca ca', DIR)).toBe('raft tls renew --new-ca ca');
     const whole = 'raft tls issue --node 1 --ca /other/tls';
     expect(appendClusterFlags(whole, DIR)).toBe(whole);
   });

@@ -49,6 +49,8 @@ const REASON_MARK = '   # ';
 const SHELL_WORD = /(?:\\.|'[^']*'|"[^"]*"|[^ ])+/g;
 /** An unquoted word with punctuation shows that a sentence only mentions a command. */
 const PROSE_WORD = /^[^'"]*(\w\.|[);]\.?)$/;
+/** An apostrophe in a word of the intro opens no quote. */
+const QUOTED_OR_COLON = /\\.|(?<!\w)'[^']*'|"(?:\\.|[^"\\])*"|: /g;
 const SHELL_OPERATORS = new Set(['&&', '||', '|', '<', '>']);
 
 type Value = string | number | bigint;
@@ -92,7 +94,8 @@ export function addReason(commandLine: string, reason: string | undefined): stri
 /** Reads a suggestion of this release or an earlier one. Undefined for any other line, which needs no rendering. */
 export function parseSuggestion(line: string): Suggestion | undefined {
   if (line.startsWith('#') || line.startsWith('Usage: ')) return undefined;
-  const starts = [0, ...Array.from(line.matchAll(/: /g), ({ index }) => index + 2)];
+  const colons = [...line.matchAll(QUOTED_OR_COLON)].filter(([match]) => match === ': ');
+  const starts = [0, ...colons.map(({ index }) => index + 2)];
   const start = starts.find((index) => beginsWithCommand(line.slice(index)));
   const text = line.slice(start);
   const mark = [...text.matchAll(SHELL_WORD)].find((word) => text.endsWith(REASON_MARK, word.index + 2));
@@ -106,9 +109,11 @@ export function parseSuggestion(line: string): Suggestion | undefined {
 /** Turns printed suggestions, which have their intro and their reason on separate lines, into one line each. */
 export function joinPrintedLines(lines: readonly string[]): readonly string[] {
   const joined: string[] = [];
-  for (const line of lines.map((each) => each.trim())) {
+  for (const [i, printed] of lines.entries()) {
+    const line = printed.trim();
+    const isDeeper = printed.search(/\S/) > (lines[i - 1] ?? '').search(/\S/);
     if (line.startsWith('# ')) joined.push(addReason(joined.pop() ?? '', line.slice(2)));
-    else joined.push(joined.at(-1)?.endsWith(':') ? `${joined.pop()} ${line}` : line);
+    else joined.push(isDeeper && joined.at(-1)?.endsWith(':') ? `${joined.pop()} ${line}` : line);
   }
   return joined;
 }
