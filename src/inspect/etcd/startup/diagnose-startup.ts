@@ -40,7 +40,7 @@ const REFILL_WARNING =
   'Its database was full before, and can fill again while it catches up, which stops writes on all members. Start it with a larger --quota-backend-bytes until you have defragmented it.';
 
 const DATABASE_AHEAD_NOTE =
-  "# Its database may be ahead of its log's commit index. In etcd 3.6.0 and all versions before 3.5.22, --force-new-cluster would then leave new members without the latest writes.";
+  '# Its database may be ahead of the commit index in its log. In etcd 3.6.0 and all versions before 3.5.22, --force-new-cluster would then leave new members without the latest writes.';
 
 const OLDER_DATABASE_NOTE =
   '# Warning: the log begins with a restore. If this database is from before it, these commands lose every write in the log. In that case, use raft log salvage instead.';
@@ -307,7 +307,7 @@ function suggestRestore(intro: string, context: AdviceContext, others: readonly 
     `${intro} salvage what is left. If you have a backup, add --backup FILE: later writes may be recovered too.`,
     ...(members.length === 1 || others.length > 0
       ? []
-      : ["  # Also pass copies of the other members' data directories: they fill the gaps."]),
+      : ['  # Also pass copies of the data directories of the other members: they fill the gaps.']),
     ...indent(formatSalvage(context, [context.salvageSource, ...others])),
     'Read what it reports. Then restore that file, or set BACKUP to a backup and lose all writes since it was saved:',
     ...indent(buildProcedures({ ...context, database: undefined }).restore),

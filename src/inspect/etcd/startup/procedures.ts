@@ -26,7 +26,7 @@ const ETCDUTL_NOTE =
 const BUMP_REVISION_NOTE = '# --bump-revision needs etcdutl 3.5.10 or later.';
 
 const V2_KEYS_NOTE =
-  '# A restore drops all keys of the v2 API (--enable-v2), which Patroni can use. They are only in the old log and *.snap files.';
+  '# A restore drops all keys of the v2 API, which Patroni can use with --enable-v2. They are only in the old log and .snap files.';
 
 /** etcd ignores a restored `member/wal` if it has `--wal-dir`, and applies its old log to the restored database. */
 const WAL_FLAG_NOTE = '# If etcd runs with --wal-dir, do not paste this. Run raft again with --wal-dir DIR.';
@@ -157,7 +157,7 @@ function controlService({ self, dataDirectory, walDirectory }: AdviceContext): E
     start: ["echo 'Now start etcd.'"],
     join: ["echo 'Now start etcd with the settings above.'"],
     force: [
-      `etcd --name ${name} --data-dir ${dataDirectory}${walFlag} --force-new-cluster   # add its usual flags; omit this one on later starts`,
+      `etcd --name ${name} --data-dir ${dataDirectory}${walFlag} --force-new-cluster   # add its usual flags, and omit this one on later starts`,
     ],
   };
 }
@@ -264,7 +264,7 @@ export function formatSalvage(
   const output = [dataDirectory, ...quotedPaths].includes('.') ? '../rescued.db' : 'rescued.db';
   const command = `raft log salvage ${quotedPaths.join(' ')} --output ${output}`;
   if (installation?.kind !== 'openshift') return [`${command} && BACKUP=$PWD/${output}`];
-  return [command, '# In a copy of a directory that cluster-backup.sh wrote, replace snapshot_*.db with that file.'];
+  return [command, '# In a copy of a directory that cluster-backup.sh wrote, replace "snapshot_*.db" with that file.'];
 }
 
 /** Returns the command that restores the output of `raft log salvage`, whose last revision may have been passed. */

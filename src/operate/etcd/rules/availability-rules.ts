@@ -176,7 +176,7 @@ function suggestMemberRestarts(
   const missing = members.filter((member) => !diagnosed.has(member));
   return [
     ...suggestForFailure(missing, ['silent'], (names) => [
-      `ps -o pid,stat,pcpu,args -C ${advice.processName}   # on ${names}: if STAT shows T, resume it with kill -CONT PID; otherwise check its log`,
+      `ps -o pid,stat,pcpu,args -C ${advice.processName}   # on ${names}: if STAT shows T, resume it with kill -CONT PID, or else check its log`,
     ]),
     // `stranger`: another member responds at this member's address.
     ...suggestForFailure(missing, ['refused', 'stranger'], (names) => [

@@ -171,7 +171,7 @@ function suggestIfReplaced(node: ObservedNode, nodes: readonly ObservedNode[]): 
   if (responder === undefined || node.id === null) return [];
   // The responder has a different address of its own, so the hostname of `node` may resolve to the wrong host.
   if (responder.url !== node.url)
-    return [`getent hosts ${quoteShellArg(new URL(node.url).hostname)}   # is this ${node.name}'s host?`];
+    return [`getent hosts ${quoteShellArg(new URL(node.url).hostname)}   # is this the host of ${node.name}?`];
   return [suggest('config remove', [node.id], `if ${responder.name} has replaced it`)];
 }
 
@@ -253,7 +253,7 @@ function suggestCertificateFix(
     );
   return {
     authorityCommand: 'tls renew',
-    fallbackText: suggest('tls renew', [], `then copy ${node.name}'s new file to its host`),
+    fallbackText: suggest('tls renew', [], `then copy the new file of ${node.name} to its host`),
   };
 }
 

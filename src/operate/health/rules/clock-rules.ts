@@ -61,8 +61,8 @@ export function findStuckNow(observation: Observation): readonly Finding[] {
   const { machine, level = 0 } = newest.status;
   const message = `The "now" of commands is ${formatDuration(aheadMs)} ahead of every node's clock. It stands still until the clocks catch up, so nothing expires.`;
   const suggestions = [
-    ...(level < MACHINE_VERSION_LEVEL ? [suggest('upgrade finish', [], 'needed first; cannot be undone')] : []),
-    suggest('command', [formatNowReset(machine)], "sets it back to the leader's clock"),
+    ...(level < MACHINE_VERSION_LEVEL ? [suggest('upgrade finish', [], 'needed first, and cannot be undone')] : []),
+    suggest('command', [formatNowReset(machine)], 'sets it back to the clock of the leader'),
   ];
   return [{ code: 'now-ahead', nodes: [], message, suggestions }];
 }

@@ -172,7 +172,7 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
   };
   const rejoinSuggestion = {
     localCommand: suggest('node rejoin', [outlier?.name ?? 'NODE'], 'copies the log again'),
-    fallbackText: suggest('node rejoin', [{ 'data-dir': 'DIR' }], `on ${outlier?.name}; copies the log again`),
+    fallbackText: suggest('node rejoin', [{ 'data-dir': 'DIR' }], `on ${outlier?.name}: copies the log again`),
   };
   const suggestions: Suggestion[] = [dumpSuggestion];
   const isDefinedMachine = nodes.some(({ report }) => report?.stats.machineNowMs !== undefined);
