@@ -3,8 +3,8 @@ import type { LogIndex, NodeId, Term } from './model/brands.ts';
 import type { LockSummary } from './model/lock.ts';
 
 /**
- * The statistics that a node collects about itself and its peers. Times are in milliseconds. Fields that version
- * 0.1.0 omits are optional, because a client may query a node of that version.
+ * The statistics that a node collects about itself and its peers. Times are in milliseconds. Some fields are
+ * optional, because a client may query an older node that omits them.
  */
 export interface ServiceStats {
   /** The node's wall clock, in milliseconds since 1970. */
@@ -31,7 +31,7 @@ export interface ServiceStats {
   /** The number of leases in the key-value store. */
   readonly leases?: number;
   readonly locks?: LockSummary;
-  /** The `now` of a defined machine's last command, as Unix time. Releases up to 0.3.0 omit it. */
+  /** The `now` of a defined machine's last command, as Unix time. An older node may omit it. */
   readonly machineNowMs?: number;
   /** The peers whose state machine has diverged from this node's. */
   readonly differences: readonly StateDifference[];
@@ -46,9 +46,9 @@ export interface ServiceStats {
   readonly process: ProcessStats | null;
   /** Recent events, oldest first. */
   readonly events: readonly ServiceEvent[];
-  /** The configuration that the first `configuration` event in `events` replaced. Releases up to 0.2.0 omit it. */
+  /** The configuration that the first `configuration` event in `events` replaced. An older node may omit it. */
   readonly membersBeforeEvents?: MemberIds;
-  /** The step-downs in `events` that happened during a leadership transfer. Releases up to 0.2.0 omit it. */
+  /** The step-downs in `events` that happened during a leadership transfer. An older node may omit it. */
   readonly transfers?: readonly TransferAttempt[];
 }
 

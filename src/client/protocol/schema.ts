@@ -18,7 +18,7 @@ export type Json<T> = T extends NodeId
 
 /**
  * The response to `GET /raft/status`: a node's view of itself. New fields may be added; existing ones keep their
- * meaning. Version 0.1.0 supports only feature level 0, and omits `level` (the cluster's feature level) and `levelMax`
+ * meaning. A node that supports only feature level 0 omits `level` (the cluster's feature level) and `levelMax`
  * (the highest level that the node supports).
  */
 export interface NodeStatus extends Json<ServiceStatus>, MachineCodeStatus {

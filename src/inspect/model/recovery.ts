@@ -14,7 +14,7 @@ export type PlanRecovery = (
 /** A server with a log, after its files were checked and its log was compared with the others. */
 export interface Candidate extends RecoveryDiagnosis {
   readonly name: string;
-  /** The quoted arguments that name it in a suggested command. */
+  /** The arguments that name it in a suggested command. */
   readonly logArguments: SuggestedArgs;
   readonly memberId: string | undefined;
   /** The last entry in its log or saved state. */
