@@ -211,13 +211,16 @@ export abstract class BaseCommand extends Command {
 
   /** Prints a message, if there is one, on standard error. The `raft` commands in it are rewritten for pasting. */
   protected readonly note = (text: string | undefined): void => {
-    if (text !== undefined) writeStderr(`${this.renderSuggestions(text)}\n`);
+    this.noteText(text && this.renderSuggestions(text));
+  };
+
+  /** Like `note`, for a message with a key, a value or other text that must not be taken for a command. */
+  protected readonly noteText = (text: string | undefined): void => {
+    if (text !== undefined) writeStderr(`${text}\n`);
   };
 
   /** Makes the `raft` commands in `text` ready to paste: appends the cluster flags, and prefixes `npx` if needed. */
-  protected renderSuggestions(text: string): string {
-    return renderSuggestions(text, this.#clusterFlags);
-  }
+  protected readonly renderSuggestions = (text: string): string => renderSuggestions(text, this.#clusterFlags);
 
   /** Like `renderSuggestions`, for a suggestion that stays on one line, because it is part of a JSON report. */
   protected readonly completeSuggestion = (line: string): string =>

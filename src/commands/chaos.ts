@@ -130,7 +130,7 @@ commands instead, which change its state permanently, and is checked against a r
       ? runChaos()
       : runAndWriteHistory(flags.history, workload?.sent ?? chaosRun.history.operations, runChaos)
     ).finally(() => recordingStopController.abort());
-    this.printResult(report, () => this.renderSuggestions(renderChaosSummary(report)));
+    this.printResult(report, () => renderChaosSummary(report, this.renderSuggestions));
     const recordingError = await recordingErrorPromise;
     if (recordingError === undefined && flags.record !== undefined) this.note(recorder.renderSummary());
     if (report.violation !== null) this.exit(VIOLATION_EXIT_CODE[report.violation.kind]);

@@ -97,7 +97,7 @@ increases with each holder. If the lock is lost or cannot be renewed, the comman
     const interruption = new AbortController();
     this.setSignalHandler(() => {});
     onRelayedSignal((signal) => interruption.abort(signal));
-    const command = { argv: childArgv, extraEnv, interrupted: interruption.signal, note: this.note };
+    const command = { argv: childArgv, extraEnv, interrupted: interruption.signal, note: this.noteText };
     const exitStatus = await withClient(flags, async (client) => {
       let lock: Lock;
       try {
@@ -112,7 +112,7 @@ increases with each holder. If the lock is lost or cannot be renewed, the comman
       } finally {
         // A lock that was lost needs no release, because it expires.
         if (!lock.signal.aborted && !(await lock.release()))
-          this.note('The cluster has not confirmed the release of the lock. It will expire.');
+          this.noteText('The cluster has not confirmed the release of the lock. It will expire.');
       }
     });
     this.#exitLikeChild(exitStatus);
@@ -134,14 +134,14 @@ increases with each holder. If the lock is lost or cannot be renewed, the comman
       return await runLocked(lock, { ...command, onStart: () => (hasStarted = true) });
     } finally {
       if (intervalMs !== undefined && !hasStarted)
-        await unclaimRun(client, lock).catch(() => this.note('The command did not start, but may count as a run.'));
+        await unclaimRun(client, lock).catch(() => this.noteText('The command did not start, but may count as a run.'));
     }
   }
 
   /** Prints only on a terminal or with `--json`, because cron mails all output. */
   #reportSkip(reason: string): ExitStatus {
     if (this.jsonEnabled()) this.printJson({ skipped: true });
-    else if (process.stderr.isTTY) this.note(`Skipped. ${escapeLineIfTty(reason, process.stderr)}`);
+    else if (process.stderr.isTTY) this.noteText(`Skipped. ${escapeLineIfTty(reason, process.stderr)}`);
     return 0;
   }
 
@@ -155,7 +155,7 @@ increases with each holder. If the lock is lost or cannot be renewed, the comman
     const onWait = (lock: LockState): void => {
       // Report the wait on a terminal, or if a parent `raft lock` holds the same lock, which may be a deadlock.
       if (process.stderr.isTTY || process.env.RAFT_LOCK_NAME === name)
-        this.note(escapeLineIfTty(`Waiting for the lock, which is ${formatLockHolders(lock)}.`, process.stderr));
+        this.noteText(escapeLineIfTty(`Waiting for the lock, which is ${formatLockHolders(lock)}.`, process.stderr));
     };
     return client.lock(name, { ...options, onWait });
   }

@@ -4,6 +4,7 @@ import { etcdFlags, findAnyCluster, findInstalledEtcd } from '../cli/cluster/fin
 import { renderClusterStatus, rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { optionalArgument } from '../cli/flags/arguments.ts';
 import { serverFlags } from '../cli/flags/flags.ts';
+import type { SuggestionRenderer } from '../cli/render-suggestions.ts';
 import { createUsageError, getExitCode, RaftError } from '../lib/errors.ts';
 import { suggest } from '../lib/text/suggestion.ts';
 import { hasLeftCluster } from '../operate/health/describe-overview.ts';
@@ -48,7 +49,7 @@ If all members are down, pass their data directories, or copies of them, to see 
       return findInstalledEtcd(flags, error, this.jsonEnabled(), this.note);
     });
     const overview = rewriteSuggestions(await fetchClusterOverview(targetCluster), this.completeSuggestion);
-    const text = this.renderSuggestions(await formatStatusReport(overview, targetCluster));
+    const text = await formatStatusReport(overview, targetCluster, this.renderSuggestions);
     this.printResult(overview, () => text);
     this.exit(overview.leader === null ? getExitCode('no-leader') : 0);
   }
@@ -62,14 +63,18 @@ If all members are down, pass their data directories, or copies of them, to see 
   }
 }
 
-async function formatStatusReport(overview: ClusterOverview, { localCluster }: TargetCluster): Promise<string> {
-  const text = renderClusterStatus(overview);
+async function formatStatusReport(
+  overview: ClusterOverview,
+  { localCluster }: TargetCluster,
+  render: SuggestionRenderer,
+): Promise<string> {
+  const text = renderClusterStatus(overview, render);
   if (localCluster === undefined) return text;
   const extraLines = [
     ...renderRemovedNodes(listRemovedNodes(overview), localCluster.dir),
     ...renderNetworkFaults(localCluster, await readLinkFaults(localCluster)),
   ];
-  return [text, ...(extraLines.length === 0 ? [] : ['', ...extraLines])].join('\n');
+  return [text, ...(extraLines.length === 0 ? [] : ['', ...extraLines.map(render)])].join('\n');
 }
 
 /** Names the nodes that were removed and have stopped. Returns none without a leader: the member list may be stale. */

@@ -17,6 +17,7 @@ import { parseDirectory } from '../flags/parse-values.ts';
 import { alignRight, renderTable } from '../io/table.ts';
 import { renderDiffSummary } from '../log/diff-lines.ts';
 import { findNodeDirectory } from '../log/find-log.ts';
+import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
 
 export interface LoadedRecoveryPlan {
   readonly plan: RecoveryPlan;
@@ -80,7 +81,11 @@ export function toRecoveryPlanJson(plan: RecoveryPlan): object {
   };
 }
 
-export function renderRecoveryPlan(plan: RecoveryPlan, machine?: string): string {
+export function renderRecoveryPlan(
+  plan: RecoveryPlan,
+  machine?: string,
+  render: SuggestionRenderer = renderSuggestions,
+): string {
   const { survivors, voting, isMajority: canElectLeader, repairable, differences } = plan;
   const table = renderTable(
     [{ title: 'node' }, ...alignRight('last entry', 'term', 'committed'), { title: 'log' }],
@@ -93,12 +98,14 @@ export function renderRecoveryPlan(plan: RecoveryPlan, machine?: string): string
     ]),
   );
   const advice = canElectLeader
-    ? ['These nodes are a majority of the voters, so no recovery is needed. Start any that are down. No data will be lost.']
+    ? [
+        'These nodes are a majority of the voters, so no recovery is needed. Start any that are down. No data will be lost.',
+      ]
     : repairable.length > 0
       ? [
           `${formatSurvivorNames(repairable)} can be repaired with the log of ${survivors[0].name}. Then a majority can vote again, and nothing is lost.`,
         ]
-      : [...explainBestSurvivor(plan), ...describePreservedWrites(plan, machine)];
+      : [...explainBestSurvivor(plan), ...describePreservedWrites(plan, machine)].map((line) => render(line));
   const hasComparedLogs = differences.logs.length > 1;
   return [table, '', ...advice, ...(hasComparedLogs ? ['', renderDiffSummary(differences)] : [])].join('\n');
 }

@@ -16,6 +16,7 @@ import {
 import type { ClusterOverview, NodeOverview, Problem } from '../../operate/health/overview.ts';
 import { describeUpgrade } from '../../operate/health/upgrade.ts';
 import { alignRight, type Column, renderTable } from '../io/table.ts';
+import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
 
 const COLUMNS: readonly Column[] = [
   { title: 'node' },
@@ -25,7 +26,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'address' },
 ];
 
-export function renderClusterStatus(overview: ClusterOverview): string {
+export function renderClusterStatus(overview: ClusterOverview, render: SuggestionRenderer = renderSuggestions): string {
   const rows = overview.nodes.map(hideZeroLag).map((node) => {
     const numbers = [node.term, node.lastIndex, node.commitIndex, node.lastApplied, node.lagEntries];
     return [
@@ -40,12 +41,12 @@ export function renderClusterStatus(overview: ClusterOverview): string {
     describeWriteAvailability(overview),
     ...(overview.canWrite ? [describeFaultTolerance(overview)] : []),
   ].join(' ');
-  const problems = mergeBusyHosts(overview).flatMap(renderProblem);
-  const notes = overview.system?.notes ?? [];
+  const problems = mergeBusyHosts(overview).flatMap((problem) => renderProblem(problem, render));
+  const notes = [...describeUpgrade(overview), ...(overview.system?.notes ?? [])].map((note) => render(note));
   const healings = overview.events
     .filter(({ type }) => type === 'healed')
     .map(({ atMs, node, message }) => `${formatDuration(Math.max(0, overview.atMs - atMs))} ago, ${node} ${message}.`);
-  const details = [...renderConfiguration(overview), ...describeUpgrade(overview), ...notes, ...healings, ...problems];
+  const details = [...renderConfiguration(overview), ...notes, ...healings, ...problems];
   const title = overview.system === undefined ? [] : [overview.system.title];
   return [...title, renderTable(COLUMNS, rows), health, ...details].join('\n');
 }
@@ -62,8 +63,8 @@ export function rewriteSuggestions(overview: ClusterOverview, rewrite: (text: st
   return { ...overview, problems };
 }
 
-function renderProblem({ message, suggestions }: Problem): readonly string[] {
-  return ['', message, ...suggestions.map((suggestion) => `  ${suggestion}`)];
+function renderProblem({ message, suggestions }: Problem, render: SuggestionRenderer): readonly string[] {
+  return ['', message, ...suggestions.map((suggestion) => render(`  ${suggestion}`))];
 }
 
 function renderConfiguration({ configuration, nodes }: ClusterOverview): readonly string[] {

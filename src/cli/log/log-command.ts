@@ -45,7 +45,8 @@ export abstract class LogCommand extends BaseCommand {
     await super.init();
     // Only a warning, because the clock that wrote the log may have been ahead.
     const future = explainFutureTime(this);
-    if (future !== undefined) this.note([future.message, ...future.suggestions].join('\n'));
+    if (future !== undefined)
+      this.noteText([future.message, ...future.suggestions.map(this.renderSuggestions)].join('\n'));
   }
 
   /** Finds the log that an argument names. Throws `damaged` for a file that is not a log. */

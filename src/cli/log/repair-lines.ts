@@ -3,6 +3,7 @@ import type { ActionReport, PlanReport } from '../../inspect/tools/repair/report
 import { assertNever } from '../../lib/assert.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
 
 const VERDICT_TEXTS: Readonly<Record<PlanReport['verdict'], string>> = {
   whole: 'nothing to repair: the log is not damaged.',
@@ -11,13 +12,19 @@ const VERDICT_TEXTS: Readonly<Record<PlanReport['verdict'], string>> = {
 };
 
 /** `isInDataDirectory` is false for a standalone log file. */
-export function renderRepairPlan(report: PlanReport, isInDataDirectory: boolean): string {
+export function renderRepairPlan(
+  report: PlanReport,
+  isInDataDirectory: boolean,
+  render: SuggestionRenderer = renderSuggestions,
+): string {
   const { log, refusal, suggestions, actions, abstainThrough: abstainThroughIndex } = report;
   return [
     `${log}: ${VERDICT_TEXTS[report.verdict]}${refusal === null ? '' : ` ${refusal}`}`,
-    ...suggestions.map((suggestion) => `  ${suggestion}`),
+    ...suggestions.map((suggestion) => render(`  ${suggestion}`)),
     ...actions.map(formatAction),
-    ...(abstainThroughIndex === null ? [] : renderAbstention(abstainThroughIndex, isInDataDirectory)),
+    ...(abstainThroughIndex === null
+      ? []
+      : renderAbstention(abstainThroughIndex, isInDataDirectory).map((line) => render(line))),
   ].join('\n');
 }
 

@@ -7,6 +7,7 @@ import { groupDigits } from '../../lib/text/format.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { type SuggestedArgs, suggest } from '../../lib/text/suggestion.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
+import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
 
 /** A key with several doubts is counted under the first. */
 const DOUBT_TEXTS = {
@@ -52,7 +53,11 @@ export function* listReportLines(report: SalvageReport, names: SalvageNames): Ge
   for (const key of report.listExposedKeys()) yield { type: 'exposed-key', ...key };
 }
 
-export function renderSalvage(report: SalvageReport, names: SalvageNames): string {
+export function renderSalvage(
+  report: SalvageReport,
+  names: SalvageNames,
+  render: SuggestionRenderer = renderSuggestions,
+): string {
   const { revision, certainCount, exposedCount, doubtfulKeys, members } = report;
   const counts = countDoubts(doubtfulKeys);
   const doubts = DOUBT_NAMES.filter((name) => counts[name] > 0).map(
@@ -79,10 +84,10 @@ export function renderSalvage(report: SalvageReport, names: SalvageNames): strin
   return [
     sentences.filter(Boolean).join(' '),
     ...(doubtfulKeys.length <= NAMED_KEYS_MAX ? doubtfulKeys.map(formatDoubtfulKey) : []),
-    ...listWarnings(report),
-    ...(mayBeDeleted.length === 0 ? [] : dropAdvice),
+    ...listWarnings(report, render),
+    ...(mayBeDeleted.length === 0 ? [] : dropAdvice.map((line) => render(line))),
     `Wrote ${names.output}. Use it as BACKUP in the steps that \`raft log verify\` prints for a data directory, or restore it into a new directory:`,
-    ...formatSalvagedRestore(names.output, members),
+    ...formatSalvagedRestore(names.output, members).map((line) => render(line)),
   ].join('\n');
 }
 
@@ -111,7 +116,7 @@ function countDoubts(keys: readonly DoubtfulKey[]): Record<DoubtName, number> {
   return counts;
 }
 
-function listWarnings(report: SalvageReport): readonly string[] {
+function listWarnings(report: SalvageReport, render: SuggestionRenderer = (line) => line): readonly string[] {
   const { revision, lostRanges, authentication, authenticationRevision, usersWithoutPassword } = report;
   const { replacedLeaseCount, correctedCount, contradictedLogs, damagedBackups, uncheckedCount } = report;
   const [first, last] = [lostRanges[0]?.first, lostRanges.at(-1)?.last].map((each) => groupDigits(each ?? 0));
@@ -135,9 +140,10 @@ function listWarnings(report: SalvageReport): readonly string[] {
     `Writes after revision ${groupDigits(revision)} may have been lost without a trace.`,
     report.mayLackBump &&
       `The log begins with a restore, so revision ${groupDigits(revision)} may be too low. If that restore used --bump-revision, add its amount to the new --bump-revision, or etcd's revision can decrease.`,
-    ...report.uncommitted.map(
-      (end) =>
+    ...report.uncommitted.map((end) =>
+      render(
         `The backup leaves out ${countNoun(Number(end.last - end.first) + 1, 'log entry', 'log entries')} that may have been acknowledged. To write the changes again, list them before you restore: ${suggest('log inspect', [end.path, { from: end.first }])}`,
+      ),
     ),
     ...contradictedLogs.map((path) => `The log in ${path} is ignored, because the databases contradict it.`),
     authentication === 'lost' &&

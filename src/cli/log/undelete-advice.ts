@@ -9,6 +9,7 @@ import { ALTERNATIVES, type Remark } from '../../inspect/etcd/undelete/remarks.t
 import type { UndeleteRequest } from '../../inspect/etcd/undelete/select.ts';
 import { isStorageKey } from '../../inspect/etcd/undelete/volumes.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { type SuggestedFlags, suggest } from '../../lib/text/suggestion.ts';
 
 type FlagValues = Readonly<Record<string, unknown>>;
@@ -68,13 +69,15 @@ export function adviseOnHistory({ since, until, earlier }: UndeleteRequest, hasL
 
 /** Advises on a key that exists, and of which no deletion is known. */
 export function adviseOnExistingKey(key: string, version: OldVersion | undefined, { log, flags }: Invocation) {
-  if (version === undefined) return [`${key} exists. These files have no earlier version of it.`];
+  // Without quotes, a part of the key could be printed as a command.
+  const quotedKey = quoteShellArg(key);
+  if (version === undefined) return [`${quotedKey} exists. These files have no earlier version of it.`];
   const sources = pickFlags(flags, HISTORY_FLAGS);
   const format = version.isObject ? 'yaml' : undefined;
   // A volume's earlier version may have the policy Delete, and that of a Helm record an operation in progress.
   const isReplaceable = version.isObject && !isStorageKey(key) && !isHelmRecordKey(key);
   return [
-    `${key} exists, but was overwritten. To print the last earlier version in these files:`,
+    `${quotedKey} exists, but was overwritten. To print the last earlier version in these files:`,
     suggest('log state', [log, { ...sources, ...version.moment, value: key, format, secrets: true }]),
     ...(isReplaceable ? ['To restore that version, pipe it into:', REPLACE_COMMAND] : []),
     'If that version is wrong too, find an earlier one among all its changes:',

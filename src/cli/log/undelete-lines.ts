@@ -11,6 +11,7 @@ import { findBoundClaim } from '../../inspect/etcd/undelete/volumes.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
+import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
 import { formatEntryTime } from './log-lines.ts';
 
 function formatName({ key, object, value }: Deletion): string {
@@ -88,6 +89,7 @@ export function renderPlan(
   { format, written, remarks, files, commands, claimReplacements }: UndeletePlan,
   history: DeletionHistory,
   alternatives: ReadonlyMap<Remark, string>,
+  render: SuggestionRenderer = renderSuggestions,
 ): string {
   const lines = Object.entries(REMARKS).flatMap(([code, text]) => {
     const deletions = (remarks.get(code as Remark) ?? []).toSorted((a, b) => rankName(a) - rankName(b));
@@ -100,7 +102,7 @@ export function renderPlan(
     const command = alternatives.get(code as Remark);
     const isSubstitute = code === 'deleted-repeatedly' && deletions.length === written.length;
     const intro = isSubstitute ? 'For the earlier deletion, use this instead:' : ALTERNATIVES[code as Remark]?.intro;
-    if (command !== undefined) advice.push(intro ?? '', `  ${command}`);
+    if (command !== undefined) advice.push(intro ?? '', `  ${render(command)}`);
     return names === '' ? [] : [heading.replace('%', () => names), ...advice.map((line) => `  ${line}`)];
   });
   if ([...remarks.values()].some(({ length }) => length > NAMES_MAX))
@@ -120,7 +122,7 @@ export function renderPlan(
       ...(format === 'kubectl' ? [...applicable, GENERAL_REMARKS.webhooks] : GENERAL_REMARKS.etcdctl),
       '',
       'To restore them, run:',
-      ...commands.map((command) => `  ${command}`),
+      ...commands.map((command) => `  ${render(command)}`),
     );
   }
   return [...summary, ...lines].map(escapeControlCharacters).join('\n').replace('\n\n\n', '\n\n');

@@ -15,6 +15,7 @@ import { readStopCause } from '../../operate/local/stop-record.ts';
 import { type ChaosReport, FINAL_CHECK_CLIENT, RUN_START } from '../../testing/chaos/chaos.ts';
 import type { ChaosActions } from '../../testing/chaos/faults.ts';
 import type { Operation } from '../../testing/check/history.ts';
+import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
 import { renderCommandCounts } from './simulation-report.ts';
 
 const SHOWN_OPERATIONS_MAX = 20;
@@ -28,7 +29,7 @@ const MACHINE_CHECK_LINES = [
   "the response that its client received. Every node's state matches the replay, and no node reported a mismatch.",
 ];
 
-export function renderChaosSummary(report: ChaosReport): string {
+export function renderChaosSummary(report: ChaosReport, render: SuggestionRenderer = renderSuggestions): string {
   const { faults, answered, writes, linearizable, longestGap, locks, violation, keptKeys, commands } = report;
   const { acknowledged, unanswered, lost } = writes;
   return [
@@ -52,12 +53,12 @@ export function renderChaosSummary(report: ChaosReport): string {
         ]),
     describeLongestGap(longestGap),
     // `keptKeys` is the prefix of the test's keys, if they were left in the store.
-    ...(keptKeys === null ? [] : [`The test keys were kept: ${suggest('kv list', [keptKeys])}`]),
+    ...(keptKeys === null ? [] : [render(`The test keys were kept: ${suggest('kv list', [keptKeys])}`)]),
     '',
     // A liveness failure explains the gap better than a guess about the host.
     ...(longestGap.ms < LONG_WRITE_GAP_MS || violation?.kind === 'liveness'
       ? []
-      : [formatLongGapWarning(longestGap.ms)]),
+      : [render(formatLongGapWarning(longestGap.ms))]),
     describeVerdict(report),
   ].join('\n');
 }

@@ -40,12 +40,14 @@ docs/guides/backup.md explains retention, exit codes, and how to copy a backup w
     const { args, flags } = await this.parse(BackupCommand);
     const similarCommand = ALIASES.get(`backup ${args.backup}`);
     if (similarCommand !== undefined)
-      this.note(
+      this.noteText(
         `Backing up into ./${args.backup}. If you meant raft ${similarCommand}, add the directory of the backup.`,
       );
     // Any other bare word may be a guess at a command too, such as `stop`.
     else if (!flags.once && /^[a-z]+$/.test(args.backup) && !existsSync(args.backup))
-      this.note(`Backing up into the new directory ./${args.backup}. If you meant a command, see raft backup --help.`);
+      this.noteText(
+        `Backing up into the new directory ./${args.backup}. If you meant a command, see raft backup --help.`,
+      );
     const stopController = new AbortController();
     // The first signal stops the backup cleanly. A second signal exits immediately, as does the first with `--once`.
     this.setSignalHandler((signal) =>
@@ -55,7 +57,7 @@ docs/guides/backup.md explains retention, exit codes, and how to copy a backup w
     this.continueWithoutOutput();
     const cluster = await findCluster(flags);
     if (!flags.once && process.stderr.isTTY)
-      this.note('The backup runs until you press Ctrl-C. To exit when it has caught up, add --once.');
+      this.noteText('The backup runs until you press Ctrl-C. To exit when it has caught up, add --once.');
     await runBackup(cluster, {
       dir: args.backup,
       keepMs: flags.keep,

@@ -149,7 +149,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
         signal: this.#stopController.signal,
         onWait: this.note,
         onFailure: ({ message, suggestions }) =>
-          this.note([message, ...suggestions.map((line) => `  ${line}`)].join('\n')),
+          this.noteText([message, ...suggestions.map((line) => this.renderSuggestions(`  ${line}`))].join('\n')),
       });
       await markEstablished(cluster);
       await this.#printReady(cluster, ready, launchMode);

@@ -57,17 +57,17 @@ expires, even if it had a TTL before.`;
     const signalReceived = new Promise((resolve) => this.setSignalHandler(resolve));
     this.continueWithoutOutput();
     const onChange = (state: 'lost' | 'written', reason?: Error): void =>
-      this.note(
+      this.noteText(
         state === 'lost'
           ? `The key may be gone and will be written again. ${reason?.message}`
           : 'The key was written again.',
       );
     const registration = await client.register(key, value, { ttlMs, onChange });
     this.#printWritten(key, registration.index);
-    if (process.stderr.isTTY) this.note('Press Ctrl-C to delete it.');
+    if (process.stderr.isTTY) this.noteText('Press Ctrl-C to delete it.');
     await signalReceived;
     if (!(await registration.release()))
-      this.note('The cluster has not confirmed that the key is deleted. It will expire.');
+      this.noteText('The cluster has not confirmed that the key is deleted. It will expire.');
   }
 
   #printWritten(key: string, index: number): void {

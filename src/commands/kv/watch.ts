@@ -68,11 +68,11 @@ limits only how long the watch may take to start. The exit code is 3 if the hist
       case 'watching': {
         const targetDescription = key ?? (prefix === '' ? 'all keys' : `keys that start with ${prefix}`);
         const text = `Watching ${targetDescription} from index ${notice.from}. Press Ctrl-C to stop.`;
-        if (!this.jsonEnabled()) this.note(escapeLineIfTty(text, process.stderr));
+        if (!this.jsonEnabled()) this.noteText(escapeLineIfTty(text, process.stderr));
         return;
       }
       case 'waiting':
-        this.note(escapeLineIfTty(`Reconnecting: ${notice.reason.message}`, process.stderr));
+        this.noteText(escapeLineIfTty(`Reconnecting: ${notice.reason.message}`, process.stderr));
         return;
       default:
         assertNever(notice, 'notice');

@@ -114,7 +114,7 @@ pass --apply while a node is using the log.`;
     // `survey` is the result of scanning the damaged log.
     const directory = getDataDirectory(plan.survey.location);
     const report = toPlanReport(plan);
-    this.printResult(report, () => this.renderSuggestions(renderRepairPlan(report, directory !== undefined)));
+    this.printResult(report, () => renderRepairPlan(report, directory !== undefined, this.renderSuggestions));
     const loss: RepairLoss = { entryCount: 0, damagedRangeCount: 0, firstIndex: undefined, lastIndex: undefined };
     const members = this.jsonEnabled() ? undefined : await loadMemberNames(plan.survey.location);
     for await (const row of readLostRows(plan, members)) {

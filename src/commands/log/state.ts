@@ -151,7 +151,7 @@ defineMachine.`;
       const item = keyring?.decryptItem(stored) ?? stored;
       const { text, warning } = formatItemAsYaml(item, masker, process.stdout.isTTY || flags.mask);
       await this.write(text);
-      this.note(warning);
+      this.noteText(warning);
       hasWritten ||= text !== '';
     }
     keyring?.throwIfEncrypted();
@@ -204,10 +204,10 @@ defineMachine.`;
       // A pipe gets the exact bytes, because scripts restore objects with them.
       if (process.stdout.isTTY || flags.mask)
         throw createUsageError(`The value of "${key}" contains a secret. To print it, add --secrets.`);
-      this.note(`The value of "${key}" contains a password, token or key, which is not masked.`);
+      this.noteText(`The value of "${key}" contains a password, token or key, which is not masked.`);
     }
     if (namespace !== undefined)
-      this.note(`This is the ciphertext of "${key}" in namespace ${namespace}. Only Nomad can decrypt it.`);
+      this.noteText(`This is the ciphertext of "${key}" in namespace ${namespace}. Only Nomad can decrypt it.`);
     await this.write(item.value);
   }
 }

@@ -152,7 +152,7 @@ cluster is modified.`;
     reviewSelection({ plan, history, request });
     const alternatives = formatAlternatives(plan, { log, flags });
     this.printResult({ ...toJsonPlan(plan), alternatives: Object.fromEntries(alternatives) }, () =>
-      this.renderSuggestions(renderPlan(plan, history, alternatives)),
+      renderPlan(plan, history, alternatives, this.renderSuggestions),
     );
     if (plan.files.length === 0) throw new RaftError('answered-no', `Nothing is left to write to ${output}.`);
   }

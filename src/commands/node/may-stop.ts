@@ -58,7 +58,7 @@ store.`;
       reserveMs: flags.reserve,
       waitMs: flags.wait,
       canShareWith: () => flags.share,
-      onWait: (reason) => this.note(escapeLineIfTty(`Waiting: ${reason}`, process.stderr)),
+      onWait: (reason) => this.noteText(escapeLineIfTty(`Waiting: ${reason}`, process.stderr)),
     });
     const reservationNote =
       flags.reserve === undefined

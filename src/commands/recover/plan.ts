@@ -44,7 +44,7 @@ date, which writes are certain to be preserved, and how the logs differ. Changes
     const mayRecoverCopy = cluster === undefined && nextCommands.length > 0 && plan.repairable.length === 0;
     this.printResult(toRecoveryPlanJson(plan), () =>
       [
-        this.renderSuggestions(renderRecoveryPlan(plan, flags.machine)),
+        renderRecoveryPlan(plan, flags.machine, this.renderSuggestions),
         ...(nextCommands.length > 0
           ? ['', 'Next:', ...nextCommands.map((line) => `  ${this.renderSuggestions(line)}`)]
           : []),

@@ -71,3 +71,11 @@ it('shows the lag of a node that is down only if it has missed entries', () => {
   expect(listLags(0)).toEqual(['-', '0', '0']);
   expect(listLags(20)).toEqual(['20', '20', '20']);
 });
+
+it('renders the suggestions of a problem, but not its message', () => {
+  const overview = observe(threeNodes({ 3: null }));
+  const text = { message: 'todo: raft cluster down', suggestions: ['Look: raft top'] };
+  const problems = overview.problems.map((problem) => ({ ...problem, ...text }));
+
+  expect(renderClusterStatus({ ...overview, problems })).toContain('todo: raft cluster down\n  Look:\n    raft top');
+});

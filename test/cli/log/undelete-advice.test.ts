@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { adviseOnExistingKey } from '../../../src/cli/log/undelete-advice.ts';
+import { renderSuggestions } from '../../../src/cli/render-suggestions.ts';
 
 it.each([
   ['/registry/secrets/shop/db', true],
@@ -8,4 +9,9 @@ it.each([
 ])('offers to put back the earlier version of %s: %s', (key, isOffered) => {
   const advice = adviseOnExistingKey(key, { moment: { revision: 7 }, isObject: true }, { log: 'copy', flags: {} });
   expect(advice.join().includes('kubectl replace')).toBe(isOffered);
+});
+
+it.for(['todo: raft cluster down', 'a  b   # c', 'ls'])('does not print the key %s as a command', (key) => {
+  const [line = ''] = adviseOnExistingKey(key, undefined, { log: 'log', flags: {} });
+  expect(renderSuggestions(line)).toBe(line);
 });
