@@ -70,7 +70,7 @@ anything is sent.`;
     const command = flags.file === undefined ? encodeUtf8(words.join(' ')) : await readFileOrStdin(flags.file);
     if (command.length === 0) throw createUsageError('The command is empty.');
     await withClient(flags, async (client) => {
-      const validator = new CommandValidator(client, this.note, flags.timeout);
+      const validator = new CommandValidator(client, this.noteText, flags.timeout);
       if (input.length > 0) requireJoinable(words, await validator.getMachineName());
       if (hasSeveralCommands(command) && (await validator.getMachineName()) === 'kv')
         this.note(`All lines count as one command.\n${suggestSendingLines(flags.file)}`);
@@ -84,7 +84,7 @@ anything is sent.`;
 
   async #sendLines(client: RaftClient, timeoutMs: number | undefined): Promise<void> {
     this.continueWithoutOutput();
-    const lineTracker = new LineTracker(new CommandValidator(client, this.note, timeoutMs));
+    const lineTracker = new LineTracker(new CommandValidator(client, this.noteText, timeoutMs));
     await withPollingProgressBar('Applying', lineTracker, async (bar) => {
       const sendAll = async (): Promise<void> => {
         for await (const result of client.commands(lineTracker.readCommands(readStandardInputLines()))) {
@@ -122,9 +122,11 @@ function requireJoinable(words: readonly string[], machine: string): void {
   } else if (/\s/.test(name)) {
     throw createExtraArgumentError(input, 'Give one command, and quote all of it or none.');
   } else if (!/^\S+$/.test(input[0] ?? '')) {
-    throw createUsageError('A key in a text command must be one word.', [
-      suggest(name === 'get' || name === 'delete' ? `kv ${name}` : 'kv put', input),
-    ]);
+    const hasKvCommand = name === 'get' || name === 'put' || name === 'delete';
+    throw createUsageError(
+      'A key in a text command must be one word.',
+      hasKvCommand ? [suggest(`kv ${name}`, input)] : [],
+    );
   }
 }
 

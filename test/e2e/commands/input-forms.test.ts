@@ -74,6 +74,10 @@ it('the key-value store answers a query as text, and takes a command as words if
     code: 2,
     stderr: expect.stringContaining("raft kv put 'words x' 1"),
   });
+  expect(await node.run('command', 'append', 'words x', '1')).toMatchObject({
+    code: 2,
+    stderr: expect.not.stringContaining('kv put'),
+  });
   expect(await node.run('command', 'put words 1', 'put b 2')).toMatchObject({ code: 2 });
   expect(JSON.parse((await node.run('command', 'get', 'words')).stdout)).toMatchObject({ value: 'a  b put' });
   expect(JSON.parse((await node.run('query', 'get absent')).stdout)).toMatchObject({ ok: true, found: false });
