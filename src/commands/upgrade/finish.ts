@@ -1,7 +1,6 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { secondsFlag, serverFlags } from '../../cli/flags/flags.ts';
-import { UPGRADE_TIMEOUT_MS } from '../../lib/limits.ts';
+import { requestFlags } from '../../cli/flags/flags.ts';
 
 export class UpgradeFinish extends BaseCommand {
   static override summary = 'Enable the features of a new version, once all nodes are upgraded.';
@@ -16,15 +15,11 @@ also migrates your own state machine to its newest version; if that fails, the s
     '<%= config.bin %> <%= command.id %> --server http://10.0.0.1:7600',
   ];
 
-  static override flags = {
-    ...serverFlags,
-    timeout: secondsFlag({ description: `Give up after this many seconds. Default: ${UPGRADE_TIMEOUT_MS / 1000}.` }),
-  };
+  static override flags = requestFlags;
 
   async run(): Promise<void> {
     const { flags } = await this.parse(UpgradeFinish);
-    const timeoutMs = flags.timeout ?? UPGRADE_TIMEOUT_MS;
-    const result = await withClient(flags, (client) => client.finishUpgrade({ timeoutMs }));
+    const result = await withClient(flags, (client) => client.finishUpgrade());
     const { isRaised, machineVersion } = result;
     const text = isRaised
       ? 'The upgrade is finished. Older versions can no longer run in this cluster.'
