@@ -36,6 +36,7 @@ export type { StartNodeOptions } from './node/start-options.ts';
 export { type TestMachine, type TestMachineOptions, testMachine } from './node/test-machine/test-machine.ts';
 export type { CoreEvent, Role } from './raft/core/effects.ts';
 export {
+  type AllowUndefined,
   type CommandContext,
   type CommandHandlers,
   defineMachine,

@@ -82,7 +82,7 @@ export interface MachineDefinition<State, Commands, Queries> {
 }
 
 /** Lets `queries: v1.queries` compile with `exactOptionalPropertyTypes`. */
-type AllowUndefined<Definition> = {
+export type AllowUndefined<Definition> = {
   [Key in keyof Definition]: Key extends 'name' | 'state' | 'commands' ? Definition[Key] : Definition[Key] | undefined;
 };
 
