@@ -59,7 +59,8 @@ export function renderChaosSummary(report: ChaosReport, render: SuggestionRender
     ...(longestGap.ms < LONG_WRITE_GAP_MS || violation?.kind === 'liveness'
       ? []
       : [render(formatLongGapWarning(longestGap.ms))]),
-    describeVerdict(report),
+    // A liveness failure may end in a command. A safety failure quotes data.
+    violation?.kind === 'liveness' ? render(describeVerdict(report)) : describeVerdict(report),
   ].join('\n');
 }
 
