@@ -85,6 +85,18 @@ export function decideJoinStep(state: JoinState, leader: MembershipView): JoinSt
   return phase === 'stable' ? { type: 'request', suffrage: 'voter' } : WAIT_FOR_CHANGE;
 }
 
+/** Whether the leader lists this directory in such a way that a later removal must be an admin's. */
+export function isListedToStay(
+  step: JoinStep,
+  leader: MembershipView,
+  self: { readonly id: string; readonly incarnation: string },
+): boolean {
+  // The change in progress may be the removal that this node requested before it was restarted.
+  if (step.type === 'outdated' && leader.configuration.phase !== 'stable') return false;
+  const member = findMember(leader, self.id);
+  return step.type === 'done' || (member?.incarnation === self.incarnation && member.part !== 'leaving');
+}
+
 /**
  * Chooses the role in which a new directory replaces `member`. A learner's replacement stays a learner, unless the
  * `saved` join or the leader shows that the learner was on its way to the `requested` role.

@@ -11,7 +11,7 @@ import type { Credentials } from '../../net/tls/credentials.ts';
 import type { Server } from '../../raft/server.ts';
 import {
   decideJoinStep,
-  findMember,
+  isListedToStay,
   type JoinState,
   type JoinSuffrage,
   type Obstacle,
@@ -104,8 +104,7 @@ export class ClusterJoin {
     const leader = found.status;
     const addedAt = this.#addedAt ?? this.#maybeAddedAt;
     const step = decideJoinStep({ ...this.#context, own: server.status(), incarnation, addedAt }, leader);
-    const member = findMember(leader, server.id);
-    this.wasListed ||= step.type === 'done' || (member?.incarnation === incarnation && member.part !== 'leaving');
+    this.wasListed ||= isListedToStay(step, leader, { id: server.id, incarnation });
     switch (step.type) {
       case 'wait':
         return step;
