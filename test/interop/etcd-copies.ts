@@ -45,7 +45,8 @@ export interface Copy extends Kind {
  */
 export type Verdict = 'sound' | 'fails' | 'gap' | 'loses writes' | 'altered';
 
-export function createCopy(kind: Kind, { histories, backup, emptyDatabase }: Recording, dice: Dice): Copy {
+export function createCopy(kind: Kind, recording: Recording, dice: Dice): Copy {
+  const { histories, backup, emptyDatabase } = recording;
   const history = histories[kind.origin];
   const { moments } = history;
   const getMoment = (i: number, from = moments) => from[Math.min(i, from.length - 1)] ?? assert.fail('no moments');
@@ -75,6 +76,8 @@ export function createCopy(kind: Kind, { histories, backup, emptyDatabase }: Rec
     case 'dropped write': {
       const written = offsets.filter((offset) => !getPage(start, offset).equals(getPage(start - 1, offset)));
       const changed = written.filter((offset) => offset < getMoment(start - 1).database.length);
+      // If this commit only appended pages, draw another.
+      if (changed.length === 0) return createCopy(kind, recording, dice);
       const offset = changed[dice.integer(0, changed.length - 1)] ?? assert.fail('no page was written');
       getPage(start - 1, offset).copy(database, offset);
       return toCopy(getMoment(start), database);
