@@ -177,8 +177,9 @@ describe('with --auto-join,', () => {
     expect(await cluster.waitUntilReady()).toBe('voter');
   });
 
-  it('a removed node joins again only at its next start', async () => {
+  it.each(['joined', 'restarted'])('a node that has %s and is removed joins only at its next start', async (how) => {
     const cluster = await startCluster('--auto-join');
+    if (how === 'restarted') await cluster.joinAndStop();
     const node = await cluster.start();
     await cluster.waitUntilReady();
 
