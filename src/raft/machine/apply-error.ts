@@ -36,7 +36,7 @@ export class ApplyError extends RaftError {
     this.#behavior = behavior;
   }
 
-  /** The same failure in a tool's replay, which says nothing about the nodes. */
+  /** Words this error for a log or backup tool. Its replay failed, which does not mean that any node has stopped. */
   toReplayError(): RaftError {
     const { code, index, cause } = this;
     const suggestions = isResourceError(cause) ? [] : ['Check that --machine has the code that the nodes ran.'];
