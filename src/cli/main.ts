@@ -33,7 +33,8 @@ export async function main(
   const args = expandAlias(unexpandedArgs);
   if (args.every((arg) => arg === '--help' || arg === '-h')) return ux.stdout(ROOT_HELP);
   try {
-    await run(args, { root: fileURLToPath(root), plugins });
+    // oclif would load code that a file in the home directory names. After `sudo -E`, that is another user's file.
+    await run(args, { root: fileURLToPath(root), plugins, userPlugins: false });
   } catch (error) {
     const cause = isUnknownCommand(error)
       ? createUnknownCommandError(unexpandedArgs, await readCommandNames(root))
