@@ -3,6 +3,7 @@ import { defineMachine } from '../../src/index.ts';
 // biome-ignore lint/style/noDefaultExport: --machine FILE loads the default export
 export default defineMachine({
   name: 'queue',
+  version: 1,
   state: () => ({ next: 1, jobs: new Map<number, string>() }),
   commands: {
     add(state, payload: string) {

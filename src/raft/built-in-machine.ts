@@ -43,7 +43,9 @@ export interface CommandSet {
   readonly code: MachineCode;
   /** The version in effect. Until the first enablement, it is the newest. */
   readonly version: number;
-  /** The names of all commands in that version, a superset of `enabled`. */
+  /** Whether the newest definition has a numeric `version`. */
+  readonly statesVersion: boolean;
+  /** The names of all commands in the version in effect, a superset of `enabled`. */
   readonly names: readonly string[];
   readonly enabled: ReadonlySet<string>;
   /** The upgrade that the last entry has announced. A command or an enablement ends it. */
@@ -54,6 +56,10 @@ export interface CommandSet {
   isNowReset(command: Uint8Array): boolean;
   /** Hashes the current state: see `hashValues` in `value-hash.ts`. */
   hashValues(): Iterator<number, number>;
+  /** Lists the top-level fields that `state()` of the version in effect has, but the current state lacks. */
+  listMissingFields(): readonly string[];
+  /** Frees the state's memory. The machine is unusable until it has been restored. */
+  discardState(): void;
   /** Returns the name of a command that `correctCommand` has accepted. */
   getName(command: Uint8Array): string;
   /** Whether such a command may enter the log. */

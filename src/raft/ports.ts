@@ -64,6 +64,8 @@ export interface SnapshotStore {
   save(info: SnapshotInfo, chunks: Iterable<Uint8Array>, options: SaveOptions): Promise<SavedSnapshot>;
   /** Loads the newest intact snapshot, if there is one. */
   newest(): Promise<Snapshot | undefined>;
+  /** Like `newest`, but skips extra snapshots. Optional for backward compatibility. */
+  newestRegular?(): Promise<Snapshot | undefined>;
   /** Rereads the newest snapshot, calling `pause` between reads. If it is damaged, deletes it and returns false. */
   scrub(pause: () => Promise<void>): Promise<boolean>;
   /** Whether the snapshot's file exists, even if it is damaged. Optional for backward compatibility. */

@@ -15,6 +15,7 @@ import { readMembershipRequest, readNodeId, readPeers, readReservationRequest } 
 import { DeterminismCheck } from './runtime/determinism/determinism-check.ts';
 import { openStoredHashes } from './runtime/determinism/replay-check.ts';
 import { restoreCore } from './runtime/restore-core.ts';
+import { restoreMachine } from './runtime/restore-machine.ts';
 import { RunningServer } from './runtime/running-server.ts';
 import type { ServerOptions } from './runtime/server-options.ts';
 import { buildNodeProgress, describeOutdatedData, getKnownMembers } from './runtime/telemetry/server-status.ts';
@@ -275,13 +276,13 @@ export class Server implements RaftService {
     const { levelMax = LEVEL_MAX, clock, logger } = this.#options;
     const machine = new SessionMachine(this.#options.machine);
     const { snapshot } = recovered;
-    if (snapshot !== undefined) machine.restore(snapshot.state, snapshot.info.index);
+    const isFromLog = await restoreMachine({ machine, storage: openedStore, clock, logger });
     const { commandSet } = machine;
     const stored = commandSet && (await openStoredHashes(openedStore, logger));
     // Only committed entries are applied, and their hashes are written sooner than the commit hint.
     const commitHint = logIndex(Math.max(recovered.commitHint, stored?.windows.at(-1)?.through ?? 0));
-    // A new member may no longer have the code that first applied the entries.
-    const startsPeersFromSnapshot = commandSet !== undefined;
+    // A new member may lack the code that first applied the entries. Without a version, it starts as this node did.
+    const startsPeersFromSnapshot = commandSet !== undefined && (commandSet.statesVersion || !isFromLog);
     const core = restoreCore(
       { ...this.#options, levelMax, startsPeersFromSnapshot },
       { ...recovered, commitHint },

@@ -3,10 +3,19 @@ import { defineMachine } from '../../src/raft/defined/definition.ts';
 const STANDARD = { name: 'standard' };
 
 /** The same version of one machine, as different deployments have it. */
-export function defineShop({ limit = 6, price = 10, refusal = 'refused', receipt = 'ok', onBuy = () => {} } = {}) {
+export function defineShop({
+  limit = 6,
+  price = 10,
+  refusal = 'refused',
+  receipt = 'ok',
+  onBuy = () => {},
+  statesVersion = false,
+  fields = {},
+} = {}) {
   return defineMachine({
     name: 'shop',
-    state: () => ({ revenue: 0, items: new Map<string, unknown>() }),
+    ...(statesVersion && { version: 1 }),
+    state: () => ({ revenue: 0, items: new Map<string, unknown>(), ...fields }),
     commands: {
       buy(state, count: number) {
         onBuy();
@@ -18,6 +27,9 @@ export function defineShop({ limit = 6, price = 10, refusal = 'refused', receipt
       spoil: (state, key: string) => void state.items.set(key, { tier: /vip/ }),
       fill: (state) => void state.items.set('rows', Array(2_200).fill('x'.repeat(1_000))),
     },
-    queries: { revenue: (state) => state.revenue },
+    queries: {
+      revenue: (state) => state.revenue,
+      standard: (state) => [...state.items].filter(([, item]) => Object(item).tier === STANDARD).map(([key]) => key),
+    },
   });
 }

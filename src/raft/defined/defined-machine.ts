@@ -1,7 +1,7 @@
 import { types } from 'node:util';
-import { areBytesEqual, decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../lib/bytes.ts';
+import { areBytesEqual, decodeUtf8, encodeUtf8, isBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
-import { findOwnValue } from '../../lib/json.ts';
+import { findOwnValue, isRecord } from '../../lib/json.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import {
   type BuiltInMachine,
@@ -37,6 +37,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
   readonly [MACHINE_NAME]: string;
   readonly [COMMAND_SET]: CommandSet = this;
   readonly code: CommandSet['code'];
+  readonly statesVersion: boolean;
   readonly getName = getCallName;
   readonly #newest: UntypedDefinition;
   readonly #nowReset: Uint8Array;
@@ -57,6 +58,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     this.#state = copyState(definition.state());
     this[MACHINE_NAME] = definition.name;
     this.code = summarizeCode(definition);
+    this.statesVersion = typeof definition.version === 'number';
   }
 
   get version(): number {
@@ -191,6 +193,16 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
 
   hashValues(): Iterator<number, number> {
     return hashValues(this.state);
+  }
+
+  listMissingFields(): readonly string[] {
+    const initial = this.#definition.state();
+    if (!isRecord(initial) || isBytes(initial)) return [];
+    return Object.keys(initial).filter((key) => initial[key] !== undefined && !Object.hasOwn(Object(this.#state), key));
+  }
+
+  discardState(): void {
+    this.#state = undefined;
   }
 
   restore(snapshot: Uint8Array): void {

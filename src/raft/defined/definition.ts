@@ -129,6 +129,7 @@ export function defineMachine<
  * ```ts
  * export default defineMachine({
  *   name: 'queue',
+ *   version: 1,
  *   state: () => ({ next: 1, jobs: new Map<number, string>() }),
  *   commands: {
  *     add(state, payload: string) {

@@ -22,7 +22,7 @@ export function wrapHandlers(definition: UntypedDefinition, wrap: HandlerWrapper
   const migrationLabel = `The migration of ${name} to version ${version}`;
   return {
     name,
-    version,
+    ...(typeof definition.version === 'number' && { version }),
     schemas,
     state: wrap({ kind: 'state', label: `state() of ${name}`, run: state }).bind(definition),
     commands: wrapAll('command', commands),

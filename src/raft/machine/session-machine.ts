@@ -1,5 +1,5 @@
 import { requirePresent } from '../../lib/assert.ts';
-import { isBytes } from '../../lib/bytes.ts';
+import { areBytesEqual, isBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { hashBytes, INITIAL_HASH } from '../../lib/hash.ts';
 import { type BuiltInMachine, COMMAND_SET, type CommandSet, MACHINE_NAME } from '../built-in-machine.ts';
@@ -207,6 +207,19 @@ export class SessionMachine {
     this.#machine.restore?.(machineSnapshot, index);
     this.#table = new SessionTable(this.#limits, tableState);
     this.#format1Sessions = undefined;
+  }
+
+  /** If the machine's own snapshot has the same bytes, keeps its state, restores only the sessions and returns true. */
+  adoptEqualSnapshot(snapshot: Uint8Array): boolean {
+    const { tableState, machineSnapshot } = decodeSessionSnapshot(snapshot);
+    let offset = 0;
+    for (const chunk of this.#takeMachineSnapshot() ?? []) {
+      if (!areBytesEqual(chunk, machineSnapshot.subarray(offset, offset + chunk.length))) return false;
+      offset += chunk.length;
+    }
+    if (offset !== machineSnapshot.length) return false;
+    this.#table = new SessionTable(this.#limits, tableState);
+    return true;
   }
 }
 

@@ -42,13 +42,12 @@ export class SnapshotFiles implements SnapshotStore {
 
   /** Reads the newest intact snapshot. Adds a message to `warnings` for each damaged one that it skips. */
   async newest(warnings: string[] = []): Promise<Snapshot | undefined> {
-    for (const index of (await this.#listIndexes()).reverse()) {
-      const path = getSnapshotPath(index);
-      const snapshot = await this.#readFile(path, readSnapshot);
-      if (snapshot?.info.index === index) return snapshot;
-      warnings.push(`${path} is damaged. The node continues without it.`);
-    }
-    return undefined;
+    return await this.#readLastIntact(await this.#listIndexes(), warnings);
+  }
+
+  async newestRegular(): Promise<Snapshot | undefined> {
+    const marked = (await this.#disk.list(SNAPSHOT_DIRECTORY)).map((name) => parseExtraMark(name)?.index);
+    return await this.#readLastIntact((await this.#listIndexes()).filter((index) => !marked.includes(index)));
   }
 
   /** Returns the metadata of the newest snapshot in which it is intact, without verifying the state. */
@@ -170,6 +169,16 @@ export class SnapshotFiles implements SnapshotStore {
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.allSettled(this.#pendingWrites);
+  }
+
+  async #readLastIntact(indexes: readonly LogIndex[], warnings: string[] = []): Promise<Snapshot | undefined> {
+    for (const index of indexes.toReversed()) {
+      const path = getSnapshotPath(index);
+      const snapshot = await this.#readFile(path, readSnapshot);
+      if (snapshot?.info.index === index) return snapshot;
+      warnings.push(`${path} is damaged. The node continues without it.`);
+    }
+    return undefined;
   }
 
   /** Deletes the snapshots that the one at `newIndex` supersedes. Returns `SavedSnapshot.coveredThrough`. */

@@ -1,0 +1,80 @@
+// Brings the state machine to the newest snapshot at startup. See docs/internals/decisions/0032-changed-code.md.
+
+import { assert } from '../../lib/assert.ts';
+import { getErrorMessage } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { formatDuration } from '../../lib/text/format.ts';
+import type { SessionMachine } from '../machine/session-machine.ts';
+import { type LogIndex, logIndex } from '../model/brands.ts';
+import { createConfiguration } from '../model/configuration.ts';
+import type { Snapshot } from '../model/snapshot.ts';
+import type { Clock, OpenedStore } from '../ports.ts';
+import { Applier, createInitialPosition } from './applier.ts';
+
+/** The node takes no part in its cluster during the replay, so only a small state is replayed, and only for so long. */
+const REPLAYED_SNAPSHOT_BYTES_MAX = 32 * 1024 * 1024;
+const REPLAY_MS_MAX = 10_000;
+
+interface RestoreDeps {
+  readonly machine: SessionMachine;
+  readonly storage: OpenedStore;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/**
+ * A snapshot turns constants and getters into plain copies, which a machine without a `version` may not expect. So such
+ * a machine replays the entries that an extra snapshot covers, and loads it only if the result differs.
+ *
+ * Returns whether the state comes from the log alone. Errors: those of `SessionMachine.restore`.
+ */
+export async function restoreMachine(deps: RestoreDeps): Promise<boolean> {
+  const { machine, storage, logger } = deps;
+  const { snapshot, extra } = storage.recovered;
+  if (snapshot === undefined) return true;
+  const { commandSet } = machine;
+  if (commandSet?.statesVersion === false && extra !== undefined && snapshot.bytes <= REPLAYED_SNAPSHOT_BYTES_MAX) {
+    try {
+      const base = await storage.snapshots.newestRegular?.();
+      if (!(await replay(deps, base, snapshot.info.index)))
+        logger.warn(
+          `The log takes more than ${formatDuration(REPLAY_MS_MAX)} to replay, so the node loads its snapshot. Add "version: 1" to the machine to skip this replay.`,
+        );
+      else if (machine.adoptEqualSnapshot(snapshot.state)) return base === undefined;
+      else logger.info('loading the snapshot: a replay of its entries gives another state');
+    } catch (error) {
+      logger.info(`loading the snapshot: a replay of its entries failed: ${getErrorMessage(error)}`);
+    }
+    commandSet.discardState();
+  }
+  machine.restore(snapshot.state, snapshot.info.index);
+  return false;
+}
+
+/** Applies the entries after `base`. Returns false if that takes too long. Throws whatever would stop a node. */
+async function replay(deps: RestoreDeps, base: Snapshot | undefined, through: LogIndex): Promise<boolean> {
+  const { machine, storage, clock } = deps;
+  const { store, snapshots } = storage;
+  const startPosition = base?.info ?? createInitialPosition(createConfiguration({ voters: [] }));
+  assert(startPosition.index < through, 'The base of a replay is not older than the extra snapshot');
+  if (store.firstIndex() > startPosition.index + 1) throw new Error('The log no longer has all of them.');
+  if (base !== undefined) machine.restore(base.state, base.info.index);
+  const deadlineMs = clock.nowMs() + REPLAY_MS_MAX;
+  const ignore = () => {};
+  return await new Promise((resolve, reject) => {
+    const applier = new Applier(
+      { store, snapshots, machine, clock, startPosition, stateHashes: { onEntryApplied: ignore } },
+      {
+        onEntryApplied: ignore,
+        onSnapshotRestored: ignore,
+        onFailure: reject,
+        onBatchApplied() {
+          if (applier.unappliedCount > 0 && clock.nowMs() < deadlineMs) return;
+          applier.stop();
+          resolve(applier.unappliedCount === 0);
+        },
+      },
+    );
+    applier.advance({ from: logIndex(startPosition.index + 1), through, entries: null });
+  });
+}
