@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { startNode } from '../../src/index.ts';
+import { defineMachine, startNode } from '../../src/index.ts';
 import { listBackup } from '../../src/operate/backup/directory.ts';
 import { runBackup } from '../../src/operate/backup/runner.ts';
 import { verifyBackup } from '../../src/operate/backup/verify.ts';
@@ -41,6 +41,52 @@ it('rolls back to 0.3.0 and forward again without an alarm', async (context) => 
     await node.commands.buy(1, PATIENT);
   }
   expect(alarms).toEqual([]);
+});
+
+it.for(['0.3.0', 'this release'])('%s keeps constants and getters across clean stops', async (release, context) => {
+  requireReleaseHistory(context);
+  const launch = release === '0.3.0' ? await loadOldStartNode() : startNode;
+  const plan = { limit: 10 };
+  const openAccount = () => ({
+    plan,
+    used: 0,
+    get left() {
+      return this.plan.limit - this.used;
+    },
+  });
+  const machine = defineMachine({
+    name: 'quota',
+    state: () => new Map<string, ReturnType<typeof openAccount>>(),
+    commands: {
+      use(accounts, name: string) {
+        const account = accounts.get(name) ?? openAccount();
+        accounts.set(name, account);
+        account.used++;
+        return account.plan === plan ? account.left : 'refused';
+      },
+    },
+  });
+  const [dataDir, listen] = [temporaryDirectory(), `127.0.0.1:${await reservePorts(1)}`];
+  for (const left of [9, 8, 7]) {
+    await using node = await launch({ machine, dataDir, listen, electionTimeoutMs: 50 });
+    expect(await node.commands.use('ann', PATIENT)).toBe(left);
+  }
+});
+
+it('names a field that a version adds without a migration', async () => {
+  const [dataDir, listen] = [temporaryDirectory(), `127.0.0.1:${await reservePorts(1)}`];
+  const warnings: string[] = [];
+  const options = { dataDir, listen, logger: { info() {}, warn: (text: string) => void warnings.push(text) } };
+  const previous = defineShop();
+  await using first = await startNode({ ...options, machine: previous });
+  await first.commands.buy(1, PATIENT);
+  await first.stop();
+  const machine = { ...defineShop({ fields: { credit: 0 } }), version: 2, previous };
+  await using second = await startNode({ ...options, machine });
+  const listWarnings = () => warnings.filter((text) => text.includes('"credit"'));
+  expect(listWarnings()).toEqual([]);
+  await second.finishUpgrade(PATIENT);
+  expect(listWarnings()).toHaveLength(1);
 });
 
 it.for(['0.3.0', 'this release'])(

@@ -7,6 +7,7 @@ import {
   MACHINE_STATE_BYTES_MAX,
   SNAPSHOT_LOG_BYTES_MIN,
 } from '../../lib/limits.ts';
+import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { ATTACH, type MachineHost, type MachineService } from '../built-in-machine.ts';
 import type { CommittedRange, CoreEvent, Outcome, OutgoingMessage } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
@@ -162,6 +163,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
 
   start(): void {
     const { connection, options, determinism } = this.#deps;
+    if (this.core.snapshot !== null) this.#warnOfMissingFields();
     connection.transport.start(this.#peerRequests);
     this.#driver.start();
     const periodicTasks = [
@@ -338,8 +340,11 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#deps.recorder.recordAppliedEntry(entry.command.length);
     this.machineService.applied(entry.index);
     const version = this.#deps.machine.commandSet?.version;
-    // With a snapshot, a restart needs neither the migration nor the previous version's code.
-    if ((version ?? 0) > (this.#machineVersion ?? 0)) this.#snapshotter.onMigrated(entry.index);
+    if ((version ?? 0) > (this.#machineVersion ?? 0)) {
+      // With a snapshot, a restart needs neither the migration nor the previous version's code.
+      this.#snapshotter.onMigrated(entry.index);
+      this.#warnOfMissingFields();
+    }
     this.#machineVersion = version;
     this.#pending.onEntryApplied(entry.index, result);
   }
@@ -356,6 +361,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   onSnapshotRestored(bytes: number): void {
     this.#snapshotter.onSnapshotRestored(bytes);
     this.machineService.replaced();
+    this.#warnOfMissingFields();
   }
 
   onFailure(reason: RaftError): void {
@@ -364,6 +370,17 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       this.#pending.onApplyFailure(reason);
     }
     this.#deps.requestStop(reason);
+  }
+
+  /** A command that adds to a missing field stores NaN, on every node alike, so no comparison would show it. */
+  #warnOfMissingFields(): void {
+    const { machine, options } = this.#deps;
+    const fields = machine.commandSet?.listMissingFields() ?? [];
+    if (fields.length === 0) return;
+    const names = fields.map((field) => JSON.stringify(field)).join(', ');
+    options.logger.warn(
+      `The stored state lacks the ${pluralizeNoun(fields.length, 'field')} ${names} of state(), so commands will read undefined. To add a field, write a new version whose migrate sets it. In development, you can delete the data directory instead.`,
+    );
   }
 
   /**

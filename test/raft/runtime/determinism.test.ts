@@ -57,6 +57,9 @@ async function startShop(codes: Code[] = [{}], { snapshotLogBytesMin = 2 ** 24, 
     start,
     stop,
     readRevenue,
+    /** Lists the items whose tier is still the module's constant, not a copy. */
+    listStandard: (at = node) =>
+      outcomeOf(cluster, serverOf(at).query(encodeUtf8('standard'), 'stale').then(decodeResponse)),
     work(ms: number) {
       workMs += ms;
     },
@@ -76,6 +79,88 @@ async function startShop(codes: Code[] = [{}], { snapshotLogBytesMin = 2 ** 24, 
   };
 }
 
+/** Restarts two members cleanly with other code, and then starts the third for the first time. */
+async function addMemberAfterRestart(before: Code, after: Code, lateCode: Code) {
+  const codes = [before, before, lateCode];
+  const shop = await startShop(codes, { startedCount: 2 });
+  const [, second, late] = shop.cluster.nodes as [SimNode, SimNode, SimNode];
+  await shop.send('open "a"');
+  await shop.send('buy 5');
+  await shop.wait(500);
+  await shop.restart(after);
+  await outcomeOf(shop.cluster, serverOf(second).stop());
+  codes[1] = after;
+  for (const node of [second, late]) shop.cluster.start(node);
+  await shop.wait(5_000);
+  return { shop, late };
+}
+
+describe('a machine without a version', () => {
+  it('keeps its constants across stops and crashes, also if only its responses have changed', async () => {
+    const shop = await startShop();
+    await shop.send('open "a"');
+    await shop.send('buy 1');
+    await shop.restart();
+    await shop.send('open "b"');
+    await shop.crash();
+    await shop.restart({ receipt: 'thanks' });
+    expect(await shop.listStandard()).toEqual(['a', 'b']);
+  });
+
+  it('keeps the constants that it has stored since the last regular snapshot', async () => {
+    const shop = await startShop([{}], { snapshotLogBytesMin: 4_000 });
+    while (await shop.hasFirstEntry()) await shop.send('buy 1', 20).then(() => shop.wait(100));
+    await shop.send('open "a"');
+    await shop.restart();
+    expect(await shop.listStandard()).toEqual(['a']);
+  });
+
+  it('passes its constants on to a member with an empty log', async () => {
+    const { shop, late } = await addMemberAfterRestart({}, {}, {});
+    expect(await shop.listStandard(late)).toEqual(['a']);
+  });
+
+  it('gives up a slow replay, and says how to skip it', async () => {
+    const shop = await startShop();
+    await shop.send('buy 1', 600);
+    let runs = 0;
+    const onBuy = () => {
+      runs++;
+      shop.work(1_000);
+    };
+    expect(await shop.restart({ onBuy })).toBe(6_000);
+    expect(runs).toBeLessThan(600);
+    expect(shop.lines.join()).toContain('Add "version: 1"');
+  });
+
+  it('replays nothing once it states one', async () => {
+    const shop = await startShop();
+    await shop.send('buy 1');
+    let runs = 0;
+    expect(await shop.restart({ statesVersion: true, onBuy: () => void runs++ })).toBe(10);
+    expect(runs).toBe(0);
+  });
+});
+
+describe('a new field in state()', () => {
+  const listWarnings = (lines: readonly string[]) => lines.filter((line) => line.includes('lacks the field'));
+
+  it.each([false, true])('is named when a snapshot lacks it (with a version: %s)', async (statesVersion) => {
+    const shop = await startShop([{ statesVersion }]);
+    await shop.send('buy 1');
+    await shop.restart({ statesVersion, fields: { note: undefined } });
+    expect(listWarnings(shop.lines)).toEqual([]);
+    expect(await shop.restart({ statesVersion, fields: { credit: 0 } })).toBe(10);
+    expect(listWarnings(shop.lines)).toEqual([expect.stringMatching(/field "credit" .* migrate/)]);
+  });
+
+  it("is named when a leader's snapshot lacks it", async () => {
+    const code = { statesVersion: true };
+    const { shop } = await addMemberAfterRestart(code, code, { ...code, fields: { credit: 0 } });
+    expect(listWarnings(shop.lines)).toHaveLength(1);
+  });
+});
+
 describe('a clean stop', () => {
   it('keeps the past from changed code', async () => {
     const shop = await startShop();
@@ -84,16 +169,21 @@ describe('a clean stop', () => {
     expect(shop.getStats().replayMismatch).toBeUndefined();
   });
 
-  it('keeps the past from the changed code of a member with an empty log', async () => {
-    const shop = await startShop([{}, {}, { limit: 4 }], { startedCount: 2 });
-    const [, second, late] = shop.cluster.nodes as [SimNode, SimNode, SimNode];
+  it('keeps the past from code that now fails on it', async () => {
+    const shop = await startShop();
     await shop.send('buy 5');
-    await shop.wait(500);
-    await shop.restart();
-    await outcomeOf(shop.cluster, serverOf(second).stop());
-    for (const node of [second, late]) shop.cluster.start(node);
-    await shop.wait(5_000);
-    expect(decodeResponse(await serverOf(late).query(encodeUtf8('revenue'), 'stale'))).toBe(50);
+    const overflow = (): void => overflow();
+    expect(await shop.restart({ onBuy: overflow })).toBe(50);
+  });
+
+  it.each([
+    ['only its code has changed', { statesVersion: true }, { statesVersion: true }],
+    ['the code of all has changed', {}, { limit: 4 }],
+  ])('keeps the past from a member with an empty log, if %s', async (_name, before, after) => {
+    const { shop, late } = await addMemberAfterRestart(before, after, { ...after, limit: 4 });
+    expect(
+      await outcomeOf(shop.cluster, serverOf(late).query(encodeUtf8('revenue'), 'stale').then(decodeResponse)),
+    ).toBe(50);
   });
 
   it.each([{ limit: 4 }, { price: 11 }])('saves no state that has differed from a peer: %o', async (changed) => {
