@@ -2,8 +2,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { findLog } from '../../../../src/cli/log/find-log.ts';
+import { DatabaseFile } from '../../../../src/inspect/etcd/database-file.ts';
 import { type EtcdMember, openMember } from '../../../../src/inspect/etcd/member.ts';
-import type { TrackerOptions } from '../../../../src/inspect/etcd/undelete/deletions.ts';
+import { DeletionTracker, type TrackerOptions } from '../../../../src/inspect/etcd/undelete/deletions.ts';
+import { addFreePages } from '../../../../src/inspect/etcd/undelete/free-pages.ts';
 import { openDeletions } from '../../../../src/inspect/etcd/undelete/open-deletions.ts';
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../../src/lib/bytes.ts';
@@ -85,6 +87,28 @@ it('keeps the stored bytes of a value that it decrypts', async () => {
 it('does not confirm a value on which members disagree', async () => {
   const other = await copyMember(replace('edited last', 'edited lost'));
   expect(await summarize(await copyMember(), [other])).toContain('edited last: unconfirmed, possibly outdated');
+});
+
+it('ignores the writes that a backup has in its free pages from after its last revision', async () => {
+  const directory = temporaryDirectory();
+  unpackFixture('etcd/busy-restore.tar.br', directory);
+  const path = join(directory, 'backup.db');
+  const tracker = new DeletionTracker(() => true);
+  tracker.add({
+    changes: [{ key: '', before: null, after: null, isInDeletedRange: () => true }],
+    isLeaseExpiry: false,
+  });
+  const history = { ...tracker.finish(), deletions: [], note: undefined };
+  const listFoundKeys = async () => {
+    const reader = addFreePages(async () => history, [new DatabaseFile({ path, name: path })], {});
+    return (await reader(() => true)).deletions.map(({ key }) => key);
+  };
+
+  expect(await listFoundKeys()).toEqual(['churn', 'first']);
+
+  // Without its meta pages, nothing shows where the backup ends.
+  writeFileSync(path, readFileSync(path).fill(0, 0, 2 * PAGE_BYTES));
+  expect(await listFoundKeys()).toContainEqual(expect.stringMatching(/^ghost\//));
 });
 
 it('refuses a copy from another cluster, even with the same member IDs', async () => {
