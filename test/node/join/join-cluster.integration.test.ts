@@ -24,7 +24,7 @@ async function startCluster(mode: Mode) {
   onTestFinished(() => client.close());
   const fetchLeader = async () => client.status((await client.leader()).url);
 
-  async function start(id = 3, stopsAt: (line: string) => boolean = () => false) {
+  async function start(id = 3, stopsAt: (line: string) => boolean = () => false, keepsDamagedData = false) {
     const dataDir = join(directory, String(id));
     const stopController = new AbortController();
     const lines: string[] = [];
@@ -41,7 +41,7 @@ async function startCluster(mode: Mode) {
       dataDir,
     );
     const options = { ...settings, dataDir, clusterId: undefined, logger: { info: log, warn: log } };
-    const runOptions = { signal: stopController.signal, keepsDamagedData: false, onStarted: () => {} };
+    const runOptions = { signal: stopController.signal, keepsDamagedData, onStarted: () => {} };
     const ended = isAuto ? runAutoJoin(options, { peers, services: [] }, runOptions) : runNode(options, runOptions);
     const stop = async () => {
       stopController.abort();
@@ -119,6 +119,18 @@ describe.each(['--join', '--auto-join'] as const)('with %s, a node', (mode) => {
     expect(readdirSync(cluster.dataDir).filter((name) => name.startsWith('before-rejoin'))).toHaveLength(2);
   });
 
+  it('exits with --keep-damaged, and leaves its damaged data and its vote as they are', async () => {
+    const cluster = await startCluster(mode);
+    await cluster.joinAndStop();
+    cluster.damage();
+
+    const node = await cluster.start(3, (line) => line.includes('will copy the data'), true);
+
+    expect(await node.ended).toMatchObject({ code: 'damaged' });
+    expect(readFileSync(join(cluster.dataDir, 'state'), 'utf8')).toBe('damaged');
+    expect(await cluster.fetchPart()).toBe('voter');
+  });
+
   it('stays demoted, even if it had not seen its join finish, and after restarts and damage', async () => {
     const cluster = await startCluster(mode);
     // The joint configuration is not logged if it arrives together with the final one.
@@ -161,6 +173,15 @@ describe('with --auto-join,', () => {
       expect(await cluster.waitUntilReady()).toBe('learner');
       await node.stop();
     }
+  });
+
+  it('no bootstrap token outlasts the start of an initial member, or a join', async () => {
+    const cluster = await startCluster('--auto-join');
+    await cluster.joinAndStop();
+
+    // An empty file marks a used token.
+    const readToken = (id: string) => readFileSync(join(cluster.dataDir, '..', id, 'bootstrap-token'), 'utf8');
+    expect(['1', '2', '3'].map(readToken)).toEqual(['', '', '']);
   });
 
   it('an older copy of a volume rejoins', async () => {
