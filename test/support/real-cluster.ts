@@ -94,6 +94,11 @@ export class RealCluster {
     const cluster = new RealCluster(nodes, own === undefined ? undefined : new Credentials([own]));
     atEnd(() => cluster.#end());
     await cluster.leader();
+    // The leader of a new cluster appends an entry in the background, which tests that count entries must not race.
+    await eventually(
+      'all nodes have applied the feature level',
+      async () => (await cluster.statuses()).every(({ level, levelMax }) => level === levelMax) || undefined,
+    );
     return cluster;
   }
 

@@ -6,7 +6,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
+import { parseNodeStatus } from '../../../src/client/survey.ts';
 import { assert } from '../../../src/lib/assert.ts';
+import { eventually } from '../../support/eventually.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 
 const RUN = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));
@@ -118,7 +120,7 @@ export interface TestNode {
   stop(signal?: NodeJS.Signals): Promise<Ended>;
 }
 
-/** Starts a node on a free port and waits until it listens. */
+/** Starts a node on a free port, and waits until it has appended the entries that begin a cluster. */
 export async function startNode(dataDir: string, ...flags: readonly string[]): Promise<TestNode> {
   const url = await unusedUrl();
   const launch = async (more: readonly string[]): Promise<RunningCommand> => {
@@ -127,6 +129,10 @@ export async function startNode(dataDir: string, ...flags: readonly string[]): P
     return command;
   };
   let running = await launch(['--id', '18446744073709551615', '--listen', new URL(url).host, ...flags]);
+  await eventually('the node has applied the feature level', async () => {
+    const status = parseNodeStatus(await (await fetch(`${url}/raft/status`)).json());
+    return (status !== undefined && status.level === status.levelMax) || undefined;
+  });
   return {
     url,
     dataDir,
