@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -17,7 +16,7 @@ const ENCRYPTION = {
   resources: [
     {
       resources: ['secrets'],
-      providers: [{ aescbc: { keys: [{ name: 'one', secret: randomBytes(32).toString('base64') }] } }],
+      providers: [{ aescbc: { keys: [{ name: 'one', secret: Buffer.alloc(32, 'key').toString('base64') }] } }],
     },
   ],
 };
