@@ -13,7 +13,7 @@ const MAY_SKIP: Readonly<Record<string, string>> = {
 
 const DETAIL_LENGTH_MAX = 1_000;
 
-/** Prints why tests were skipped. If `.ci/run` names a file in `CI_RESULTS`, appends a line for each test to it. */
+/** Prints why tests were skipped. If `.ci/run` names a file in `CI_RESULTS`, appends a line for each test and file. */
 export class ResultsReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[]): void {
     const tests = modules.flatMap((module) => [...module.children.allTests()]);
@@ -24,8 +24,15 @@ export class ResultsReporter implements Reporter {
         : [];
     });
     process.stdout.write([...new Set(reasons)].join(''));
-    if (process.env.CI_RESULTS) appendFileSync(process.env.CI_RESULTS, tests.map(formatResult).join(''));
+    const lines = [...tests.map(formatResult), ...modules.map(formatDuration)];
+    if (process.env.CI_RESULTS) appendFileSync(process.env.CI_RESULTS, lines.join(''));
   }
+}
+
+function formatDuration(module: TestModule): string {
+  const { collectDuration, duration } = module.diagnostic();
+  const seconds = Math.round((collectDuration + duration) / 1000);
+  return `file ${String(seconds).padStart(5)} s  ${module.relativeModuleId}\n`;
 }
 
 function formatResult(test: TestCase): string {
