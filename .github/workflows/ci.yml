@@ -4,12 +4,16 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 jobs:
   test:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
     strategy:
       fail-fast: false
       matrix:
@@ -26,6 +30,7 @@ jobs:
       - run: npm test
 
   full:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
@@ -43,3 +48,29 @@ jobs:
       # The checkout belongs to the runner's user, but the container runs as root.
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
+
+  # Random searches can fail on any commit, so they gate none.
+  long:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 360
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - run: npm ci
+      - run: .ci/install-programs
+      - run: npm run test:long
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: etcd-copies
+          path: /tmp/raft-etcd-copy-*
+          if-no-files-found: ignore

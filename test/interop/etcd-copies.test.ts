@@ -1,7 +1,8 @@
 // Compares what the log commands claim about copies of a busy etcd with what etcd serves, and with what it acknowledged.
-// A seed decides the writes and the damage, but etcd allocates pages at random. So a failed test keeps its files.
+// A seed decides the writes and the damage, but etcd allocates pages at random. So an ordinary run checks stored copies,
+// and only the long run records new ones. A failed test keeps its files, and the copy as a fixture.
 
-import { cpSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -11,10 +12,22 @@ import { Dice } from '../support/fuzz-dice.ts';
 import { seeds } from '../support/scale.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { createEtcd } from './etcd.ts';
-import { type Copy, createCopy, fetchState, judgeCopy, type Kind, type Verdict, writeCopy } from './etcd-copies.ts';
+import {
+  type Copy,
+  createCopy,
+  fetchState,
+  judgeCopy,
+  type Kind,
+  packCopy,
+  unpackCopy,
+  type Verdict,
+  writeCopy,
+} from './etcd-copies.ts';
 import { getState, type Recording, recordHistories, restore, type Write } from './etcd-history.ts';
 
-/** Seeds take these in turn. An ordinary run has the first ten. */
+const FIXTURES = join(import.meta.dirname, '../fixtures/etcd-copies');
+
+/** Seeds take these in turn. */
 const KINDS = [
   ['none', 'bumped', 'member'],
   ['none', 'restored', 'file'],
@@ -43,7 +56,7 @@ const KINDS = [
   ['no meta pages', 'purged', 'member'],
 ] as const;
 
-const CASES = seeds(10, 100).map((seed): Kind & { seed: number } => {
+const CASES = seeds(0, 100).map((seed): Kind & { seed: number } => {
   const [damage, origin, form] = KINDS[(seed - 1) % KINDS.length] ?? KINDS[0];
   return { seed, damage, origin, form };
 });
@@ -68,35 +81,53 @@ afterAll(() => {
     process.stdout.write(`${damage}: ${JSON.stringify(outcomes)}\n`);
 });
 
+it.for(readdirSync(FIXTURES))('stored copy %s', async (name, context) => {
+  await checkCopy(unpackCopy(readFileSync(join(FIXTURES, name))), context);
+});
+
 it.for(CASES)('seed $seed: $form, history $origin, damage $damage', async ({ seed, ...kind }, context) => {
   // Without etcd, each test must skip itself before it awaits the shared recording.
   await createEtcd(context);
   recorded ??= recordHistories(context);
-  const recording = await recorded;
-  const copy = createCopy(kind, recording, new Dice(`copy ${seed}`));
+  await checkCopy(createCopy(kind, await recorded, new Dice(`copy ${seed}`)), context);
+});
+
+async function checkCopy(copy: Copy, context: TestContext): Promise<void> {
+  // A skip is thrown, and must not count as a failure below.
+  await createEtcd(context);
   const cwd = temporaryDirectory();
   writeCopy(copy, join(cwd, 'copy'));
   writeFileSync(join(cwd, 'original.db'), copy.original.database);
-  const verdict = await judgeCopy(copy, recording, context);
-  if (copy.damage === 'none') expect(verdict).toBe('sound');
-  const writes = copy.history.writes.filter(
-    ({ revision }) => copy.form === 'member' || revision <= copy.original.revision,
-  );
-  const trial = { ...copy, cwd, context, verdict, writes };
-  count(copy, verdict);
+  try {
+    const verdict = await judgeCopy(copy, context);
+    const writes = copy.history.writes.filter(
+      ({ revision }) => copy.form === 'member' || revision <= copy.original.revision,
+    );
+    count(copy, verdict);
+    expect(await findFaults({ ...copy, cwd, context, verdict, writes }), `etcd's verdict is "${verdict}"`).toEqual([]);
+  } catch (cause) {
+    const kept = mkdtempSync(join(tmpdir(), 'raft-etcd-copy-'));
+    cpSync(cwd, kept, { recursive: true });
+    writeFileSync(join(kept, 'writes.json'), JSON.stringify(copy.history.writes));
+    writeFileSync(join(kept, 'fixture.v8.br'), packCopy(copy));
+    throw new Error(`The files, the outputs and a fixture are in ${kept}.`, { cause });
+  }
+}
 
+async function findFaults(trial: Trial): Promise<readonly string[]> {
+  const { damage, verdict } = trial;
+  if (damage === 'none') expect(verdict).toBe('sound');
   const { code } = await run(trial, ['verify', 'copy']);
   // The known limit: no command can warn of damage that leaves no trace.
-  if (verdict === 'altered' && code === 0) return count(copy, 'of these, unnoticed');
+  if (verdict === 'altered' && code === 0) {
+    count(trial, 'of these, unnoticed');
+    return [];
+  }
   const faults = code === (verdict === 'sound' ? 0 : 65) ? [] : [`verify exits with ${code}`];
-  const another = [checkBlame, checkStats, checkDiff, checkUndelete][seed % 4] ?? checkBlame;
-  for (const check of [checkState, checkSalvage, another]) faults.push(...(await check(trial)).slice(0, 5));
-  if (faults.length === 0) return;
-  const kept = mkdtempSync(join(tmpdir(), `raft-etcd-copy-${seed}-`));
-  cpSync(cwd, kept, { recursive: true });
-  writeFileSync(join(kept, 'writes.json'), JSON.stringify(copy.history.writes));
-  expect.fail([`etcd's verdict is "${verdict}". The files and outputs are in ${kept}.`, ...faults].join('\n'));
-});
+  for (const check of [checkState, checkSalvage, checkBlame, checkStats, checkDiff, checkUndelete])
+    faults.push(...(await check(trial)).slice(0, 5));
+  return faults;
+}
 
 function count({ damage }: Kind, outcome: string): void {
   counts[damage] = { ...counts[damage], [outcome]: (counts[damage]?.[outcome] ?? 0) + 1 };
@@ -195,7 +226,7 @@ async function checkStats(trial: Trial): Promise<readonly string[]> {
 }
 
 async function checkDiff(trial: Trial): Promise<readonly string[]> {
-  const { database, revision } = trial.history.moments[0] ?? trial.original;
+  const { database, revision } = trial.first;
   writeFileSync(join(trial.cwd, 'first.db'), database);
   const { isCertain, rows } = await run<{ key?: string }[]>(trial, ['diff', '--keys', 'first.db', 'copy']);
   const shown = new Set(rows.flatMap(({ key }) => key ?? []));

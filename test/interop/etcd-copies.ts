@@ -6,6 +6,8 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
+import { deserialize, serialize } from 'node:v8';
+import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import type { TestContext } from 'vitest';
 import type { Dice } from '../support/fuzz-dice.ts';
 import { createEtcd, type Etcd } from './etcd.ts';
@@ -29,10 +31,14 @@ export interface Kind {
 }
 
 export interface Copy extends Kind {
-  readonly history: History;
+  readonly history: Pick<History, 'writes' | 'files'>;
   readonly database: Buffer;
   /** The database before any of its pages were damaged. */
   readonly original: Moment;
+  /** The oldest database that the log continues. */
+  readonly first: Moment;
+  /** Whether `original` is the backup from which the history was restored. */
+  readonly isBackup: boolean;
 }
 
 /**
@@ -50,7 +56,14 @@ export function createCopy(kind: Kind, recording: Recording, dice: Dice): Copy {
   const history = histories[kind.origin];
   const { moments } = history;
   const getMoment = (i: number, from = moments) => from[Math.min(i, from.length - 1)] ?? assert.fail('no moments');
-  const toCopy = (original: Moment, database = original.database) => ({ ...kind, history, original, database });
+  const toCopy = (original: Moment, database = original.database) => ({
+    ...kind,
+    history,
+    original,
+    database,
+    first: getMoment(0),
+    isBackup: original === backup,
+  });
   const start = dice.integer(1, moments.length - 2);
   const pageBytes = getPageBytes(backup.database);
   const getPage = (i: number, offset: number) => getMoment(i).database.subarray(offset, offset + pageBytes);
@@ -94,10 +107,20 @@ export function writeCopy({ form, history, database }: Copy, path: string): void
   if (form === 'file') writeFileSync(path, database);
 }
 
-export async function judgeCopy(copy: Copy, { backup }: Recording, context: TestContext): Promise<Verdict> {
+/** Returns the bytes of a fixture. Node keeps the format of `serialize` backward compatible. */
+export function packCopy({ history: { writes, files }, ...copy }: Copy): Buffer {
+  const params = { [constants.BROTLI_PARAM_QUALITY]: 9, [constants.BROTLI_PARAM_LGWIN]: 24 };
+  return brotliCompressSync(serialize({ ...copy, history: { writes, files } } satisfies Copy), { params });
+}
+
+export function unpackCopy(fixture: Buffer): Copy {
+  return deserialize(brotliDecompressSync(fixture));
+}
+
+export async function judgeCopy(copy: Copy, context: TestContext): Promise<Verdict> {
   const { form, history, database, original } = copy;
   // etcd would skip entries up to the index of the old cluster, and may never become ready.
-  if (form === 'member' && original === backup) return 'loses writes';
+  if (form === 'member' && copy.isBackup) return 'loses writes';
   const etcd = await createEtcd(context);
   const isIntact =
     database.equals(original.database) ||

@@ -52,13 +52,16 @@ it('the pods of the StatefulSet keep one cluster and all writes, and wait if two
   ]);
 });
 
-const SEEDS = seeds(30, 120).map(String);
+// The host's timing decides where a join is interrupted, so only the long run searches. The fixed interruptions are in
+// test/node/join/join-cluster.integration.test.ts.
+const SEEDS = seeds(0, 120).map(String);
 
-it('any pod can be stopped once all are ready, wherever a join was interrupted', {
-  timeout: 60_000 * (2 + SEEDS.length),
-}, async (test) => {
-  expect(await runPods(test, 'interrupted-joins.ts', ...SEEDS)).toEqual([
-    'first start',
-    ...SEEDS.map((seed) => `seed ${seed}`),
-  ]);
-});
+if (SEEDS.length > 0)
+  it('any pod can be stopped once all are ready, wherever a join was interrupted', {
+    timeout: 60_000 * (2 + SEEDS.length),
+  }, async (test) => {
+    expect(await runPods(test, 'interrupted-joins.ts', ...SEEDS)).toEqual([
+      'first start',
+      ...SEEDS.map((seed) => `seed ${seed}`),
+    ]);
+  });
