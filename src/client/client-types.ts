@@ -24,7 +24,7 @@ export interface ClientOptions {
   readonly servers: string | URL | readonly (string | URL)[];
   /** The client certificate and the trusted authorities, for nodes that use TLS. */
   readonly credentials?: Credentials | undefined;
-  /** The client uses only nodes with this cluster id. Default: the cluster that at least half of `servers` belong to. */
+  /** The client uses only nodes with this cluster id. Default: the cluster that most of `servers` answer for. */
   readonly clusterId?: string | undefined;
   /** Time limit of each call, in milliseconds. Default: `CLIENT_TIMEOUT_MS`. */
   readonly timeoutMs?: number;

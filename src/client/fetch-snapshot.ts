@@ -3,7 +3,7 @@ import { WATCH_IDLE_TIMEOUT_MS } from '../lib/limits.ts';
 import { suggest } from '../lib/text/suggestion.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import { PATHS } from '../net/http/paths.ts';
-import { chooseCluster } from './cluster-choice.ts';
+import { ClusterChoice } from './cluster-choice.ts';
 import { Deadline, retryUntilDone } from './deadline.ts';
 import type { ClusterAccess } from './fetch-statuses.ts';
 import {
@@ -33,10 +33,10 @@ const STATUS_TIMEOUT_MS = 1_000;
  */
 export async function* fetchClusterSnapshot(
   servers: readonly string[],
-  { credentials, clusterId }: ClusterAccess,
+  { credentials, clusterId, choice }: ClusterAccess & { readonly choice?: ClusterChoice | undefined },
   timeoutMs: number,
 ): AsyncGenerator<Uint8Array, void> {
-  const cluster = new ExpectedCluster(clusterId);
+  const cluster = choice ?? new ClusterChoice({ servers, clusterId });
   const agents = new HttpAgents({}, credentials, cluster);
   const deadline = new Deadline(timeoutMs, undefined);
   const fetchReport = (server: string) =>
@@ -46,8 +46,8 @@ export async function* fetchClusterSnapshot(
     yield* await retryUntilDone<AsyncIterable<Uint8Array>>('read', deadline, async () => {
       const isFirstContact = cluster.id === undefined;
       const graceMs = isFirstContact ? getFirstContactGraceMs(timeoutMs) : 0;
-      const allReports = await surveyServers([...new Set([...servers, ...memberUrls])], fetchReport, graceMs);
-      const reports = chooseCluster(cluster, servers, allReports);
+      const urls = [...new Set([...servers, ...memberUrls])];
+      const reports = await cluster.survey(() => surveyServers(urls, fetchReport, graceMs));
       const counts = computeResponseCounts(reports, { servers, members: memberUrls });
       deadline.recordResponseCounts(counts);
       memberUrls = findReportedMemberUrls(reports) ?? memberUrls;

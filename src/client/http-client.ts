@@ -16,7 +16,7 @@ import { getDefaultScheme, parseBaseUrl, parseBaseUrls } from '../lib/node-url.t
 import { readTimeoutMs } from '../lib/number-option.ts';
 import { hasPreciseUptime } from '../lib/sys/platform/clocks.ts';
 import { suggest } from '../lib/text/suggestion.ts';
-import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
+import { HttpAgents } from '../net/http/agents.ts';
 import type { ExchangeResult } from '../net/http/exchange.ts';
 import { PATHS } from '../net/http/paths.ts';
 import { systemClock } from '../raft/clock.ts';
@@ -36,7 +36,7 @@ import type {
 } from '../raft/service.ts';
 import { ClientSession, CommandAttempts, type SequenceReservation } from './client-session.ts';
 import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient, ReadOptions } from './client-types.ts';
-import { chooseCluster, pinCluster } from './cluster-choice.ts';
+import { ClusterChoice } from './cluster-choice.ts';
 import { type CommandSeries, type Commands, groupIntoSeries, validateCommandLength } from './command-series.ts';
 import { Coordinator } from './coordination/coordinator.ts';
 import { isTransientClusterError, type KvCallOptions } from './coordination/kv-connection.ts';
@@ -112,10 +112,10 @@ interface SurveyResult {
 
 /**
  * Creates a client that uses only `node:http`, for callers that send few commands and queries. `createClient` needs less
- * CPU time per request, but takes a few hundred requests to make up for loading undici.
+ * CPU time per request, but takes a few hundred requests to make up for loading undici. The client closes `choice`.
  */
-export function createLightClient(options: ClientOptions): RaftClient {
-  return new HttpClient(options);
+export function createLightClient(options: ClientOptions, choice?: ClusterChoice): RaftClient {
+  return new HttpClient(options, undefined, choice);
 }
 
 /** Returns the name of the cluster's state machine. Undefined until the client has sent a command or query. */
@@ -125,7 +125,7 @@ export function getClusterMachineName(client: RaftClient): string | undefined {
 
 export class HttpClient extends Coordinator implements RaftClient {
   readonly #servers: readonly string[];
-  readonly #cluster: ExpectedCluster;
+  readonly #cluster: ClusterChoice;
   /** The member URLs from the last survey: a fallback in case the configured servers leave the cluster. */
   #memberUrls: readonly string[] = [];
   /** The server that was last chosen for a request, if it had rejected the status request. */
@@ -155,11 +155,15 @@ export class HttpClient extends Coordinator implements RaftClient {
   /** The server that last completed a command, admin request or linearizable read. It gets the next command or read. */
   #cachedWriteServer: string | undefined;
 
-  constructor(options: ClientOptions, openUndici?: (agents: HttpAgents) => UndiciConnections) {
+  constructor(options: ClientOptions, openUndici?: (agents: HttpAgents) => UndiciConnections, choice?: ClusterChoice) {
     const bootMs = hasPreciseUptime() ? () => uptime() * 1_000 : undefined;
     super({ ...systemClock, bootMs }, `${hostname()}:${process.pid}`);
     this.#servers = parseBaseUrls(options?.servers, getDefaultScheme(options?.credentials));
-    this.#cluster = new ExpectedCluster(options.clusterId);
+    const serverTimeoutMs = readTimeoutMs('serverTimeoutMs', options.serverTimeoutMs);
+    const { clusterId, credentials } = options;
+    const warn = (message: string) => process.emitWarning(message, 'RaftWarning');
+    this.#cluster =
+      choice ?? new ClusterChoice({ servers: this.#servers, clusterId, credentials, serverTimeoutMs }, warn);
     this.#isClusterSettled = options.clusterId !== undefined;
     const poolOptions = {
       keepAlive: true,
@@ -174,7 +178,6 @@ export class HttpClient extends Coordinator implements RaftClient {
     );
     this.#undici = openUndici?.(this.#agents);
     this.#timeoutMs = readTimeoutMs('timeoutMs', options.timeoutMs) ?? CLIENT_TIMEOUT_MS;
-    const serverTimeoutMs = readTimeoutMs('serverTimeoutMs', options.serverTimeoutMs);
     this.#statusTimeoutMs = serverTimeoutMs ?? DEFAULT_STATUS_TIMEOUT_MS;
     this.#commandAttemptTimeoutMs = serverTimeoutMs ?? SESSION_ATTEMPT_TIMEOUT_MS;
   }
@@ -244,6 +247,8 @@ export class HttpClient extends Coordinator implements RaftClient {
       const exchange = await (consistency === 'linearizable' && delayMs === 0
         ? this.#batcher.send({ server, body: query, place: undefined, timeoutMs, signal }, attemptCount++ > 0)
         : post());
+      // A long poll can outlast the choice, and must not grant a lock afterwards.
+      this.#cluster.throwIfContested();
       return consistency === 'stale'
         ? classifyQueryResult(server, exchange)
         : this.#classifyAndCacheServer(server, exchange, () => classifyQueryResult(server, exchange));
@@ -259,7 +264,7 @@ export class HttpClient extends Coordinator implements RaftClient {
 
   async statusAll(): Promise<readonly ServerReport[]> {
     const reports = await Promise.all(this.#servers.map((server) => this.#fetchReport(server, this.#statusTimeoutMs)));
-    return pinCluster(this.#cluster, this.#servers, reports);
+    return this.#cluster.rejectOthers(reports);
   }
 
   async leader(options: CallOptions = {}): Promise<Leader> {
@@ -314,6 +319,7 @@ export class HttpClient extends Coordinator implements RaftClient {
 
   override close(): void {
     super.close();
+    this.#cluster.close();
     this.#agents.destroy();
     this.#longPollAgents.destroy();
     this.#undici?.destroy();
@@ -456,6 +462,7 @@ export class HttpClient extends Coordinator implements RaftClient {
   }
 
   async #findWriteServer(deadline: Deadline): Promise<string | undefined> {
+    this.#cluster.throwIfContested();
     return this.#cachedWriteServer ?? (await this.#surveyForWriteServer(deadline));
   }
 
@@ -495,8 +502,7 @@ export class HttpClient extends Coordinator implements RaftClient {
     const isFirstContact = !this.#isClusterSettled;
     const graceMs = isFirstContact ? getFirstContactGraceMs(timeoutMs) : 0;
     const fetchReport = (server: string) => this.#fetchReport(server, timeoutMs);
-    const allReports = await surveyServers(this.#servers, fetchReport, graceMs);
-    const configuredReports = chooseCluster(this.#cluster, this.#servers, allReports);
+    const configuredReports = await this.#cluster.survey(() => surveyServers(this.#servers, fetchReport, graceMs));
     // The other members are only a fallback: their addresses may not be reachable from this host.
     const otherMemberUrls = this.#memberUrls.filter((url) => !this.#servers.includes(url));
     const canSkipFallback = findLeaderReport(configuredReports) !== undefined || otherMemberUrls.length === 0;

@@ -6,11 +6,11 @@ import { WATCH_HEARTBEAT_MS, WATCH_IDLE_TIMEOUT_MS, WATCH_STALE_MS } from '../li
 import { readNumber, readTimeoutMs } from '../lib/number-option.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import { suggest } from '../lib/text/suggestion.ts';
-import type { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
+import type { HttpAgents } from '../net/http/agents.ts';
 import { parseErrorBody } from '../net/http/error-body.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
-import { chooseCluster } from './cluster-choice.ts';
+import type { ClusterChoice } from './cluster-choice.ts';
 import { createDeadlineError } from './deadline.ts';
 import type { WatchEvent, WatchLine } from './protocol/schema.ts';
 import { fetchServerReport, findReportedMemberUrls, getFirstContactGraceMs, surveyServers } from './survey.ts';
@@ -54,7 +54,7 @@ export type WatchNotice =
 /** The parts of a client that a watch uses. */
 export interface WatchClientContext {
   readonly agents: HttpAgents;
-  readonly cluster: ExpectedCluster;
+  readonly cluster: ClusterChoice;
   readonly servers: readonly string[];
   readonly timeoutMs: number;
   /** Aborted when the client is closed. */
@@ -65,6 +65,9 @@ export interface WatchClientContext {
 
 /** The pause after each failed pass (one attempt on every server). The last value repeats. */
 const RECONNECT_BACKOFF_MS: readonly number[] = [20, 50, 100, 200, 500];
+
+/** The timeout of a survey while the client waits out silent addresses. A longer one would overrun that wait. */
+const WAITING_SURVEY_TIMEOUT_MS = 500;
 
 /** Error codes that every server would return, so trying another one is pointless. */
 const FATAL_ERROR_CODES: ReadonlySet<RaftErrorCode> = new Set(['usage', 'bad-request', 'unsupported']);
@@ -115,6 +118,7 @@ class ResumableWatch {
   #nextServerPosition = 0;
   /** The leader's URL from the last server's error, to be tried next. */
   #leaderHint: string | undefined;
+  #hasTriedProvisionalServer = false;
   #failedPassCount = 0;
   /** The members' URLs, from the last heartbeat line of the watch stream, or else from a server's status. */
   #memberUrls: readonly string[] = [];
@@ -131,9 +135,11 @@ class ResumableWatch {
 
   async *streamEvents(): AsyncGenerator<WatchEvent, void> {
     while (!this.#signal.aborted) {
+      this.#client.cluster.throwIfContested();
       const server = this.#chooseServer();
       const failure = (await this.#chooseCluster(server)) ?? (yield* this.#watchServer(server));
       if (this.#signal.aborted) return;
+      this.#client.cluster.throwIfContested();
       if (failure.error.code === 'no-leader' && this.#memberUrls.length === 0) await this.#fetchMemberUrls(server);
       await this.#handleServerFailure(failure);
     }
@@ -144,10 +150,13 @@ class ResumableWatch {
     const { agents, cluster, servers } = this.#client;
     if (cluster.id !== undefined || servers.length === 1 || !servers.includes(server)) return undefined;
     // If a server hangs, there must be time left to start the watch on another one.
-    const timeoutMs = Math.min(this.#getAttemptTimeoutMs(), this.#timeoutMs / 2);
+    const timeoutMs = Math.min(
+      this.#getAttemptTimeoutMs(),
+      cluster.isWaiting ? WAITING_SURVEY_TIMEOUT_MS : this.#timeoutMs / 2,
+    );
     const fetchReport = (each: string) => fetchServerReport(agents, each, timeoutMs, this.#signal);
-    const reports = await surveyServers(servers, fetchReport, getFirstContactGraceMs(timeoutMs));
-    const report = chooseCluster(cluster, servers, reports).find((each) => each.server === server);
+    const reports = await cluster.survey(() => surveyServers(servers, fetchReport, getFirstContactGraceMs(timeoutMs)));
+    const report = reports.find((each) => each.server === server);
     if (report?.type === 'silent') return { ...report, reportedBy: 'client' };
     if (cluster.id !== undefined) return undefined;
     if (report?.type !== 'no-status') return toServerFailure(server, new Error('it returned no status'));
@@ -171,6 +180,12 @@ class ResumableWatch {
     const hint = this.#leaderHint;
     this.#leaderHint = undefined;
     if (hint !== undefined) return hint;
+    // The silent addresses would use up the time to start.
+    const { provisionalServer } = this.#client.cluster;
+    if (provisionalServer !== undefined && !this.#hasTriedProvisionalServer) {
+      this.#hasTriedProvisionalServer = true;
+      return provisionalServer;
+    }
     const servers = this.#listCandidateServers();
     return servers[this.#nextServerPosition++ % servers.length] ?? '';
   }
@@ -215,6 +230,7 @@ class ResumableWatch {
     let lastFreshAtMs = performance.now();
     const entryChanges: WatchEvent[] = [];
     for await (const text of response.readLines()) {
+      this.#client.cluster.throwIfContested();
       const line = tryParseJsonBytes(encodeUtf8(text));
       if (!isWatchLine(line)) return toServerFailure(server, createUnexpectedStatusError(server, 200));
       switch (line.type) {

@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { describe, expect, it } from 'vitest';
+import { setTimeout as delay } from 'node:timers/promises';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fetchClusterView } from '../../src/client/admin/cluster-view.ts';
 import { createClient } from '../../src/client/client.ts';
 import type { RaftClient } from '../../src/client/client-types.ts';
@@ -10,6 +11,7 @@ import { createLightClient } from '../../src/client/http-client.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { respondToRequestTimeout } from '../../src/net/http/client-error.ts';
 import { PATHS } from '../../src/net/http/paths.ts';
+import { fetchLeaderStatus } from '../../src/node/recovery/rejoin.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
 import { closeAfterEach, fakeService, IDLE_STATUS, identity, startNode } from '../raft/transport/nodes.ts';
 import { eventually } from '../support/eventually.ts';
@@ -39,14 +41,17 @@ async function startLeader(clusterId = 'ours', memberUrls: readonly string[] = [
 
 /** Opens an address at which the test can replace the program. */
 async function openAddress(program: RequestListener) {
-  const address = { url: '', program, requests: 0 };
+  const address = { url: '', program, requests: 0, stop: () => {}, start: () => {} };
   const server = createServer((incoming, outgoing) => {
     address.requests++;
     address.program(incoming, outgoing);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   closing.push(() => server.close().closeAllConnections());
-  address.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const { port } = server.address() as AddressInfo;
+  address.url = `http://127.0.0.1:${port}`;
+  address.stop = () => server.close().closeAllConnections();
+  address.start = () => void server.listen(port, '127.0.0.1');
   return address;
 }
 
@@ -181,5 +186,82 @@ describe('a new client with one live address of three', () => {
     using byId = createClient({ servers: [await startLeader(), ...down], clusterId: 'ours', ...PATIENT });
 
     expect([await write(byMembers), await write(byId)]).toEqual(['ours', 'ours']);
+  });
+});
+
+describe('a provisional choice', () => {
+  const neverRespond: RequestListener = () => {};
+  const BOTH = /has used cluster theirs at http.*, but cluster ours at http/;
+
+  /** Lists two addresses that are silent or refuse connections, and then the only leader that answers. */
+  async function startLoneLeader(clusterId: string, state: 'silent' | 'down') {
+    const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    onTestFinished(() => warnings.mockRestore());
+    const lone = await openAddress(proxyTo(await startLeader(clusterId)));
+    const others = await Promise.all([openAddress(neverRespond), openAddress(neverRespond)]);
+    if (state === 'down') for (const address of others) address.stop();
+    return { lone, others, warnings, servers: [...others, lone].map(({ url }) => url) };
+  }
+
+  const waitForFailure = (client: RaftClient) =>
+    eventually('calls fail', () => write(client).then(() => undefined, String));
+
+  it.each([
+    ['write', 'down', write],
+    ['watch', 'down', watch],
+    ['write', 'silent', write],
+    ['watch', 'silent', watch],
+  ] as const)('lets a client %s while the other addresses are %s', async (_, state, call) => {
+    const { servers, warnings } = await startLoneLeader('ours', state);
+    using client = createClient({ servers, timeoutMs: 60_000 });
+
+    expect(await call(client)).toBe('ours');
+    expect(warnings.mock.calls).toEqual([[expect.stringMatching(/cluster ours .* provisionally/), 'RaftWarning']]);
+  });
+
+  it.each([
+    ['a long pause', 'silent', 2],
+    ['a restart of all nodes', 'down', 2],
+    ['a restart of one node', 'down', 1],
+  ] as const)('of a stray node fails calls and watches after %s', async (_, state, returningCount) => {
+    const { servers, others, lone } = await startLoneLeader('theirs', state);
+    using client = createClient({ servers, timeoutMs: 60_000 });
+    expect(await write(client)).toBe('theirs');
+    const changes = client.watch({ key: 'owner', from: 1 })[Symbol.asyncIterator]();
+    await changes.next();
+    const nextChange = changes.next().catch(String);
+
+    const leader = proxyTo(await startLeader());
+    for (const address of others.slice(0, returningCount)) {
+      address.program = leader;
+      if (state === 'down') address.start();
+    }
+
+    expect(await waitForFailure(client)).toMatch(BOTH);
+    expect(await nextChange).toMatch(BOTH);
+    lone.stop();
+    await expect(read(client)).rejects.toThrow(BOTH);
+    await expect(client.leader()).rejects.toThrow(BOTH);
+    await expect(client.lock('a')).rejects.toThrow(BOTH);
+  });
+
+  it('is no longer checked once the client is closed', async () => {
+    const { servers, lone } = await startLoneLeader('ours', 'down');
+    const client = createClient({ servers, ...PATIENT });
+    await write(client);
+    client.close();
+    await delay(200);
+    const { requests } = lone;
+
+    await delay(1_500);
+
+    expect(lone.requests).toBe(requests);
+  });
+
+  it('is not made for a rejoin', async () => {
+    const { servers } = await startLoneLeader('theirs', 'down');
+    const status = fetchLeaderStatus({ servers, localCluster: undefined, credentials: undefined });
+
+    await expect(status).rejects.toMatchObject({ code: 'unreachable' });
   });
 });

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { parseNodeUrls } from '../../client/addresses.ts';
 import type { RaftClient } from '../../client/client-types.ts';
+import { ClusterChoice } from '../../client/cluster-choice.ts';
 import { createLightClient } from '../../client/http-client.ts';
 import { warnOfPlaintext } from '../../client/plaintext-warning.ts';
 import { createUsageError, toRaftError } from '../../lib/errors.ts';
@@ -15,11 +16,15 @@ import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster
 export async function findCluster(flags: ServerFlags): Promise<TargetCluster> {
   const cluster = await resolveCluster(flags);
   if (cluster.credentials !== undefined) printPlaintextWarning(cluster.servers);
-  return cluster;
+  return { ...cluster, choice: new ClusterChoice(cluster, printWarning) };
 }
 
 export function printPlaintextWarning(urls: readonly string[]): void {
-  warnOfPlaintext(urls, (message) => process.stderr.write(`Warning: ${message}\n`));
+  warnOfPlaintext(urls, printWarning);
+}
+
+function printWarning(message: string): void {
+  process.stderr.write(`Warning: ${message}\n`);
 }
 
 async function resolveCluster(flags: ServerFlags): Promise<TargetCluster> {
@@ -65,8 +70,8 @@ export async function withClient<T>(
   flags: ServerFlags & { readonly timeout?: number | undefined },
   use: (client: RaftClient) => Promise<T>,
 ): Promise<T> {
-  const { servers, credentials, clusterId } = await findCluster(flags);
+  const { servers, credentials, clusterId, choice } = await findCluster(flags);
   const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
-  using client = createLightClient({ servers, credentials, clusterId, timeoutMs });
+  using client = createLightClient({ servers, credentials, clusterId, timeoutMs }, choice);
   return await use(client);
 }

@@ -6,11 +6,10 @@ import { RaftError } from '../../lib/errors.ts';
 import { findNode, type KnownNode } from '../../lib/find-node.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { ExpectedCluster } from '../../net/http/agents.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
 import type { ClientOptions } from '../client-types.ts';
-import { chooseCluster } from '../cluster-choice.ts';
+import { ClusterChoice } from '../cluster-choice.ts';
 import { fetchServerReports } from '../fetch-statuses.ts';
 import { NodeProbe } from '../node-probe.ts';
 import { compareNodes } from '../protocol/compare-nodes.ts';
@@ -24,8 +23,10 @@ export interface ClusterEndpoints {
   readonly servers: readonly string[];
   /** The nodes that the directory of a local cluster lists; undefined if the cluster was given by its addresses. */
   readonly localCluster: { readonly nodes: readonly KnownNode[] } | undefined;
-  /** The expected cluster id. Default: the cluster that at least half of `servers` belong to. */
+  /** The expected cluster id. Default: the cluster that most of `servers` answer for. */
   readonly clusterId?: string | undefined;
+  /** Shared by all requests of a command, so that they use one cluster. Without it, no choice is provisional. */
+  readonly choice?: ClusterChoice | undefined;
   /** Undefined without TLS. */
   readonly credentials: Credentials | undefined;
 }
@@ -170,10 +171,11 @@ export function toClientOptions({ answers: responses, membersSource, credentials
 /** Fetches the status of the configured servers, and then of the other members that they report. */
 async function fetchAllReports({
   servers: urls,
+  choice,
   ...connectionOptions
 }: ClusterEndpoints): Promise<readonly ServerReport[]> {
-  const cluster = new ExpectedCluster(connectionOptions.clusterId);
-  const configuredReports = chooseCluster(cluster, urls, await fetchServerReports(urls, connectionOptions));
+  const cluster = choice ?? new ClusterChoice({ servers: urls, clusterId: connectionOptions.clusterId });
+  const configuredReports = await cluster.survey(() => fetchServerReports(urls, connectionOptions));
   if (connectionOptions.clusterId === undefined) assertOneCluster(configuredReports);
   const statuses = collectStatuses(configuredReports);
   const memberUrls = statuses.flatMap((status) => status.members).flatMap(({ url }) => url ?? []);

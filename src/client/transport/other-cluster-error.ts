@@ -26,3 +26,21 @@ export class UnconfirmedClusterError extends RaftError {
     );
   }
 }
+
+/** A client chose its cluster by fewer than half of its addresses, and another cluster now answers at as many. */
+export class ContestedClusterError extends RaftError {
+  constructor(chosen: ClusterAnswers, rival: ClusterAnswers) {
+    const describe = ({ id, addresses }: ClusterAnswers) => `cluster ${id} at ${addresses.join(', ')}`;
+    super(
+      'configuration',
+      `The addresses belong to different clusters: this client has used ${describe(chosen)}, but ${describe(rival)} answers too. Earlier calls may have gone to the wrong cluster.`,
+      { suggestions: ['Specify nodes of a single cluster, and restart the program.'] },
+    );
+  }
+}
+
+/** A cluster, and the addresses at which it has answered. */
+export interface ClusterAnswers {
+  readonly id: string;
+  readonly addresses: readonly string[];
+}

@@ -26,7 +26,9 @@ code is 69.`;
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ConfigGet);
-    const clusterView = await fetchClusterView(await findCluster(flags), LEADER_WAIT_MS);
+    const cluster = await findCluster(flags);
+    let clusterView = await fetchClusterView(cluster, LEADER_WAIT_MS);
+    while (cluster.choice?.isWaiting === true) clusterView = await fetchClusterView(cluster, LEADER_WAIT_MS);
     // `membersSource` is the status that lists the members: the leader's, or else the most up-to-date one.
     if (clusterView.membersSource === undefined) {
       const message = `Could not get the member list: ${clusterView.responseSummary}.`;

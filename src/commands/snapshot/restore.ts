@@ -103,9 +103,12 @@ the backup is from another cluster, a warning shows how many keys will be delete
     const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
     const liveSnapshot = await fetchLiveState(targetCluster, timeoutMs);
     const comparison = compareKeys(snapshot, liveSnapshot, prefix);
-    const { servers, credentials } = targetCluster;
+    const { servers, credentials, choice } = targetCluster;
     // Pin the cluster id: the transaction's conditions are log indexes, which are valid only in this cluster.
-    using client = createLightClient({ servers, credentials, clusterId: liveSnapshot.info.clusterId, timeoutMs });
+    using client = createLightClient(
+      { servers, credentials, clusterId: liveSnapshot.info.clusterId, timeoutMs },
+      choice,
+    );
     await this.#restoreKeys(client, snapshot, comparison, flags);
   }
 

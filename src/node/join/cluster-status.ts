@@ -1,4 +1,4 @@
-import { chooseCluster } from '../../client/cluster-choice.ts';
+import { ClusterChoice } from '../../client/cluster-choice.ts';
 import type { ClusterAccess } from '../../client/fetch-statuses.ts';
 import { createLightClient } from '../../client/http-client.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
@@ -6,7 +6,6 @@ import { collectStatuses } from '../../client/survey.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { ExpectedCluster } from '../../net/http/agents.ts';
 import { canMachinesMix, describeMachine, suggestMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
 
 const RETRY_DELAY_MS = 500;
@@ -28,7 +27,7 @@ export async function fetchClusterStatus(
       const isLastAttempt = performance.now() > deadlineAtMs;
       // In the end one answer is enough, because the list may also name future and former members.
       const [status] = collectStatuses(
-        isLastAttempt ? reports : chooseCluster(new ExpectedCluster(access.clusterId), servers, reports),
+        isLastAttempt ? reports : await new ClusterChoice({ ...access, servers }).survey(async () => reports),
       );
       if (status !== undefined) return requireJoinableCluster(status, machine);
       // A starting member responds, but does not report its cluster yet.

@@ -61,6 +61,7 @@ export class BackupSource {
    */
   async readPage(from: number, requirements: PageRequirements = { throughIndex: from - 1 }): Promise<FetchedLog> {
     for (;;) {
+      this.#targetCluster.choice?.throwIfContested();
       const result = await this.#tryEachNode(from, requirements);
       if (!Array.isArray(result)) {
         this.#compactedSinceMs = undefined;

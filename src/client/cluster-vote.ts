@@ -1,0 +1,88 @@
+// A client without a cluster id chooses its cluster by a vote of its addresses, so that a stray one cannot decide.
+
+import { collectStatuses, isDown, type ServerReport } from './survey.ts';
+import type { ClusterAnswers } from './transport/other-cluster-error.ts';
+import { StrangerError } from './transport/response-outcome.ts';
+
+export interface Candidate {
+  readonly id: string;
+  /**
+   * - `half`: at least half of the addresses answer for the cluster or are its members. Half must be enough for a
+   *   client of two proxies to work while one is down.
+   * - `aliases`: the same, counting the proxies and aliases that are down.
+   * - `others-down`: it has a leader, and nothing listens at the other addresses.
+   * - `others-silent`: it has a leader, and no other cluster answers, but one may be pausing or starting.
+   * - `none`: it has no leader, or another cluster answers too.
+   */
+  readonly support: 'half' | 'aliases' | 'others-down' | 'others-silent' | 'none';
+}
+
+/** Returns the cluster that has the most of `servers`, or undefined if no server returned a status. */
+export function findCandidate(servers: readonly string[], reports: readonly ServerReport[]): Candidate | undefined {
+  const addresses = listAddresses(servers);
+  const statuses = collectStatuses(reports);
+  const [first, second] = [...new Set(statuses.map(({ clusterId }) => clusterId))]
+    .map((id) => ({ id, ...countVotes(id, addresses, reports) }))
+    .sort((a, b) => b.votes - a.votes);
+  if (first === undefined) return undefined;
+  const { id, votes, downVotes } = first;
+  if (votes * 2 >= addresses.length && votes !== second?.votes)
+    return { id, support: (votes - downVotes) * 2 >= addresses.length ? 'half' : 'aliases' };
+  if (second !== undefined || statuses.every(({ leaderId }) => leaderId === null)) return { id, support: 'none' };
+  const areOthersDown = reports.every((report) => report.type === 'status' || isNodeDown(report));
+  return { id, support: areOthersDown ? 'others-down' : 'others-silent' };
+}
+
+/**
+ * An address votes for the cluster in its status. Without a status, it votes for any cluster that lists it as a member.
+ * Proxies and aliases are in no such list. If the client has only those, one that is down votes with the others, and
+ * `downVotes` counts these votes.
+ */
+function countVotes(clusterId: string, addresses: readonly string[], reports: readonly ServerReport[]) {
+  const memberUrls = collectStatuses(reports)
+    .flatMap((status) => (status.clusterId === clusterId ? status.members : []))
+    .flatMap(({ url }) => url ?? [])
+    .map(normalizeLoopback);
+  const hasOnlyAliases = memberUrls.length > 0 && !addresses.some((address) => memberUrls.includes(address));
+  let [votes, downVotes] = [0, 0];
+  for (const address of addresses) {
+    const own = reports.filter(({ server }) => normalizeLoopback(server) === address);
+    const [status] = collectStatuses(own);
+    if (status === undefined ? memberUrls.includes(address) : status.clusterId === clusterId) votes++;
+    else if (status === undefined && hasOnlyAliases && own.some(isNodeDown)) downVotes++;
+  }
+  return { votes: votes + downVotes, downVotes };
+}
+
+/** A timeout does not count: it may be the right cluster, pausing. */
+function isNodeDown(report: ServerReport): boolean {
+  if (report.type !== 'no-status' || !(report.error instanceof StrangerError)) return isDown(report);
+  return report.error.status === 502 || report.error.status === 503;
+}
+
+export type ChoiceReview =
+  | { readonly type: 'provisional' | 'confirmed' }
+  | { readonly type: 'contested'; readonly rival: ClusterAnswers };
+
+/** Reviews the provisional choice of cluster `id`. `reports` holds the last status from each address. */
+export function reviewChoice(id: string, servers: readonly string[], reports: readonly ServerReport[]): ChoiceReview {
+  const ownCount = findAnswers(id, reports).addresses.length;
+  const rival = collectStatuses(reports)
+    .map(({ clusterId }) => findAnswers(clusterId, reports))
+    .find((other) => other.id !== id && other.addresses.length >= ownCount);
+  if (rival !== undefined) return { type: 'contested', rival };
+  return { type: ownCount * 2 >= listAddresses(servers).length ? 'confirmed' : 'provisional' };
+}
+
+export function findAnswers(id: string, reports: readonly ServerReport[]): ClusterAnswers {
+  const own = reports.filter((report) => report.type === 'status' && report.status.clusterId === id);
+  return { id, addresses: listAddresses(own.map(({ server }) => server)) };
+}
+
+function listAddresses(servers: readonly string[]): readonly string[] {
+  return [...new Set(servers.map(normalizeLoopback))];
+}
+
+function normalizeLoopback(url: string): string {
+  return url.replace(/\/\/(localhost|\[::1\])(?=[:/]|$)/, '//127.0.0.1');
+}
