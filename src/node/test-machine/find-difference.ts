@@ -1,6 +1,6 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { isObjectOrArray } from '../../lib/json.ts';
-import { type Cursor, formatPath, openObject } from '../../raft/defined/state-tokens.ts';
+import { type Cursor, END, formatPath, openObject } from '../../raft/defined/state-tokens.ts';
 import { classifyObject } from '../../raft/defined/value-json.ts';
 
 /**
@@ -35,17 +35,15 @@ export function findDifference(
   };
   while (lefts.length > 0) {
     const [a, b] = [readNext(lefts), readNext(rights)];
-    if (a.done !== b.done || !canMatch(a.value, b.value)) return formatItemPath(rootName, a.done ? rights : lefts);
+    if (!canMatch(a, b)) return formatItemPath(rootName, a === END ? rights : lefts);
   }
   return undefined;
 }
 
 /** Closes the innermost container at its end. */
-function readNext(stack: Cursor[]): IteratorResult<unknown, undefined> {
-  const cursor = requirePresent(stack.at(-1), 'an open container');
-  const next = cursor.items.next();
-  cursor.position++;
-  if (next.done) stack.pop();
+function readNext(stack: Cursor[]): unknown {
+  const next = requirePresent(stack.at(-1), 'an open container').readNext();
+  if (next === END) stack.pop();
   return next;
 }
 

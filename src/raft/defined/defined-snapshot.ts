@@ -5,7 +5,8 @@ import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
 import { createOtherVersionError } from '../../lib/errors.ts';
 import { tryParseJson } from '../../lib/json.ts';
 import type { VersionedCommands } from '../built-in-machine.ts';
-import { buildState, createDamagedStateError, generateTokens, type Token } from './state-tokens.ts';
+import { createDamagedStateError, StateBuilder } from './state-builder.ts';
+import { generateTokens, type Token } from './state-tokens.ts';
 
 const FORMAT_NAME = 'raft-machine';
 /** 0.3.0 reads only the plain format, so it is written whenever it can hold the content. */
@@ -41,9 +42,14 @@ export function* encodeDefinedSnapshot(content: DefinedState): Generator<Uint8Ar
       ? [FORMAT_NAME, PLAIN_FORMAT, machineName, nowMs, enabledCommands]
       : [FORMAT_NAME, VERSIONED_FORMAT, machineName, nowMs, enabledCommands, { version, prepared }],
   );
+  yield* encodeState(content.state);
+}
+
+/** Encodes the lines that follow the header. */
+export function* encodeState(state: unknown): Generator<Uint8Array, void> {
   let line: Token[] = [];
   let weight = 0;
-  for (const token of generateTokens(content.state)) {
+  for (const token of generateTokens(state)) {
     line.push(token);
     const text = Array.isArray(token) ? token[1] : token;
     weight += TOKEN_WEIGHT + (typeof text === 'string' ? text.length : 0);
@@ -70,16 +76,19 @@ export function decodeDefinedSnapshot(snapshot: Uint8Array): DefinedState {
   if (format !== FORMAT_NAME || !Array.isArray(enabledCommands)) throw createDamagedStateError('it has no header');
   const { version, prepared } = formatVersion === PLAIN_FORMAT ? { version: 1 } : Object(versions);
   if (!Number.isInteger(version)) throw createDamagedStateError('its header has no version');
-  const state = buildState(readTokens(snapshot.subarray(headerEnd)));
+  const state = decodeState(snapshot.subarray(headerEnd));
   return { machineName: String(machineName), nowMs: Number(nowMs), enabledCommands, version, prepared, state };
 }
 
-function* readTokens(lines: Uint8Array): Generator<Token, void> {
+/** Decodes the lines of `encodeState`. Errors: `damaged`. */
+export function decodeState(lines: Uint8Array): unknown {
+  const builder = new StateBuilder();
   for (let start = 0; start < lines.length; ) {
     const end = lines.indexOf(LINE_FEED, start) + 1 || lines.length;
-    yield* parseLine(lines.subarray(start, end));
+    for (const token of parseLine(lines.subarray(start, end))) builder.add(token);
     start = end;
   }
+  return builder.finish();
 }
 
 function parseLine(line: Uint8Array): readonly Token[] {

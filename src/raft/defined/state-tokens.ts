@@ -10,7 +10,7 @@ import { classifyObject, formatSpecialNumber, isJsonNumber, type ObjectKind } fr
 export type Token = string | number | boolean | null | readonly [tag: string, argument?: string | number | null];
 
 /** An empty slot of an array, as in `new Array(3)`. It is not `undefined`: methods such as `forEach` skip it. */
-const HOLE = Symbol('hole');
+export const HOLE = Symbol('hole');
 
 /** A `Map` has at most 2^24 entries, and a state may have more objects than that. */
 const IDS_PER_MAP = 2 ** 23;
@@ -19,11 +19,48 @@ const IDS_PER_MAP = 2 ** 23;
 const PATH_STEPS_MAX = 20;
 const KEY_LENGTH_MAX = 60;
 
-/** A container whose items are being read. The key and the value of a pair count as one item each. */
-export interface Cursor {
+/** What `Cursor.readNext` returns after the last item. */
+export const END = Symbol('end');
+
+/** Reads the items of a container. The key and the value of a pair count as one item each. */
+export class Cursor {
   readonly container: object;
-  readonly items: Iterator<unknown>;
-  position: number;
+  /** The position of the item that was read last. */
+  position = -1;
+  /** The number of items, or of pairs. */
+  readonly size: number;
+  readonly #keys: readonly string[] | undefined;
+  readonly #items: Iterator<unknown> | undefined;
+  readonly #values: Iterator<unknown> | undefined;
+
+  constructor(container: object, kind: 'array' | 'set' | 'map' | 'object' | 'dictionary') {
+    this.container = container;
+    if (kind === 'array') this.size = (container as unknown[]).length;
+    else if (kind === 'set' || kind === 'map') {
+      const collection = container as Set<unknown> | Map<unknown, unknown>;
+      this.#items = collection.keys();
+      this.#values = kind === 'map' ? collection.values() : undefined;
+      this.size = collection.size;
+    } else {
+      this.#keys = Object.keys(container);
+      this.size = this.#keys.length;
+    }
+  }
+
+  readNext(): unknown {
+    const position = ++this.position;
+    if (this.#keys !== undefined) {
+      const key = this.#keys[position >>> 1];
+      if (key === undefined) return END;
+      return position % 2 === 0 ? key : (this.container as Record<string, unknown>)[key];
+    }
+    if (this.#items !== undefined) {
+      const next = (position % 2 === 1 ? (this.#values ?? this.#items) : this.#items).next();
+      return next.done === true ? END : next.value;
+    }
+    if (position >= this.size) return END;
+    return position in this.container ? (this.container as unknown[])[position] : HOLE;
+  }
 }
 
 /**
@@ -32,11 +69,10 @@ export interface Cursor {
  */
 export function* generateTokens(state: unknown, rootName = 'state'): Generator<Token, void> {
   const ids = new ObjectIds();
-  const stack: Cursor[] = [{ container: [state], items: [state].values(), position: -1 }];
+  const stack: Cursor[] = [new Cursor([state], 'array')];
   for (let cursor = stack.at(-1); cursor !== undefined; cursor = stack.at(-1)) {
-    const { done, value } = cursor.items.next();
-    cursor.position++;
-    if (done === true) stack.pop();
+    const value = cursor.readNext();
+    if (value === END) stack.pop();
     else if (typeof value === 'string' || typeof value === 'boolean' || value === null) yield value;
     else if (typeof value === 'number') yield isJsonNumber(value) ? value : ['number', formatSpecialNumber(value)];
     else if (typeof value === 'bigint') yield ['bigint', String(value)];
@@ -94,134 +130,9 @@ class ObjectIds {
 
 /** Returns the token of an object, and pushes the items of a container on `stack`. */
 export function openObject(value: object, kind: ObjectKind, stack: Cursor[]): Token {
-  switch (kind) {
-    case 'date':
-      return [kind, (value as Date).toJSON()];
-    case 'bytes':
-    case 'buffer':
-      return [kind, Buffer.from(value as Uint8Array).toString('base64')];
-    case 'array':
-      stack.push({ container: value, items: generateSlots(value as unknown[]), position: -1 });
-      return [kind, (value as unknown[]).length];
-    case 'set':
-      stack.push({ container: value, items: (value as Set<unknown>).values(), position: -1 });
-      return [kind, (value as Set<unknown>).size];
-    case 'map':
-      stack.push({ container: value, items: generateKeysAndValues(value as Map<unknown, unknown>), position: -1 });
-      return [kind, (value as Map<unknown, unknown>).size];
-    case 'object':
-    case 'dictionary': {
-      const keys = Object.keys(value);
-      stack.push({ container: value, items: generateProperties(value, keys), position: -1 });
-      return [kind, keys.length];
-    }
-  }
-}
-
-function* generateSlots(array: readonly unknown[]): Generator<unknown> {
-  for (let position = 0; position < array.length; position++) yield position in array ? array[position] : HOLE;
-}
-
-function* generateKeysAndValues(map: ReadonlyMap<unknown, unknown>): Generator<unknown> {
-  for (const [key, value] of map) {
-    yield key;
-    yield value;
-  }
-}
-
-function* generateProperties(object: object, keys: readonly string[]): Generator<unknown> {
-  for (const key of keys) {
-    yield key;
-    yield Reflect.get(object, key);
-  }
-}
-
-/** A container that still lacks items. The key and the value of a pair count as one item each. */
-interface OpenContainer {
-  missingCount: number;
-  add(item: unknown): void;
-}
-
-/** Throws `damaged` unless the tokens are exactly one value. */
-export function buildState(tokens: Iterable<Token>): unknown {
-  const root: unknown[] = [];
-  const objects: unknown[] = [];
-  const stack: OpenContainer[] = [{ missingCount: 1, add: (state) => root.push(state) }];
-  for (const token of tokens) {
-    const parent = stack.at(-1);
-    if (parent === undefined) throw createDamagedStateError('it continues after its end');
-    if (--parent.missingCount === 0) stack.pop();
-    parent.add(typeof token === 'object' && token !== null ? buildValue(token, objects, stack) : token);
-  }
-  if (stack.length > 0) throw createDamagedStateError('it is incomplete');
-  return root[0];
-}
-
-function buildValue([tag, argument]: Extract<Token, object>, objects: unknown[], stack: OpenContainer[]): unknown {
-  const register = (object: object, missingCount = 0, add: OpenContainer['add'] = () => {}) => {
-    objects.push(object);
-    if (missingCount > 0) stack.push({ missingCount, add });
-    return object;
-  };
-  switch (tag) {
-    case 'number':
-      return Number(argument);
-    case 'bigint':
-      return BigInt(String(argument));
-    case 'undefined':
-      return undefined;
-    case 'hole':
-      return HOLE;
-    case 'ref':
-      return objects[Number(argument)];
-    case 'date':
-      return register(new Date(argument ?? Number.NaN));
-    case 'bytes':
-      return register(Uint8Array.from(Buffer.from(String(argument), 'base64')));
-    case 'buffer':
-      return register(Buffer.from(String(argument), 'base64'));
-    case 'array': {
-      const array: unknown[] = [];
-      return register(array, Number(argument), (item) => (item === HOLE ? array.length++ : array.push(item)));
-    }
-    case 'set': {
-      const set = new Set();
-      return register(set, Number(argument), (item) => set.add(item));
-    }
-    case 'map': {
-      const map = new Map();
-      const addToMap = pairUp((key, value) => map.set(key, value));
-      return register(map, 2 * Number(argument), addToMap);
-    }
-    case 'object':
-    case 'dictionary': {
-      // A dictionary is an object without a prototype.
-      const object = tag === 'object' ? {} : Object.create(null);
-      const addToObject = pairUp((key, value) => setOwnProperty(object, String(key), value));
-      return register(object, 2 * Number(argument), addToObject);
-    }
-    default:
-      throw createDamagedStateError(`it has the unknown tag "${tag}"`);
-  }
-}
-
-/** Returns a function that receives keys and values alternately, and calls `addPair` for each pair. */
-function pairUp(addPair: (key: unknown, value: unknown) => void): OpenContainer['add'] {
-  let key: unknown;
-  let hasKey = false;
-  return (item) => {
-    if (hasKey) addPair(key, item);
-    key = item;
-    hasKey = !hasKey;
-  };
-}
-
-function setOwnProperty(object: Record<string, unknown>, key: string, value: unknown): void {
-  // An assignment to `__proto__` would change the prototype instead.
-  if (key !== '__proto__') object[key] = value;
-  else Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
-}
-
-export function createDamagedStateError(reason: string): RaftError {
-  return new RaftError('damaged', `The state in the snapshot is damaged: ${reason}.`);
+  if (kind === 'date') return [kind, (value as Date).toJSON()];
+  if (kind === 'bytes' || kind === 'buffer') return [kind, Buffer.from(value as Uint8Array).toString('base64')];
+  const cursor = new Cursor(value, kind);
+  stack.push(cursor);
+  return [kind, cursor.size];
 }

@@ -5,7 +5,8 @@ import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { describeMachine, WrongMachineError } from '../machine/machine-name.ts';
 import { getVersion, listVersions, type UntypedDefinition } from './definition.ts';
-import { buildState, generateTokens } from './state-tokens.ts';
+import { StateBuilder } from './state-builder.ts';
+import { generateTokens } from './state-tokens.ts';
 import { hashValues } from './value-hash.ts';
 
 /** Returns the definition of a version that a log or snapshot needs. */
@@ -28,7 +29,9 @@ export function requireVersion(newest: UntypedDefinition, version: number): Unty
  * returns a constant, and the state is the same as after restoring a snapshot.
  */
 export function copyState(state: unknown): unknown {
-  return buildState(generateTokens(state));
+  const builder = new StateBuilder();
+  for (const token of generateTokens(state)) builder.add(token);
+  return builder.finish();
 }
 
 /** Migrates a copy of a state of version `from`, through each version up to `target`. Errors: `machine-error`. */
