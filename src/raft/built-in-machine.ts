@@ -50,6 +50,8 @@ export interface CommandSet {
   readonly enabled: ReadonlySet<string>;
   /** The upgrade that the last entry has announced. A command or an enablement ends it. */
   readonly prepared: VersionedCommands | undefined;
+  /** The index of the entry or snapshot that `prepared` comes from. */
+  readonly preparedIndex: number;
   /** The lowest `now` that the next command can get. */
   readonly nowMs: number;
   /** Whether a command is the one that sets `nowMs` back. It needs a feature level instead of an enablement. */
@@ -67,7 +69,9 @@ export interface CommandSet {
   /** Throws if such a command, or its input, needs a later version. */
   requireInEffect(command: Uint8Array): void;
   /** Migrates a copy of the state to the prepared version, and keeps it for the enablement. Throws if that fails. */
-  tryMigration(): void;
+  tryMigration(): Iterator<void, void>;
+  /** If `command` enables the prepared version, migrates in steps, so that `apply` need not do so at once. */
+  migrateAhead(command: Uint8Array): Iterator<void, void>;
   encodeChange(change: VersionChange): Uint8Array;
 }
 

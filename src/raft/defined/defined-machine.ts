@@ -17,6 +17,7 @@ import type { LogIndex } from '../model/brands.ts';
 import { MACHINE_VERSION_LEVEL } from '../model/level.ts';
 import { decodeDefinedSnapshot, encodeDefinedSnapshot } from './defined-snapshot.ts';
 import { getVersion, type InputSchema, listVersions, summarizeCode, type UntypedDefinition } from './definition.ts';
+import { copyState, type LoadMigrated, migrateState, runSteps, type Steps } from './migrate-state.ts';
 import {
   type Call,
   encodeResult,
@@ -30,7 +31,7 @@ import {
   parseVersionEntry,
 } from './protocol.ts';
 import { hashValues } from './value-hash.ts';
-import { copyState, migrateState, migrateStateTwice, requireVersion } from './versions.ts';
+import { requireVersion } from './versions.ts';
 
 /** Runs a definition as a state machine: decodes the calls, and derives the snapshots from the state. */
 export class DefinedMachine implements BuiltInMachine, CommandSet {
@@ -45,8 +46,8 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
   #definition: UntypedDefinition;
   #names: readonly string[];
   #enabledCommands = new Set<string>();
-  /** `migrated` is not replicated: it only saves a leader from migrating again. */
-  #upgrade: { readonly prepared: VersionedCommands; migrated?: unknown } | undefined;
+  /** `load` is not replicated: it only saves the enablement from migrating again. */
+  #upgrade: { readonly prepared: VersionedCommands; readonly index: number; load?: LoadMigrated } | undefined;
   #state: unknown;
   #nowMs = 0;
 
@@ -75,6 +76,10 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
 
   get prepared(): VersionedCommands | undefined {
     return this.#upgrade?.prepared;
+  }
+
+  get preparedIndex(): number {
+    return this.#upgrade?.index ?? 0;
   }
 
   get nowMs(): number {
@@ -132,10 +137,15 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     validateCall(call, this.#definition);
   }
 
-  tryMigration(): void {
-    if (this.#upgrade === undefined) return;
-    const target = requireVersion(this.#newest, this.#upgrade.prepared.version);
-    this.#upgrade.migrated ??= migrateStateTwice(this.#state, this.version, target);
+  *tryMigration(): Steps<void> {
+    const upgrade = this.#upgrade;
+    if (upgrade !== undefined) upgrade.load ??= yield* this.#migrate(upgrade.prepared.version, true);
+  }
+
+  *migrateAhead(command: Uint8Array): Steps<void> {
+    const [upgrade, entry] = [this.#upgrade, parseVersionEntry(decodeUtf8(command))];
+    if (entry?.step === 'enable' && entry.version === upgrade?.prepared.version)
+      upgrade.load ??= yield* this.#migrate(entry.version);
   }
 
   encodeChange(change: VersionChange): Uint8Array {
@@ -144,7 +154,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
 
   /** Migrates to the newest version and enables its commands, for a machine without a log. Errors: `machine-error`. */
   migrateToNewest(): void {
-    this.#switchTo(this.#newest, Object.keys(this.#newest.commands), this.#migrate(getVersion(this.#newest)));
+    this.#migrateTo({ version: getVersion(this.#newest), names: Object.keys(this.#newest.commands) });
   }
 
   apply(index: LogIndex, command: Uint8Array, _level?: number, timeMs = 0): Uint8Array {
@@ -205,10 +215,10 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     this.#state = undefined;
   }
 
-  restore(snapshot: Uint8Array): void {
+  restore(snapshot: Uint8Array, index = 0): void {
     const { nowMs, enabledCommands, version = 1, prepared, state } = decodeDefinedSnapshot(snapshot);
     this.#switchTo(requireVersion(this.#newest, version), enabledCommands, state);
-    this.#upgrade = prepared && { prepared };
+    this.#upgrade = prepared && { prepared, index };
     this.#nowMs = nowMs;
   }
 
@@ -223,7 +233,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     }
     const { step, version, names } = entry;
     if (step === 'enable') this.#enable(entry);
-    else if (version > this.version) this.#upgrade = { prepared: { version, names } };
+    else if (version > this.version) this.#upgrade = { prepared: { version, names }, index };
     return encodeResult(undefined);
   }
 
@@ -235,12 +245,17 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
       this.#switchTo(first, names, copyState(first.state()));
     } else if (version === this.prepared?.version) {
       // The leader has migrated this very state. So a failure is this node's fault, and must stop the node.
-      this.#switchTo(requireVersion(this.#newest, version), names, this.#upgrade?.migrated ?? this.#migrate(version));
+      this.#migrateTo({ version, names }, this.#upgrade?.load);
     }
   }
 
-  #migrate(version: number): unknown {
-    return migrateState(this.#state, this.version, requireVersion(this.#newest, version));
+  #migrateTo({ version, names }: VersionedCommands, load = runSteps(this.#migrate(version))): void {
+    this.#switchTo(requireVersion(this.#newest, version), names, undefined);
+    this.#state = load();
+  }
+
+  #migrate(version: number, isTrial = false): Steps<LoadMigrated> {
+    return migrateState(this.#state, { from: this.version, target: requireVersion(this.#newest, version), isTrial });
   }
 
   #switchTo(definition: UntypedDefinition, enabledNames: readonly string[], state: unknown): void {

@@ -5,7 +5,8 @@
 import { hashInteger, hashText, INITIAL_HASH } from '../../lib/hash.ts';
 import { generateTokens, type Token } from './state-tokens.ts';
 
-const COST_PER_STEP = 8_192;
+/** A step of this cost takes a few milliseconds. */
+export const COST_PER_STEP = 8_192;
 const CHARACTERS_PER_COST = 64;
 
 /** For each tag of an object: how many items follow it, per unit of its size. */
@@ -59,7 +60,7 @@ export function* hashValues(state: unknown): Generator<number, number> {
       addObject(parent, current);
       current = parent;
     }
-    cost += 1 + (typeof content === 'string' ? content.length / CHARACTERS_PER_COST : 0);
+    cost += getTokenCost(token);
     if (cost - yieldedCost < COST_PER_STEP) continue;
     yieldedCost = cost;
     yield cost;
@@ -67,7 +68,12 @@ export function* hashValues(state: unknown): Generator<number, number> {
   return root.cyclicItems === undefined ? root.hash : hashCycles(objects);
 }
 
-function hashToken(token: Token): number {
+export function getTokenCost(token: Token): number {
+  const content = typeof token === 'object' && token !== null ? token[1] : token;
+  return 1 + (typeof content === 'string' ? content.length / CHARACTERS_PER_COST : 0);
+}
+
+export function hashToken(token: Token): number {
   if (typeof token === 'string') return hashText(INITIAL_HASH, token);
   if (typeof token !== 'object' || token === null) return hashText(0, String(token));
   return hashText(hashText(1, token[0]), String(token[1]));

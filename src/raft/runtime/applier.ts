@@ -191,6 +191,8 @@ export class Applier {
       if (this.#isStopped) return;
       // The log lacks the next entry, so a leader's snapshot has replaced it.
       if (remaining.length === 0) await this.#restoreSnapshot();
+      else if (this.#isUpgradePrepared && this.#blockingReaderCount === 0) await this.#migrateAhead(remaining[0]);
+      if (this.#isStopped) return;
       remaining = this.#applyBatch(remaining);
       this.#finishBatch();
       // Yield between batches: a long backlog must not delay heartbeats.
@@ -217,6 +219,17 @@ export class Applier {
     this.#commitIndex = logIndex(Math.max(this.#commitIndex, this.lastApplied));
   }
 
+  get #isUpgradePrepared(): boolean {
+    return this.#machine.commandSet?.prepared !== undefined;
+  }
+
+  /** Never rejects: applying the entry repeats a migration that has failed, and reports the failure. */
+  async #migrateAhead(entry: Entry | undefined): Promise<void> {
+    const payload = entry && decodePayload(entry.command);
+    const steps = payload?.kind === 'command' ? this.#machine.commandSet?.migrateAhead(payload.command) : undefined;
+    if (steps !== undefined) await this.readInSteps(steps, () => true).catch(() => {});
+  }
+
   /** Applies one batch of `entries` and returns the remaining ones. */
   #applyBatch(entries: readonly Entry[]): readonly Entry[] {
     let bytes = 0;
@@ -226,6 +239,7 @@ export class Applier {
       const isBatchFull =
         appliedCount === APPLY_ENTRIES_MAX ||
         bytes > APPLY_BYTES_MAX ||
+        (appliedCount > 0 && this.#isUpgradePrepared) ||
         this.#applyTimeMs - earlierTimeMs >= APPLY_MS_MAX;
       if (isBatchFull || this.#blockingReaderCount > 0) return entries.slice(appliedCount);
       this.#applyEntry(entry);

@@ -37,7 +37,7 @@ export interface ClusterLevelDeps extends Pick<Hello, 'bootstrapLevel'> {
   readonly core: CoreState;
   readonly driver: Pick<CoreDriver, 'propose'>;
   readonly pending: Pick<PendingRequests, 'trackCommand'>;
-  readonly applier: Pick<Applier, 'level' | 'lastApplied' | 'waitUntilApplied'>;
+  readonly applier: Pick<Applier, 'level' | 'lastApplied' | 'waitUntilApplied' | 'readInSteps'>;
   readonly machine: Pick<SessionMachine, 'neededLevel' | 'commandSet'>;
   readonly clock: Clock;
   readonly logger: Logger;

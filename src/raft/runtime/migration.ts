@@ -7,18 +7,22 @@ import type { Logger } from '../../lib/logger.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { CommandSet, VersionChange, VersionedCommands } from '../built-in-machine.ts';
 import type { CoreState } from '../core/state.ts';
-import { logIndex } from '../model/brands.ts';
+import { type LogIndex, logIndex } from '../model/brands.ts';
 import { getNewestVersion } from '../model/machine-versions.ts';
+import type { Clock } from '../ports.ts';
 import type { Applier } from './applier.ts';
 import { createRejectionError, getLeaderHint } from './rejection-errors.ts';
-import type { WaitLimits } from './waiting.ts';
+import { pollUntil, type WaitLimits } from './waiting.ts';
 
 /** A large state can take much longer to migrate than a request usually waits. */
 const MIGRATION_WAIT_MS = 600_000;
 
+const DURABLE_WAIT_MS = 1_000;
+
 export interface MigrationDeps {
   readonly core: CoreState;
-  readonly applier: Pick<Applier, 'lastApplied' | 'waitUntilApplied'>;
+  readonly applier: Pick<Applier, 'lastApplied' | 'waitUntilApplied' | 'readInSteps'>;
+  readonly clock: Clock;
   readonly commandSet: CommandSet;
   readonly logger: Logger;
   /** Resolves when this node has applied the change. */
@@ -29,8 +33,8 @@ export interface MigrationDeps {
 
 export class Migration {
   readonly #deps: MigrationDeps;
-  /** An upgrade in the node's initial snapshot is cancelled: a restore may have been meant to undo it. */
-  readonly #preparedAtStart: VersionedCommands | undefined;
+  /** An upgrade up to here is cancelled: its trial may have killed this node, or a restore was meant to undo it. */
+  readonly #lastIndexAtStart: LogIndex;
   #isPreparing = false;
   #isConcluding = false;
   /** The last failure. A slow attempt can cost the leadership, so repeating it in each term might never end. */
@@ -38,7 +42,7 @@ export class Migration {
 
   constructor(deps: MigrationDeps) {
     this.#deps = deps;
-    this.#preparedAtStart = deps.commandSet.prepared;
+    this.#lastIndexAtStart = deps.core.log.lastIndex;
   }
 
   /** Whether the leader should append no command. One that slips through is safe, but cancels the upgrade. */
@@ -75,20 +79,31 @@ export class Migration {
 
   /** On the leader, logs the outcome of a prepared upgrade, whichever leader began it. */
   concludeIfPrepared(): void {
-    const { core, applier, commandSet, propose } = this.#deps;
+    const { core, applier, commandSet } = this.#deps;
     const { prepared } = commandSet;
     if (prepared === undefined || this.#isConcluding) return;
     if (core.role !== 'leader' || applier.lastApplied < core.log.lastIndex) return;
-    const outcome = this.#tryMigration(prepared)
-      ? prepared
-      : { version: commandSet.version, names: [...commandSet.enabled] };
     this.#isConcluding = true;
-    // A timer calls this method again if the proposal fails.
-    void propose({ step: 'enable', ...outcome })
+    // A timer calls this method again if no outcome gets logged.
+    void this.#conclude(prepared)
       .catch(() => {})
       .then(() => {
         this.#isConcluding = false;
       });
+  }
+
+  async #conclude(prepared: VersionedCommands): Promise<void> {
+    const { core, clock, commandSet, propose } = this.#deps;
+    const { lastIndex } = core.log;
+    // Once the log has grown, another leader may have concluded this upgrade, and prepared one for another state.
+    const isCurrent = () => core.role === 'leader' && core.log.lastIndex === lastIndex;
+    // If the trial kills this node, its restart must find the `prepare`.
+    await pollUntil(clock, () => core.durableIndex >= lastIndex, DURABLE_WAIT_MS);
+    if (core.durableIndex < lastIndex || !isCurrent()) return;
+    const hasMigrated = await this.#tryMigration(prepared);
+    if (!isCurrent()) return;
+    const outcome = hasMigrated ? prepared : { version: commandSet.version, names: [...commandSet.enabled] };
+    await propose({ step: 'enable', ...outcome });
   }
 
   async #prepare(target: VersionedCommands): Promise<void> {
@@ -100,16 +115,25 @@ export class Migration {
     }
   }
 
-  #tryMigration(prepared: VersionedCommands): boolean {
-    const { commandSet, logger, requireMembersHave } = this.#deps;
-    if (prepared === this.#preparedAtStart || prepared === this.#failure?.prepared) return false;
+  async #tryMigration(prepared: VersionedCommands): Promise<boolean> {
+    const { applier, commandSet, logger, requireMembersHave } = this.#deps;
+    if (prepared === this.#failure?.prepared) return false;
+    if (commandSet.preparedIndex <= this.#lastIndexAtStart) {
+      logger.warn(
+        `The upgrade to version ${prepared.version} is cancelled, because this node has restarted since it began. If migrate crashed the node, correct it or raise the heap limit before you finish the upgrade again.`,
+      );
+      return false;
+    }
     try {
       requireMembersHave(prepared);
       logger.info(`migrating the state to version ${prepared.version}`);
-      commandSet.tryMigration();
+      await applier.readInSteps(commandSet.tryMigration(), () => true);
+      // A member may have been rolled back or added in the meantime.
+      requireMembersHave(prepared);
       return true;
     } catch (thrown) {
       const { code, message, cause } = toRaftError(thrown);
+      if (code === 'stopping') throw thrown;
       const consequence = `The cluster stays at version ${commandSet.version}, and its state is unchanged.`;
       this.#failure = { prepared, error: new RaftError(code, message, { suggestions: [consequence], cause }) };
       logger.warn(`${message}\n${consequence}`);

@@ -4,6 +4,7 @@ import { createPrng, nextInteger, nextUint32, type Prng } from '../../lib/prng.t
 import { toDefinedType } from '../../raft/create-machine.ts';
 import { DefinedMachine } from '../../raft/defined/defined-machine.ts';
 import { getVersion } from '../../raft/defined/definition.ts';
+import type { Steps } from '../../raft/defined/migrate-state.ts';
 import type { Clock } from '../../raft/ports.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
 import { CommandSampler } from '../check/command-sampler.ts';
@@ -78,15 +79,18 @@ export function createUserMachine(
   if (machine.snapshot !== undefined) machine.snapshot = withSimulatedGlobals(machine.snapshot.bind(machine));
   if (machine.restore !== undefined) machine.restore = withSimulatedGlobals(machine.restore.bind(machine));
   if (machine instanceof DefinedMachine) {
-    const tryMigration = withSimulatedGlobals(machine.tryMigration.bind(machine));
-    machine.tryMigration = () => {
+    function* simulateSteps(steps: Steps<void>): Steps<void> {
+      const runStep = withSimulatedGlobals(() => steps.next());
       try {
-        tryMigration();
+        while (runStep().done !== true) yield;
       } catch (error) {
         onFailedMigration(getErrorMessage(error));
         throw error;
       }
-    };
+    }
+    const [tryMigration, migrateAhead] = [machine.tryMigration.bind(machine), machine.migrateAhead.bind(machine)];
+    machine.tryMigration = () => simulateSteps(tryMigration());
+    machine.migrateAhead = (command) => simulateSteps(migrateAhead(command));
   }
   return machine;
 }

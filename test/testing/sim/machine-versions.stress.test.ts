@@ -176,14 +176,65 @@ describe('an upgrade', () => {
   });
 
   it.each([
-    ['finished by the next leader', seatsV2, 2],
-    ['cancelled by a rollback', seatsV1, 1],
-  ])('is %s after a crash in migrate', async (_, code, version) => {
-    const { call, deploy, prepare, listVersions } = await startRollout(seatsV2);
+    ['the same code', seatsV2],
+    ['the old code', seatsV1],
+  ])('is cancelled if all nodes restart with %s before its outcome is logged', async (_, code) => {
+    const { call, deploy, finish, prepare, listVersions } = await startRollout(seatsV2);
     await prepare();
     await deploy(code);
     expect(await call('buy 1')).toBe(2);
-    expect(listVersions()).toEqual([version, version, version]);
+    expect(listVersions()).toEqual([1, 1, 1]);
+    await deploy(seatsV2);
+    expect(await finish()).toMatchObject({ machineVersion: 2 });
+  });
+
+  it('is finished by the next leader if only the first one dies', async () => {
+    const { cluster, deploy, getLeader, prepare, listVersions } = await startRollout(seatsV2);
+    const leader = getLeader();
+    await prepare();
+    cluster.kill(leader);
+    await deploy(undefined, [leader]);
+    await deploy(seatsV2, [leader]);
+    expect(listVersions()).toEqual([2, 2, 2]);
+  });
+
+  it('is cancelled after at most one crash of each node, if the trial kills every leader', async () => {
+    const crashed: SimNode[] = [];
+    const migrate = () => {
+      const leader = rollout.getLeader();
+      crashed.push(leader);
+      rollout.cluster.kill(leader);
+      // The restart is slower than an election, so that another node leads next.
+      rollout.cluster.clock.after(2_000, () => rollout.cluster.start(leader));
+      throw new Error('This process is gone');
+    };
+    const rollout: Awaited<ReturnType<typeof startRollout>> = await startRollout({ ...seatsV2, migrate });
+    await rollout.prepare();
+    for (let round = 0; round < 4; round++) await rollout.settle();
+    expect(crashed.length).toBeGreaterThan(1);
+    expect(crashed).toEqual([...new Set(crashed)]);
+    expect(await rollout.call('buy 1')).toBe(2);
+    expect(rollout.listVersions()).toEqual([1, 1, 1]);
+  });
+
+  it('lets timers run between the copies of a large state, on the leader and on each follower', async () => {
+    const first = { ...seatsV1, state: () => ({ ...seatsV1.state(), rows: Array(50_000).fill(0) }) };
+    const events: string[] = [];
+    const migrate = (old: object) => {
+      events.push('migrate');
+      rollout.cluster.clock.soon(() => events.push(`timer at version ${rollout.listVersions().sort().join('')}`));
+      return { ...old, credit: 0 };
+    };
+    const rollout: Awaited<ReturnType<typeof startRollout>> = await startRollout(
+      { ...seatsV2, previous: first, migrate },
+      first,
+    );
+    await rollout.finish();
+    await rollout.settle();
+    expect(events.slice(0, 4)).toEqual(['migrate', 'timer at version 111', 'migrate', 'timer at version 111']);
+    expect(events.filter((event) => event === 'migrate')).toHaveLength(4);
+    expect(events).not.toContain('timer at version 222');
+    expect(rollout.listVersions()).toEqual([2, 2, 2]);
   });
 
   it('leaves nodes that need only the new version', async () => {

@@ -1,0 +1,110 @@
+// Copies and migrates the state of a defined machine. A large state takes seconds, so the work is done in steps of a
+// few milliseconds. The state must not change between them.
+
+import { types } from 'node:util';
+import { getErrorMessage, RaftError } from '../../lib/errors.ts';
+import { hashInteger, INITIAL_HASH } from '../../lib/hash.ts';
+import { describeMachine } from '../machine/machine-name.ts';
+import { decodeState, encodeState } from './defined-snapshot.ts';
+import { getVersion, listVersions, type UntypedDefinition } from './definition.ts';
+import { StateBuilder } from './state-builder.ts';
+import { generateTokens, type Token } from './state-tokens.ts';
+import { COST_PER_STEP, getTokenCost, hashToken } from './value-hash.ts';
+
+export type Steps<Result> = Generator<void, Result>;
+
+/** Returns the migrated state. Drop the old one first, so that the heap need not hold both. */
+export type LoadMigrated = () => unknown;
+
+export function runSteps<Result>(steps: Steps<Result>): Result {
+  let step = steps.next();
+  while (step.done !== true) step = steps.next();
+  return step.value;
+}
+
+/**
+ * Copies a state through the snapshot encoding. Nodes in one process then share no objects, even if the user's code
+ * returns a constant, and the state is the same as after restoring a snapshot.
+ */
+export function copyState(state: unknown): unknown {
+  return runSteps(copyInSteps(state));
+}
+
+/**
+ * Migrates a copy of a state of version `from`, through each version up to `target`. A trial runs each `migrate` twice,
+ * and fails unless the results agree. Errors: `machine-error`.
+ */
+export function* migrateState(
+  state: unknown,
+  { from, target, isTrial = false }: { from: number; target: UntypedDefinition; isTrial?: boolean },
+): Steps<LoadMigrated> {
+  const versions = listVersions(target).filter((each) => getVersion(each) > from && each.migrate !== undefined);
+  let current = target;
+  function* runMigrations(): Steps<unknown> {
+    let result = state;
+    for (current of versions) result = requireState(current.migrate?.call(undefined, yield* copyInSteps(result)));
+    return result;
+  }
+  try {
+    if (versions.length === 0) return yield* encodeInSteps(state);
+    const hashes = { first: INITIAL_HASH, second: INITIAL_HASH };
+    const addTo = (run: keyof typeof hashes) => (token: Token) => {
+      hashes[run] = hashInteger(hashes[run], hashToken(token));
+    };
+    // Only a hash of the first result is kept, so that the two are never in memory together.
+    if (isTrial) yield* visitTokens(yield* runMigrations(), addTo('first'));
+    const migrated = yield* copyInSteps(yield* runMigrations(), isTrial ? addTo('second') : undefined);
+    if (hashes.first === hashes.second) return createLoader(migrated);
+    throw new Error(
+      'two runs of migrate gave different states. Look for a random value, the clock, or a variable outside the state.',
+    );
+  } catch (cause) {
+    const message = `Could not migrate ${describeMachine(target.name)} to version ${getVersion(current)}: ${getErrorMessage(cause)}`;
+    throw new RaftError('machine-error', message, { cause });
+  }
+}
+
+/** A closure inside `migrateState` would keep the old state alive. */
+function createLoader(migrated: unknown): LoadMigrated {
+  return () => migrated;
+}
+
+function requireState(result: unknown): unknown {
+  // A promise cannot be stored. If it later rejects, it must not crash the process.
+  if (types.isPromise(result)) result.catch(() => {});
+  if (typeof result !== 'object' || result === null) throw new Error('migrate must return the new state.');
+  return result;
+}
+
+/**
+ * Without a `migrate`, the state is still copied: that flattens its constants and getters, as on a member of an earlier
+ * release. The copy waits outside the heap.
+ */
+function* encodeInSteps(state: unknown): Steps<LoadMigrated> {
+  const lines: Uint8Array[] = [];
+  for (const line of encodeState(state)) {
+    lines.push(line);
+    yield;
+  }
+  return () => decodeState(lines);
+}
+
+function* copyInSteps(state: unknown, onToken?: (token: Token) => void): Steps<unknown> {
+  const builder = new StateBuilder();
+  yield* visitTokens(state, (token) => {
+    builder.add(token);
+    onToken?.(token);
+  });
+  return builder.finish();
+}
+
+function* visitTokens(state: unknown, visit: (token: Token) => void): Steps<void> {
+  let cost = 0;
+  for (const token of generateTokens(state)) {
+    visit(token);
+    cost += getTokenCost(token);
+    if (cost < COST_PER_STEP) continue;
+    cost = 0;
+    yield;
+  }
+}

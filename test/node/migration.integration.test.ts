@@ -1,0 +1,86 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { createClient, defineMachine, type RaftNode, startNode } from '../../src/index.ts';
+import { decodeSnapshot } from '../../src/logfmt/snapshot.ts';
+import { nodeId } from '../../src/raft/model/brands.ts';
+import { eventually } from '../support/eventually.ts';
+import { loadRelease, requireReleaseHistory } from '../support/old-release.ts';
+import { reservePorts } from '../support/reserve-ports.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+
+const PATIENT = { timeoutMs: 60_000 };
+const PLAN = { limit: 10 };
+
+const openAccount = () => ({
+  plan: PLAN,
+  used: 0,
+  odd: [-0, 1n, undefined, new Date(0), Uint8Array.of(1), new Set(['\ud800'])],
+  get left() {
+    return this.plan.limit - this.used;
+  },
+});
+type Accounts = Map<string, ReturnType<typeof openAccount>>;
+
+const v1 = defineMachine({
+  name: 'quota',
+  version: 1,
+  state: (): Accounts => new Map(),
+  commands: {
+    open: (accounts, name: string) => void accounts.set(name, openAccount()),
+    use(accounts, name: string) {
+      const account = accounts.get(name) ?? openAccount();
+      account.used++;
+      return [account.plan === PLAN, account.left];
+    },
+  },
+});
+
+function readNewestState(dataDir: string): Uint8Array | undefined {
+  const name = readdirSync(join(dataDir, 'snapshots')).findLast((each) => each.endsWith('.snapshot'));
+  return decodeSnapshot(readFileSync(join(dataDir, 'snapshots', String(name))))?.state;
+}
+
+/** Stops the nodes once each has applied what any of them has, so that their last snapshots have the same commands. */
+async function stopWhenCaughtUp(nodes: readonly Pick<RaftNode, 'status' | 'stop'>[]): Promise<void> {
+  const listApplied = () => nodes.map((node) => node.status().lastApplied);
+  const highest = Math.max(...listApplied());
+  await eventually('all have applied it', () => Math.min(...listApplied()) >= highest || undefined);
+  await Promise.all(nodes.map((node) => node.stop()));
+}
+
+it.for([
+  { leader: '0.4.0', migrate: undefined },
+  { leader: 'this release', migrate: undefined },
+  { leader: '0.4.0', migrate: (old: Accounts) => old.set('new', openAccount()) },
+  { leader: 'this release', migrate: (old: Accounts) => old.set('new', openAccount()) },
+])('mixed releases agree on the state after an upgrade under $leader with $migrate', async (scenario, context) => {
+  requireReleaseHistory(context);
+  const { library } = await loadRelease('0.4.0');
+  const peers = (await reservePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const dataDirs = peers.map(() => temporaryDirectory());
+  const startAll = (machine: typeof v1) =>
+    Promise.all(
+      [library.startNode, startNode].map(async (launch, i) => {
+        const options = { machine, dataDir: String(dataDirs[i]), listen: peers[i], peers, electionTimeoutMs: 1_000 };
+        const node = await launch(options);
+        onTestFinished(node.stop);
+        return node;
+      }),
+    );
+  const first = await startAll(v1);
+  await first[0]?.commands.open('before', PATIENT);
+  await stopWhenCaughtUp(first);
+  const nodes = await startAll(defineMachine({ ...v1, version: 2, previous: v1, migrate: scenario.migrate }));
+  using client = createClient({ servers: peers, ...PATIENT });
+  await nodes[0]?.commands.open('ann', PATIENT);
+  await client.transferLeadership(nodeId(scenario.leader === '0.4.0' ? '1' : '2'));
+
+  expect(await client.finishUpgrade()).toMatchObject({ machineVersion: 2 });
+
+  expect(await nodes[0]?.commands.use('ann', PATIENT)).toEqual([false, 10]);
+  await stopWhenCaughtUp(nodes);
+  const [oldState, newState] = dataDirs.map(readNewestState);
+  expect(Buffer.from(newState ?? '').toString()).toContain('"used",1');
+  expect(newState).toEqual(oldState);
+});
