@@ -5,6 +5,7 @@ import { parsePeers } from '../../../src/client/addresses.ts';
 import { createLightClient } from '../../../src/client/http-client.ts';
 import { runAutoJoin } from '../../../src/node/auto-join/run-auto-join.ts';
 import { resolveAutoJoinSettings, resolveNodeSettings } from '../../../src/node/node-settings.ts';
+import { moveDataAside } from '../../../src/node/recovery/move-data-aside.ts';
 import { runNode } from '../../../src/node/run-node.ts';
 import { readStartupSettings } from '../../../src/node/startup-settings.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
@@ -41,7 +42,7 @@ async function startCluster(mode: Mode) {
       dataDir,
     );
     const options = { ...settings, dataDir, clusterId: undefined, logger: { info: log, warn: log } };
-    const runOptions = { signal: stopController.signal, keepsDamagedData, onStarted: () => {} };
+    const runOptions = { signal: stopController.signal, keepsDamagedData, onStarted: () => log('started') };
     const ended = isAuto ? runAutoJoin(options, { peers, services: [] }, runOptions) : runNode(options, runOptions);
     const stop = async () => {
       stopController.abort();
@@ -157,6 +158,16 @@ it('with --join, a node that was removed during an interrupted join stays out', 
 
   expect(await (await cluster.start()).ended).toMatchObject({ code: 'removed' });
   expect(await cluster.fetchPart()).toBeUndefined();
+});
+
+it('with --join, data counts as an attempt even if the node stopped before it was added', async () => {
+  const cluster = await startCluster('--join');
+  for (let attempt = 0; attempt < 2; attempt++) {
+    await (await cluster.start(3, (line) => line === 'started')).ended;
+    await moveDataAside(cluster.dataDir, '3');
+  }
+
+  expect(readdirSync(cluster.dataDir).filter((name) => name.startsWith('before-rejoin'))).toEqual(['before-rejoin-2']);
 });
 
 describe('with --auto-join,', () => {
