@@ -276,13 +276,13 @@ export class Server implements RaftService {
     const { levelMax = LEVEL_MAX, clock, logger } = this.#options;
     const machine = new SessionMachine(this.#options.machine);
     const { snapshot } = recovered;
-    const isFromLog = await restoreMachine({ machine, storage: openedStore, clock, logger });
+    await restoreMachine({ machine, storage: openedStore, clock, logger });
     const { commandSet } = machine;
     const stored = commandSet && (await openStoredHashes(openedStore, logger));
     // Only committed entries are applied, and their hashes are written sooner than the commit hint.
     const commitHint = logIndex(Math.max(recovered.commitHint, stored?.windows.at(-1)?.through ?? 0));
-    // A new member may lack the code that first applied the entries. Without a version, it starts as this node did.
-    const startsPeersFromSnapshot = commandSet !== undefined && (commandSet.statesVersion || !isFromLog);
+    // A new member may no longer have the code that first applied the entries.
+    const startsPeersFromSnapshot = commandSet !== undefined;
     const core = restoreCore(
       { ...this.#options, levelMax, startsPeersFromSnapshot },
       { ...recovered, commitHint },

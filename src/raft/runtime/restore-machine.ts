@@ -25,30 +25,33 @@ interface RestoreDeps {
 /**
  * A snapshot turns constants and getters into plain copies, which a machine without a `version` may not expect. So such
  * a machine replays the entries that an extra snapshot covers, and loads it only if the result differs.
- *
- * Returns whether the state comes from the log alone. Errors: those of `SessionMachine.restore`.
+ * Errors: those of `SessionMachine.restore`.
  */
-export async function restoreMachine(deps: RestoreDeps): Promise<boolean> {
+export async function restoreMachine(deps: RestoreDeps): Promise<void> {
   const { machine, storage, logger } = deps;
   const { snapshot, extra } = storage.recovered;
-  if (snapshot === undefined) return true;
+  if (snapshot === undefined) return;
   const { commandSet } = machine;
   if (commandSet?.statesVersion === false && extra !== undefined && snapshot.bytes <= REPLAYED_SNAPSHOT_BYTES_MAX) {
-    try {
-      const base = await storage.snapshots.newestRegular?.();
-      if (!(await replay(deps, base, snapshot.info.index)))
-        logger.warn(
-          `The log takes more than ${formatDuration(REPLAY_MS_MAX)} to replay, so the node loads its snapshot. Add "version: 1" to the machine to skip this replay.`,
-        );
-      else if (machine.adoptEqualSnapshot(snapshot.state)) return base === undefined;
-      else logger.info('loading the snapshot: a replay of its entries gives another state');
-    } catch (error) {
-      logger.info(`loading the snapshot: a replay of its entries failed: ${getErrorMessage(error)}`);
-    }
+    const problem = await findReplayProblem(deps, snapshot);
+    if (problem === undefined) return;
+    logger.warn(
+      `The node loads its snapshot, in which constants and getters are copies, because a replay of its log ${problem} Add "version: 1" to the machine to skip this replay.`,
+    );
     commandSet.discardState();
   }
   machine.restore(snapshot.state, snapshot.info.index);
-  return false;
+}
+
+/** Replays the entries of `snapshot`. Returns undefined if the machine then has its state, or else the end of a sentence. */
+async function findReplayProblem(deps: RestoreDeps, snapshot: Snapshot): Promise<string | undefined> {
+  try {
+    const isComplete = await replay(deps, await deps.storage.snapshots.newestRegular?.(), snapshot.info.index);
+    if (!isComplete) return `takes more than ${formatDuration(REPLAY_MS_MAX)}.`;
+    return deps.machine.adoptEqualSnapshot(snapshot.state) ? undefined : 'gives another state.';
+  } catch (error) {
+    return `failed: ${getErrorMessage(error)}`;
+  }
 }
 
 /** Applies the entries after `base`. Returns false if that takes too long. Throws whatever would stop a node. */
@@ -57,7 +60,7 @@ async function replay(deps: RestoreDeps, base: Snapshot | undefined, through: Lo
   const { store, snapshots } = storage;
   const startPosition = base?.info ?? createInitialPosition(createConfiguration({ voters: [] }));
   assert(startPosition.index < through, 'The base of a replay is not older than the extra snapshot');
-  if (store.firstIndex() > startPosition.index + 1) throw new Error('The log no longer has all of them.');
+  if (store.firstIndex() > startPosition.index + 1) throw new Error('The log no longer has all entries.');
   if (base !== undefined) machine.restore(base.state, base.info.index);
   const deadlineMs = clock.nowMs() + REPLAY_MS_MAX;
   const ignore = () => {};

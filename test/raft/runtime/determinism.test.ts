@@ -58,8 +58,7 @@ async function startShop(codes: Code[] = [{}], { snapshotLogBytesMin = 2 ** 24, 
     stop,
     readRevenue,
     /** Lists the items whose tier is still the module's constant, not a copy. */
-    listStandard: (at = node) =>
-      outcomeOf(cluster, serverOf(at).query(encodeUtf8('standard'), 'stale').then(decodeResponse)),
+    listStandard: () => outcomeOf(cluster, serverOf(node).query(encodeUtf8('standard'), 'stale').then(decodeResponse)),
     work(ms: number) {
       workMs += ms;
     },
@@ -84,7 +83,6 @@ async function addMemberAfterRestart(before: Code, after: Code, lateCode: Code) 
   const codes = [before, before, lateCode];
   const shop = await startShop(codes, { startedCount: 2 });
   const [, second, late] = shop.cluster.nodes as [SimNode, SimNode, SimNode];
-  await shop.send('open "a"');
   await shop.send('buy 5');
   await shop.wait(500);
   await shop.restart(after);
@@ -113,11 +111,6 @@ describe('a machine without a version', () => {
     await shop.send('open "a"');
     await shop.restart();
     expect(await shop.listStandard()).toEqual(['a']);
-  });
-
-  it('passes its constants on to a member with an empty log', async () => {
-    const { shop, late } = await addMemberAfterRestart({}, {}, {});
-    expect(await shop.listStandard(late)).toEqual(['a']);
   });
 
   it('gives up a slow replay, and says how to skip it', async () => {
@@ -177,7 +170,7 @@ describe('a clean stop', () => {
   });
 
   it.each([
-    ['only its code has changed', { statesVersion: true }, { statesVersion: true }],
+    ['only its code has changed', {}, {}],
     ['the code of all has changed', {}, { limit: 4 }],
   ])('keeps the past from a member with an empty log, if %s', async (_name, before, after) => {
     const { shop, late } = await addMemberAfterRestart(before, after, { ...after, limit: 4 });
