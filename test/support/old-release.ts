@@ -1,5 +1,5 @@
 import { execFile, spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { RealCluster } from './real-cluster.ts';
 import type { AtEnd } from './temporary-directory.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-const CACHE = join(ROOT, 'node_modules/.cache/raft-releases');
+const CACHE = join(ROOT, '.releases');
 
 /** The commits of the releases whose nodes can run beside those of this version. */
 const COMMITS = { '0.1.0': 'd840308', '0.2.0': 'a1928df4', '0.3.0': 'f65d2b9d', '0.4.0': 'ece0def8' } as const;
@@ -36,7 +36,7 @@ export interface OldRelease {
   readonly library: Library;
 }
 
-/** Returns a release, built from the git history by the first test that asks for it, and kept until the next `npm ci`. */
+/** Returns a release, built from the git history by the first test that asks for it, and kept by its commit. */
 export async function loadRelease(release: Release): Promise<OldRelease> {
   const directory = join(CACHE, COMMITS[release]);
   // The workers of one run share a parent, so what an aborted run left behind blocks nobody.
@@ -62,9 +62,8 @@ function claim(directory: string): boolean {
   }
 }
 
-/** Builds a commit with its own locked dependencies. The type declarations, which take most of the time, are left out. */
+/** Builds a commit with its own locked dependencies. The type declarations, which are slow to write, are left out. */
 async function build(commit: string, staging: string, directory: string): Promise<void> {
-  // Not in the cache, because esbuild ignores a tsconfig.json below node_modules.
   const source = mkdtempSync(join(tmpdir(), 'raft-release-'));
   // vitest.config.ts moves the certificates that the registry may need to another variable.
   const env = {
@@ -75,7 +74,9 @@ async function build(commit: string, staging: string, directory: string): Promis
   try {
     await run('git', '-C', ROOT, 'archive', '--output', join(source, 'source.tar'), commit);
     await run('tar', '-xf', 'source.tar');
-    await run('npm', 'ci', '--ignore-scripts', '--include=dev', '--prefer-offline', '--no-audit');
+    // Installing takes most of the time.
+    if (hasLockedPackagesOf(source)) symlinkSync(join(ROOT, 'node_modules'), join(source, 'node_modules'), 'junction');
+    else await run('npm', 'ci', '--ignore-scripts', '--include=dev', '--prefer-offline', '--no-audit');
     await run(process.execPath, '--import', 'tsx', 'scripts/bundle.ts');
     for (const name of ['bin', 'dist', 'package.json', 'oclif.manifest.json']) {
       cpSync(join(source, name), join(staging, name), { recursive: true });
@@ -84,6 +85,21 @@ async function build(commit: string, staging: string, directory: string): Promis
   } finally {
     for (const path of [source, staging]) rmSync(path, { recursive: true, force: true });
   }
+}
+
+/** Whether this checkout locks every package of another, at the same path and with the same contents. */
+function hasLockedPackagesOf(source: string): boolean {
+  const listPackages = (directory: string) => {
+    const lock: { packages: Record<string, { version?: string; integrity?: string }> } = JSON.parse(
+      readFileSync(join(directory, 'package-lock.json'), 'utf8'),
+    );
+    // The empty path is the project itself.
+    return Object.entries(lock.packages).flatMap(([path, { version, integrity }]) =>
+      path === '' ? [] : `${path} ${version} ${integrity}`,
+    );
+  };
+  const own = new Set(listPackages(ROOT));
+  return listPackages(source).every((each) => own.has(each));
 }
 
 /** A node that began with the old release, and runs `program` now. A cluster that this version begins has a higher level. */
