@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
-import { parseNodeStatus } from '../../../src/client/survey.ts';
+import type { NodeStatus } from '../../../src/client/protocol/schema.ts';
 import { assert } from '../../../src/lib/assert.ts';
 import { eventually } from '../../support/eventually.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
@@ -130,8 +130,8 @@ export async function startNode(dataDir: string, ...flags: readonly string[]): P
   };
   let running = await launch(['--id', '18446744073709551615', '--listen', new URL(url).host, ...flags]);
   await eventually('the node has applied the feature level', async () => {
-    const status = parseNodeStatus(await (await fetch(`${url}/raft/status`)).json());
-    return (status !== undefined && status.level === status.levelMax) || undefined;
+    const { level, levelMax } = (await (await fetch(`${url}/raft/status`)).json()) as NodeStatus;
+    return level === levelMax || undefined;
   });
   return {
     url,
