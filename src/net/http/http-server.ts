@@ -366,7 +366,6 @@ export class HttpServer {
     { status, contentType, chunks }: StreamedRouteResponse,
   ): Promise<void> {
     const disconnect = () => this.#disconnectSlowClient(request.socket);
-    const closed = new Promise((resolve) => response.once('close', resolve));
     this.#authorizer.registerStream(request.socket, request.headers);
     response.writeHead(status, {
       'content-type': contentType,
@@ -382,7 +381,7 @@ export class HttpServer {
       if (response.write(chunk)) continue;
       // The timeout applies only while the client has unread data. The stream itself may pause indefinitely.
       response.setTimeout(this.#bodyTimeoutMs, disconnect);
-      await Promise.race([closed, new Promise((resolve) => response.once('drain', resolve))]);
+      await waitForDrain(response);
       response.setTimeout(0);
       response.off('timeout', disconnect);
     }
@@ -405,6 +404,20 @@ export class HttpServer {
       response.destroy();
     }
   }
+}
+
+/**
+ * Also resolves if the connection closes. If the client keeps up, `drain` fires without a turn of the event loop, so
+ * this waits for one: otherwise a long response would stop all timers.
+ */
+function waitForDrain(response: ServerResponse): Promise<void> {
+  return new Promise((resolve) => {
+    const resume = () => {
+      response.off('drain', resume).off('close', resume);
+      setImmediate(resolve);
+    };
+    response.on('drain', resume).on('close', resume);
+  });
 }
 
 /** Throws if a request's headers make it unacceptable for every route. */
