@@ -1,8 +1,5 @@
-/** `add` splits a chunk that has more keys than this. A split takes a few milliseconds. */
-const CHUNK_KEYS_MAX = 32_768;
-
-/** A chunk with more keys than this is split before it is searched or sorted. */
-const SMALL_CHUNK_KEYS_MAX = 512;
+/** `add` splits a chunk that has more keys than this, so that no search or sort takes long. */
+const CHUNK_KEYS_MAX = 512;
 
 /** Number of keys sampled to estimate the median at which a chunk is split. */
 const MEDIAN_SAMPLE_SIZE = 15;
@@ -16,8 +13,8 @@ interface Chunk {
 
 /**
  * A set of keys that can be iterated in UTF-16 code unit order, starting at any key. It sorts lazily, because stores
- * are written far more often than listed: a new key is only appended to its chunk. A listing or removal then sorts
- * just the part that it needs, like a quicksort that recurses into one half only.
+ * are written far more often than listed: a new key is only appended to its chunk. A listing then sorts just the
+ * chunks that it needs.
  */
 export class SortedKeys {
   /** The chunks in key order. None is empty. */
@@ -32,7 +29,7 @@ export class SortedKeys {
   }
 
   remove(key: string): void {
-    const chunkIndex = this.#splitAndFindChunk(key);
+    const chunkIndex = this.#findChunkIndex(key);
     const keys = this.#chunks[chunkIndex]?.keys ?? [];
     const position = keys.indexOf(key);
     if (position === -1) return;
@@ -43,7 +40,7 @@ export class SortedKeys {
   /** Iterates in order over the keys from `startKey` on. The set must not change during the iteration. */
   *iterateFrom(startKey: string): Generator<string> {
     for (let nextLowerBound: string | undefined = startKey; nextLowerBound !== undefined; ) {
-      const chunkIndex = this.#splitAndFindChunk(nextLowerBound);
+      const chunkIndex = this.#findChunkIndex(nextLowerBound);
       for (const key of this.#chunks[chunkIndex]?.keys.sort() ?? []) if (key >= startKey) yield key;
       nextLowerBound = this.#chunks[chunkIndex + 1]?.lowerBound;
     }
@@ -58,16 +55,6 @@ export class SortedKeys {
       else high = middle;
     }
     return low - 1;
-  }
-
-  /** Like `#findChunkIndex`, but first splits the key's chunk until it has at most `SMALL_CHUNK_KEYS_MAX` keys. */
-  #splitAndFindChunk(key: string): number {
-    for (;;) {
-      const chunkIndex = this.#findChunkIndex(key);
-      const chunk = this.#chunks[chunkIndex];
-      if (chunk === undefined || chunk.keys.length <= SMALL_CHUNK_KEYS_MAX) return chunkIndex;
-      this.#chunks.splice(chunkIndex, 1, ...splitChunk(chunk));
-    }
   }
 }
 
