@@ -171,7 +171,7 @@ export class KvMachine implements BuiltInMachine {
    * The order of the items in the snapshot depends only on the commands applied, even after a restore.
    */
   snapshot(): Iterable<Uint8Array> {
-    return encodeKvSnapshot([...this.#items.values()], this.#leaseTable.save());
+    return encodeKvSnapshot([...this.#items.values()], this.#leaseTable.saveLazily());
   }
 
   /** Throws a `RaftError` (`damaged`) if the snapshot is invalid. The state is then unchanged. */

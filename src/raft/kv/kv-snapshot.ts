@@ -3,10 +3,12 @@ import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { decodeSessionSnapshot, encodeSessions } from '../machine/session-snapshot.ts';
 import { type LogIndex, logIndex } from '../model/brands.ts';
 import type { Change } from '../state-machine.ts';
-import type { SavedLease } from './lease-table.ts';
+import type { LeaseTable, SavedLease } from './lease-table.ts';
 
 /** A key with its current value. The same object is the put event in the watch history, to save memory and GC time. */
 export type KvItem = Extract<Change, { readonly type: 'put' }>;
+
+type SavedLeases = ReturnType<LeaseTable['saveLazily']>;
 
 const FORMAT_NAME = 'raft-kv';
 const VERSION_WITHOUT_LEASES = 1;
@@ -22,10 +24,7 @@ const CHUNK_LENGTH_MIN = 64 * 1024;
  * document could exceed the maximum length of a JavaScript string. With leases, the first line is
  * `["raft-kv",2,COUNT,LEASES]`, and one `[LEASE]` line per lease precedes the items.
  */
-export function* encodeKvSnapshot(
-  items: readonly KvItem[],
-  leases: readonly SavedLease[],
-): Generator<Uint8Array, void> {
+export function* encodeKvSnapshot(items: readonly KvItem[], leases: SavedLeases): Generator<Uint8Array, void> {
   let text = '';
   for (const row of generateRows(items, leases)) {
     text += `${JSON.stringify(row)}\n`;
@@ -36,7 +35,7 @@ export function* encodeKvSnapshot(
   yield encodeUtf8(text);
 }
 
-function* generateRows(items: readonly KvItem[], leases: readonly SavedLease[]): Generator<readonly unknown[]> {
+function* generateRows(items: readonly KvItem[], leases: SavedLeases): Generator<readonly unknown[]> {
   yield leases.length === 0
     ? [FORMAT_NAME, VERSION_WITHOUT_LEASES, items.length]
     : [FORMAT_NAME, VERSION_WITH_LEASES, items.length, leases.length];

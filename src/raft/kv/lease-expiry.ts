@@ -23,6 +23,9 @@ const SWEEP_THRESHOLD = 1_000;
 /** Limits uncommitted expiry commands, so that clients get through if thousands of leases expire at once. */
 const PENDING_EXPIRIES_MAX = 1_000;
 
+/** A new leader starts to track this many leases at each tick. The others only expire later, which is safe. */
+const ADOPTED_PER_TICK_MAX = 10_000;
+
 export interface LeaseExpiryDeps extends Pick<MachineHost, 'clock' | 'propose'> {
   readonly core: Pick<CoreState, 'role' | 'currentTerm'>;
   readonly machine: LeaseStore;
@@ -83,6 +86,8 @@ class LeaseTimerWheel {
   readonly #leaseIdsByTick = new Map<number, number[]>();
   /** The last expiry proposal of each lease. A failed one is retained, because its entry may commit later. */
   readonly #expiryAttempts = new Map<number, Promise<unknown>>();
+  /** The leases from before this term that are not tracked yet. */
+  readonly #inheritedIds: number[];
   #pendingExpiryCount = 0;
   #nextTick = 0;
   #elapsedMs = 0;
@@ -94,7 +99,8 @@ class LeaseTimerWheel {
     this.#deps = deps;
     this.term = deps.core.currentTerm;
     this.#lastClockReadAtMs = deps.clock.nowMs();
-    for (const id of deps.machine.leaseTable.leases.keys()) this.track(id);
+    this.#inheritedIds = [...deps.machine.leaseTable.leases.keys()];
+    this.#adoptLeases();
   }
 
   get isActive(): boolean {
@@ -117,6 +123,11 @@ class LeaseTimerWheel {
   stop(): void {
     this.#isStopped = true;
     this.#cancelTimer?.();
+  }
+
+  #adoptLeases(): void {
+    for (const id of this.#inheritedIds.splice(-ADOPTED_PER_TICK_MAX)) this.track(id);
+    if (this.#inheritedIds.length > 0) this.#scheduleTick();
   }
 
   #findLease(id: number): LeaseRecord | undefined {
@@ -153,6 +164,7 @@ class LeaseTimerWheel {
   #tick(): void {
     this.#cancelTimer = undefined;
     if (!this.isActive) return;
+    this.#adoptLeases();
     if (this.#expiryTickByLease.size > 2 * this.#deps.machine.leaseTable.leases.size + SWEEP_THRESHOLD)
       this.#dropEndedLeases();
     for (const currentTick = this.#updateElapsedMs() / TICK_MS; this.#nextTick <= currentTick; this.#nextTick++) {

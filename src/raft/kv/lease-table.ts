@@ -61,7 +61,8 @@ interface LockRecord {
  */
 export class LeaseTable {
   readonly #leases = new Map<number, LeaseRecord>();
-  readonly #keysByLease = new Map<number, Set<string>>();
+  /** Has the same ids as `#leases`, in the same order. A list is replaced, never changed, so snapshots can share it. */
+  readonly #keysByLease = new Map<number, readonly string[]>();
   readonly #leaseByKey = new Map<string, number>();
   readonly #locks = new Map<string, LockRecord>();
   readonly #sortedLockNames = new SortedKeys();
@@ -109,9 +110,10 @@ export class LeaseTable {
 
   /** Removes a lease and passes its lock to the next waiter. Returns the lease's keys, which the caller must delete. */
   end(lease: LeaseRecord, entry: AppliedEntry): readonly string[] {
-    const keys = [...(this.#keysByLease.get(lease.id) ?? [])];
-    this.#remove(lease);
+    const keys = this.#getKeys(lease.id);
     for (const key of keys) this.detach(key);
+    // An `isForKeys` lease is already removed with its last key.
+    if (this.#leases.has(lease.id)) this.#remove(lease);
     if (lease.claim !== undefined) this.#grantNextWaiter(lease.claim.lock, entry);
     return keys;
   }
@@ -127,7 +129,7 @@ export class LeaseTable {
     // Refuse an `isForKeys` lease: a transaction could delete its last key, which removes the lease, and then use it.
     if (lease === undefined || lease.isForKeys)
       return { code: 'no-lease', message: `lease ${id} has ended, or was not granted to a client` };
-    const keyCount = (this.#keysByLease.get(id)?.size ?? 0) + keys.filter((key) => this.leaseOf(key) !== id).length;
+    const keyCount = this.#getKeys(id).length + keys.filter((key) => this.leaseOf(key) !== id).length;
     return keyCount > LEASE_KEYS_MAX
       ? { code: 'lease-full', message: `a lease has at most ${LEASE_KEYS_MAX} keys` }
       : undefined;
@@ -137,7 +139,7 @@ export class LeaseTable {
   attach(key: string, id: number): void {
     if (this.leaseOf(key) === id) return;
     this.detach(key);
-    this.#keysByLease.set(id, (this.#keysByLease.get(id) ?? new Set<string>()).add(key));
+    this.#keysByLease.set(id, this.#getKeys(id).concat(key));
     this.#leaseByKey.set(key, id);
     this.#addToHash(hashText(id, key));
     this.#bytes += KEY_OVERHEAD_BYTES + estimateTextBytes(key);
@@ -149,12 +151,10 @@ export class LeaseTable {
     this.#leaseByKey.delete(key);
     this.#addToHash(-hashText(id, key));
     this.#bytes -= KEY_OVERHEAD_BYTES + estimateTextBytes(key);
-    const keys = requirePresent(this.#keysByLease.get(id), 'the keys of a lease');
-    keys.delete(key);
-    if (keys.size > 0) return;
-    this.#keysByLease.delete(id);
+    const keys = this.#getKeys(id);
+    this.#keysByLease.set(id, keys.toSpliced(keys.indexOf(key), 1));
     const lease = this.#leases.get(id);
-    if (lease?.isForKeys) this.#remove(lease);
+    if (keys.length === 1 && lease?.isForKeys) this.#remove(lease);
   }
 
   /** Returns the holder details (owner, slot, fencing token) of a lease, or undefined if it holds no lock. */
@@ -205,15 +205,29 @@ export class LeaseTable {
 
   /** Returns a copy of the leases for a snapshot, unaffected by later commands. */
   save(): readonly SavedLease[] {
-    return [...this.#leases.values()].map((lease) => ({
-      ...lease,
-      keys: [...(this.#keysByLease.get(lease.id) ?? [])],
-    }));
+    return [...this.saveLazily()];
+  }
+
+  /** Like `save`, but copies only two flat lists up front, which is fast even for a million leases. */
+  saveLazily(): Iterable<SavedLease> & { readonly length: number } {
+    const leases = [...this.#leases.values()];
+    const keyLists = [...this.#keysByLease.values()];
+    return {
+      length: leases.length,
+      *[Symbol.iterator]() {
+        for (const [position, lease] of leases.entries()) yield { ...lease, keys: keyLists[position] ?? [] };
+      },
+    };
+  }
+
+  #getKeys(id: number): readonly string[] {
+    return requirePresent(this.#keysByLease.get(id), 'the keys of a lease');
   }
 
   #add(lease: LeaseRecord): void {
     const { id, claim, grant } = lease;
     this.#leases.set(id, lease);
+    this.#keysByLease.set(id, this.#keysByLease.get(id) ?? []);
     this.#addToHash(hashLease(lease));
     this.#bytes += estimateLeaseBytes(lease);
     if (claim === undefined) return;
@@ -228,6 +242,7 @@ export class LeaseTable {
   #remove(lease: LeaseRecord): void {
     const { id, claim, grant } = lease;
     this.#leases.delete(id);
+    this.#keysByLease.delete(id);
     this.#createdAtMsByLease.delete(id);
     this.#addToHash(-hashLease(lease));
     this.#bytes -= estimateLeaseBytes(lease);
