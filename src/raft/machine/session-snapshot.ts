@@ -1,4 +1,4 @@
-import { areBytesEqual, concatBytes, encodeUtf8, getUint32, getUint64, setUint32, setUint64 } from '../../lib/bytes.ts';
+import { areBytesEqual, encodeUtf8, getUint32, getUint64, setUint32, setUint64 } from '../../lib/bytes.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { logIndex, term } from '../model/brands.ts';
 import { decodeSessionId, encodeSessionId } from '../model/session-command.ts';
@@ -18,34 +18,41 @@ import type { CachedResponse, SessionRecord, SessionTableState } from './session
 const MAGIC = encodeUtf8('raft-sessions\n');
 const VERSION = 2;
 const SESSION_ID_BYTES = 16;
+const HEADER_BYTES = 4 + 8 + 4;
+const SESSION_BYTES = SESSION_ID_BYTES + 8 + 8 + 4;
+const CACHED_RESPONSE_BYTES = 8 + 8 + 8 + 1 + 4;
 
 /** Encodes the first part of a snapshot, identically on every node. The state machine's own snapshot follows. */
-export function encodeSessions(state: SessionTableState): Uint8Array {
-  const chunks = [
-    MAGIC,
-    encodeUint32(VERSION),
-    encodeUint64(state.evictedThroughIndex),
-    encodeUint32(state.sessions.length),
-  ];
-  for (const session of state.sessions) {
-    chunks.push(
-      encodeSessionId(session.id),
-      encodeUint64(session.lastUsedIndex),
-      encodeUint64(session.acknowledgedBelow),
-    );
-    chunks.push(encodeUint32(session.cachedResponses.length));
-    for (const { sequence, index, term, response } of session.cachedResponses) {
-      chunks.push(
-        encodeUint64(sequence),
-        encodeUint64(index),
-        encodeUint64(term),
-        Uint8Array.of(response === null ? 0 : 1),
-      );
-      chunks.push(encodeUint32(response?.length ?? 0));
-      if (response !== null) chunks.push(response);
+export function encodeSessions({ evictedThroughIndex, sessions }: SessionTableState): Uint8Array {
+  // This runs without a pause, so it fills a single buffer: an array for each field would take many times as long.
+  let length = MAGIC.length + HEADER_BYTES + sessions.length * SESSION_BYTES;
+  for (const { cachedResponses } of sessions)
+    for (const { response } of cachedResponses) length += CACHED_RESPONSE_BYTES + (response?.length ?? 0);
+  const bytes = new Uint8Array(length);
+  let offset = 0;
+  const advance = (byteCount: number): number => {
+    offset += byteCount;
+    return offset - byteCount;
+  };
+  bytes.set(MAGIC, advance(MAGIC.length));
+  setUint32(bytes, advance(4), VERSION);
+  setUint64(bytes, advance(8), evictedThroughIndex);
+  setUint32(bytes, advance(4), sessions.length);
+  for (const { id, lastUsedIndex, acknowledgedBelow, cachedResponses } of sessions) {
+    bytes.set(encodeSessionId(id), advance(SESSION_ID_BYTES));
+    setUint64(bytes, advance(8), lastUsedIndex);
+    setUint64(bytes, advance(8), acknowledgedBelow);
+    setUint32(bytes, advance(4), cachedResponses.length);
+    for (const { sequence, index, term, response } of cachedResponses) {
+      setUint64(bytes, advance(8), sequence);
+      setUint64(bytes, advance(8), index);
+      setUint64(bytes, advance(8), term);
+      bytes[advance(1)] = response === null ? 0 : 1;
+      setUint32(bytes, advance(4), response?.length ?? 0);
+      if (response !== null) bytes.set(response, advance(response.length));
     }
   }
-  return concatBytes(chunks);
+  return bytes;
 }
 
 /** Throws `damaged` if the snapshot is invalid or incomplete, or `unsupported` for an unknown version. */
@@ -123,18 +130,6 @@ class SnapshotReader {
   readRest(): Uint8Array {
     return this.readBytes(this.#bytes.length - this.#offset);
   }
-}
-
-function encodeUint32(value: number): Uint8Array {
-  const bytes = new Uint8Array(4);
-  setUint32(bytes, 0, value);
-  return bytes;
-}
-
-function encodeUint64(value: number): Uint8Array {
-  const bytes = new Uint8Array(8);
-  setUint64(bytes, 0, value);
-  return bytes;
 }
 
 function createDamagedError(problem: string): RaftError {
