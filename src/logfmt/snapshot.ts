@@ -41,13 +41,33 @@ export function* encodeSnapshot(info: SnapshotInfo, state: Iterable<Uint8Array>)
 /** Reads `length` bytes at `position`. Returns fewer only at the end of the file. */
 export type ReadFile = (position: number, length: number) => Promise<Uint8Array>;
 
-/** Returns undefined if the file is damaged or truncated. Throws `unsupported` if another version wrote it. */
-export async function readSnapshot(read: ReadFile): Promise<Snapshot | undefined> {
+/**
+ * Returns undefined if the file is damaged or truncated. Throws `unsupported` if another version wrote it. Given the
+ * `fileSize`, it copies each block into place as it arrives, so that the state is in memory only once.
+ */
+export async function readSnapshot(read: ReadFile, fileSize?: number): Promise<Snapshot | undefined> {
   const blocks: Uint8Array[] = [];
-  const fileBytes = await readBlocks(read, (block) => blocks.push(block));
-  const [infoBlock, ...state] = blocks;
-  if (fileBytes === undefined || infoBlock === undefined) return undefined;
-  return { info: decodeInfo(infoBlock), state: concatBytes(state), bytes: fileBytes };
+  let buffer: Uint8Array | undefined;
+  let length = 0;
+  const bytes = await readBlocks(read, (block) => {
+    if (buffer === undefined) blocks.push(block);
+    // A block does not fit only if the file is truncated, which `readBlocks` then reports.
+    else if (length + block.length <= buffer.length) {
+      buffer.set(block, length);
+      length += block.length;
+    }
+    if (fileSize !== undefined) buffer ??= new Uint8Array(computeStateBytesMax(fileSize, block));
+  });
+  const [infoBlock, ...stateBlocks] = blocks;
+  if (bytes === undefined || infoBlock === undefined) return undefined;
+  return { info: decodeInfo(infoBlock), state: buffer?.subarray(0, length) ?? concatBytes(stateBlocks), bytes };
+}
+
+/** The result is exact if the blocks are full, as `encodeSnapshot` writes them. */
+function computeStateBytesMax(fileSize: number, infoBlock: Uint8Array): number {
+  const blocksBytes = fileSize - SNAPSHOT_MAGIC.length - infoBlock.length - 2 * BLOCK_HEADER_BYTES;
+  const blockCount = Math.ceil(blocksBytes / (BLOCK_HEADER_BYTES + BLOCK_BYTES_MAX));
+  return Math.max(0, blocksBytes - blockCount * BLOCK_HEADER_BYTES);
 }
 
 /** Like `readSnapshot`, for a file that is in memory. */

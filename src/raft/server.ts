@@ -15,7 +15,7 @@ import { readMembershipRequest, readNodeId, readPeers, readReservationRequest } 
 import { DeterminismCheck } from './runtime/determinism/determinism-check.ts';
 import { openStoredHashes } from './runtime/determinism/replay-check.ts';
 import { restoreCore } from './runtime/restore-core.ts';
-import { restoreMachine } from './runtime/restore-machine.ts';
+import { omitSnapshotState, restoreMachine } from './runtime/restore-machine.ts';
 import { RunningServer } from './runtime/running-server.ts';
 import type { ServerOptions } from './runtime/server-options.ts';
 import { buildNodeProgress, describeOutdatedData, getKnownMembers } from './runtime/telemetry/server-status.ts';
@@ -260,23 +260,25 @@ export class Server implements RaftService {
   async #openStoreAndStart(network: Network): Promise<void> {
     const openedStore = await this.#options.openStore(this.#initialMembers);
     try {
-      await this.#startRuntime(openedStore, network);
+      const { clock, logger } = this.#options;
+      const { recovered, members, peerMemory } = openedStore;
+      // A node that joins an existing cluster has no initial members.
+      if (members.length > 0) validateInitialMembers(this.id, members);
+      for (const warning of recovered.warnings) logger.warn(warning);
+      peerMemory.onSaveFailure = (warning) => logger.warn(warning);
+      const machine = new SessionMachine(this.#options.machine);
+      await restoreMachine({ machine, storage: openedStore, clock, logger });
+      await this.#startRuntime(omitSnapshotState(openedStore), network, machine);
     } catch (error) {
       await openedStore.store.close();
       throw error;
     }
   }
 
-  async #startRuntime(openedStore: OpenedStore, network: Network): Promise<void> {
+  async #startRuntime(openedStore: OpenedStore, network: Network, machine: SessionMachine): Promise<void> {
     const { recovered, self, members, peerMemory } = openedStore;
-    // A node that joins an existing cluster has no initial members.
-    if (members.length > 0) validateInitialMembers(this.id, members);
-    for (const warning of recovered.warnings) this.#options.logger.warn(warning);
-    peerMemory.onSaveFailure = (warning) => this.#options.logger.warn(warning);
     const { levelMax = LEVEL_MAX, clock, logger } = this.#options;
-    const machine = new SessionMachine(this.#options.machine);
     const { snapshot } = recovered;
-    await restoreMachine({ machine, storage: openedStore, clock, logger });
     const { commandSet } = machine;
     const stored = commandSet && (await openStoredHashes(openedStore, logger));
     // Only committed entries are applied, and their hashes are written sooner than the commit hint.

@@ -1,6 +1,7 @@
 // Brings the state machine to the newest snapshot at startup. See docs/internals/decisions/0032-changed-code.md.
 
 import { assert } from '../../lib/assert.ts';
+import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { getErrorMessage } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { formatDuration } from '../../lib/text/format.ts';
@@ -52,6 +53,13 @@ async function findReplayProblem(deps: RestoreDeps, snapshot: Snapshot): Promise
   } catch (error) {
     return `failed: ${getErrorMessage(error)}`;
   }
+}
+
+/** A running node keeps its storage for life, and must not keep a second copy of the state with it. */
+export function omitSnapshotState(storage: OpenedStore): OpenedStore {
+  const { recovered } = storage;
+  const snapshot = recovered.snapshot && { ...recovered.snapshot, state: EMPTY_BYTES };
+  return { ...storage, recovered: { ...recovered, snapshot } };
 }
 
 /** Applies the entries after `base`. Returns false if that takes too long. Throws whatever would stop a node. */

@@ -1,7 +1,7 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { checkSnapshot, encodeSnapshot, readSnapshot, readSnapshotInfo } from '../../logfmt/snapshot.ts';
+import { checkSnapshot, encodeSnapshot, type ReadFile, readSnapshot, readSnapshotInfo } from '../../logfmt/snapshot.ts';
 import { INDEX_ZERO, type LogIndex } from '../model/brands.ts';
 import type { Snapshot, SnapshotInfo } from '../model/snapshot.ts';
 import type { SavedSnapshot, SaveOptions, SnapshotStore } from '../ports.ts';
@@ -174,7 +174,7 @@ export class SnapshotFiles implements SnapshotStore {
   async #readLastIntact(indexes: readonly LogIndex[], warnings: string[] = []): Promise<Snapshot | undefined> {
     for (const index of indexes.toReversed()) {
       const path = getSnapshotPath(index);
-      const snapshot = await this.#readFile(path, readSnapshot);
+      const snapshot = await this.#readFile(path, async (read, file) => readSnapshot(read, await file.size()));
       if (snapshot?.info.index === index) return snapshot;
       warnings.push(`${path} is damaged. The node continues without it.`);
     }
@@ -241,14 +241,11 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   /** Returns undefined if the file is missing, or if `action` throws `damaged`, as for an unreadable sector. */
-  async #readFile<T>(
-    path: string,
-    action: (read: (position: number, length: number) => Promise<Uint8Array>) => Promise<T>,
-  ): Promise<T | undefined> {
+  async #readFile<T>(path: string, action: (read: ReadFile, file: DiskFile) => Promise<T>): Promise<T | undefined> {
     const file = await this.#disk.open(path, { create: false });
     if (file === undefined) return undefined;
     try {
-      return await action((position, length) => file.pread(position, length));
+      return await action((position, length) => file.pread(position, length), file);
     } catch (error) {
       if (toRaftError(error).code === 'damaged') return undefined;
       throw error;
