@@ -43,7 +43,7 @@ export interface QueryOptions extends RequestOptions {
 
 /** A query that the leader runs on its state machine directly. Other nodes forward it as bytes. */
 export interface TypedQuery<Result> {
-  readonly run: (machine: StateMachine) => Result;
+  readonly run: (machine: StateMachine) => Result | Promise<Result>;
   readonly encode: () => Uint8Array;
   readonly decode: (response: Uint8Array) => Result;
 }

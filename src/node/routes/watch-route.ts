@@ -2,15 +2,20 @@ import type { WatchLine } from '../../client/protocol/schema.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { INDEX_MAX, KEY_BYTES_MAX } from '../../lib/limits.ts';
+import { TurnBudget } from '../../lib/turn-budget.ts';
 import {
   NDJSON_CONTENT_TYPE,
   type RouteRequest,
   type StreamedRouteResponse,
   toErrorBody,
 } from '../../net/http/route.ts';
+import { systemClock } from '../../raft/clock.ts';
 import { type LogIndex, logIndex } from '../../raft/model/brands.ts';
 import type { RaftService, Watch, WatchNews } from '../../raft/service.ts';
 import type { ChangeSelector } from '../../raft/state-machine.ts';
+
+/** Shared by all watches, because one large transaction can wake hundreds of them. */
+const formatBudget = new TurnBudget(systemClock);
 
 /** `GET /raft/watch` streams a JSON line for each change, with heartbeats in between. */
 export async function handleWatch(
@@ -33,8 +38,10 @@ export async function handleWatch(
 /** Yields response lines until the watch is closed. If the watch fails, the last line is its error. */
 async function* streamWatchLines(watch: Watch, service: RaftService): AsyncGenerator<string, void> {
   try {
-    for (let update = await watch.next(); update !== undefined; update = await watch.next())
+    for (let update = await watch.next(); update !== undefined; update = await watch.next()) {
+      while (formatBudget.isSpent()) await formatBudget.waitForNextTurn();
       yield formatWatchUpdate(update, listMemberUrls(service));
+    }
   } catch (error) {
     yield formatWatchLine({ type: 'error', ...toErrorBody(toRaftError(error)) });
   } finally {

@@ -69,11 +69,6 @@ export class SessionMachine {
     return this.commandSet !== undefined;
   }
 
-  /** False for the machines of this package, whose commands are known to be fast. */
-  get hasUserCode(): boolean {
-    return this.#machine[MACHINE_NAME] === undefined || this.commandSet !== undefined;
-  }
-
   /** Whether a restorable snapshot can be taken now. */
   get canSnapshot(): boolean {
     return this.#format1Sessions === undefined && this.#supportsSnapshots;
@@ -157,19 +152,24 @@ export class SessionMachine {
 
   /** Returns the machine's own hash, or else hashes its values or its snapshot. Undefined if the state is too large. */
   hash(): number | undefined {
-    if (this.#machine.hash !== undefined) return this.#machine.hash();
-    if (this.commandSet === undefined) return this.hashSnapshot();
-    const hash = this.#hasTooManyValuesToHash ? undefined : this.hashValues(HASHED_VALUES_MAX);
-    this.#hasTooManyValuesToHash = hash === undefined;
-    return hash;
+    return runToEnd(this.hashInSteps());
   }
 
-  /** Hashes the state of a defined machine. Undefined for any other, or if that costs more than `costMax`. */
-  hashValues(costMax = Number.POSITIVE_INFINITY): number | undefined {
-    const steps = this.commandSet?.hashValues();
-    let step = steps?.next();
-    while (step?.done === false && step.value <= costMax) step = steps?.next();
-    return step?.done === true ? step.value : undefined;
+  /** Like `hash`. The state must not change between the steps. */
+  *hashInSteps(): Generator<void, number | undefined> {
+    if (this.#machine.hash !== undefined) return this.#machine.hash();
+    if (this.commandSet === undefined) return this.hashSnapshot();
+    if (this.#hasTooManyValuesToHash) return undefined;
+    const steps = this.commandSet.hashValues();
+    let step = steps.next();
+    for (; step.done !== true && step.value <= HASHED_VALUES_MAX; step = steps.next()) yield;
+    this.#hasTooManyValuesToHash = step.done !== true;
+    return step.done === true ? step.value : undefined;
+  }
+
+  /** Hashes the state of a defined machine, whatever its size. Undefined for any other machine. */
+  hashValues(): number | undefined {
+    return this.commandSet && runToEnd(this.commandSet.hashValues());
   }
 
   /** Hashes the machine's snapshot, without the sessions. Undefined if the snapshot is missing or too large. */
@@ -231,6 +231,12 @@ function requireLoadableSnapshot(machineSnapshot: Uint8Array, name = UNNAMED_MAC
   const owner = findSnapshotMachine(machineSnapshot) ?? UNNAMED_MACHINE;
   if (owner !== name && (isDefinedName(owner) || isDefinedName(name)))
     throw new WrongMachineError(`The snapshot is ${describeMismatch(owner, name, 'for')}.`, suggestMachine(owner));
+}
+
+function runToEnd<Result>(steps: Iterator<unknown, Result>): Result {
+  let step = steps.next();
+  while (step.done !== true) step = steps.next();
+  return step.value;
 }
 
 function* concatSnapshotParts(encodedSessions: Uint8Array, machineChunks: Iterable<Uint8Array>): Generator<Uint8Array> {

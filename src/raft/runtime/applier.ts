@@ -119,7 +119,7 @@ export class Applier {
     return this.#appliedBytes;
   }
 
-  /** The time spent on applying entries to a user's machine since this process started. */
+  /** The time spent on applying entries since this process started. */
   get applyTimeMs(): number {
     return this.#applyTimeMs;
   }
@@ -233,7 +233,7 @@ export class Applier {
   /** Applies one batch of `entries` and returns the remaining ones. */
   #applyBatch(entries: readonly Entry[]): readonly Entry[] {
     let bytes = 0;
-    const startedAtMs = this.#machine.hasUserCode ? this.#clock.nowMs() : undefined;
+    const startedAtMs = this.#clock.nowMs();
     const earlierTimeMs = this.#applyTimeMs;
     for (const [appliedCount, entry] of entries.entries()) {
       const isBatchFull =
@@ -244,7 +244,7 @@ export class Applier {
       if (isBatchFull || this.#blockingReaderCount > 0) return entries.slice(appliedCount);
       this.#applyEntry(entry);
       bytes += entry.command.length;
-      if (startedAtMs !== undefined) this.#applyTimeMs = earlierTimeMs + this.#clock.nowMs() - startedAtMs;
+      this.#applyTimeMs = earlierTimeMs + this.#clock.nowMs() - startedAtMs;
     }
     return [];
   }

@@ -2,6 +2,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_WAIT_MS_MAX } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { TurnBudget } from '../../lib/turn-budget.ts';
 import type { MachineService } from '../built-in-machine.ts';
 import { hasCompleteData } from '../core/abstention.ts';
 import { getLatestConfiguration } from '../core/configuration-log.ts';
@@ -90,10 +91,12 @@ interface ValidatedSeries {
  */
 export class ClientRequests {
   readonly #deps: ClientRequestsDeps;
+  readonly #queryBudget: TurnBudget;
   readonly #leaderChangeListeners = new Set<() => void>();
 
   constructor(deps: ClientRequestsDeps) {
     this.#deps = deps;
+    this.#queryBudget = new TurnBudget(deps.clock);
   }
 
   /**
@@ -152,10 +155,7 @@ export class ClientRequests {
   ): Promise<Uint8Array> {
     if (onConfirmed !== undefined || options.signal !== undefined || options.timeoutMs !== undefined)
       return this.#readUnshared(query, options, {}, onConfirmed);
-    return this.readTyped(
-      { run: () => this.#deps.machine.query(query), encode: () => query, decode: (bytes) => bytes },
-      options,
-    );
+    return this.readTyped({ run: () => this.#runQuery(query), encode: () => query, decode: (bytes) => bytes }, options);
   }
 
   /**
@@ -171,13 +171,19 @@ export class ClientRequests {
     });
   }
 
+  /** One round of heartbeats releases all waiting queries at once, and each may be a long listing. */
+  #runQuery(query: Uint8Array): Uint8Array | Promise<Uint8Array> {
+    if (!this.#queryBudget.isSpent()) return this.#deps.machine.query(query);
+    return this.#queryBudget.waitForNextTurn().then(() => this.#runQuery(query));
+  }
+
   async #readUnshared(
     query: Uint8Array,
     options: RequestOptions,
     retryState: RetryState,
     onConfirmed?: (term: Term) => Promise<void>,
   ): Promise<Uint8Array> {
-    const { machine, connection, core } = this.#deps;
+    const { connection, core } = this.#deps;
     const attempt = (limits: WaitLimits) =>
       this.#runOrForward(
         options,
@@ -186,7 +192,7 @@ export class ClientRequests {
           const term = core.currentTerm;
           await this.#deps.applier.waitUntilApplied(await this.#confirmReadIndex(limits), limits);
           await onConfirmed?.(term);
-          return machine.query(query);
+          return await this.#runQuery(query);
         },
         (leader, signal) =>
           this.#forwardUntilLeaderChanges(leader, signal, (abortSignal) =>

@@ -8,6 +8,7 @@ import {
   SNAPSHOT_LOG_BYTES_MIN,
 } from '../../lib/limits.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
+import { getFrameBytes } from '../../logfmt/frame.ts';
 import { ATTACH, type MachineHost, type MachineService } from '../built-in-machine.ts';
 import type { CommittedRange, CoreEvent, Outcome, OutgoingMessage } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
@@ -228,7 +229,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const { core, machine } = this.#deps;
     const { store } = this.#deps.storage;
     const { lastApplied } = this.#applier;
-    const hashAtLastApplied = from > lastApplied ? undefined : tryHash(machine);
+    const hashAtLastApplied = from > lastApplied ? undefined : await this.#tryHash();
     const commitIndex = core.leaderId === null ? null : logIndex(Math.max(core.commitIndex, core.leaderCommit));
     const entries: Entry[] = [];
     let nextIndex: number = from;
@@ -241,7 +242,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
         Math.min(APPEND_ENTRIES_MAX, countRemaining()),
       );
       if (batch.length === 0) break;
-      for (const entry of batch) bytes += entry.command.length;
+      for (const entry of batch) bytes += getFrameBytes(entry);
       entries.push(...batch);
       nextIndex += batch.length;
     }
@@ -372,6 +373,11 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#deps.requestStop(reason);
   }
 
+  /** Returns undefined if the state cannot be encoded: a backup then gets no snapshot, but must still get the entries. */
+  #tryHash(): Promise<number | undefined> {
+    return this.#applier.readInSteps(this.#deps.machine.hashInSteps(), () => true).catch(() => undefined);
+  }
+
   /** A command that adds to a missing field stores NaN, on every node alike, so no comparison would show it. */
   #warnOfMissingFields(): void {
     const { machine, options } = this.#deps;
@@ -456,15 +462,6 @@ function runPeriodically(clock: Clock, pauseMs: number, work: () => Promise<void
     isStopped = true;
     cancelTimer();
   };
-}
-
-/** Returns undefined if the state cannot be encoded: a backup then gets no snapshot, but must still get the entries. */
-function tryHash(machine: SessionMachine): number | undefined {
-  try {
-    return machine.hash();
-  } catch {
-    return undefined;
-  }
 }
 
 /** Creates the stop reason of a node that was removed from the cluster. This is not a failure. */

@@ -1,5 +1,7 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
+import type { BuiltInMachine } from '../../../src/raft/built-in-machine.ts';
+import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { EchoMachine } from '../../../src/raft/machine/echo-machine.ts';
 import { SessionMachine } from '../../../src/raft/machine/session-machine.ts';
 import { type LogIndex, logIndex, term } from '../../../src/raft/model/brands.ts';
@@ -10,7 +12,7 @@ import { SimClock } from '../../../src/testing/sim/world/clock.ts';
 import { UNUSED_SNAPSHOTS, UNUSED_STORE, unused } from '../../support/unused-store.ts';
 
 /** An applier whose log store gives its entries when the test says so. */
-function slowApplier() {
+function slowApplier(machine: BuiltInMachine = new EchoMachine()) {
   const clock = new SimClock();
   const applied: LogIndex[] = [];
   let give: (entries: readonly Entry[]) => void = () => expect.unreachable('nothing is being read');
@@ -22,7 +24,7 @@ function slowApplier() {
     {
       store: { ...UNUSED_STORE, read },
       snapshots: UNUSED_SNAPSHOTS,
-      machine: new SessionMachine(new EchoMachine()),
+      machine: new SessionMachine(machine),
       clock,
       stateHashes: { onEntryApplied: () => {} },
       startPosition: createInitialPosition(createConfiguration({ voters: [] })),
@@ -94,6 +96,16 @@ it('a long backlog is applied in parts, so that others get their turn', async ()
   expect(applied.length).toBeLessThan(1_000);
   await clock.run(clock.nowMs());
   expect(applied).toEqual(indexes);
+});
+
+it('a batch of slow commands ends early, also for a built-in machine', async () => {
+  const { clock, applied, commit } = slowApplier(new KvMachine());
+  const nowMs = vi.spyOn(clock, 'nowMs').mockImplementation(() => applied.length * 6);
+  commit(1, 4, entriesAt(1, 2, 3, 4));
+  expect(applied).toEqual([1, 2]);
+  nowMs.mockRestore();
+  await clock.run(clock.nowMs());
+  expect(applied).toEqual([1, 2, 3, 4]);
 });
 
 function entriesAt(...indexes: readonly number[]): readonly Entry[] {
