@@ -1,4 +1,4 @@
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { onTestFinished, type TestContext } from 'vitest';
 import { RealCluster } from './real-cluster.ts';
-import type { AtEnd } from './temporary-directory.ts';
+import { type AtEnd, temporaryDirectory } from './temporary-directory.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const CACHE = join(ROOT, '.releases');
@@ -48,6 +48,14 @@ export async function loadRelease(release: Release): Promise<OldRelease> {
   // Vitest transforms what is imported, which takes seconds for a bundle.
   const library: Library = createRequire(import.meta.url)(join(directory, 'dist/index.js'));
   return { program: join(directory, 'bin/run.js'), library };
+}
+
+/** Returns a temporary copy of a release's `src`, to compare a module that the library does not export. */
+export function unpackSource(release: Release): string {
+  const directory = temporaryDirectory();
+  execFileSync('git', ['archive', '--output', join(directory, 'source.tar'), COMMITS[release], 'src'], { cwd: ROOT });
+  execFileSync('tar', ['-xf', 'source.tar'], { cwd: directory });
+  return join(directory, 'src');
 }
 
 /** Creates a directory, and returns false if another worker has created it first. */
