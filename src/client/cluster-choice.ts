@@ -1,7 +1,6 @@
 // Pins a client to the cluster that wins the vote of its addresses, and keeps checking a provisional choice. The rule
 // is in docs/reference/http.md.
 
-import { setMaxListeners } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
@@ -110,8 +109,6 @@ export class ClusterChoice extends ExpectedCluster {
   async #recheck(id: string, answers: readonly ServerReport[]): Promise<void> {
     const { servers, credentials, serverTimeoutMs = 0 } = this.#options;
     const { signal } = this.#closeController;
-    // Each request adds a listener, and Node warns above ten.
-    setMaxListeners(0, signal);
     const timeoutMs = Math.min(Math.max(RECHECK_TIMEOUT_MS, serverTimeoutMs), CLIENT_TIMEOUT_MS);
     const periodMs = timeoutMs + RECHECK_PAUSE_MS;
     // These agents expect no cluster, so they return the status of any. They keep no connection open.

@@ -1,3 +1,4 @@
+import { onAbort } from '../lib/abort.ts';
 import { RaftError } from '../lib/errors.ts';
 import { suggest } from '../lib/text/suggestion.ts';
 import type { ResponseCounts } from './response-counts.ts';
@@ -67,16 +68,14 @@ export class Deadline {
   async sleep(ms: number, registerWake: (wake: () => void) => void = () => {}): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = setTimeout(finish, ms);
-      // Listen on a derived signal: many calls may share `this.signal`, and Node warns above ten listeners.
-      const signal = this.signal && AbortSignal.any([this.signal]);
+      const unsubscribe = onAbort(this.signal, finish);
       function finish(): void {
         clearTimeout(timer);
-        signal?.removeEventListener('abort', finish);
+        unsubscribe();
         resolve();
       }
       registerWake(finish);
-      if (signal?.aborted === true) finish();
-      else signal?.addEventListener('abort', finish, { once: true });
+      if (this.isCancelled) finish();
     });
   }
 }

@@ -71,9 +71,7 @@ export class HttpForwarder implements Forwarder {
   constructor(options: HttpForwarderOptions) {
     this.#options = options;
     this.#batcher = new CallBatcher(
-      // Many calls may share a signal, and Node warns about more than ten listeners.
-      (leader, request, signal) =>
-        this.#post(nodeId(leader), { ...request, signal: signal && AbortSignal.any([signal]) }),
+      (leader, request, signal) => this.#post(nodeId(leader), { ...request, signal }),
       options.clock ?? systemClock,
       // A follower also replicates each batch, so fewer batches save more than overlapping ones gain.
       CALL_BATCH_CALLS_MAX,

@@ -1,3 +1,4 @@
+import { linkSignals } from '../lib/abort.ts';
 import { requirePresent } from '../lib/assert.ts';
 import { encodeUtf8 } from '../lib/bytes.ts';
 import { getErrorMessage, RaftError, type RaftErrorCode } from '../lib/errors.ts';
@@ -87,7 +88,13 @@ export async function* watchChanges(
   client: WatchClientContext,
   options: WatchOptions,
 ): AsyncGenerator<WatchEvent, void> {
-  yield* new ResumableWatch(client, options).streamEvents();
+  const stop = new AbortController();
+  const unlink = linkSignals(stop, client.closed, options.signal);
+  try {
+    yield* new ResumableWatch(client, options, stop.signal).streamEvents();
+  } finally {
+    unlink();
+  }
 }
 
 /** Yields one list of changes per log entry. `more` is set on all changes of an entry but the last. */
@@ -123,11 +130,10 @@ class ResumableWatch {
   /** The members' URLs, from the last heartbeat line of the watch stream, or else from a server's status. */
   #memberUrls: readonly string[] = [];
 
-  constructor(client: WatchClientContext, options: WatchOptions) {
-    const { closed } = client;
+  constructor(client: WatchClientContext, options: WatchOptions, signal: AbortSignal) {
     this.#client = client;
     this.#options = options;
-    this.#signal = options.signal === undefined ? closed : AbortSignal.any([closed, options.signal]);
+    this.#signal = signal;
     this.#timeoutMs = readTimeoutMs('timeoutMs', options.timeoutMs) ?? client.timeoutMs;
     this.#nextIndex = readNumber('from', options.from);
     this.#keyOrPrefixParams = buildWatchQuery(options, this.#nextIndex);

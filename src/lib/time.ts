@@ -1,3 +1,4 @@
+import { onAbort } from './abort.ts';
 import { assert } from './assert.ts';
 import { getUint64, setUint64 } from './bytes.ts';
 
@@ -23,11 +24,11 @@ export function sleepOnClock(clock: Timers, ms: number, signal?: AbortSignal): P
   return new Promise((resolve) => {
     const wake = (): void => {
       cancelTimer();
-      signal?.removeEventListener('abort', wake);
+      unsubscribe();
       resolve();
     };
     const cancelTimer = clock.after(signal?.aborted === true ? 0 : ms, wake);
-    signal?.addEventListener('abort', wake);
+    const unsubscribe = onAbort(signal, wake);
   });
 }
 

@@ -3,6 +3,7 @@ import type { CallOptions, QueryOptions } from '../client/client-types.ts';
 import { Deadline, retryUntilDone } from '../client/deadline.ts';
 import type { CallTransport } from '../client/machine-client.ts';
 import { type CommandOutcome, classifyCommandError, classifyReadError } from '../client/transport/response-outcome.ts';
+import { linkSignals } from '../lib/abort.ts';
 import { toBytes } from '../lib/bytes.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS, SESSION_ATTEMPT_TIMEOUT_MS } from '../lib/limits.ts';
@@ -65,14 +66,15 @@ export class LocalCaller implements CallTransport {
     timeoutMs = CLIENT_TIMEOUT_MS,
   ): AsyncGenerator<Result, void> {
     if (this.#drainController !== undefined) throw createStoppedError(this.#stopReason);
-    const signal = AbortSignal.any(signals);
+    const stop = new AbortController();
+    const unlink = linkSignals(stop, ...signals);
+    const { signal } = stop;
     let watch: QueryWatch | undefined;
     let response: Uint8Array | undefined;
     const close = () => watch?.close();
     signal.addEventListener('abort', close);
     try {
-      // Keep using `signals`: a combined signal does not keep its sources, such as a timeout, from being collected.
-      while (!signals.some(({ aborted }) => aborted)) {
+      while (!signal.aborted) {
         if (watch === undefined) {
           const deadline = new Deadline(timeoutMs, signal);
           watch = await this.#retryRead(deadline, (server, limits) => server[LOCAL].watch(query, limits));
@@ -90,7 +92,7 @@ export class LocalCaller implements CallTransport {
       const isStopRequested = this.#drainController !== undefined && this.#stopReason === null;
       if (!signal.aborted && !isStopRequested) throw error;
     } finally {
-      signal.removeEventListener('abort', close);
+      unlink();
       close();
     }
   }

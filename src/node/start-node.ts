@@ -1,6 +1,7 @@
 import { createClient } from '../client/client.ts';
 import type { CallOptions, RaftClient } from '../client/client-types.ts';
 import { createMachineCaller, type MachineCaller } from '../client/machine-client.ts';
+import { linkSignals } from '../lib/abort.ts';
 import { requirePresent } from '../lib/assert.ts';
 import { concatBytes, isBytes } from '../lib/bytes.ts';
 import { createUsageError, getExitCode, RaftError } from '../lib/errors.ts';
@@ -144,8 +145,7 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
 async function launch(options: NodeOptions, leadership: Leadership, { keepDamaged, signal }: StartNodeOptions) {
   const stopController = new AbortController();
   const requestStop = () => stopController.abort();
-  if (signal?.aborted === true) requestStop();
-  signal?.addEventListener('abort', requestStop);
+  const unlink = linkSignals(stopController, signal);
   let current: RunningNode | undefined;
   let onReady = (): void => {};
   const ready = new Promise<undefined>((resolve) => {
@@ -160,8 +160,7 @@ async function launch(options: NodeOptions, leadership: Leadership, { keepDamage
       void node.stopped.then(() => leadership.setTerm(undefined));
     },
   });
-  const failure = await Promise.race([ready, ended]);
-  signal?.removeEventListener('abort', requestStop);
+  const failure = await Promise.race([ready, ended]).finally(unlink);
   if (failure !== undefined || stopController.signal.aborted)
     throw (await ended) ?? new RaftError('stopping', 'Node startup was cancelled.');
   return { getCurrent: () => requirePresent(current, 'a node'), ended, requestStop };

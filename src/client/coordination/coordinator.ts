@@ -1,4 +1,4 @@
-import { setMaxListeners } from 'node:events';
+import { linkSignals } from '../../lib/abort.ts';
 import { assert } from '../../lib/assert.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
@@ -58,8 +58,6 @@ export abstract class Coordinator implements Coordination {
     this.#connection = { clock, closed: this.closed, send: (op, fields, options) => this.send(op, fields, options) };
     this.#leaseKeeper = new LeaseKeeper(this.#connection);
     this.#defaultOwner = defaultOwner;
-    // Every waiting request adds a listener to this signal, so lift the limit.
-    setMaxListeners(0, this.closed);
   }
 
   abstract command(command: Uint8Array, options?: KvCallOptions): Promise<{ readonly response: Uint8Array }>;
@@ -197,7 +195,8 @@ async function keepKeyRegistered(
   const firstWrite = await write();
   let { lease } = firstWrite;
   const releaseController = new AbortController();
-  const stopSignal = AbortSignal.any([connection.closed, releaseController.signal]);
+  const unlink = linkSignals(releaseController, connection.closed);
+  const stopSignal = releaseController.signal;
   const restoreKey = async (lossReason: RaftError): Promise<void> => {
     let reportedCode: string | undefined;
     for (let reason = lossReason; !stopSignal.aborted; ) {
@@ -219,6 +218,7 @@ async function keepKeyRegistered(
     while (!stopSignal.aborted) await restoreKey(await waitForKeyLoss(connection, key, lease, stopSignal));
   })();
   const release = async () => {
+    unlink();
     releaseController.abort();
     await restoreLoop;
     return await lease.release();
@@ -236,13 +236,19 @@ async function waitForKeyLoss(
   lease: Lease,
   stopSignal: AbortSignal,
 ): Promise<RaftError> {
-  const signal = AbortSignal.any([lease.signal, stopSignal]);
-  for (;;) {
-    await sleepOnClock(connection.clock, lease.ttlMs / 2, signal);
-    if (signal.aborted) return toRaftError(signal.reason);
-    // Ignore errors: an outage is detected through the lease.
-    const response = await connection.send('get', { key }, { signal }).catch(() => undefined);
-    // `answered-no` is the error code for a negative result.
-    if (response?.found === false) return new RaftError('answered-no', 'It was deleted.');
+  const controller = new AbortController();
+  const unlink = linkSignals(controller, lease.signal, stopSignal);
+  const { signal } = controller;
+  try {
+    for (;;) {
+      await sleepOnClock(connection.clock, lease.ttlMs / 2, signal);
+      if (signal.aborted) return toRaftError(signal.reason);
+      // Ignore errors: an outage is detected through the lease.
+      const response = await connection.send('get', { key }, { signal }).catch(() => undefined);
+      // `answered-no` is the error code for a negative result.
+      if (response?.found === false) return new RaftError('answered-no', 'It was deleted.');
+    }
+  } finally {
+    unlink();
   }
 }

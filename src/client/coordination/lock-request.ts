@@ -1,3 +1,4 @@
+import { linkSignals } from '../../lib/abort.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 import { readInteger, readNumber } from '../../lib/number-option.ts';
@@ -24,24 +25,23 @@ export class LockRequest {
   readonly #leaseKeeper: LeaseKeeper;
   readonly #options: LockRequestOptions;
   readonly #deadlineMs: number;
-  readonly #cancelSignal: AbortSignal;
+  readonly #cancellation = new AbortController();
   #lease: Lease | undefined;
   /** The state of the lock when this request last found it held by others. */
   #contendedLock: LockState | undefined;
 
   constructor(connection: KvConnection, keeper: LeaseKeeper, options: LockRequestOptions) {
-    const { signal } = options;
     const waitMs = readNumber('waitMs', options.waitMs);
     const [ttlMs, slots] = [readInteger('ttlMs', options.ttlMs), readInteger('slots', options.slots)];
     this.#connection = connection;
     this.#leaseKeeper = keeper;
     this.#options = { ...options, waitMs, ttlMs, slots };
     this.#deadlineMs = connection.clock.nowMs() + (waitMs ?? Number.POSITIVE_INFINITY);
-    this.#cancelSignal = signal === undefined ? connection.closed : AbortSignal.any([connection.closed, signal]);
   }
 
   async acquire(): Promise<Lock> {
-    const { name } = this.#options;
+    const { name, signal } = this.#options;
+    const unlink = linkSignals(this.#cancellation, this.#connection.closed, signal);
     try {
       for (this.#throwIfCancelled(); ; ) {
         const holder = await this.#joinOrWait().catch((error: unknown) => this.#pauseOrRethrow(error));
@@ -54,6 +54,8 @@ export class LockRequest {
     } catch (error) {
       if (!this.#connection.closed.aborted) await this.#lease?.release();
       throw error;
+    } finally {
+      unlink();
     }
   }
 
@@ -63,7 +65,7 @@ export class LockRequest {
     if (lease === undefined) return await this.#joinQueue();
     if (!lease.signal.aborted) {
       const waitMs = Math.ceil(Math.min(LONG_POLL_MS, this.#getRemainingMs()));
-      const holder = await this.#leaseKeeper.waitForLock(lease.id, waitMs, this.#cancelSignal);
+      const holder = await this.#leaseKeeper.waitForLock(lease.id, waitMs, this.#cancellation.signal);
       if (!lease.signal.aborted) return holder;
     }
     // Release the lost lease, or it would block the queue until it expires. Throw if the cluster does not confirm.
@@ -98,7 +100,7 @@ export class LockRequest {
     this.#throwIfCancelled();
     const waitsThroughOutage = this.#options.retriesDuringOutage || this.#contendedLock !== undefined;
     if (!waitsThroughOutage || !isTransientClusterError(error) || this.#getRemainingMs() === 0) throw error;
-    await sleepOnClock(this.#connection.clock, OUTAGE_RETRY_MS, this.#cancelSignal);
+    await sleepOnClock(this.#connection.clock, OUTAGE_RETRY_MS, this.#cancellation.signal);
     if (this.#getRemainingMs() === 0) throw error;
   }
 
@@ -107,7 +109,7 @@ export class LockRequest {
   }
 
   #throwIfCancelled(): void {
-    if (this.#cancelSignal.aborted) throw new RaftError('stopping', 'The wait for the lock was cancelled.');
+    if (this.#cancellation.signal.aborted) throw new RaftError('stopping', 'The wait for the lock was cancelled.');
   }
 
   #createLockBusyError(): RaftError {

@@ -1,6 +1,7 @@
 // Sends the concurrent calls of a client in one HTTP request. Each call gets the same result as if it were sent alone,
 // so sessions, retries and errors do not depend on batching.
 
+import { onAbort } from '../../lib/abort.ts';
 import { RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
 import type { ExchangeResult, FailureCause } from '../../net/http/exchange.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
@@ -162,11 +163,7 @@ export class CallBatcher {
         this.#clock.after(timeoutMs, () => abandon('time', `there was no answer within ${Math.round(timeoutMs)} ms`)),
       );
     if (signal === undefined) return cleanups;
-    const cancel = (): void => abandon('cancelled', 'the request was cancelled');
-    // Many calls may share a signal, and Node warns about more than ten listeners.
-    const ownSignal = AbortSignal.any([signal]);
-    ownSignal.addEventListener('abort', cancel);
-    return [...cleanups, () => ownSignal.removeEventListener('abort', cancel)];
+    return [...cleanups, onAbort(signal, () => abandon('cancelled', 'the request was cancelled'))];
   }
 
   async #postAndCount(server: string, request: PostRequest, signal?: AbortSignal): Promise<ExchangeResult> {

@@ -1,5 +1,6 @@
 import { type ClientRequest, type IncomingMessage, request as openRequest } from 'node:http';
 import { isIP, type Socket } from 'node:net';
+import { onAbort } from '../../lib/abort.ts';
 import { concatBytes } from '../../lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
 import type { HttpAgents } from '../../net/http/agents.ts';
@@ -57,19 +58,19 @@ function sendAndAwaitResponse(request: ClientRequest, options: ExchangeRequest):
     const { body, signal } = options;
     const settle = (outcome: ExchangeResult): void => {
       clearTimeout(timer);
-      signal?.removeEventListener('abort', onAbort);
+      unsubscribe();
       resolve(outcome);
     };
     const fail = (cause: FailureCause, reason: string, code?: string): void => {
       settle({ type: 'failed', sent, cause, reason, code, waitingFor });
       request.destroy();
     };
-    const onAbort = (): void => fail('cancelled', 'the request was cancelled');
+    const cancel = (): void => fail('cancelled', 'the request was cancelled');
     const timer = setTimeout(
       () => fail('time', `there was no answer within ${Math.round(options.timeoutMs)} ms`),
       options.timeoutMs,
     );
-    signal?.addEventListener('abort', onAbort, { once: true });
+    const unsubscribe = onAbort(signal, cancel);
     request.once('socket', (socket) => {
       if (socket.connecting) {
         socket.once('lookup', () => (waitingFor = 'connection'));
@@ -91,7 +92,7 @@ function sendAndAwaitResponse(request: ClientRequest, options: ExchangeRequest):
     });
     request.once('response', (response) => readResponseBody(response, options.responseBytesMax, settle, fail));
     request.end(body);
-    if (signal?.aborted === true) onAbort();
+    if (signal?.aborted === true) cancel();
   });
 }
 

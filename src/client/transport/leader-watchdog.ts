@@ -1,3 +1,5 @@
+import { linkSignals } from '../../lib/abort.ts';
+
 /** If a request is unanswered for this long, the watchdog checks whether the leader hangs. */
 const WATCHDOG_INTERVAL_MS = 300;
 
@@ -30,19 +32,17 @@ export class LeaderWatchdog {
     callSignal: AbortSignal | undefined,
     send: (signal: AbortSignal) => Promise<T>,
   ): Promise<T> {
-    // `AbortSignal.any` leaves a reference in its sources, so a controller that it has used cannot be kept.
-    const spares = callSignal === undefined ? this.#spareControllers : [];
-    const abortController = spares.pop() ?? new AbortController();
+    const abortController = this.#spareControllers.pop() ?? new AbortController();
+    const unlink = linkSignals(abortController, callSignal);
     const request = { server, startedMs: performance.now(), abortController };
     this.#pending.add(request);
     this.#timer ??= this.#scheduleCheck();
     try {
-      return await send(
-        callSignal === undefined ? abortController.signal : AbortSignal.any([callSignal, abortController.signal]),
-      );
+      return await send(abortController.signal);
     } finally {
+      unlink();
       this.#pending.delete(request);
-      if (!abortController.signal.aborted) spares.push(abortController);
+      if (!abortController.signal.aborted) this.#spareControllers.push(abortController);
     }
   }
 

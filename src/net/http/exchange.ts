@@ -2,6 +2,7 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Dispatcher } from 'undici';
+import { onAbort } from '../../lib/abort.ts';
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 
 export interface ExchangeRequest {
@@ -68,7 +69,7 @@ class ExchangeHandler implements Dispatcher.DispatchHandler {
   readonly #request: ExchangeRequest;
   readonly #resolve: (result: ExchangeResult) => void;
   readonly #timer: NodeJS.Timeout;
-  readonly #onAbort = (): void => this.#fail('cancelled', 'the request was cancelled');
+  readonly #unsubscribe: () => void;
   readonly #chunks: Uint8Array[] = [];
   #receivedBytes = 0;
   #status = 0;
@@ -84,8 +85,9 @@ class ExchangeHandler implements Dispatcher.DispatchHandler {
       () => this.#fail('time', `there was no answer within ${Math.round(request.timeoutMs)} ms`),
       request.timeoutMs,
     );
-    if (request.signal?.aborted === true) this.#onAbort();
-    else request.signal?.addEventListener('abort', this.#onAbort, { once: true });
+    const cancel = (): void => this.#fail('cancelled', 'the request was cancelled');
+    this.#unsubscribe = onAbort(request.signal, cancel);
+    if (request.signal?.aborted === true) cancel();
   }
 
   onRequestStart(controller: Dispatcher.DispatchController): void {
@@ -131,6 +133,6 @@ class ExchangeHandler implements Dispatcher.DispatchHandler {
 
   #cleanUp(): void {
     clearTimeout(this.#timer);
-    this.#request.signal?.removeEventListener('abort', this.#onAbort);
+    this.#unsubscribe();
   }
 }

@@ -1,5 +1,6 @@
 // Helpers for requests that wait: deadlines, polling, and a table of promises that time out.
 
+import { linkSignals, onAbort } from '../../lib/abort.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { readTimeoutMs } from '../../lib/number-option.ts';
 import { sleepOnClock } from '../../lib/time.ts';
@@ -20,9 +21,11 @@ export async function withDeadline<T>(
 ): Promise<T> {
   const deadline = new AbortController();
   const stopTimer = clock.after(timeoutMs, () => deadline.abort());
+  const unlink = linkSignals(deadline, signal);
   try {
-    return await request(signal === undefined ? deadline.signal : AbortSignal.any([deadline.signal, signal]));
+    return await request(deadline.signal);
   } finally {
+    unlink();
     stopTimer();
   }
 }
@@ -83,7 +86,8 @@ export class Waiters<T> {
     }
     const id = this.#nextId++;
     return new Promise<T>((resolve, reject) => {
-      const removeAbortListener = signal === undefined ? undefined : this.#rejectOnAbort(signal, id, createError);
+      const removeAbortListener =
+        signal && onAbort(signal, () => this.reject(id, createError('before it was cancelled')));
       this.#waiters.set(id, {
         startedAtMs: this.#clock.nowMs(),
         timeoutMs,
@@ -114,13 +118,6 @@ export class Waiters<T> {
     this.#waiters.delete(id);
     waiter?.removeAbortListener?.();
     return waiter;
-  }
-
-  /** Returns a function that removes the listener. */
-  #rejectOnAbort(signal: AbortSignal, id: number, createError: Waiter<T>['createError']): () => void {
-    const cancel = (): void => this.reject(id, createError('before it was cancelled'));
-    signal.addEventListener('abort', cancel);
-    return () => signal.removeEventListener('abort', cancel);
   }
 
   #scheduleSweep(): void {

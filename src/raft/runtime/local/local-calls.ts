@@ -87,8 +87,7 @@ export class LocalCalls implements LocalService {
   #startDeadline(options: RequestOptions): () => WaitLimits {
     const { clock, core } = this.#deps;
     const deadlineMs = clock.nowMs() + toWaitLimits(options, core.options).timeoutMs;
-    // Many calls may share a signal, and Node warns about more than ten listeners.
-    const signal = options.signal && AbortSignal.any([options.signal]);
+    const { signal } = options;
     return () => ({ timeoutMs: Math.max(1, Math.ceil(deadlineMs - clock.nowMs())), signal });
   }
 

@@ -1,0 +1,41 @@
+// Many calls may share a long-lived signal. A listener for each call would make Node warn above ten, and on Node 20
+// `AbortSignal.any` leaves a reference in its sources forever.
+
+const subscriptions = new WeakMap<
+  AbortSignal,
+  { readonly callbacks: Set<() => void>; readonly listener: () => void }
+>();
+
+/**
+ * Calls `callback`, which must not throw, when `signal` aborts, but not if it has already aborted. Returns a function
+ * that unsubscribes. All callbacks of a signal share one listener, which is removed with the last of them.
+ */
+export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
+  if (!signal) return () => {};
+  const { callbacks, listener } = subscriptions.get(signal) ?? createSubscription(signal);
+  if (callbacks.size === 0) signal.addEventListener('abort', listener);
+  callbacks.add(callback);
+  return () => {
+    if (callbacks.delete(callback) && callbacks.size === 0) signal.removeEventListener('abort', listener);
+  };
+}
+
+function createSubscription(signal: AbortSignal) {
+  const callbacks = new Set<() => void>();
+  const listener = (): void => {
+    for (const callback of callbacks) callback();
+  };
+  subscriptions.set(signal, { callbacks, listener });
+  return { callbacks, listener };
+}
+
+/** Aborts `controller` as soon as one of `signals` is aborted, with its reason. Returns a function that unlinks them. */
+export function linkSignals(controller: AbortController, ...signals: (AbortSignal | undefined)[]): () => void {
+  const unsubscribes = signals.map((signal) => {
+    if (signal?.aborted === true) controller.abort(signal.reason);
+    return onAbort(signal, () => controller.abort(signal?.reason));
+  });
+  return () => {
+    for (const unsubscribe of unsubscribes) unsubscribe();
+  };
+}
