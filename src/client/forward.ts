@@ -11,7 +11,7 @@ import {
 } from '../lib/limits.ts';
 import { suggest } from '../lib/text/suggestion.ts';
 import { type ExchangeRequest, type ExchangeResult, sendExchange } from '../net/http/exchange.ts';
-import { openPool } from '../net/http/open-pool.ts';
+import { forgetIdlePools, openPool } from '../net/http/open-pool.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import { systemClock } from '../raft/clock.ts';
@@ -208,6 +208,7 @@ export class HttpForwarder implements Forwarder {
     if (existing !== undefined) return existing;
     const { credentials, timeouts } = this.#options;
     const pool = openPool(url, FORWARD_CONNECTIONS_MAX, credentials, { connectMs: timeouts.peerSilenceMs });
+    forgetIdlePools(this.#pools);
     this.#pools.set(url, pool);
     return pool;
   }

@@ -7,7 +7,7 @@ import {
 } from '../../lib/limits.ts';
 import type { HttpAgents } from '../../net/http/agents.ts';
 import { type ExchangeResult, sendExchange } from '../../net/http/exchange.ts';
-import { openPool } from '../../net/http/open-pool.ts';
+import { forgetIdlePools, openPool } from '../../net/http/open-pool.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { type PostRequest, postToServer } from './http-request.ts';
 import { verifyResponse } from './verify-response.ts';
@@ -72,6 +72,7 @@ export class UndiciConnections {
     if (!URL.canParse(server) || new URL(server).origin !== server || this.#agents.findAgent(server) === undefined)
       return undefined;
     const pool = openPool(server, CLIENT_CONNECTIONS_MAX, this.#credentials, POOL_TIMEOUTS);
+    forgetIdlePools(this.#pools);
     this.#pools.set(server, pool);
     return pool;
   }

@@ -26,3 +26,8 @@ export function openPool(
     bodyTimeout: 0,
   });
 }
+
+/** Removes the pools without a connection or a request, so that those of former members do not accumulate. */
+export function forgetIdlePools(pools: Map<string, Pool>): void {
+  for (const [url, { stats }] of pools) if (stats.connected === 0 && stats.size === 0) pools.delete(url);
+}
