@@ -89,6 +89,8 @@ export interface SaveOptions {
   readonly extra?: { readonly logBytes: number };
   /** Whether a peer is receiving an older snapshot, so that the extra ones must stay for now. */
   isSending?(): boolean;
+  /** Called once the new snapshot is durable, before older ones are deleted. */
+  onDurable?(): void;
   /** Called between two writes, to leave time for other work. */
   readonly pause?: () => Promise<void>;
 }

@@ -55,6 +55,8 @@ export type Input =
    * of the oldest retained snapshot. A restart can fall back to that snapshot if the new one is damaged.
    */
   | { readonly type: 'snapshotSaved'; readonly snapshot: SnapshotInfo; readonly coveredThrough: LogIndex }
+  /** Disk space is low, so all snapshots before this durable one are being deleted. `snapshotSaved` follows. */
+  | { readonly type: 'snapshotsSuperseded'; readonly snapshot: SnapshotInfo }
   /** Entries that the core requested from the log store (`LogRead`), to send them to peer `to`. */
   | { readonly type: 'logRead'; readonly to: NodeId; readonly entries: readonly Entry[] }
   /** A request was not delivered or got no response. Only a hint: the request may have been processed. */

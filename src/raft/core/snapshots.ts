@@ -49,6 +49,13 @@ export function receiveSnapshotSaved(draft: Draft, snapshot: SnapshotInfo, cover
   draft.compactThrough = compactThrough;
 }
 
+/** Ends every catch-up from an older snapshot, and so its hold on compaction. A peer that needs one gets `snapshot`. */
+export function restartSnapshotTransfers({ state }: Draft, snapshot: SnapshotInfo): void {
+  if (snapshot.index > (state.snapshot?.index ?? 0)) state.snapshot = snapshot;
+  for (const progress of state.peers.values())
+    if (progress.snapshot !== null && progress.snapshot.index < snapshot.index) progress.snapshot = null;
+}
+
 /** Whether a peer is catching up from a snapshot. That blocks compaction, so a newer snapshot would be pointless. */
 export function isSendingSnapshot(state: CoreState): boolean {
   return findLowestSentSnapshotIndex(state) < Number.POSITIVE_INFINITY;

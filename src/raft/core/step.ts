@@ -24,7 +24,7 @@ import { receiveReads } from './reads.ts';
 import { announceCommit, receiveLogRead, receiveLostRequest } from './replication.ts';
 import { receiveFollowerResponse } from './replication-responses.ts';
 import { becomeFollower } from './roles.ts';
-import { installSnapshot, receiveSnapshotSaved } from './snapshots.ts';
+import { installSnapshot, receiveSnapshotSaved, restartSnapshotTransfers } from './snapshots.ts';
 import type { CoreState } from './state.ts';
 import { receiveTick } from './tick.ts';
 import { receiveTransferRequest } from './transfer.ts';
@@ -63,6 +63,8 @@ function dispatch(draft: Draft, input: Input): void {
       return;
     case 'snapshotReceived':
       return installSnapshot(draft, input.snapshot);
+    case 'snapshotsSuperseded':
+      return restartSnapshotTransfers(draft, input.snapshot);
     case 'snapshotSaved':
       return receiveSnapshotSaved(draft, input.snapshot, input.coveredThrough);
     case 'logRead':

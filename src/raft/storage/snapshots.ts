@@ -123,6 +123,7 @@ export class SnapshotFiles implements SnapshotStore {
       }
       await this.#disk.rename(temporaryPath, getSnapshotPath(info.index));
       await this.#disk.fsyncDir(SNAPSHOT_DIRECTORY);
+      options.onDurable?.();
       return { bytes: fileBytes, coveredThrough: await this.#deleteOlder(info.index, options) };
     });
   }

@@ -2,10 +2,12 @@ import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { DISK_RESERVE_BYTES } from '../../../lib/limits.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { sleepOnClock } from '../../../lib/time.ts';
+import { isLowOnSpace } from '../../core/proposals.ts';
 import { isSendingSnapshot } from '../../core/snapshots.ts';
 import type { CoreState } from '../../core/state.ts';
 import type { SessionMachine } from '../../machine/session-machine.ts';
 import { INDEX_ZERO, type LogIndex, logIndex } from '../../model/brands.ts';
+import type { SnapshotInfo } from '../../model/snapshot.ts';
 import type { Clock, OpenedStore, SnapshotStore } from '../../ports.ts';
 import type { DiskStats } from '../../stats.ts';
 import type { Applier } from '../applier.ts';
@@ -23,7 +25,7 @@ const PAUSE_MS_MAX = 50;
 const EXTRA_APPLY_MS_MIN = 3_000;
 const EXTRA_BYTES_PER_APPLY_MS = 2_000;
 
-/** After an `only` snapshot, no other is retained. For `extra`, see `SaveOptions.extra`. */
+/** After an `only` snapshot, no other is retained, even for a peer. For `extra`, see `SaveOptions.extra`. */
 type SnapshotKind = 'regular' | 'only' | 'extra';
 
 export interface SnapshotterDeps {
@@ -73,6 +75,8 @@ export class Snapshotter {
   #hasFailed = false;
   /** Set by `replaceNewest`, until a snapshot has been saved. */
   #needsReplacement = false;
+  /** Set once a restarted transfer has been logged, until a snapshot finds that all peers have caught up. */
+  #hasWarnedOfRestart = false;
 
   constructor(deps: SnapshotterDeps) {
     this.#deps = deps;
@@ -136,7 +140,7 @@ export class Snapshotter {
     if (this.#isSaving || this.#hasFailed || this.#isStopped || !this.#deps.machine.canSnapshot) return;
     if (this.#needsReplacement) return this.#startSnapshot('regular');
     const kind = this.#findDueKind();
-    if (kind !== undefined && this.#hasMembers() && !this.#isSending()) this.#startSnapshot(kind);
+    if (kind !== undefined && this.#hasMembers() && (kind === 'only' || !this.#isSending())) this.#startSnapshot(kind);
   }
 
   /** Makes an extra snapshot due until one covers `index`. May be called while an entry is being applied. */
@@ -185,12 +189,15 @@ export class Snapshotter {
   }
 
   #findDueKind(): SnapshotKind | undefined {
-    const { applier, machine, logBytesMin } = this.#deps;
+    const { core, applier, machine, logBytesMin } = this.#deps;
     const newLogBytes = this.#getLogBytesSinceSnapshot();
     if (newLogBytes === 0) return undefined;
     const intervalBytes = computeSnapshotIntervalBytes(machine.stateBytes ?? this.#lastSnapshotBytes, logBytesMin);
     // On a tight disk, take the snapshot early: once the new log reaches half of the spare space.
     const halfSpareBytes = this.spareBytes / 2;
+    // Stop keeping the log for a peer while there is still room for the writes that arrive during the snapshot.
+    if (newLogBytes >= halfSpareBytes && this.#isSending() && isLowOnSpace(core, this.spareBytes - 4 * intervalBytes))
+      return 'only';
     if (newLogBytes >= Math.min(intervalBytes, halfSpareBytes))
       return halfSpareBytes < intervalBytes ? 'only' : 'regular';
     const intervalMs = Math.max(EXTRA_APPLY_MS_MIN, this.#lastSnapshotBytes / EXTRA_BYTES_PER_APPLY_MS);
@@ -218,6 +225,21 @@ export class Snapshotter {
     const reason =
       determinism?.hasDiffered === true ? 'results have differed since this node started' : 'disk space is low';
     logger.warn(`The migrated state is not saved yet, because ${reason}. Keep "previous" until the next snapshot.`);
+  }
+
+  /** Moves the peers on to an `only` snapshot, before the older snapshots and the log that they read are deleted. */
+  #onDurable(kind: SnapshotKind, snapshot: SnapshotInfo): void {
+    const { core, driver, logger } = this.#deps;
+    const isSending = this.#isSending();
+    if (!isSending && [...core.peers.values()].every(({ matchIndex }) => matchIndex >= core.log.baseIndex))
+      this.#hasWarnedOfRestart = false;
+    if (kind !== 'only') return;
+    if (isSending && !this.#hasWarnedOfRestart)
+      logger.warn(
+        'Disk space is low, so the log is compacted although a member is still catching up. The member starts over from each new snapshot, until writes slow down or you add disk space.',
+      );
+    this.#hasWarnedOfRestart ||= isSending;
+    driver.enqueue({ type: 'snapshotsSuperseded', snapshot });
   }
 
   #getNewestIndex(): LogIndex {
@@ -255,9 +277,9 @@ export class Snapshotter {
       const chunks = machine.isSnapshotBlocking && !this.#isStopped ? await applier.copyBlockingSnapshot(state) : state;
       const snapshot = { clusterId, ...position };
       const { bytes, coveredThrough } = await snapshots.save(snapshot, chunks, {
-        // How many snapshots to retain. A callback, because a peer may start receiving the old snapshot meanwhile.
-        kept: () => (kind === 'only' && !this.#isSending() ? 1 : RETAINED_SNAPSHOTS),
-        isSending: () => this.#isSending(),
+        kept: () => (kind === 'only' ? 1 : RETAINED_SNAPSHOTS),
+        isSending: () => kind !== 'only' && this.#isSending(),
+        onDurable: () => this.#onDurable(kind, snapshot),
         ...(kind === 'extra' ? { extra: { logBytes } } : {}),
         ...(this.#isStopped ? {} : { pause: createPacer(clock) }),
       });
