@@ -8,6 +8,7 @@ import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { sum } from '../../lib/math.ts';
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng, pickRandom } from '../../lib/prng.ts';
 import { NO_MORE_FAULTS } from '../../operate/recording/with-faults.ts';
+import type { BuiltInMachine } from '../../raft/built-in-machine.ts';
 import type { CommandCounts } from '../check/command-sampler.ts';
 import { History } from '../check/history.ts';
 import { checkLinearizability } from '../check/linearizability.ts';
@@ -26,6 +27,7 @@ import { SimOperator } from './clients/operator.ts';
 import { SimWatcher } from './clients/watcher.ts';
 import { SimClient } from './clients/workload.ts';
 import { SimCluster } from './cluster.ts';
+import { CrashingTrials } from './faults/crashing-trials.ts';
 import { CRITICAL_MOMENTS, MomentDetector } from './faults/critical-moments.ts';
 import { captureDisaster, checkDisasterRecovery, type Disaster, type DisasterOutcome } from './faults/disaster.ts';
 import { FaultInjector } from './faults/fault-injector.ts';
@@ -42,6 +44,7 @@ import {
   generateUserQuery,
   type UserMachineModule,
 } from './user-machine.ts';
+import { chooseVersionedMachine } from './versioned-machine.ts';
 import { createNodeChooser } from './world/client-requests.ts';
 
 export interface SimulationOptions {
@@ -74,7 +77,7 @@ export interface SimulationReport {
   readonly linearizable: boolean | null;
   /** The number of client requests that got a response. */
   readonly answered: number;
-  /** How often each command succeeded, threw or was refused. Set only for a machine from `defineMachine`. */
+  /** How often each command succeeded, threw or was refused. Set only for a user's machine from `defineMachine`. */
   readonly commands?: CommandCounts | undefined;
   /** Whether possible data loss left no node eligible to lead until `raft recover` runs. This is not a violation. */
   readonly needsRecovery: boolean;
@@ -118,7 +121,9 @@ const RECOVERY_MS_MAX = 60_000;
 
 /** Runs a simulated cluster of production servers through the faults of a seed, and checks its guarantees. */
 export async function simulate(options: SimulationOptions): Promise<SimulationReport> {
-  return new Simulation(options, await options.loadMachine?.()).run();
+  // Disasters are tested only on the key-value store.
+  const builtInMachine = options.hasDisaster === true ? undefined : chooseVersionedMachine(options.seed);
+  return new Simulation(options, (await options.loadMachine?.()) ?? builtInMachine).run();
 }
 
 class Simulation implements LivenessContext {
@@ -128,6 +133,7 @@ class Simulation implements LivenessContext {
   readonly #machine: UserMachineModule | undefined;
   readonly #config: SimRunConfig;
   readonly #injector: FaultInjector;
+  readonly #crashingTrials: CrashingTrials;
   readonly #momentDetector = new MomentDetector();
   readonly #checks: SafetyChecks;
   readonly #history = new History();
@@ -138,8 +144,11 @@ class Simulation implements LivenessContext {
   readonly #transcript: string[] = [];
   readonly #injectedFaults: { readonly atMs: number; readonly description: string }[] = [];
   readonly #hash = createHash('sha256');
-  /** `majority` and `recovery` are the two healing phases. `stuck` means that the cluster needs `raft recover`. */
-  #phase: 'faults' | 'majority' | 'recovery' | 'stuck' = 'faults';
+  /**
+   * `majority` and `recovery` are the two healing phases. In `trials`, the only fault is that a migration crashes the
+   * leader. `stuck` means that the cluster needs `raft recover`.
+   */
+  #phase: 'faults' | 'majority' | 'recovery' | 'trials' | 'stuck' = 'faults';
   #violation: Violation | undefined;
   #needsManualRecovery = false;
   #disaster: Disaster | undefined;
@@ -148,7 +157,7 @@ class Simulation implements LivenessContext {
     const { seed } = options;
     const config = generateRunConfig(seed, options.nodes);
     this.#options = options;
-    const oldMachine = machine && chooseOldVersion(machine, seed);
+    const oldMachine = machine && (machine.oldVersion ?? chooseOldVersion(machine, seed));
     this.#machine = machine;
     this.#oldMachine = oldMachine;
     this.#config = config;
@@ -157,15 +166,7 @@ class Simulation implements LivenessContext {
       ...config.cluster,
       // A user's state machine is checked by comparing nodes, so use several members and frequent snapshots.
       ...(machine && { initialSize: Math.min(options.nodes, 3), snapshotLogBytesMin: 300, captureState }),
-      createMachine: (release, node) =>
-        machine === undefined
-          ? createReleaseMachine(release, config.watchHistoryLimits)
-          : createUserMachine(
-              release === OLD_RELEASE ? (oldMachine ?? machine) : machine,
-              cluster.createNodeClock(node),
-              `${seed} ${node.id} ${node.generation}`,
-              (detail) => this.#failSafety('upgrades', detail),
-            ),
+      createMachine: (release, node) => this.#createMachine(release, node),
       createTaps: (node) => [
         ...this.#checks.getTaps(node),
         this.#momentDetector.createTap(node),
@@ -207,6 +208,13 @@ class Simulation implements LivenessContext {
       edgeCaseClient,
       (node) => this.#checks.getLostDataCheck(node).knowsOfDataLoss,
     );
+    this.#crashingTrials = new CrashingTrials({
+      injector: this.#injector,
+      prng: this.#derivePrng('trials'),
+      isActive: () => machine?.hasCrashingTrials === true && (this.#phase === 'faults' || this.#phase === 'trials'),
+      onCrash: (node) => this.#recordFault('trial', `node${node.id} crashes while it tries a migration`),
+      fail: this.#failSafety,
+    });
     this.#clients = Array.from(
       { length: load.clientCount },
       (_, i) => new SimClient(i, { ...clientOptions, prng: this.#derivePrng(`client ${i}`) }),
@@ -267,13 +275,24 @@ class Simulation implements LivenessContext {
       violation: this.#violation,
       linearizable,
       answered: sum(this.#clients.map(({ responseCount }) => responseCount)),
-      commands: this.#machine?.sampler?.counts,
+      commands: this.#options.loadMachine && this.#machine?.sampler?.counts,
       needsRecovery: this.#needsManualRecovery,
       disaster,
       plan,
       transcript: this.#transcript,
       hash: this.#hash.digest('hex').slice(0, 16),
     };
+  }
+
+  #createMachine(release: number, node: SimNode): BuiltInMachine {
+    if (this.#machine === undefined) return createReleaseMachine(release, this.#config.watchHistoryLimits);
+    return createUserMachine(
+      release === OLD_RELEASE ? (this.#oldMachine ?? this.#machine) : this.#machine,
+      this.cluster.createNodeClock(node),
+      `${this.#options.seed} ${node.id} ${node.generation}`,
+      (detail) => this.#failSafety('upgrades', detail),
+      (preparedIndex) => this.#crashingTrials.onTrial(node, preparedIndex),
+    );
   }
 
   /** Schedules the faults and starts the initial members. Returns the fault plan. */
@@ -324,10 +343,13 @@ class Simulation implements LivenessContext {
     fault: Pick<PlannedFault, 'kind' | 'durationMs' | 'random'>,
     momentSuffix = '',
   ): void {
-    const description = `node${node.id} ${ALL_FAULTS[fault.kind].description}${momentSuffix}`;
+    this.#recordFault(label, `node${node.id} ${ALL_FAULTS[fault.kind].description}${momentSuffix}`);
+    ALL_FAULTS[fault.kind].inject(this.#injector, node, fault);
+  }
+
+  #recordFault(label: string, description: string): void {
     this.#log(`${label}: ${description}`);
     this.#injectedFaults.push({ atMs: this.#getWallMs(), description });
-    ALL_FAULTS[fault.kind].inject(this.#injector, node, fault);
   }
 
   /**
@@ -417,6 +439,18 @@ class Simulation implements LivenessContext {
     const { operator, cluster } = this;
     const hasMigrated = (node: SimNode) => getNodeStatus(node)?.machineVersion === this.#machine?.version;
     const isFinished = () => operator.advanceUpgrade() && operator.activeNodes.every(hasMigrated);
+    if (this.#machine?.hasCrashingTrials === true && this.#phase !== 'stuck') {
+      this.#phase = 'trials';
+      const trials = this.#crashingTrials;
+      const { crashCount } = trials;
+      const hasCrashed = () => trials.crashCount > crashCount;
+      // The cluster may have started at the new version, and then has nothing to try.
+      await this.#requireProgress('progress', 'a leader tries to migrate', () => hasCrashed() || isFinished());
+      const crashedAtMs = cluster.clock.nowMs();
+      const hasAcceptedWrite = () => this.#clients.some(({ lastWriteSentAtMs }) => lastWriteSentAtMs >= crashedAtMs);
+      await this.#requireProgress('progress', 'a write is accepted although trials crash', hasAcceptedWrite);
+      if (this.#phase === 'trials') this.#phase = 'recovery';
+    }
     await this.#requireProgress('progress', 'the upgrade is finished', isFinished);
     await this.#runUntil(cluster.clock.nowMs() + this.#options.durationMs / 4, () => false);
   }

@@ -26,10 +26,16 @@ export interface UserMachineModule {
   readonly version?: number;
   /** The earlier versions of a defined machine, newest first. */
   readonly earlier?: readonly UserMachineModule[];
+  /** The version to upgrade from. By default, see `chooseOldVersion`. */
+  readonly oldVersion?: UserMachineModule | undefined;
+  /** Whether the trial of a migration crashes the leader, as long as faults last. */
+  readonly hasCrashingTrials?: boolean;
 }
 
 /** Throws `usage` if the definition is invalid. */
-export function toDefinedModule(exported: unknown): Required<UserMachineModule> {
+export function toDefinedModule(
+  exported: unknown,
+): Required<Omit<UserMachineModule, 'oldVersion' | 'hasCrashingTrials'>> {
   const { create, definition } = toDefinedType(exported);
   const sampler = new CommandSampler(definition);
   const previous = definition.previous && toDefinedModule(definition.previous);
@@ -65,6 +71,7 @@ export function createUserMachine(
   clock: Clock,
   seed: string,
   onFailedMigration: (detail: string) => void,
+  onTrial: (preparedIndex: number) => void,
 ): StateMachine {
   const prng = createPrng(seed);
   const skewMs = nextInteger(prng, 0, SKEW_MS_MAX);
@@ -89,7 +96,10 @@ export function createUserMachine(
       }
     }
     const [tryMigration, migrateAhead] = [machine.tryMigration.bind(machine), machine.migrateAhead.bind(machine)];
-    machine.tryMigration = () => simulateSteps(tryMigration());
+    machine.tryMigration = () => {
+      onTrial(machine.preparedIndex);
+      return simulateSteps(tryMigration());
+    };
     machine.migrateAhead = (command) => simulateSteps(migrateAhead(command));
   }
   return machine;

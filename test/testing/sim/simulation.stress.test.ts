@@ -63,6 +63,26 @@ describe('production nodes under random faults', () => {
     expect(transcript.join()).toMatch(/Cannot fdatasync \S+\.incoming/);
   });
 
+  it.each([
+    [6, 1, false],
+    [15, 1, true],
+    [22, 2, false],
+    [31, 2, true],
+  ])('upgrade a machine in seed %i, from version %i, with trials that crash: %s', async (seed, version, hasCrashes) => {
+    const versions = new Set<number | undefined>();
+    const report = await simulate({
+      seed,
+      nodes: 3,
+      durationMs: 2_000,
+      faults: [],
+      watch: ({ cluster }) => versions.add(cluster.findLeader()?.server?.status().machineVersion),
+    });
+
+    expect(report).toMatchObject({ violation: undefined, linearizable: true, commands: undefined });
+    expect([...versions]).toEqual(expect.arrayContaining([version, 3]));
+    expect(report.transcript.join().includes('crashes while it tries a migration')).toBe(hasCrashes);
+  });
+
   it('do the same again with the same seed, and something else with another one', async () => {
     const options = { seed: 7, nodes: 3, durationMs: 5_000 };
     const [first, second, other] = [
