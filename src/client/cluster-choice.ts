@@ -2,15 +2,12 @@
 // is in docs/reference/http.md.
 
 import { setTimeout as delay } from 'node:timers/promises';
-import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
+import { CLIENT_TIMEOUT_MS, SILENT_ADDRESS_WAIT_MS } from '../lib/limits.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import { type Candidate, findAnswers, findCandidate, reviewChoice } from './cluster-vote.ts';
 import { fetchServerReport, rejectOtherCluster, type ServerReport } from './survey.ts';
 import { ContestedClusterError, UnconfirmedClusterError } from './transport/other-cluster-error.ts';
-
-/** How long silent addresses are waited for: longer than a pause of two seconds, shorter than the default timeout. */
-const SILENCE_MS = 3_000;
 
 /** After a longer gap between surveys, the wait starts again: the addresses may have been up in between. */
 const SURVEY_GAP_MS_MAX = 1_000;
@@ -30,8 +27,10 @@ export class ClusterChoice extends ExpectedCluster {
   readonly #warn: ((message: string) => void) | undefined;
   readonly #closeController = new AbortController();
   /** The span of the latest run of surveys in which a cluster answered but was not chosen. */
-  #wait: { readonly fromMs: number; readonly toMs: number; readonly support: Candidate['support'] } | undefined;
-  #provisionalServer: string | undefined;
+  #wait: { readonly fromMs: number; readonly toMs: number; readonly candidate: Candidate } | undefined;
+  /** The reports on which the choice rests, while it is provisional. */
+  #answers: readonly ServerReport[] = [];
+  #asking: Promise<void> | undefined;
   #contestedError: ContestedClusterError | undefined;
 
   /**
@@ -46,12 +45,19 @@ export class ClusterChoice extends ExpectedCluster {
 
   /** Whether a cluster will be chosen if the other addresses stay silent. */
   get isWaiting(): boolean {
-    return this.id === undefined && this.#wait?.support === 'others-silent';
+    return this.id === undefined && this.#findWait(performance.now())?.candidate.support === 'others-silent';
   }
 
-  /** A server that answered, if the choice was provisional. Most of the others did not. */
+  /** When a survey that has a status should end, so that silent addresses do not use up the time of a call. */
+  get surveyCutoffMs(): number | undefined {
+    if (this.id !== undefined) return this.#answers.length === 0 ? undefined : RECHECK_PAUSE_MS;
+    const waitedMs = this.isWaiting ? performance.now() - (this.#wait?.fromMs ?? 0) : 0;
+    return Math.max(RECHECK_PAUSE_MS, SILENT_ADDRESS_WAIT_MS - waitedMs);
+  }
+
+  /** A server that answered, while the choice is provisional. Most of the others did not. */
   get provisionalServer(): string | undefined {
-    return this.#provisionalServer;
+    return this.#answers[0]?.server;
   }
 
   /** Runs a survey, and chooses a cluster if it can. Returns no status until then, so that nothing acts on a stray node. */
@@ -60,15 +66,18 @@ export class ClusterChoice extends ExpectedCluster {
     const startedAtMs = performance.now();
     const reports = await fetchReports();
     this.throwIfContested();
-    if (this.id === undefined) this.#choose(reports, startedAtMs);
+    this.#choose(reports, startedAtMs);
+    if (this.isWaiting || this.#answers.length > 0)
+      this.#asking ??= this.#keepAsking().finally(() => (this.#asking = undefined));
+    const awaited = this.isWaiting ? this.#wait?.candidate : undefined;
     return this.rejectOthers(reports).map((report) =>
       report.type === 'status' && this.id === undefined
-        ? { server: report.server, type: 'no-status', error: new UnconfirmedClusterError(report.server) }
+        ? { server: report.server, type: 'no-status', error: new UnconfirmedClusterError(report.server, awaited) }
         : report,
     );
   }
 
-  /** Returns `reports`, with an error for each node of another cluster. Chooses only a cluster with half of the votes. */
+  /** Returns `reports`, with an error for each node of another cluster. Chooses only a cluster that half of them answer for. */
   rejectOthers(reports: readonly ServerReport[]): readonly ServerReport[] {
     const candidate = findCandidate(this.#options.servers, reports);
     if (candidate?.support === 'half') this.pin(candidate.id);
@@ -84,48 +93,55 @@ export class ClusterChoice extends ExpectedCluster {
     this.#closeController.abort();
   }
 
+  #findWait(atMs: number) {
+    return this.#wait && atMs - this.#wait.toMs <= SURVEY_GAP_MS_MAX ? this.#wait : undefined;
+  }
+
   #choose(reports: readonly ServerReport[], startedAtMs: number): void {
-    const candidate = findCandidate(this.#options.servers, reports);
-    const previous = this.#wait;
-    const fromMs = previous && startedAtMs - previous.toMs <= SURVEY_GAP_MS_MAX ? previous.fromMs : startedAtMs;
-    const toMs = performance.now();
-    this.#wait = candidate && { fromMs, toMs, support: candidate.support };
+    const candidate = this.id === undefined ? findCandidate(this.#options.servers, reports) : undefined;
     if (candidate === undefined) return;
-    const { id, support } = candidate;
-    const isAlone = support === 'others-down' || (support === 'others-silent' && toMs - fromMs >= SILENCE_MS);
-    if (support === 'half' || support === 'aliases' || (isAlone && this.#warn !== undefined)) this.pin(id);
-    if (this.id === undefined || support === 'half' || this.#warn === undefined) return;
-    const answers = reports.filter((report) => report.type === 'status' && report.status.clusterId === id);
-    const servers = answers.map(({ server }) => server);
+    const { id, support, isListed } = candidate;
+    if (support === 'half' || this.#warn === undefined) return isListed ? this.pin(id) : undefined;
+    this.#wait = { fromMs: this.#findWait(startedAtMs)?.fromMs ?? startedAtMs, toMs: performance.now(), candidate };
+    const hasWaited = this.#wait.toMs - this.#wait.fromMs >= SILENT_ADDRESS_WAIT_MS;
+    if (support === 'none' || (support === 'others-silent' && !hasWaited)) return;
+    this.pin(id);
+    this.#answers = reports.filter((report) => report.type === 'status' && report.status.clusterId === id);
+    if (isListed && support !== 'aliases') return;
+    const servers = this.#answers.map(({ server }) => server);
     const others = this.#options.servers.filter((server) => !servers.includes(server));
-    this.#provisionalServer = servers[0];
     this.#warn(
       `Using cluster ${id} at ${servers.join(', ')} provisionally: it does not answer at ${others.join(', ')}. Remove any outdated addresses.`,
     );
-    void this.#recheck(id, answers);
   }
 
-  /** Asks all addresses until the choice is confirmed or contested. An address keeps its last answer while it is down. */
-  async #recheck(id: string, answers: readonly ServerReport[]): Promise<void> {
+  /**
+   * Asks all addresses until the wait is over, so that short calls do not each start it again, and then until the choice
+   * is confirmed or contested. An address keeps its last answer while it is down.
+   */
+  async #keepAsking(): Promise<void> {
     const { servers, credentials, serverTimeoutMs = 0 } = this.#options;
     const { signal } = this.#closeController;
     const timeoutMs = Math.min(Math.max(RECHECK_TIMEOUT_MS, serverTimeoutMs), CLIENT_TIMEOUT_MS);
     const periodMs = timeoutMs + RECHECK_PAUSE_MS;
     // These agents expect no cluster, so they return the status of any. They keep no connection open.
     const agents = new HttpAgents({}, credentials);
-    const latest = new Map(answers.map((report) => [report.server, report]));
+    const latest = new Map<string, ServerReport>();
     for (let pauseMs = RECHECK_PAUSE_MS; ; ) {
       // The pause is unreferenced, so a process with no other work exits here.
       await delay(pauseMs, undefined, { signal, ref: false }).catch(() => {});
-      if (signal.aborted) return;
-      const startedAtMs = performance.now();
-      const fetchReport = (server: string) => fetchServerReport(agents, server, timeoutMs, signal);
-      for (const report of await Promise.all(servers.map(fetchReport)))
+      if (signal.aborted || !(this.isWaiting || this.#answers.length > 0)) return;
+      const [id, startedAtMs] = [this.id, performance.now()];
+      const limitMs = id === undefined ? RECHECK_PAUSE_MS : timeoutMs;
+      const reports = await Promise.all(servers.map((server) => fetchServerReport(agents, server, limitMs, signal)));
+      if (!signal.aborted) this.#choose(reports, startedAtMs);
+      if (id === undefined) continue;
+      for (const report of latest.size === 0 ? [...this.#answers, ...reports] : reports)
         if (report.type === 'status') latest.set(report.server, report);
       const review = reviewChoice(id, servers, [...latest.values()]);
       if (review.type === 'contested')
-        this.#contestedError = new ContestedClusterError(findAnswers(id, answers), review.rival);
-      if (review.type !== 'provisional') return;
+        this.#contestedError = new ContestedClusterError(findAnswers(id, this.#answers), review.rival);
+      if (review.type !== 'provisional') this.#answers = [];
       // A request in flight keeps the process alive. Slow rounds start on a common beat, so all clients pause together.
       const nowMs = performance.now();
       pauseMs = nowMs - startedAtMs < RECHECK_PAUSE_MS ? RECHECK_PAUSE_MS : periodMs - (nowMs % periodMs);

@@ -6,15 +6,19 @@ import { StrangerError } from './transport/response-outcome.ts';
 
 export interface Candidate {
   readonly id: string;
+  readonly hasLeader: boolean;
+  /** Whether half of the addresses answer for it or are its members. A node left over from a recovery lists them too. */
+  readonly isListed: boolean;
   /**
-   * - `half`: at least half of the addresses answer for the cluster or are its members. Half must be enough for a
-   *   client of two proxies to work while one is down.
+   * - `half`: at least half of the addresses answer for the cluster. Half must be enough for a client of two proxies
+   *   to work while one is down.
    * - `aliases`: the same, counting the proxies and aliases that are down.
-   * - `others-down`: it has a leader, and nothing listens at the other addresses.
-   * - `others-silent`: it has a leader, and no other cluster answers, but one may be pausing or starting.
-   * - `none`: it has no leader, or another cluster answers too.
+   * - `members`: it has a leader and is listed.
+   * - `others-down`: it has a leader or is listed, and nothing listens at the other addresses.
+   * - `others-silent`: the same, but another cluster may be pausing or starting there.
+   * - `none`: it has no leader and is not listed, or another cluster answers too.
    */
-  readonly support: 'half' | 'aliases' | 'others-down' | 'others-silent' | 'none';
+  readonly support: 'half' | 'aliases' | 'members' | 'others-down' | 'others-silent' | 'none';
 }
 
 /** Returns the cluster that has the most of `servers`, or undefined if no server returned a status. */
@@ -26,11 +30,15 @@ export function findCandidate(servers: readonly string[], reports: readonly Serv
     .sort((a, b) => b.votes - a.votes);
   if (first === undefined) return undefined;
   const { id, votes, downVotes } = first;
-  if (votes * 2 >= addresses.length && votes !== second?.votes)
-    return { id, support: (votes - downVotes) * 2 >= addresses.length ? 'half' : 'aliases' };
-  if (second !== undefined || statuses.every(({ leaderId }) => leaderId === null)) return { id, support: 'none' };
-  const areOthersDown = reports.every((report) => report.type === 'status' || isNodeDown(report));
-  return { id, support: areOthersDown ? 'others-down' : 'others-silent' };
+  const hasLeader = statuses.some(({ leaderId }) => leaderId !== null);
+  const isListed = votes * 2 >= addresses.length && votes !== second?.votes;
+  const rate = (support: Candidate['support']) => ({ id, hasLeader, isListed, support });
+  if (isListed && findAnswers(id, reports).addresses.length * 2 >= addresses.length) return rate('half');
+  if (isListed && downVotes > 0) return rate('aliases');
+  if (second !== undefined || !(hasLeader || isListed)) return rate('none');
+  if (hasLeader && isListed) return rate('members');
+  const settledCount = reports.filter((report) => report.type === 'status' || isNodeDown(report)).length;
+  return rate(settledCount >= servers.length ? 'others-down' : 'others-silent');
 }
 
 /**

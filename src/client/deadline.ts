@@ -2,7 +2,7 @@ import { onAbort } from '../lib/abort.ts';
 import { RaftError } from '../lib/errors.ts';
 import { suggest } from '../lib/text/suggestion.ts';
 import type { ResponseCounts } from './response-counts.ts';
-import { OtherClusterError } from './transport/other-cluster-error.ts';
+import { OtherClusterError, UnconfirmedClusterError } from './transport/other-cluster-error.ts';
 import { type AttemptOutcome, isFromOutsider } from './transport/response-outcome.ts';
 
 /** Node's timers count whole milliseconds, so they may fire this much early. */
@@ -39,8 +39,9 @@ export class Deadline {
   recordResponseCounts(counts: ResponseCounts): void {
     const previous = this.#bestResponseCounts ?? counts;
     const best = counts.answered >= previous.answered ? counts : previous;
-    // A rejection in any survey may explain why a node has not answered.
-    const rejection = counts.rejection ?? previous.rejection;
+    // A rejection in any survey may explain why a node has not answered. But a cluster can be confirmed later.
+    const isOutdated = previous.rejection instanceof UnconfirmedClusterError && counts.answered > 0;
+    const rejection = counts.rejection ?? (isOutdated ? undefined : previous.rejection);
     this.#bestResponseCounts = rejection !== undefined && best.answered < best.asked ? { ...best, rejection } : best;
   }
 
@@ -110,8 +111,10 @@ export function createDeadlineError(
   const isStaleRead = callKind === 'stale read';
   const code = isStaleRead ? 'unreachable' : 'no-leader';
   const rejection = responseCounts?.rejection;
-  if (timeoutMs < CONCLUSIVE_TIMEOUT_MS && rejection === undefined) {
-    const message = `The timeout of ${timeoutMs / 1000} s has expired.${NO_EFFECT_SUFFIXES[callKind]}`;
+  const awaited = rejection instanceof UnconfirmedClusterError ? rejection.awaited : undefined;
+  const isWaitTooLong = awaited !== undefined && (awaited.hasLeader || isStaleRead);
+  if (rejection === undefined ? timeoutMs < CONCLUSIVE_TIMEOUT_MS : isWaitTooLong) {
+    const message = `The timeout of ${timeoutMs / 1000} s has expired.${rejection ? ` ${rejection.message}` : ''}${NO_EFFECT_SUFFIXES[callKind]}`;
     return new RaftError(code, message, { suggestions: ['Use a longer timeout.'], cause: lastError });
   }
   const quorumSize =

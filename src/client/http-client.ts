@@ -112,7 +112,7 @@ interface SurveyResult {
 
 /**
  * Creates a client that uses only `node:http`, for callers that send few commands and queries. `createClient` needs less
- * CPU time per request, but takes a few hundred requests to make up for loading undici. The client closes `choice`.
+ * CPU time per request, but takes a few hundred requests to make up for loading undici. The caller closes `choice`.
  */
 export function createLightClient(options: ClientOptions, choice?: ClusterChoice): RaftClient {
   return new HttpClient(options, undefined, choice);
@@ -126,6 +126,7 @@ export function getClusterMachineName(client: RaftClient): string | undefined {
 export class HttpClient extends Coordinator implements RaftClient {
   readonly #servers: readonly string[];
   readonly #cluster: ClusterChoice;
+  readonly #ownsCluster: boolean;
   /** The member URLs from the last survey: a fallback in case the configured servers leave the cluster. */
   #memberUrls: readonly string[] = [];
   /** The server that was last chosen for a request, if it had rejected the status request. */
@@ -164,6 +165,7 @@ export class HttpClient extends Coordinator implements RaftClient {
     const warn = (message: string) => process.emitWarning(message, 'RaftWarning');
     this.#cluster =
       choice ?? new ClusterChoice({ servers: this.#servers, clusterId, credentials, serverTimeoutMs }, warn);
+    this.#ownsCluster = choice === undefined;
     this.#isClusterSettled = options.clusterId !== undefined;
     const poolOptions = {
       keepAlive: true,
@@ -319,7 +321,7 @@ export class HttpClient extends Coordinator implements RaftClient {
 
   override close(): void {
     super.close();
-    this.#cluster.close();
+    if (this.#ownsCluster) this.#cluster.close();
     this.#agents.destroy();
     this.#longPollAgents.destroy();
     this.#undici?.destroy();
@@ -502,7 +504,9 @@ export class HttpClient extends Coordinator implements RaftClient {
     const isFirstContact = !this.#isClusterSettled;
     const graceMs = isFirstContact ? getFirstContactGraceMs(timeoutMs) : 0;
     const fetchReport = (server: string) => this.#fetchReport(server, timeoutMs);
-    const configuredReports = await this.#cluster.survey(() => surveyServers(this.#servers, fetchReport, graceMs));
+    const configuredReports = await this.#cluster.survey(() =>
+      surveyServers(this.#servers, fetchReport, graceMs, this.#cluster.surveyCutoffMs),
+    );
     // The other members are only a fallback: their addresses may not be reachable from this host.
     const otherMemberUrls = this.#memberUrls.filter((url) => !this.#servers.includes(url));
     const canSkipFallback = findLeaderReport(configuredReports) !== undefined || otherMemberUrls.length === 0;

@@ -44,17 +44,20 @@ export function getFirstContactGraceMs(timeoutMs: number): number {
 
 /**
  * Queries all servers in parallel. Resolves at most `graceMs` after a majority and the leader have responded, so it
- * does not wait for a hung server. `fetchReport` must have its own timeout, and never reject.
+ * does not wait for a hung server, and at `cutoffMs` if there is a status. `fetchReport` must time out, and never reject.
  */
 export function surveyServers(
   servers: readonly string[],
   fetchReport: (server: string) => Promise<ServerReport>,
   graceMs = 0,
+  cutoffMs?: number,
 ): Promise<readonly ServerReport[]> {
   return new Promise((resolve) => {
     const reports: ServerReport[] = [];
     let graceTimer: NodeJS.Timeout | undefined;
+    const cutoffTimer = cutoffMs && setTimeout(() => collectStatuses(reports).length > 0 && finish(), cutoffMs);
     const finish = () => {
+      clearTimeout(cutoffTimer);
       clearTimeout(graceTimer);
       resolve([...reports]);
     };

@@ -67,9 +67,6 @@ export interface WatchClientContext {
 /** The pause after each failed pass (one attempt on every server). The last value repeats. */
 const RECONNECT_BACKOFF_MS: readonly number[] = [20, 50, 100, 200, 500];
 
-/** The timeout of a survey while the client waits out silent addresses. A longer one would overrun that wait. */
-const WAITING_SURVEY_TIMEOUT_MS = 500;
-
 /** Error codes that every server would return, so trying another one is pointless. */
 const FATAL_ERROR_CODES: ReadonlySet<RaftErrorCode> = new Set(['usage', 'bad-request', 'unsupported']);
 
@@ -156,15 +153,13 @@ class ResumableWatch {
     const { agents, cluster, servers } = this.#client;
     if (cluster.id !== undefined || servers.length === 1 || !servers.includes(server)) return undefined;
     // If a server hangs, there must be time left to start the watch on another one.
-    const timeoutMs = Math.min(
-      this.#getAttemptTimeoutMs(),
-      cluster.isWaiting ? WAITING_SURVEY_TIMEOUT_MS : this.#timeoutMs / 2,
-    );
+    const timeoutMs = Math.min(this.#getAttemptTimeoutMs(), this.#timeoutMs / 2);
     const fetchReport = (each: string) => fetchServerReport(agents, each, timeoutMs, this.#signal);
-    const reports = await cluster.survey(() => surveyServers(servers, fetchReport, getFirstContactGraceMs(timeoutMs)));
+    const graceMs = getFirstContactGraceMs(timeoutMs);
+    const reports = await cluster.survey(() => surveyServers(servers, fetchReport, graceMs, cluster.surveyCutoffMs));
     const report = reports.find((each) => each.server === server);
     if (report?.type === 'silent') return { ...report, reportedBy: 'client' };
-    if (cluster.id !== undefined) return undefined;
+    if (cluster.id !== undefined && (report !== undefined || cluster.provisionalServer === undefined)) return undefined;
     if (report?.type !== 'no-status') return toServerFailure(server, new Error('it returned no status'));
     // A proxy may block only the status.
     return report.error instanceof StrangerError ? undefined : toServerFailure(server, report.error);

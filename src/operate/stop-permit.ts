@@ -115,7 +115,7 @@ async function runWithStopContext<T>(
   if (clusterView.membersSource === undefined) requireLeader(clusterView);
   const { id, name } = requireKnownNode(clusterView, nodeNameOrId);
   const canReserve = !isUserMachine(clusterView.membersSource?.machine ?? 'kv');
-  using client = createLightClient(toClientOptions(clusterView));
+  using client = createLightClient(toClientOptions(clusterView), targetCluster.choice);
   return await action({ targetCluster, client, id, name: name ?? id, canReserve });
 }
 

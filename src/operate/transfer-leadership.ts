@@ -30,7 +30,7 @@ export async function transferLeadership(
     (view.unresponsiveLeaderId === undefined ? undefined : view.membersSource) ?? requireLeader(view);
   const targetId = nodeNameOrId === undefined ? null : nodeId(requireKnownNode(view, nodeNameOrId).id);
   if (targetId !== null) assertCanLead(view, clusterStatus, targetId, targetCluster);
-  using client = createLightClient({ ...toClientOptions(view), timeoutMs });
+  using client = createLightClient({ ...toClientOptions(view), timeoutMs }, targetCluster.choice);
   await client.transferLeadership(targetId);
   return await client.leader();
 }

@@ -3,16 +3,22 @@ import { createServer, type RequestListener, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { changeMembers } from '../../src/client/admin/change-members.ts';
 import { fetchClusterView } from '../../src/client/admin/cluster-view.ts';
 import { createClient } from '../../src/client/client.ts';
 import type { RaftClient } from '../../src/client/client-types.ts';
+import { ClusterChoice } from '../../src/client/cluster-choice.ts';
 import { fetchClusterSnapshot } from '../../src/client/fetch-snapshot.ts';
 import { createLightClient } from '../../src/client/http-client.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
+import { RaftError } from '../../src/lib/errors.ts';
 import { respondToRequestTimeout } from '../../src/net/http/client-error.ts';
 import { PATHS } from '../../src/net/http/paths.ts';
 import { fetchLeaderStatus } from '../../src/node/recovery/rejoin.ts';
+import { releaseStopPermit } from '../../src/operate/stop-permit.ts';
+import { transferLeadership } from '../../src/operate/transfer-leadership.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
+import type { RaftService } from '../../src/raft/service.ts';
 import { closeAfterEach, fakeService, IDLE_STATUS, identity, startNode } from '../raft/transport/nodes.ts';
 import { eventually } from '../support/eventually.ts';
 import { WatchedMachine } from '../support/watched-machine.ts';
@@ -21,7 +27,11 @@ const PATIENT = { timeoutMs: 60_000, serverTimeoutMs: 60_000 };
 const closing = closeAfterEach();
 
 /** Starts a leader that answers every call with its cluster id. */
-async function startLeader(clusterId = 'ours', memberUrls: readonly string[] = []): Promise<string> {
+async function startLeader(
+  clusterId = 'ours',
+  memberUrls: readonly string[] = [],
+  overrides: Partial<RaftService> = {},
+): Promise<string> {
   const response = encodeUtf8(clusterId);
   const member = { id: nodeId('1'), part: 'voter', isHeard: null, matchIndex: null, incarnation: null } as const;
   const members = memberUrls.map((url) => ({ ...member, url }));
@@ -33,6 +43,7 @@ async function startLeader(clusterId = 'ours', memberUrls: readonly string[] = [
     query: async () => response,
     transferLeadership: async () => ({ leaderId: member.id }),
     watch: (selector, options = {}) => machine.watches.open(selector, options),
+    ...overrides,
   });
   const node = await startNode({ identity: identity('1', clusterId), service });
   closing.push(node.stop);
@@ -243,6 +254,65 @@ describe('a provisional choice', () => {
     await expect(read(client)).rejects.toThrow(BOTH);
     await expect(client.leader()).rejects.toThrow(BOTH);
     await expect(client.lock('a')).rejects.toThrow(BOTH);
+  });
+
+  it('is made between calls that are shorter than the wait', async () => {
+    const { servers, warnings } = await startLoneLeader('ours', 'silent');
+    using client = createClient({ servers, timeoutMs: 2_000 });
+
+    // On a stalled host the wait starts again, and needs another call.
+    while (warnings.mock.calls.length === 0) {
+      await expect(write(client)).rejects.toMatchObject({ code: 'no-leader' });
+      await delay(3_000);
+    }
+
+    expect(await client.command('put a 1', { timeoutMs: 60_000 })).toMatchObject({ index: 1 });
+  });
+
+  it('does not wait for a long server timeout', async () => {
+    const { servers } = await startLoneLeader('ours', 'silent');
+    using client = createClient({ servers, timeoutMs: 20_000, serverTimeoutMs: 20_000 });
+
+    expect([await write(client), (await client.leader()).id]).toEqual(['ours', '1']);
+  });
+
+  it('of a node that lists the other addresses as members is checked too, without a warning', async () => {
+    const { servers, others, lone, warnings } = await startLoneLeader('theirs', 'down');
+    lone.program = proxyTo(await startLeader('theirs', servers));
+    using client = createClient({ servers, timeoutMs: 60_000 });
+    expect(await write(client)).toBe('theirs');
+
+    others[0].program = proxyTo(await startLeader());
+    others[0].start();
+
+    expect(await waitForFailure(client)).toMatch(BOTH);
+    expect(warnings).not.toHaveBeenCalled();
+  });
+
+  const membership = { voters: [{ id: nodeId('2'), url: 'http://127.0.0.1:1' }], learners: [] };
+  const change = { plan: async () => membership, dependsOnCurrentMembers: false, isForced: false, timeoutMs: 20_000 };
+  type Target = Parameters<typeof transferLeadership>[0];
+
+  it.each<[string, (target: Target) => Promise<unknown>]>([
+    ['membership change', (targetCluster) => changeMembers({ ...change, targetCluster }, (_, __, run) => run())],
+    ['transfer', (target) => transferLeadership(target, undefined, 20_000)],
+    ['release of a stop permit', (target) => releaseStopPermit(target, { id: '1', name: '1', index: 1 })],
+  ])('stops a %s that is still retrying when it is contested', async (_, run) => {
+    const { servers, others, lone } = await startLoneLeader('theirs', 'down');
+    others[0].program = proxyTo(await startLeader());
+    let callCount = 0;
+    const refuse = async () => {
+      if (callCount++ === 0) others[0].start();
+      throw new RaftError('no-leader', 'There is no leader.');
+    };
+    const overrides = { command: refuse, transferLeadership: refuse, changeConfiguration: refuse };
+    lone.program = proxyTo(await startLeader('theirs', [lone.url], overrides));
+    const choice = new ClusterChoice({ servers }, () => {});
+    onTestFinished(() => choice.close());
+    // An earlier client of the same command must not end the checks.
+    createLightClient({ servers }, choice).close();
+
+    await expect(run({ servers, choice, localCluster: undefined, credentials: undefined })).rejects.toThrow(BOTH);
   });
 
   it('is no longer checked once the client is closed', async () => {

@@ -73,5 +73,5 @@ export async function withClient<T>(
   const { servers, credentials, clusterId, choice } = await findCluster(flags);
   const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
   using client = createLightClient({ servers, credentials, clusterId, timeoutMs }, choice);
-  return await use(client);
+  return await use(client).finally(() => choice?.close());
 }

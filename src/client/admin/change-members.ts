@@ -95,7 +95,7 @@ async function attemptChange(
     return { index: leader.configuration.index, isChanged: false, members, view };
   const expectIndex = expectedConfigIndex === undefined ? null : logIndex(expectedConfigIndex);
   const request = { ...members, expectIndex, isForced, isDryRun };
-  const client = createLightClient({ ...toClientOptions(view), timeoutMs });
+  const client = createLightClient({ ...toClientOptions(view), timeoutMs }, targetCluster.choice);
   const send = (change: MembershipRequest) => {
     const run = () => client.changeConfiguration(change, { timeoutMs });
     return change.isDryRun ? run() : withProgress(client, view, run);

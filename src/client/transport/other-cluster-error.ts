@@ -1,4 +1,5 @@
 import { RaftError } from '../../lib/errors.ts';
+import { SILENT_ADDRESS_WAIT_MS } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 
 /** Thrown if the node at an address belongs to another cluster. The request had no effect. */
@@ -19,11 +20,17 @@ export class OtherClusterError extends RaftError {
 
 /** The node at an address may belong to another cluster: too few of the client's other addresses confirm its cluster. */
 export class UnconfirmedClusterError extends RaftError {
-  constructor(server: string) {
+  /** The cluster at the address, if it will be chosen after the wait for silent addresses. */
+  readonly awaited: { readonly hasLeader: boolean } | undefined;
+
+  constructor(server: string, awaited?: { readonly hasLeader: boolean }) {
     super(
-      'unreachable',
-      `${server} may belong to another cluster: most of the given addresses are not among its members. To use it, specify only that address.`,
+      awaited?.hasLeader === false ? 'no-leader' : 'unreachable',
+      awaited === undefined
+        ? `${server} may belong to another cluster: most of the given addresses are not among its members. To use it, specify only that address.`
+        : `${server} answered${awaited.hasLeader ? '' : ' without a leader'}, but a new client waits ${SILENT_ADDRESS_WAIT_MS / 1000} s for its other addresses.`,
     );
+    this.awaited = awaited;
   }
 }
 

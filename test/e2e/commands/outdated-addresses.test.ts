@@ -46,3 +46,16 @@ it('a program exits although several of its clients still ask silent addresses',
 
   expect(stdout).toBe('blue\n'.repeat(4));
 });
+
+it('config get waits for silent addresses, although it waits less for a leader', async () => {
+  await using node = await startNode({ dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
+  await node.client.leader({ timeoutMs: 60_000 });
+  await using first = createServer((socket) => void socket.on('error', () => {}).resume());
+  await using second = createServer((socket) => void socket.on('error', () => {}).resume());
+  await Promise.all([first, second].map((silent) => once(silent.listen(0, '127.0.0.1'), 'listening')));
+  const servers = [...[first, second].map((silent) => `127.0.0.1:${(silent.address() as AddressInfo).port}`), node.url];
+
+  const { code, stderr } = await raft(['config', 'get', '--server', servers.join(',')]);
+
+  expect([code, stderr]).toEqual([0, expect.stringContaining('provisionally')]);
+});
