@@ -69,10 +69,10 @@ export class ClusterChoice extends ExpectedCluster {
     this.#choose(reports, startedAtMs);
     if (this.isWaiting || this.#answers.length > 0)
       this.#asking ??= this.#keepAsking().finally(() => (this.#asking = undefined));
-    const awaited = this.isWaiting ? this.#wait?.candidate : undefined;
+    const { isWaiting } = this;
     return this.rejectOthers(reports).map((report) =>
       report.type === 'status' && this.id === undefined
-        ? { server: report.server, type: 'no-status', error: new UnconfirmedClusterError(report.server, awaited) }
+        ? { server: report.server, type: 'no-status', error: new UnconfirmedClusterError(report.server, isWaiting) }
         : report,
     );
   }

@@ -6,15 +6,14 @@ import { StrangerError } from './transport/response-outcome.ts';
 
 export interface Candidate {
   readonly id: string;
-  readonly hasLeader: boolean;
   /** Whether half of the addresses answer for it or are its members. A node left over from a recovery lists them too. */
   readonly isListed: boolean;
   /**
    * - `half`: at least half of the addresses answer for the cluster. Half must be enough for a client of two proxies
    *   to work while one is down.
    * - `aliases`: the same, counting the proxies and aliases that are down.
-   * - `members`: it has a leader and is listed.
-   * - `others-down`: it has a leader or is listed, and nothing listens at the other addresses.
+   * - `members`: it is listed. It needs no leader, so that the last node of a cluster serves stale reads.
+   * - `others-down`: it has a leader, and nothing listens at the other addresses.
    * - `others-silent`: the same, but another cluster may be pausing or starting there.
    * - `none`: it has no leader and is not listed, or another cluster answers too.
    */
@@ -32,11 +31,11 @@ export function findCandidate(servers: readonly string[], reports: readonly Serv
   const { id, votes, downVotes } = first;
   const hasLeader = statuses.some(({ leaderId }) => leaderId !== null);
   const isListed = votes * 2 >= addresses.length && votes !== second?.votes;
-  const rate = (support: Candidate['support']) => ({ id, hasLeader, isListed, support });
+  const rate = (support: Candidate['support']) => ({ id, isListed, support });
   if (isListed && findAnswers(id, reports).addresses.length * 2 >= addresses.length) return rate('half');
   if (isListed && downVotes > 0) return rate('aliases');
   if (second !== undefined || !(hasLeader || isListed)) return rate('none');
-  if (hasLeader && isListed) return rate('members');
+  if (isListed) return rate('members');
   const settledCount = reports.filter((report) => report.type === 'status' || isNodeDown(report)).length;
   return rate(settledCount >= servers.length ? 'others-down' : 'others-silent');
 }

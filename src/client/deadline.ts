@@ -111,8 +111,7 @@ export function createDeadlineError(
   const isStaleRead = callKind === 'stale read';
   const code = isStaleRead ? 'unreachable' : 'no-leader';
   const rejection = responseCounts?.rejection;
-  const awaited = rejection instanceof UnconfirmedClusterError ? rejection.awaited : undefined;
-  const isWaitTooLong = awaited !== undefined && (awaited.hasLeader || isStaleRead);
+  const isWaitTooLong = rejection instanceof UnconfirmedClusterError && rejection.isAwaited;
   if (rejection === undefined ? timeoutMs < CONCLUSIVE_TIMEOUT_MS : isWaitTooLong) {
     const message = `The timeout of ${timeoutMs / 1000} s has expired.${rejection ? ` ${rejection.message}` : ''}${NO_EFFECT_SUFFIXES[callKind]}`;
     return new RaftError(code, message, { suggestions: ['Use a longer timeout.'], cause: lastError });

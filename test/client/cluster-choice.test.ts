@@ -27,7 +27,7 @@ const LEFTOVER = answer(NODE, 'c', null);
 
 it.each([
   ['a member that lists the others', [answer(NODE), paused('http://node-2'), down('http://node-3')], 'members', 'c'],
-  ['one that lists them but has no leader', [LEFTOVER, paused(NODE_2), down(NODE_3)], 'others-silent', 'c'],
+  ['one that lists them but has no leader', [LEFTOVER, paused(NODE_2), down(NODE_3)], 'members', 'c'],
   ['two of three members', [answer(NODE), answer(NODE_2), paused(NODE_3)], 'half', 'c'],
   ['a member that does not list them', [answer(NODE), down(B), down(C)], 'others-down', undefined],
   ['such a member without a leader', [answer(NODE, 'c', null), down(B), down(C)], 'none', undefined],
@@ -89,11 +89,10 @@ describe('beside two silent addresses', () => {
 
   const leftoverReports = [LEFTOVER, paused(NODE_2), down(NODE_3)];
 
-  it('a node without a leader that lists them wins after the same wait, without a warning', async () => {
+  it('a node without a leader that lists them wins at once, without a warning', async () => {
     const warn = vi.fn();
     const choice = createChoice(warn, leftoverReports);
 
-    expect(await surveyFor(choice, 2_500, leftoverReports)).toBeUndefined();
     expect(await surveyFor(choice, 500, leftoverReports)).toBe('c');
     expect(warn).not.toHaveBeenCalled();
   });
@@ -128,9 +127,7 @@ describe('beside two silent addresses', () => {
 
   it.each([
     ['command', 500, reports, 'no-leader', /^The timeout .* waits 3 s for its other addresses. Nothing was written.$/],
-    ['stale read', 500, leftoverReports, 'unreachable', /^The timeout .* waits 3 s/],
-    ['read', 500, leftoverReports, 'no-leader', /^No leader/],
-    ['read', 3_000, leftoverReports, 'no-leader', /^No leader .* 2 are needed.$/],
+    ['stale read', 500, reports, 'unreachable', /^The timeout .* waits 3 s/],
   ] as const)('a %s that times out after %i ms says why', async (kind, timeoutMs, answers, code, message) => {
     const choice = createChoice(vi.fn(), answers);
     const deadline = new Deadline(timeoutMs, undefined);

@@ -20,17 +20,17 @@ export class OtherClusterError extends RaftError {
 
 /** The node at an address may belong to another cluster: too few of the client's other addresses confirm its cluster. */
 export class UnconfirmedClusterError extends RaftError {
-  /** The cluster at the address, if it will be chosen after the wait for silent addresses. */
-  readonly awaited: { readonly hasLeader: boolean } | undefined;
+  /** Whether the cluster at the address will be chosen after the wait for silent addresses. */
+  readonly isAwaited: boolean;
 
-  constructor(server: string, awaited?: { readonly hasLeader: boolean }) {
+  constructor(server: string, isAwaited = false) {
     super(
-      awaited?.hasLeader === false ? 'no-leader' : 'unreachable',
-      awaited === undefined
-        ? `${server} may belong to another cluster: most of the given addresses are not among its members. To use it, specify only that address.`
-        : `${server} answered${awaited.hasLeader ? '' : ' without a leader'}, but a new client waits ${SILENT_ADDRESS_WAIT_MS / 1000} s for its other addresses.`,
+      'unreachable',
+      isAwaited
+        ? `${server} answered, but a new client waits ${SILENT_ADDRESS_WAIT_MS / 1000} s for its other addresses.`
+        : `${server} may belong to another cluster: most of the given addresses are not among its members. To use it, specify only that address.`,
     );
-    this.awaited = awaited;
+    this.isAwaited = isAwaited;
   }
 }
 
