@@ -35,6 +35,14 @@ export function renderWriteStatus(overview: ClusterOverview): Line {
   return line(`Writes are not possible: ${reason}.`, 'alarm');
 }
 
+/** Renders the leader's term, or without a leader the highest term of a voter. Empty if no term is known. */
+export function renderTerm({ nodes, leader }: ClusterOverview): Line {
+  const terms = nodes
+    .filter((node) => (leader === null ? isVoter(node) : node.id === leader))
+    .flatMap(({ term }) => term ?? []);
+  return terms.length === 0 ? [] : line(`Term ${Math.max(...terms)}.`, 'key');
+}
+
 /** Names the leader, or else says whether one can be elected. */
 export function describeLeader(overview: ClusterOverview): string {
   const { leader, leaderForMs, atMs, canWrite } = overview;
@@ -51,7 +59,9 @@ export function renderClusterFacts({ nodes, leader, events, atMs }: ClusterOverv
   const upCount = voters.filter(({ state }) => state === 'running').length;
   const logs = nodes
     .filter(({ id, commitIndex }) => id === leader && commitIndex !== null)
-    .map(({ term, commitIndex }) => line(`term ${term}, commit index ${commitIndex}`));
+    .map(({ lastIndex, commitIndex }) =>
+      line(`${lastIndex === null ? '' : `last index ${lastIndex}, `}commit index ${commitIndex}`),
+    );
   return [
     ...(dots.length === 0 ? [] : [[span('voters  ', 'dim'), ...dots, span(` ${upCount} of ${voters.length} up`)]]),
     ...logs.map((text) => [span('log     ', 'dim'), ...text]),

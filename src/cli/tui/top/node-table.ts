@@ -19,7 +19,13 @@ interface Column {
   readonly problemCodes?: readonly ProblemCode[];
 }
 
-/** The columns after name and role, in their order on the screen. */
+const RAFT_COLUMNS: readonly Column[] = [
+  { priority: 9, title: 'term', widthMin: 4, format: ({ term }) => formatNullable(term) },
+  { priority: 10, title: 'last index', widthMin: 9, format: ({ lastIndex }) => formatNullable(lastIndex) },
+  { priority: 11, title: 'committed', widthMin: 9, format: ({ commitIndex }) => formatNullable(commitIndex) },
+];
+
+/** The columns after name and role, in their order in the plain text, which scripts may read. */
 const COLUMNS: readonly Column[] = [
   { priority: 1, title: 'lag', ...showDuration('lagMs'), problemCodes: ['node-behind'] },
   { priority: 5, title: 'behind', widthMin: 7, format: ({ lagEntries }) => formatCount(lagEntries) },
@@ -29,13 +35,17 @@ const COLUMNS: readonly Column[] = [
   { priority: 6, title: 'cpu', widthMin: 4, format: ({ cpu }) => formatPercent(cpu), problemCodes: ['overload'] },
   { priority: 7, title: 'memory', widthMin: 6, format: ({ memoryBytes }) => formatBytes(memoryBytes, 'compact') },
   { priority: 8, title: 'last contact', ...showDuration('lastContactMs') },
-  { priority: 9, title: 'term', widthMin: 4, format: ({ term }) => formatNullable(term) },
-  { priority: 10, title: 'last index', widthMin: 9, format: ({ lastIndex }) => formatNullable(lastIndex) },
-  { priority: 11, title: 'committed', widthMin: 9, format: ({ commitIndex }) => formatNullable(commitIndex) },
+  ...RAFT_COLUMNS,
   { priority: 12, title: 'applied', widthMin: 9, format: ({ lastApplied }) => formatNullable(lastApplied) },
   { priority: 13, title: 'log size', widthMin: 6, format: ({ logBytes }) => formatBytes(logBytes, 'compact') },
   { priority: 14, title: 'version', widthMin: 6, format: ({ version }) => formatNullable(version) },
 ];
+
+/** The full screen puts the state of Raft first, and drops it last. */
+const SCREEN_COLUMNS: readonly Column[] = [
+  ...RAFT_COLUMNS.map((column, i) => ({ ...column, priority: i - RAFT_COLUMNS.length })),
+  ...COLUMNS.filter((column) => !RAFT_COLUMNS.includes(column)),
+].map((column) => ({ ...column, title: column.screenTitle ?? column.title }));
 
 function showDuration(key: keyof NodeOverview & `${string}Ms`): Pick<Column, 'widthMin' | 'format'> {
   return { widthMin: '340 ms'.length, format: (node) => formatDuration(node[key] ?? null, 'compact') };
@@ -75,11 +85,11 @@ export function renderNodeTable(
 
 /** Returns the columns that fit. On the full screen, they share the width that is left. */
 function chooseColumns(availableWidth: number, isScreen: boolean): readonly Column[] {
-  const all = COLUMNS.map((column) => ({ ...column, title: (isScreen && column.screenTitle) || column.title }));
+  const all = isScreen ? SCREEN_COLUMNS : COLUMNS;
   const measureUpTo = (priority: number) =>
     all.reduce((width, column) => width + (column.priority <= priority ? getColumnWidth(column) : 0), 0);
   const fitting = all.filter(({ priority }) => measureUpTo(priority) <= availableWidth);
-  const spare = isScreen ? availableWidth - measureUpTo(fitting.length) : 0;
+  const spare = isScreen ? availableWidth - measureUpTo(Math.max(...fitting.map(({ priority }) => priority))) : 0;
   return fitting.map((column, i) => ({
     ...column,
     widthMin: Math.max(column.title.length, column.widthMin) + Math.floor((spare + i) / fitting.length),

@@ -12,6 +12,9 @@ const TALL_ROWS_MIN = 36;
 /** The charts go below the lanes if this many rows are free there. Otherwise they go beside them. */
 const STACKED_ROWS_MIN = 15;
 
+/** A chart and the events share a column if it has this many rows. Otherwise the events get all of it. */
+const CHART_AND_EVENTS_ROWS_MIN = 9;
+
 export type TopLayout = ReturnType<typeof planLayout>;
 
 export function planLayout({ columns, rows }: TerminalSize, nodeCount: number) {
@@ -25,19 +28,23 @@ export function planLayout({ columns, rows }: TerminalSize, nodeCount: number) {
   const historyHeight = freeRows - listHeight < 3 ? 0 : freeRows - listHeight;
   const rowsBelowLanes = historyHeight - listHeight;
   const isStacked = rowsBelowLanes >= STACKED_ROWS_MIN;
-  const hasCharts = isStacked || (columns >= 60 && historyHeight >= 6);
-  const hasEvents = rowsBelowLanes >= 3;
+  const hasEventsBelow = rowsBelowLanes >= 3;
+  const isSplit = columns >= 60;
+  // Events that do not fit below the lanes take the place of the latency chart, and need the wider column.
+  const hasEventsBeside = isSplit && !hasEventsBelow;
+  const hasCharts = isStacked || (isSplit && (hasEventsBelow || historyHeight >= CHART_AND_EVENTS_ROWS_MIN));
   return {
     isWide,
     isFramed,
     isStacked,
     hasCharts,
-    hasEvents,
+    hasEventsBelow,
+    hasEventsBeside,
     healthHeight,
     healthWidth,
     tableHeight: freeRows - historyHeight,
     historyHeight,
-    lanesHeight: hasEvents ? listHeight : historyHeight,
-    lanesWidth: isStacked ? healthWidth : hasCharts ? Math.floor(columns * 0.6) : columns,
+    lanesHeight: hasEventsBelow ? listHeight : historyHeight,
+    lanesWidth: isStacked ? healthWidth : isSplit ? Math.floor(columns * (hasEventsBeside ? 0.4 : 0.6)) : columns,
   };
 }

@@ -16,6 +16,7 @@ import {
   renderClusterEvents,
   renderClusterFacts,
   renderLocks,
+  renderTerm,
   renderUpgradeStatus,
   renderWriteStatus,
 } from './health-lines.ts';
@@ -74,7 +75,7 @@ export function renderTopScreen(
       ) : (
         <Rows height={healthHeight}>
           {[
-            ...wrapSpans(renderWriteStatus(overview), brief.lines.length === 0 ? size.columns : Number.MAX_VALUE, ' '),
+            ...renderStatus(overview, size.columns, brief.lines.length === 0 ? size.columns : Number.MAX_VALUE),
             ...brief.lines,
           ]}
         </Rows>
@@ -86,11 +87,18 @@ export function renderTopScreen(
   );
 }
 
+/** Renders whether writes are possible, and the term unless it would take a row from the problems. */
+function renderStatus(overview: ClusterOverview, columns: number, wrapColumns = columns): readonly Line[] {
+  const status = wrapSpans(renderWriteStatus(overview), wrapColumns, ' ');
+  const withTerm = wrapSpans([...renderWriteStatus(overview), ...renderTerm(overview)], columns, ' ');
+  return withTerm.length === status.length ? withTerm : status;
+}
+
 function Health({ overview, layout }: ViewProps): ReactNode {
   const { problems, atMs, system } = overview;
   const { isWide, healthHeight: height, healthWidth } = layout;
   const columns = healthWidth - PANEL_FRAME.columns;
-  const status = wrapSpans(renderWriteStatus(overview), columns, ' ');
+  const status = renderStatus(overview, columns);
   const leader = line(describeLeader(overview), overview.leader === null ? 'note' : 'key');
   const clock = span(formatRecentTime(atMs, atMs), 'dim');
   const { lines, moreHint } = fitProblems(overview, { columns, rows: height - 2 - (isWide ? 0 : status.length) });
@@ -150,7 +158,8 @@ function History(view: ViewProps): ReactNode {
   // Below the lanes, the charts have the same columns as the lanes.
   const count = isStacked ? grid.count : chartColumns - SCALE_WIDTH;
   // `system` is set only for etcd, which does not report its commit latency.
-  const metrics = overview.system ? (['writesPerSecond'] as const) : (['writesPerSecond', 'commitP99Ms'] as const);
+  const hasLatency = !overview.system && !layout.hasEventsBeside;
+  const metrics = hasLatency ? (['writesPerSecond', 'commitP99Ms'] as const) : (['writesPerSecond'] as const);
   const charts = (layout.hasCharts ? metrics : []).map((metric) => {
     const chart = buildChart(view, metric, grid, count);
     const axis = renderTimeTicks(chart.grid, chartColumns);
@@ -160,7 +169,7 @@ function History(view: ViewProps): ReactNode {
       </Panel>
     );
   });
-  const events = layout.hasEvents && <Events {...view} />;
+  const events = <Events {...view} />;
   const hasSidebar = isStacked && isWide;
   const node = hasSidebar ? findSelectedNode(state, overview) : undefined;
   return (
@@ -168,7 +177,7 @@ function History(view: ViewProps): ReactNode {
       <Box width={lanesWidth} flexShrink={0} flexDirection="column">
         <Lanes {...view} grid={grid} />
         {isStacked && charts}
-        {!hasSidebar && events}
+        {layout.hasEventsBelow && !hasSidebar && events}
       </Box>
       <Box flexGrow={1} flexDirection="column">
         {!isStacked && charts}
@@ -181,7 +190,7 @@ function History(view: ViewProps): ReactNode {
             }
           </Panel>
         )}
-        {hasSidebar && events}
+        {(hasSidebar || layout.hasEventsBeside) && events}
       </Box>
     </Box>
   );

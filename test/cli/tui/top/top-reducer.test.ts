@@ -382,6 +382,6 @@ it('shows the lag of a node that is down only if it has missed entries', () => {
     return new Screen({ ...HEALTHY, nodes: HEALTHY.nodes.map((node) => ({ ...node, ...down })) }).text;
   };
 
-  expect(getText(0)).toMatch(/node3 +down +- +- /);
-  expect(getText(20)).toMatch(/node3 +down +20 ms +20 /);
+  expect(getText(0)).toMatch(/node3 +down +3 +48211 +48210 +- /);
+  expect(getText(20)).toMatch(/node3 +down +3 +48211 +48210 +20 ms /);
 });

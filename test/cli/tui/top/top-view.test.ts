@@ -76,6 +76,34 @@ it('fits every size, with few or many nodes', () => {
     }
 });
 
+function withNodeCount(overview: ClusterOverview, count: number): ClusterOverview {
+  const more = overview.nodes
+    .slice(-1)
+    .flatMap((node) =>
+      Array.from({ length: count - 3 }, (_, i) => ({
+        ...node,
+        id: `more${i}`,
+        name: `node${i + 4}`,
+        url: `http://${i}`,
+      })),
+    );
+  return { ...overview, nodes: [...overview.nodes, ...more] };
+}
+
+it.each([3, 5, 7, 9])('shows the term, the indexes and the election of %i nodes on 80x24', (count) => {
+  const [, status, ...rest] = frameOf(withNodeCount(LEADER_DIED, count), 80, 24);
+  expect(status).toContain('no leader. Term 3.');
+  expect(rest.join('\n')).toMatch(/role +term +last index +committed +lag/);
+  expect(rest.join('\n')).toContain('node2  started an election');
+});
+
+it.each([
+  [80, 24],
+  [160, 50],
+])('shows five nodes and a problem on %ix%i', (columns, rows) => {
+  expectFrame(`top-${columns}x${rows}-five-nodes`, frameOf(withNodeCount(LEADER_DIED, 5), columns, rows).join('\n'));
+});
+
 it('fills the lanes of a cluster that is three seconds old', () => {
   const text = frameOf({ ...HEALTHY, leaderForMs: 3_000, events: [] }, 80, 24).join('\n');
   expect(text).toMatch(/│ > node1 ■{36} │/);
