@@ -45,6 +45,8 @@ export default defineConfig({
     // Screens are drawn with the same cell grid as in the bundle. An alias applies only to packages that are inlined.
     alias: { './output.js': join(import.meta.dirname, 'scripts/ink-output.ts') },
     server: { deps: { inline: [/\/node_modules\/ink\//] } },
+    // Each stage of `.ci/run` would transform the same sources again. There, `npm ci` empties this cache first.
+    experimental: { fsModuleCache: process.env.CI_RESULTS !== undefined },
     disableConsoleIntercept: true,
     maxWorkers: '100%',
     env: {
