@@ -1,11 +1,16 @@
 import * as Flags from '@oclif/core/flags';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import { SecretMasker } from '../../inspect/log/entry/secrets.ts';
-import { isRevisionLog, type LogLocation, openHistory } from '../../inspect/log/locate.ts';
+import {
+  isPastCommitIndex,
+  type KnownCommitIndex,
+  readKnownCommitIndex,
+  recordsCommitIndex,
+} from '../../inspect/log/known-commit.ts';
+import { type LogLocation, openHistory } from '../../inspect/log/locate.ts';
 import type { DoubtBasis } from '../../inspect/model/history.ts';
 import { throwIfNotALog } from '../../inspect/open/require-log.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { maxBigInt } from '../../lib/math.ts';
 import { BaseCommand } from '../base-command.ts';
 import { explainFutureTime } from '../flags/future-time.ts';
 import { addBackups } from './backup-flag.ts';
@@ -96,14 +101,19 @@ export abstract class LogCommand extends BaseCommand {
     return this.#doubts.size > 0 && typeof value === 'object' ? { ...value, unconfirmed: true } : value;
   }
 
-  /** Warns if the output reflects etcd's entries up to `lastIndex`, although a recovery might drop some of them. */
-  protected async warnIfUncommitted(location: LogLocation, lastIndex: bigint): Promise<void> {
-    const history = openHistory(location);
-    if (history === undefined || isRevisionLog(location) || this.jsonEnabled()) return;
-    // The log's commit index often trails what the database has applied.
-    const appliedIndex = await history.readAppliedIndex().catch(() => 0n);
-    const commitIndex = maxBigInt(await createLogSource(location).readCommitIndex(), appliedIndex);
-    if (lastIndex > commitIndex)
+  /** Call this before reading the entries: a running node may replace an entry, and then commit its successor. */
+  protected async readKnownCommitIndex(location: LogLocation): Promise<KnownCommitIndex> {
+    if (!recordsCommitIndex(location)) return undefined;
+    // An unreadable commit index proves nothing. `raft log verify` reports it.
+    const indexInLog = await createLogSource(location)
+      .readCommitIndex()
+      .catch(() => 0n);
+    return await readKnownCommitIndex(location, indexInLog);
+  }
+
+  /** Warns if the text reflects entries up to `index`, although a new leader or a recovery might drop some of them. */
+  protected warnIfUncommitted(index: bigint, commitIndex: KnownCommitIndex): void {
+    if (isPastCommitIndex({ index }, commitIndex) && !this.jsonEnabled())
       this.note(`This includes entries after index ${commitIndex}, which are not known to be committed.`);
   }
 

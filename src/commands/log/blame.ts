@@ -15,6 +15,7 @@ import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { readAuditLog } from '../../inspect/etcd/history/audit-log.ts';
 import { KeyAudit } from '../../inspect/etcd/kubernetes/key-audit.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
+import { buildCommitField } from '../../inspect/log/known-commit.ts';
 import { createLogProgress } from '../../inspect/log/progress.ts';
 import { formatLockChange } from '../../inspect/log/replay/lock-changes.ts';
 import { valueToText } from '../../inspect/model/key-state.ts';
@@ -68,7 +69,8 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
     const keyring = await loadKeyring(flags);
     const audit = flags['audit-log'] && (await this.#readAuditLogs(flags['audit-log'], key));
     let unnamedCount = 0;
-    let lastIndex = '0';
+    let lastIndex = 0n;
+    const commitIndex = await this.readKnownCommitIndex(location);
     const history = await withThroughputBar('Replaying', async (bar) => {
       const progress = await createLogProgress(location, bar.update);
       const keyHistory = await readKeyHistory(createLogSource(location), key, {
@@ -91,15 +93,16 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
         const write = isForeignChange(change) ? change.getKubernetesWrite?.() : undefined;
         const sender = write && isForeignChange(change) ? audit?.findUser(write, change) : undefined;
         if (write !== undefined && sender === undefined) unnamedCount++;
-        if (this.jsonEnabled()) await this.writeJson(audit ? { ...change, audit: sender ?? null } : change);
+        lastIndex = BigInt(change.index);
+        const added = { ...buildCommitField(lastIndex, commitIndex), ...(audit && { audit: sender ?? null }) };
+        if (this.jsonEnabled()) await this.writeJson({ ...change, ...added });
         else await this.write(renderer.render(change, sender));
-        lastIndex = change.index;
         // A change that the state machine rejected is listed, but does not count.
         hasFoundChange ||= change.refusal == null;
       }
       return keyHistory;
     });
-    await this.warnIfUncommitted(location, BigInt(lastIndex));
+    this.warnIfUncommitted(lastIndex, commitIndex);
     if (unnamedCount > 0 && audit !== undefined)
       this.note(`The audit log does not prove who made ${pluralize(unnamedCount, 'change')}.`);
     else if (unnamedCount > 0 && !this.jsonEnabled())

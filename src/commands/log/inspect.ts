@@ -24,6 +24,7 @@ import {
 } from '../../inspect/log/entry/output-rows.ts';
 import type { SecretMasker } from '../../inspect/log/entry/secrets.ts';
 import { MatchCount, Selector } from '../../inspect/log/entry/selection.ts';
+import { isPastCommitIndex, type KnownCommitIndex } from '../../inspect/log/known-commit.ts';
 import { getIndexName, type LogLocation } from '../../inspect/log/locate.ts';
 import { startReplay } from '../../inspect/log/replay/replay.ts';
 import { tailLog } from '../../inspect/log/tail-log.ts';
@@ -63,6 +64,8 @@ on a live node, where a write in progress does not count as damage.`;
   };
 
   readonly #members = new MemberHistory();
+  #commitIndex: KnownCommitIndex;
+  #hasPassedCommitIndex = false;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogInspect);
@@ -93,6 +96,7 @@ on a live node, where a write in progress does not count as damage.`;
     await loadMemberNames(location, this.#members);
     if (!this.jsonEnabled() && location.segments[0].format !== undefined)
       await (await import('../../inspect/log/names.ts')).loadServerNames(location, this.#members);
+    this.#commitIndex = await this.readKnownCommitIndex(location);
     this.print(formatInspectHeading(getIndexName(location)));
     const masker = this.createMasker(flags);
     if (flags.follow) {
@@ -103,7 +107,7 @@ on a live node, where a write in progress does not count as damage.`;
       return await this.#printAndFollow(location, selector, masker, () => this.warnIfSecretsShown(flags, masker));
     }
     const matchCount = new MatchCount();
-    const options = { writerStatus, selection, matches: matchCount, secrets: masker, ...this.#previewOptions };
+    const options = { writerStatus, selection, matches: matchCount, secrets: masker, ...this.#rowOptions };
     for await (const row of inspectLog(location, options)) await this.#printRow(row, location);
     this.warnIfSecretsShown(flags, masker);
     this.note(describeNoMatch(flags, matchCount));
@@ -111,8 +115,8 @@ on a live node, where a write in progress does not count as damage.`;
   }
 
   /** `--json` keeps the raw preview and its default limit: `raft log dump` is for full entries. */
-  get #previewOptions(): OutputRowOptions {
-    if (this.jsonEnabled()) return {};
+  get #rowOptions(): OutputRowOptions {
+    if (this.jsonEnabled()) return { commitIndex: this.#commitIndex };
     const previewMax = process.stdout.isTTY ? computeCommandWidth(process.stdout.columns) : Number.POSITIVE_INFINITY;
     return { previewMax, members: this.#members };
   }
@@ -134,13 +138,17 @@ on a live node, where a write in progress does not count as damage.`;
       this.#members.observeItem(event);
       const { isShown, shouldStop } = selector.evaluate(event.item);
       const hasWarned = masker.hasShownSecret;
-      if (isShown) await this.#printRow(toInspectRow(maskItemSecrets(event, masker), this.#previewOptions), location);
+      if (isShown) await this.#printRow(toInspectRow(maskItemSecrets(event, masker), this.#rowOptions), location);
       if (!hasWarned) warnIfSecretsShown();
       if (shouldStop) return;
     }
   }
 
   async #printRow(row: InspectRow, location: LogLocation): Promise<void> {
+    const isPast = row.type === 'entry' && isPastCommitIndex({ index: BigInt(row.index) }, this.#commitIndex);
+    if (isPast && !this.#hasPassedCommitIndex && !this.jsonEnabled())
+      this.note(`The entries after index ${this.#commitIndex} are not known to be committed.`);
+    this.#hasPassedCommitIndex ||= isPast;
     await this.writeResult(row, () => formatInspectRow(row, getIndexName(location)));
   }
 }

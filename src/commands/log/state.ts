@@ -20,6 +20,7 @@ import { type WalDirFlag, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import type { Keyring } from '../../inspect/etcd/encryption/keyring.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import { collectItems } from '../../inspect/log/foreign/bounded-memory.ts';
+import { buildCommitField, readKnownCommitIndex } from '../../inspect/log/known-commit.ts';
 import type { LogLocation } from '../../inspect/log/locate.ts';
 import { createLogProgress } from '../../inspect/log/progress.ts';
 import type { ReplayReadOptions } from '../../inspect/log/replay/log-replay.ts';
@@ -97,7 +98,7 @@ defineMachine.`;
     const { prefix = '', value: requestedKey } = flags;
     const keyring = await loadKeyring(flags);
     const state = await this.#readKeys(log, flags);
-    const { index, term, objects = [], commitIndex } = state;
+    const { index, term, objects = [], commitFields } = state;
     const allItems = collectItems(state.items);
     if (requestedKey !== undefined) return await this.#writeValue(findItem(requestedKey, allItems), flags, keyring);
     const masker = this.createMasker(flags);
@@ -110,7 +111,7 @@ defineMachine.`;
       term,
       revision: state.revision,
       keys: allItems.length,
-      committedThrough: commitIndex,
+      ...commitFields,
     };
     this.printResult({ ...headingJson, ...(objects.length === 0 ? {} : { objects: selectedObjects }) }, () =>
       formatStateHeading(state, allItems.length, prefix, selectedItems.length),
@@ -127,7 +128,7 @@ defineMachine.`;
     keyring?.throwIfEncrypted();
   }
 
-  async #readKeys(log: string, flags: StateFlags): Promise<KeyState & { readonly commitIndex: bigint }> {
+  async #readKeys(log: string, flags: StateFlags): Promise<KeyState & { readonly commitFields: object }> {
     const { at, revision, backup, prefix = '', value: key } = flags;
     const needsValue = (each: string) => (key === undefined ? each.startsWith(prefix) : each === key);
     // The last state in a database or backup of another system, such as etcd, can be read without a replay.
@@ -136,7 +137,7 @@ defineMachine.`;
       ? await readStateFileKeys(await getReadablePath(log), needsValue, log, key)
       : undefined;
     this.markUnconfirmed(fileState?.doubts);
-    if (fileState !== undefined) return { ...fileState, commitIndex: fileState.index };
+    if (fileState !== undefined) return { ...fileState, commitFields: { committedThrough: fileState.index } };
     return await this.#replay(log, flags, (location, options) => {
       const query = { ...options, at, revision, needsValue };
       return key === undefined ? readStateAt(location, query) : readKeyAt(location, key, query);
@@ -163,14 +164,13 @@ defineMachine.`;
       throw createUsageError('--prefix and --value work only with the key-value store.', ['Use --json and jq.']);
     if ((await readStateFileKeys(await getReadablePath(log), () => false, log)) !== undefined)
       throw createForeignDataError(`${log} is a database of etcd, Consul, Nomad or Vault`, machine);
-    const { index, term, content, commitIndex } = await this.#replay(log, flags, (location, options) => {
+    const { index, term, content, commitFields } = await this.#replay(log, flags, (location, options) => {
       throwIfForeignLog(location, machine);
       return readMachineState(location, { ...options, at: flags.at, machine });
     });
     const intro = index === 0n ? 'before the first entry' : `after index ${index} (term ${term})`;
-    this.printResult(
-      { type: 'state', index, term, machine: machine.name, committedThrough: commitIndex, ...content },
-      () => [`The state of ${describeMachine(machine.name)} ${intro}:`, ...renderMachineState(content)].join('\n'),
+    this.printResult({ type: 'state', index, term, machine: machine.name, ...commitFields, ...content }, () =>
+      [`The state of ${describeMachine(machine.name)} ${intro}:`, ...renderMachineState(content)].join('\n'),
     );
   }
 
@@ -181,15 +181,16 @@ defineMachine.`;
   ) {
     const { location, writerStatus } = await this.requirePast(log, flags);
     this.note(describeTimeFlags({ at }));
-    const commitIndex = await createLogSource(location).readCommitIndex();
+    const committedThrough = await createLogSource(location).readCommitIndex();
+    const commitIndex = await readKnownCommitIndex(location, committedThrough);
     const state = await withThroughputBar('Replaying', async ({ update }) =>
       readState(location, { writerStatus, progress: await createLogProgress(location, update) }),
     ).finally(() => this.checkSources(location));
     this.note(state.note);
     if (typeof at === 'bigint' && state.index < at)
       throw createUsageError(`--at ${at} is after the last index, ${state.index}.`);
-    if (state.index > commitIndex) await this.warnIfUncommitted(location, state.index);
-    return { ...state, commitIndex };
+    this.warnIfUncommitted(state.index, commitIndex);
+    return { ...state, commitFields: { committedThrough, ...buildCommitField(state.index, commitIndex) } };
   }
 
   async #writeValue(stored: KeyStateItem, flags: StateFlags, keyring?: Keyring): Promise<void> {

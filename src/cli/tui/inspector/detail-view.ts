@@ -11,6 +11,7 @@ import {
   replaceCommand,
 } from '../../../inspect/log/index/row-content.ts';
 import type { IndexedDamage, IndexedEntry, IndexedRow, RowLookup } from '../../../inspect/log/index/row-index.ts';
+import { isPastCommitIndex } from '../../../inspect/log/known-commit.ts';
 import type { IndexName } from '../../../inspect/log/locate.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
@@ -30,10 +31,9 @@ import {
 import { splitAtWidth, wrapShellCommand } from '../screen/text-width.ts';
 import { describeEntry, renderField, wrapAndTruncate, wrapField } from './describe-entry.ts';
 import { highlightMatches } from './highlight.ts';
-import type { EntryEffect } from './history-loader.ts';
 import { renderEntryEffect } from './history-view.ts';
 import type { DetailFormat, InspectorState } from './inspector-state.ts';
-import { getDamageStyle, isSameRow } from './list-view.ts';
+import { getDamageStyle, isSameRow, PAST_COMMIT_TEXT } from './list-view.ts';
 import type { InspectorData } from './screen-content.ts';
 
 export interface DetailPane {
@@ -69,7 +69,7 @@ export function renderDetailPane(
   const { headerLines, format, body, isFrame } =
     row.type === 'damage'
       ? buildDamageDetail(row, bytes, name, { rows, columns })
-      : buildEntryDetail(row, bytes, { entryEffect, members: log.members }, state, columns);
+      : buildEntryDetail(row, bytes, { entryEffect, log }, state, columns);
   const length = row.type === 'damage' && bytes.bytes.length < row.length ? `first ${bytes.bytes.length} bytes, ` : '';
   const location = `${length}offset ${row.offset} of ${row.segment.name}`;
   const upperRows = Math.max(DETAIL_ROWS_MIN, headerLines.length);
@@ -119,12 +119,13 @@ function decodeEntryContent(rowBytes: RowBytes<IndexedEntry>, areSecretsMasked: 
 function buildEntryDetail(
   row: IndexedEntry,
   rowBytes: RowBytes,
-  { entryEffect, members }: { readonly entryEffect: EntryEffect | undefined; readonly members: MemberHistory },
+  { entryEffect, log }: Pick<InspectorData, 'entryEffect' | 'log'>,
   { chosenFormat, areSecretsMasked, pattern, indexName, pane }: InspectorState,
   columns: number,
 ): DetailContent {
   const { bytes } = rowBytes;
-  const content = entryContents.get(rowBytes) ?? decodeEntryContent({ ...rowBytes, row }, areSecretsMasked, members);
+  const content =
+    entryContents.get(rowBytes) ?? decodeEntryContent({ ...rowBytes, row }, areSecretsMasked, log.members);
   entryContents.set(rowBytes, content);
   if (content === undefined) {
     const headerLines = [line('This entry was replaced: a new leader has overwritten the end of the log.', 'note')];
@@ -136,6 +137,7 @@ function buildEntryDetail(
   const linesMax = format === 'hex' ? 1 : content.text.length > 0 ? 2 : Number.POSITIVE_INFINITY;
   const headline = wrapAndTruncate(content.headline, columns, linesMax).map((text) => line(text, 'bold'));
   if (row.isOverwritten === true) headline.push(line('A later entry has overwritten this one.', 'note'));
+  else if (isPastCommitIndex(row, log.commitIndex)) headline.push(line(PAST_COMMIT_TEXT, 'note'));
   const isMasked = entry !== unmaskedEntry;
   if (format === 'text') {
     const maskedNote = isMasked ? wrapToLines('Secrets are masked. --secrets shows them.', columns, 'note') : [];

@@ -4,6 +4,7 @@ import { Box } from 'ink';
 import type { ReactElement } from 'react';
 import type { SelectionLabel } from '../../../inspect/log/entry/selection.ts';
 import type { IndexedRow, RowLookup } from '../../../inspect/log/index/row-index.ts';
+import { isPastCommitIndex } from '../../../inspect/log/known-commit.ts';
 import { groupDigits } from '../../../lib/text/format.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { Page, Panel, Screen } from '../screen/components.tsx';
@@ -20,7 +21,7 @@ import {
   type RunningSearch,
   type ScreenMetrics,
 } from './inspector-state.ts';
-import { findRow, formatCountWithNoun, getDamageStyle, renderEntryList } from './list-view.ts';
+import { findRow, formatCountWithNoun, getDamageStyle, PAST_COMMIT_TEXT, renderEntryList } from './list-view.ts';
 import { renderTerms } from './log-map.ts';
 import { renderPrompt } from './prompt-line.ts';
 import type { InspectorData } from './screen-content.ts';
@@ -86,17 +87,18 @@ function renderPanes(state: InspectorState, data: InspectorData) {
   const kvState = state.stateView && data.kvState;
   return {
     detail,
-    kvPane: kvState && renderKvPane(kvState, { ...side, top: state.detailTop, hasDetail: columns > 0 }),
+    kvPane:
+      kvState && renderKvPane(kvState, { ...side, top: state.detailTop, hasDetail: columns > 0 }, data.log.commitIndex),
     overviews,
     spareRows: canSplit ? rows - Math.max(DETAIL_ROWS_MIN, detail?.lineCount ?? 0) - PANEL_FRAME.rows : 0,
   };
 }
 
 /** Builds a panel of the state for the rows that a short entry leaves free. It does not scroll. */
-function buildStatePreview({ kvState }: InspectorData, size: TerminalSize): PanelContent | undefined {
+function buildStatePreview({ kvState, log }: InspectorData, size: TerminalSize): PanelContent | undefined {
   const shown = kvState?.type === 'replaying' ? kvState.previous : kvState;
   if (shown === undefined || size.rows < STATE_PREVIEW_ROWS_MIN) return undefined;
-  const { title, lines, lineCount } = renderKvPane(shown, { ...size, top: 0, hasDetail: true });
+  const { title, lines, lineCount } = renderKvPane(shown, { ...size, top: 0, hasDetail: true }, log.commitIndex);
   const footer = line(lineCount > lines.length ? 'press s to scroll' : '', 'dim');
   return { title: line(title, 'bold'), children: lines, footer };
 }
@@ -196,11 +198,12 @@ function buildListPanel(state: InspectorState, data: InspectorData): PanelConten
     log.damageCount === 0
       ? span(`no damage${soFar}`, 'healthy')
       : span(`${formatCountWithNoun(log.damageCount, 'damaged range')}${soFar}`, 'fatal');
+  const legend = isPastCommitIndex(log.extent, log.commitIndex) ? `  ? ${PAST_COMMIT_TEXT}` : '';
   const position = groupDigits(Math.min(state.cursor + 1, log.rowCount));
   return {
     title: [span(name, 'bold'), ...listFilterLabels(state, selectionLabel).map((label) => span(`  ${label}`, 'note'))],
     titleRight: [span(`${formatEntryCount(state, log, selectionLabel)}, `), damage],
-    footer: line(`row ${position} of ${groupDigits(log.rowCount)}`, 'dim'),
+    footer: [span(`row ${position} of ${groupDigits(log.rowCount)}`, 'dim'), span(legend, 'note')],
     children: [
       ...renderEntryList(state, log, data.rowContents, data.origins),
       ...renderNoMatchNote(state, data, listColumns),

@@ -8,6 +8,7 @@ import type {
   RowExtent,
   RowLookup,
 } from '../../../inspect/log/index/row-index.ts';
+import { isPastCommitIndex } from '../../../inspect/log/known-commit.ts';
 import type { EntryOrigins } from '../../../inspect/tools/history/key-history-loader.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
 import { formatLocalClock, formatUtcTime } from '../../../lib/sys/format-time.ts';
@@ -119,6 +120,8 @@ const AUTHOR_COLUMN_FRACTION = 0.16;
 /** The largest share of a wide list that keys are padded to. */
 const KEY_COLUMN_FRACTION = 0.32;
 
+export const PAST_COMMIT_TEXT = 'not known to be committed';
+
 /** Damage keeps its colour when it is selected. */
 const DAMAGE_BADGES = { fatal: 'alarm', note: 'warning' } as const;
 
@@ -168,12 +171,19 @@ export function renderEntryList(
         : columns.map((column, i) =>
             span(padCell(column.format(row, content), column, widths[i] ?? 0) + COLUMN_GAP, column.style),
           );
-    const text = fitLine([marker, ...cells, ...(previews[position] ?? [])], listColumns - 2);
+    const preview = previews[position] ?? [];
+    const isPast = row.type === 'entry' && isPastCommitIndex(row, log.commitIndex);
+    const text = fitLine([marker, ...cells, ...(isPast ? markPastCommitIndex(preview) : preview)], listColumns - 2);
     const selectedStyle = row.type === 'damage' ? DAMAGE_BADGES[getDamageStyle(row)] : 'selected';
     const shown = text.map((each) => (isSelected && each.style !== 'match' ? span(each.text, selectedStyle) : each));
     return [...shown, span(' '), minimap[position] ?? span('')];
   });
   return [[span(' '), ...heading, span(formatCommandTitle(state), 'bold')], ...lines];
+}
+
+/** The list's footer explains the question mark. */
+function markPastCommitIndex(preview: Line): Line {
+  return [span('? ', 'note'), ...preview.map(({ text, style }) => span(text, style === 'match' ? style : 'dim'))];
 }
 
 function formatCommandTitle({ commandScrollColumns }: InspectorState): string {

@@ -1,3 +1,4 @@
+import { isPastCommitIndex } from '../../../inspect/log/known-commit.ts';
 import type { ReplayedChange } from '../../../inspect/log/replay/replay.ts';
 import type { StateExcerpt } from '../../../inspect/log/replay/undoable-state.ts';
 import type { StateLookupResult } from '../../../inspect/tools/history/state-timeline.ts';
@@ -6,7 +7,7 @@ import { quoteValue } from '../../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { type Line, line, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
 import type { DetailPane } from './detail-view.ts';
-import { formatCountWithNoun } from './list-view.ts';
+import { formatCountWithNoun, PAST_COMMIT_TEXT } from './list-view.ts';
 
 /** `initialTop` is the number of lines above the view before the user scrolls. */
 export type KvPane = Pick<DetailPane, 'title' | 'lines' | 'lineCount'> & { readonly initialTop?: number };
@@ -18,7 +19,12 @@ const CONTEXT_KEY_COUNT = 2;
 const CHANGE_LINES_MAX = 3;
 
 /** Renders the key-value state after an entry, scrolled down by `top` lines. */
-export function renderKvPane(kvState: StateLookupResult, viewport: Viewport): KvPane {
+export function renderKvPane(kvState: StateLookupResult, viewport: Viewport, commitIndex?: bigint): KvPane {
+  const hasState = kvState.type === 'state' || kvState.type === 'machine';
+  if (hasState && isPastCommitIndex({ index: BigInt(kvState.index) }, commitIndex)) {
+    const pane = renderKvPane(kvState, { ...viewport, rows: viewport.rows - 1 });
+    return { ...pane, lines: [line(PAST_COMMIT_TEXT, 'note'), ...pane.lines], lineCount: pane.lineCount + 1 };
+  }
   const { rows, columns, top } = viewport;
   switch (kvState.type) {
     case 'state':

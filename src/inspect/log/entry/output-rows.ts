@@ -8,6 +8,7 @@ import type { PayloadKind } from '../../../raft/model/entry.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
 import type { TimeHint } from '../../model/foreign-replay.ts';
 import { createLogSource } from '../create-source.ts';
+import type { KnownCommitIndex } from '../known-commit.ts';
 import type { LogLocation } from '../locate.ts';
 import type { SegmentItem } from '../log-file.ts';
 import type { LogProgress } from '../progress.ts';
@@ -82,6 +83,8 @@ interface InspectEntry extends EntryFields {
   readonly preview: string;
   /** The verb of a key-value command or a level. Set only with the option `members`. */
   readonly operation?: string | undefined;
+  /** Whether the entry was known to be committed when the command started. Omitted if the log does not record that. */
+  readonly knownCommitted?: boolean;
 }
 
 interface InspectDamage extends DumpDamage {
@@ -98,6 +101,8 @@ export interface OutputRowOptions extends ReadOptions {
   readonly progress?: LogProgress | undefined;
   /** Updated with the number of entries that were read and selected. */
   readonly matches?: MatchCount;
+  /** If set, the rows of `inspectLog` have `knownCommitted`. */
+  readonly commitIndex?: KnownCommitIndex;
   /** The maximum length of a preview, in characters. */
   readonly previewMax?: number | undefined;
   /** If set, previews are written for people: in words, and with members by name. */
@@ -178,7 +183,7 @@ function toDumpRow({ segment, item }: SegmentItem, location: Pick<LogLocation, '
 
 export function toInspectRow(
   { segment, item }: SegmentItem,
-  { previewMax, members }: OutputRowOptions = {},
+  { previewMax, members, commitIndex }: OutputRowOptions = {},
 ): InspectRow {
   if (item.type === 'problem') {
     const { kind, offset, length, detail, fatal } = item.problem;
@@ -203,6 +208,7 @@ export function toInspectRow(
       members?.describe(index, payload, previewMax ?? PREVIEW_CHARACTERS_MAX) ??
       formatPayloadPreview(payload, previewMax),
     ...(members && { operation: payload.kind === 'level' ? 'level' : parseKvPayload(payload)?.op }),
+    ...(commitIndex !== undefined && { knownCommitted: index <= commitIndex && item.isOverwritten !== true }),
   };
 }
 

@@ -1,8 +1,9 @@
-import { sum } from '../../../lib/math.ts';
+import { maxBigInt, sum } from '../../../lib/math.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
 import { Selector } from '../entry/selection.ts';
 import type { Indexer, IndexerOptions, UpdateOptions } from '../index/log-indexer.ts';
 import { type RecordLocation, RowIndex } from '../index/row-index.ts';
+import { readKnownCommitIndex } from '../known-commit.ts';
 import type { LogLocation, SegmentFile } from '../locate.ts';
 import { readFileSize } from '../progress.ts';
 import { ForeignTailReader, type TailItem } from './tail.ts';
@@ -37,7 +38,12 @@ export class ForeignIndexer implements Indexer {
       await onProgress?.({ doneBytes: Math.min(totalBytes, this.rows.extent.offset), totalBytes });
       if (signal?.aborted === true) break;
     }
-    return isChanged;
+    if (!isChanged) return false;
+    const { committedThrough } = this.#tailReader;
+    // The database is read only once, because a running server changes it.
+    const known = this.rows.commitIndex ?? (await readKnownCommitIndex(this.#location, committedThrough));
+    if (known !== undefined) this.rows.commitIndex = maxBigInt(known, committedThrough);
+    return true;
   }
 
   #addItem({ segment, item, isProvisional }: TailItem): void {

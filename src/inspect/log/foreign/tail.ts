@@ -30,6 +30,11 @@ export class ForeignTailReader {
     this.#nameCallers = createBatchNamer(this.#scan.reader, this.#currentSegment);
   }
 
+  /** The commit index in the part of the log that was read; 0 if the format records none. */
+  get committedThrough(): bigint {
+    return this.#scan.reader.committedThrough;
+  }
+
   /** Yields the new items in batches, or nothing if the files have not changed. */
   async *poll(): AsyncGenerator<readonly TailItem[], void> {
     this.#location = (await this.#location.relocate?.()) ?? this.#location;

@@ -7,8 +7,9 @@ import { maxBigInt, sum } from '../../../lib/math.ts';
 import { BatchCrcChecker } from '../../../logfmt/batch-crc.ts';
 import { decodeFrameUnchecked, FRAME_HEADER_BYTES } from '../../../logfmt/frame.ts';
 import { type ScanVisitor, scanLog } from '../../../logfmt/scan.ts';
-import { escalateTornTail, findMissingCommittedEntries } from '../commit-hint.ts';
+import { escalateTornTail, findMissingCommittedEntries, readCommitHint } from '../commit-hint.ts';
 import { type Selection, Selector } from '../entry/selection.ts';
+import { readKnownCommitIndex } from '../known-commit.ts';
 import { type LogLocation, listSegmentsFrom, type SegmentFile } from '../locate.ts';
 import { LogFile, readFrameHeaderAt } from '../log-file.ts';
 import { readFileSize } from '../progress.ts';
@@ -89,14 +90,20 @@ export class LogIndexer implements Indexer {
   async update({ signal, onProgress }: UpdateOptions = {}): Promise<boolean> {
     if (this.#isPastSelection) return false;
     await this.#refreshSegments();
+    // The hint is read first, so that it never covers a row that a new leader has replaced since.
+    const commitIndex = await readKnownCommitIndex(
+      this.#location,
+      await readCommitHint(this.#location).catch(() => 0n),
+    );
     if (await this.#wasTruncated()) this.#reset();
+    let isChanged = commitIndex !== this.rows.commitIndex;
+    this.rows.commitIndex = commitIndex;
     const segmentSizes: number[] = [];
     for (const { path } of this.#location.segments) segmentSizes.push(await readFileSize(path));
     const onBytesScanned = async (bytes: number) => {
       const doneBytes = sum(segmentSizes.slice(0, this.#segmentNumber)) + bytes;
       await onProgress?.({ doneBytes, totalBytes: Math.max(doneBytes, sum(segmentSizes)) });
     };
-    let isChanged = false;
     for (;;) {
       if (await this.#scanCurrentSegment(onBytesScanned, signal)) isChanged = true;
       const isLastSegment = this.#segmentNumber + 1 >= this.#location.segments.length;

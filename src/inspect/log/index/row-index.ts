@@ -7,6 +7,7 @@ import { isPreallocated, type Problem } from '../../../logfmt/damage.ts';
 import { decodeFrameUnchecked, type Position } from '../../../logfmt/frame.ts';
 import { MemberHistory } from '../entry/members.ts';
 import { OverwriteTracker } from '../entry/overwrites.ts';
+import type { KnownCommitIndex } from '../known-commit.ts';
 import type { SegmentFile } from '../locate.ts';
 import { createNumberColumn, findPartitionPoint, RunLengthColumn } from './columns.ts';
 
@@ -82,6 +83,8 @@ export class RowIndex {
   readonly #earlierParts = new Map<number, readonly RecordLocation[]>();
 
   readonly members = new MemberHistory();
+
+  commitIndex: KnownCommitIndex;
 
   /** Listeners that `truncate` calls first, with the number of rows that will remain. */
   readonly truncateListeners = new Set<(rowCount: number) => void>();

@@ -56,6 +56,10 @@ export class FilteredLog implements RowLookup {
     this.#fullLog.truncateListeners.delete(this.#onTruncate);
   }
 
+  get commitIndex(): RowIndex['commitIndex'] {
+    return this.#fullLog.commitIndex;
+  }
+
   get scannedFraction(): number {
     const { rowCount } = this.#fullLog;
     return rowCount === 0 ? 1 : (this.#scannedTo - this.#scannedFrom) / rowCount;
