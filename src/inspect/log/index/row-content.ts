@@ -1,9 +1,9 @@
 // Reads the bytes of rows (entries or damaged byte ranges) from disk, because `RowIndex` has only their locations.
 // `segment.format` is set only for a foreign log: one of etcd, Consul, Nomad or Vault.
 
-import { concatBytes, EMPTY_BYTES } from '../../../lib/bytes.ts';
+import { concatBytes, EMPTY_BYTES, getUint32 } from '../../../lib/bytes.ts';
 import { EXCERPT_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
-import { decodeFrame, decodeFrameHeader, FRAME_HEADER_BYTES } from '../../../logfmt/frame.ts';
+import { decodeFrame, decodeFrameHeader, FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES } from '../../../logfmt/frame.ts';
 import type { PayloadKind } from '../../../raft/model/entry.ts';
 import type { EntryContent, RequestedChange } from '../../model/foreign-entry.ts';
 import { MemberHistory } from '../entry/members.ts';
@@ -59,8 +59,14 @@ export async function readRowContents(
   return contents;
 }
 
-/** Skips damaged rows, and truncates native entries to `EXCERPT_BYTES_MAX`. Errors: `not-permitted`, `disk-failed`. */
-export async function* readEntryExcerpts(rows: readonly IndexedRow[]): AsyncGenerator<RowBytes<IndexedEntry>, void> {
+/**
+ * Truncates native entries to `EXCERPT_BYTES_MAX`. Skips damaged rows, and native entries whose payload `isWanted`
+ * rejects. Errors: `not-permitted`, `disk-failed`.
+ */
+export async function* readEntryExcerpts(
+  rows: readonly IndexedRow[],
+  isWanted?: (payload: Uint8Array) => boolean,
+): AsyncGenerator<RowBytes<IndexedEntry>, void> {
   let lastRead: RowBytes | undefined;
   for (const row of rows) {
     if (row.type === 'damage') continue;
@@ -69,11 +75,14 @@ export async function* readEntryExcerpts(rows: readonly IndexedRow[]): AsyncGene
       lastRead?.row.segment.path === row.segment.path && lastRead.row.offset <= row.offset
         ? lastRead.bytes.subarray(row.offset - lastRead.row.offset)
         : EMPTY_BYTES;
-    if (bytes.length < Math.max(LENGTH_PREFIX_BYTES_MAX, getExcerptLength(row.segment, bytes))) {
+    let length = getExcerptLength(row.segment, bytes);
+    if (bytes.length < Math.max(LENGTH_PREFIX_BYTES_MAX, length)) {
       bytes = await readUntilEnough(row, (bytesRead) => getExcerptLength(row.segment, bytesRead));
+      length = getExcerptLength(row.segment, bytes);
       lastRead = { row, bytes };
     }
-    yield { row, bytes: bytes.subarray(0, getExcerptLength(row.segment, bytes)), ...(await readEarlierRecords(row)) };
+    if (row.segment.format === undefined && isWanted?.(bytes.subarray(FRAME_HEADER_BYTES, length)) === false) continue;
+    yield { row, bytes: bytes.subarray(0, length), ...(await readEarlierRecords(row)) };
   }
 }
 
@@ -153,7 +162,8 @@ function getExcerptLength(segment: SegmentFile, bytes: Uint8Array): number {
 
 function getRecordLength({ format }: SegmentFile, bytes: Uint8Array): number {
   if (format !== undefined) return format.measureRecord(bytes);
-  return FRAME_HEADER_BYTES + Math.min(decodeFrameHeader(bytes)?.size ?? 0, FRAME_COMMAND_BYTES_MAX);
+  const size = bytes.length < FRAME_HEADER_BYTES ? 0 : getUint32(bytes, FRAME_FIELD_OFFSETS.size);
+  return FRAME_HEADER_BYTES + Math.min(size, FRAME_COMMAND_BYTES_MAX);
 }
 
 function buildRowContent(

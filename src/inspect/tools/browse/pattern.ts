@@ -15,10 +15,12 @@ const FIND_RANGES_SCRIPT = new Script(
 
 /** A regular expression that runs with a timeout, because some patterns would block the process forever. */
 export class TimeLimitedPattern {
+  readonly source: string;
   readonly #context: Context;
 
   /** Throws `usage` if the expression is invalid. */
   constructor(source: string) {
+    this.source = source;
     try {
       this.#context = createContext({ pattern: new RegExp(source, 'u'), everywhere: new RegExp(source, 'gu') });
     } catch (error) {
@@ -30,7 +32,8 @@ export class TimeLimitedPattern {
 
   /** Returns the positions of the items with at least one matching text. Throws `usage` after `timeoutMs`. */
   findMatchingItems(items: readonly (readonly string[])[], timeoutMs: number): readonly number[] {
-    return this.#run(FIND_MATCHING_SCRIPT, items, timeoutMs);
+    // Each run with a timeout starts a thread.
+    return items.length === 0 ? [] : this.#run(FIND_MATCHING_SCRIPT, items, timeoutMs);
   }
 
   /** Returns all matches in each text. Throws `usage` after `timeoutMs`. */

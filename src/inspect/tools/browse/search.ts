@@ -6,6 +6,7 @@ import { decodeRowEntry, readEntryExcerpts } from '../../log/index/row-content.t
 import type { RowLookup } from '../../log/index/row-index.ts';
 import type { EntryContent } from '../../model/foreign-entry.ts';
 import { TimeLimitedPattern } from './pattern.ts';
+import { createWordFilter } from './word-filter.ts';
 
 export interface SearchRequest {
   /** A JavaScript regular expression, as for `--grep`. */
@@ -61,15 +62,16 @@ export async function findMatchingRows(
   { isNegated = false, isHidden }: MatchOptions = {},
 ): Promise<readonly number[]> {
   const rows = Array.from({ length: to - from }, (_, i) => log.getRow(from + i));
-  const rowNumbers = new Map(rows.map((row, i) => [row, from + i]));
+  let position = 0;
   const entryRowNumbers: number[] = [];
   const textsPerEntry: (readonly string[])[] = [];
-  for await (const excerpt of readEntryExcerpts(rows)) {
+  const mayMatch = isNegated ? undefined : createWordFilter(pattern.source);
+  for await (const excerpt of readEntryExcerpts(rows, mayMatch)) {
     // The entry may have been replaced since the log was indexed.
     const entry = decodeRowEntry(excerpt);
-    const rowNumber = rowNumbers.get(excerpt.row);
-    if (entry === undefined || rowNumber === undefined || isHidden?.(entry)) continue;
-    entryRowNumbers.push(rowNumber);
+    if (entry === undefined || isHidden?.(entry)) continue;
+    position = rows.indexOf(excerpt.row, position);
+    entryRowNumbers.push(from + position);
     const payload = decodeEntryPayload(entry);
     // The list shows members by name, so a search must find the names.
     const texts = listSearchableTexts(payload);

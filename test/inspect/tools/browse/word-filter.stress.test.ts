@@ -1,0 +1,103 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { listSearchableTexts } from '../../../../src/inspect/log/entry/entry-summary.ts';
+import { LogIndexer } from '../../../../src/inspect/log/index/log-indexer.ts';
+import { locateLog } from '../../../../src/inspect/log/locate.ts';
+import { TimeLimitedPattern } from '../../../../src/inspect/tools/browse/pattern.ts';
+import { findMatchingRows } from '../../../../src/inspect/tools/browse/search.ts';
+import { createWordFilter } from '../../../../src/inspect/tools/browse/word-filter.ts';
+import { encodeUtf8 } from '../../../../src/lib/bytes.ts';
+import { encodeFrames } from '../../../../src/logfmt/frame.ts';
+import { decodePayload, ENTRY_MARK, encodePayload } from '../../../../src/raft/model/entry.ts';
+import { type Content, entriesOf, NOOP, TIME_MS } from '../../entries.ts';
+import { segmentName, TempDir } from '../../temp-dir.ts';
+
+const text = fc
+  .array(fc.constantFrom(...'ab Ab AB ext é É 日 / - " \\ \n \t \u0001 {"x":\n1} \\u0041 PUT'.split(' ')), {
+    minLength: 1,
+    maxLength: 4,
+  })
+  .map((parts) => parts.join(''));
+
+/** Every form that a summary can take. */
+const kvCommand = fc.tuple(text, text).chain(([key, value]) => {
+  const lock = key.length % 2 === 0 ? key : 'raft/stop/7/1';
+  const conditions = [
+    { key, value },
+    { key, index: 4 },
+    { key, exists: true },
+    { key, exists: false },
+    { lock, token: 5 },
+  ];
+  return fc.constantFrom<object>(
+    { op: 'put', key, value },
+    ...['get', 'delete'].map((op) => ({ op, key })),
+    ...[null, value].map((expect) => ({ op: 'cas', key, value, expect })),
+    ...[null, 3].flatMap((index) => [null, value].map((each) => ({ op: 'replace', key, index, value: each }))),
+    ...[undefined, 1].map((limit) => ({ op: 'list', limit })),
+    ...conditions.map((condition) => ({ op: 'txn', changes: [], conditions: [condition, condition] })),
+    ...[{ ttlMs: 2_500 }, { lease: 9 }].map((life) => ({ op: 'txn', changes: [{ op: 'put', key, value }], ...life })),
+    { op: 'grant', ttlMs: 2_500 },
+    ...[undefined, 2].map((slots) => ({ op: 'lock', lock, owner: value, ttlMs: 2_500, slots })),
+    ...['release', 'expire'].map((op) => ({ op, lease: 9, lock })),
+  );
+});
+
+const command = fc.oneof(
+  { weight: 4, arbitrary: kvCommand.map((each) => JSON.stringify(each)) },
+  kvCommand.map((each) => JSON.stringify(each).replaceAll('a', '\\u0061')),
+  kvCommand.map((each) => JSON.stringify(each).replaceAll('/', '\\/').replace('2500', '25e2')),
+  fc.tuple(text, text).map(([key, value]) => `put ${key} ${value}`),
+  text.map((key) => `get ${key}`),
+  text,
+);
+
+const content = fc.oneof(
+  { weight: 4, arbitrary: command },
+  { weight: 4, arbitrary: command.map((each) => ({ session: 1, sequence: 1, text: each })) },
+  command.map((each) => encodePayload({ kind: 'command', timeMs: TIME_MS, command: encodeUtf8(each) }, 'caller')),
+  fc.uint8Array({ minLength: 1, maxLength: 6 }),
+  fc.constantFrom<Content>(
+    NOOP,
+    { voters: ['7', '8'], oldVoters: ['8'] },
+    encodePayload({ kind: 'level', timeMs: TIME_MS, level: 2 }),
+    Uint8Array.of(...ENTRY_MARK, 3, 1),
+  ),
+);
+
+it('a search for a word finds the same rows as one that decodes every entry', async () => {
+  const entries = entriesOf(fc.sample(content, { seed: 1, numRuns: 1_000 }).map((each) => [1, each]));
+  await using dir = await TempDir.make();
+  await dir.write(segmentName(1), encodeFrames(entries));
+  const indexer = new LogIndexer(await locateLog(dir.path));
+  await indexer.update();
+  indexer.rows.members.names.set('7', 'seventh');
+  const find = (source: string, isNegated: boolean) =>
+    findMatchingRows(indexer.rows, new TimeLimitedPattern(source), { from: 0, to: entries.length }, { isNegated });
+  const texts = entries.map((entry) => listSearchableTexts(decodePayload(entry.command)).join(' '));
+  const words = [...new Set(texts.join(' ').match(/[\p{L}\p{N}/-]+/gu))];
+  const patterns = [...new Set(words.flatMap((word) => [word, word.toUpperCase(), word.slice(1)]))];
+
+  for (const pattern of patterns) {
+    const mayMatch = createWordFilter(pattern);
+    const missed = texts.filter(
+      (each, i) => each.includes(pattern) && mayMatch?.(entries[i]?.command ?? ENTRY_MARK) === false,
+    );
+    expect(missed, pattern).toEqual([]);
+  }
+  for (const pattern of ['seventh', ...fc.sample(fc.constantFrom(...patterns), { seed: 1, numRuns: 30 })])
+    // A group means the same, but is not a plain word.
+    for (const isNegated of [false, true])
+      expect(await find(pattern, isNegated), pattern).toEqual(await find(`(${pattern})`, isNegated));
+});
+
+it('rules out the commands that lack the word', () => {
+  const entries = entriesOf([
+    [1, 'put a Needle'],
+    [1, { session: 1, sequence: 1, text: '{"op":"cas","key":"a","expect":null,"value":"b\\n"}' }],
+    [1, Uint8Array.of(0xff, 0)],
+    [1, 'put a needle'],
+  ]);
+  expect(entries.map(({ command }) => createWordFilter('needle')?.(command))).toEqual([false, false, false, true]);
+  expect(createWordFilter('(needle)')).toBeUndefined();
+});
