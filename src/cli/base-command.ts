@@ -12,6 +12,7 @@ import { DEFAULT_CLUSTER_DIR } from '../operate/local/names.ts';
 import { getServerEnvVar, parseClusterFlags, pickClusterFlags, type ServerFlags } from './cluster/cluster-flags.ts';
 import { type Failure, getRequestedExitCode, renderFailure, toFailure, toFailureJson } from './failure.ts';
 import { rejectInvalidUtf8 } from './flags/parse-values.ts';
+import { resolveSwitchValues } from './flags/switch-values.ts';
 import { getSignalExitCode, onTerminationSignal, type TerminationSignal } from './io/signals.ts';
 import { escapeMultilineIfTty, writeStderr } from './io/terminal.ts';
 import { appendClusterFlags, getProgramName, needsLocalCluster, renderSuggestions } from './render-suggestions.ts';
@@ -70,7 +71,7 @@ export abstract class BaseCommand extends Command {
     rejectInvalidUtf8(argv ?? this.argv);
     // Extract the cluster flags first, so that suggestions include them even if parsing fails.
     this.#setClusterFlags(parseClusterFlags(argv ?? this.argv));
-    const parsed = await super.parse<F, B, A>(options, argv);
+    const parsed = await super.parse<F, B, A>(options, resolveSwitchValues(argv ?? this.argv, this.ctor.flags));
     this.#setClusterFlags(pickClusterFlags(parsed.flags));
     return parsed;
   }

@@ -7,6 +7,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { toFailure } from '../../cli/failure.ts';
 import { createTlsFlag, directoryFlag, inferDefaultScheme, integerFlag } from '../../cli/flags/flags.ts';
 import { createMachineFlag, loadOptionalMachine } from '../../cli/flags/machine-flag.ts';
+import { resolveSwitchValues } from '../../cli/flags/switch-values.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { fillPlaceholders, parseHostIdentity } from '../../cli/node/host-identity.ts';
 import { suggestJoinCommand, suggestRejoinCommand } from '../../cli/node/suggest-start.ts';
@@ -205,7 +206,7 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
     // Only `raft cluster` passes `--output-file`. The variables in its environment are not meant for its nodes.
     const env = hasFlag(this.argv, 'output-file') ? {} : process.env;
     this.#variableArgs = readVariables({ ...NodeRun.flags, json: { type: 'boolean' } }, this.argv, env);
-    this.argv = [...this.#variableArgs, ...this.argv];
+    this.argv = resolveSwitchValues([...this.#variableArgs, ...this.argv], NodeRun.flags);
     const host = hasFlag(this.argv, 'identity-from-hostname') ? parseHostIdentity(hostname()) : undefined;
     if (host !== undefined) this.argv = fillPlaceholders(this.argv, host);
     const { flags } = await this.parse(NodeRun);

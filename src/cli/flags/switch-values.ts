@@ -1,0 +1,32 @@
+// Users of kubectl and etcdctl write a boolean flag as `--flag=true`. oclif would take the value for an argument.
+
+import { createUsageError } from '../../lib/errors.ts';
+
+type Flags = Readonly<Record<string, { readonly type: string; readonly char?: string; readonly aliases?: string[] }>>;
+
+/** Scripts may attach an argument to these switches, as in `--learner=URL`. It stays an argument. */
+const SWITCH_WITH_ARGUMENT = /^--(alone|apply|follow|force|keys|learner|list|plan|purge|release|token)=./;
+/** Here, 1 is the id of a node. */
+const SWITCH_WITH_NODE_ID = /^--(learner|release)=1$/;
+
+/** Rewrites `--flag=true` as `--flag`, and removes the flag for `--flag=false`. Errors: `usage` for other values. */
+export function resolveSwitchValues(argv: readonly string[], flags: Flags): string[] {
+  const findFlag = (word = '') =>
+    Object.entries({ json: { type: 'boolean' }, ...flags } as Flags).find(
+      ([name, { char, aliases = [] }]) =>
+        [name, ...aliases].some((each) => word === `--${each}`) || (char !== undefined && word === `-${char}`),
+    );
+  const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
+  let words: string[] = [];
+  for (const [position, word] of argv.slice(0, end).entries()) {
+    const [, typedName, value = ''] = /^(-[^=]+)=(.*)$/s.exec(word) ?? [];
+    const [name, flag] = findFlag(typedName) ?? [];
+    const isValueOfOption = findFlag(argv[position - 1])?.[1].type === 'option';
+    if (flag?.type !== 'boolean' || isValueOfOption || SWITCH_WITH_NODE_ID.test(word)) words.push(word);
+    else if (/^(true|1|yes|on)$/i.test(value)) words.push(`--${name}`);
+    else if (/^(false|0|no|off)$/i.test(value)) words = words.filter((each) => findFlag(each)?.[0] !== name);
+    else if (SWITCH_WITH_ARGUMENT.test(word)) words.push(word);
+    else throw createUsageError(`${typedName}: Expected true, false or no value, not "${value}".`);
+  }
+  return [...words, ...argv.slice(end)];
+}

@@ -1,0 +1,40 @@
+import { expect, it } from 'vitest';
+import { resolveSwitchValues } from '../../../src/cli/flags/switch-values.ts';
+
+const FLAGS = {
+  force: { type: 'boolean', char: 'f' },
+  learner: { type: 'boolean' },
+  value: { type: 'option', char: 'v', aliases: ['text'] },
+};
+
+const resolve = (line: string) => resolveSwitchValues(line.split(' '), FLAGS).join(' ');
+
+it.each([
+  ['a --json=true b', 'a --json b'],
+  ['a --json=False b', 'a b'],
+  ['--force=1 --json=0', '--force'],
+  ['-f=true', '--force'],
+  ['-f a --force=false', 'a'],
+  ['--force=false --force', '--force'],
+  ['--learner=true node4', '--learner node4'],
+])('%s means %s', (line, expected) => {
+  expect(resolve(line)).toBe(expected);
+});
+
+it.each([
+  'a -- --json=true --force=maybe',
+  '--value --json=true',
+  '-v --json=false',
+  '--text --json=maybe',
+  '--value=--json=true',
+  '--value=false json=true',
+  '--unknown=true',
+  '--learner=http://host:7600',
+  '--learner=1',
+])('%s is left as it is', (line) => {
+  expect(resolve(line)).toBe(line);
+});
+
+it.each(['--json=pretty', '--json=', '--force='])('%s is refused', (line) => {
+  expect(() => resolve(line)).toThrow(/^--\w+: Expected true, false or no value/);
+});
