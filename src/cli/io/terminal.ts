@@ -3,7 +3,8 @@ import { escapeControlCharacters, escapeMultilineText } from '../../lib/text/ter
 /** Whether a command can show a full-screen UI. Its layout needs WebAssembly, which `node --jitless` disables. */
 export function canUseFullScreen(): boolean {
   const { CI, CONTINUOUS_INTEGRATION, TERM } = process.env;
-  const isInteractive = CI === undefined && CONTINUOUS_INTEGRATION === undefined && TERM !== 'dumb';
+  const isInteractive =
+    [CI, CONTINUOUS_INTEGRATION].every((value = '') => /^(false|0|)$/i.test(value)) && TERM !== 'dumb';
   return isInteractive && 'WebAssembly' in globalThis && process.stdin.isTTY && process.stdout.isTTY;
 }
 
