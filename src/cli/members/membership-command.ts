@@ -107,15 +107,17 @@ export abstract class MembershipCommand extends BaseCommand {
     // A new node may have the name of a member that is down, so a remembered name would seem to be the new node's.
     const isNew = ({ id }: PeerAddress) => change.view.known.every((node) => node.id !== id);
     const view = members.voters.concat(members.learners).some(isNew) ? { ...change.view, remembered: [] } : change.view;
+    // The other commands name the members that they change.
+    const changes = dependsOnCurrentMembers ? [] : describeChanges(change, view, this.#isDryRun);
     if (this.#isDryRun) {
       const needed = getQuorumSize(members.voters.length);
       const alive = members.voters.length - listUnresponsiveVoters(view, members).length;
       const phases = computeChangePhases(members, view);
       const json = { index, ...toMembersJson(members, view), needed, alive, phases };
-      return this.printResult(json, () => renderDryRun({ ...change, view }, needed, alive));
+      return this.printResult(json, () => [renderDryRun({ ...change, view }, needed, alive), ...changes].join('\n'));
     }
     const json = { index, changed: isChanged, ...toMembersJson(members, view) };
-    this.printResult(json, () => describeResult({ ...change, view }));
+    this.printResult(json, () => [describeResult({ ...change, view }), ...changes].join('\n'));
   }
 }
 
@@ -153,6 +155,18 @@ function describeResult({ index, isChanged, members, view }: MembershipChangeRes
   return isChanged ? configurationText : `Nothing to change. ${configurationText}`;
 }
 
+/** Names the added and the removed members. The view in `change` still has the names of those that are down. */
+function describeChanges(change: MembershipChangeResult, newView: ClusterView, isDryRun: boolean): readonly string[] {
+  const before = change.view.leader?.members ?? [];
+  const after = [...change.members.voters, ...change.members.learners];
+  const added = after.filter(({ id }) => !before.some((member) => member.id === id));
+  const removed = before.filter(({ id }) => !after.some((member) => member.id === id));
+  return [
+    ...(added.length === 0 ? [] : [`${isDryRun ? 'Would add' : 'Added'} ${formatNames(added, newView)}.`]),
+    ...(removed.length === 0 ? [] : [`${isDryRun ? 'Would remove' : 'Removed'} ${formatNames(removed, change.view)}.`]),
+  ];
+}
+
 function toMembersJson({ voters, learners }: Membership, view: ClusterView): object {
   const toRows = (members: Membership['voters']) =>
     members.map(({ id, url = null }) => ({ id, name: findNodeName(view, id), url }));
@@ -160,12 +174,14 @@ function toMembersJson({ voters, learners }: Membership, view: ClusterView): obj
 }
 
 function formatMembers({ voters, learners }: Membership, view: ClusterView): string {
-  const formatNames = (members: Membership['voters']): string =>
-    members
-      .map(({ id }) => getNodeNameOrId(view, id))
-      .toSorted(compareNaturally)
-      .join(', ');
-  return `voters ${formatNames(voters)}${learners.length === 0 ? '' : `; learners ${formatNames(learners)}`}`;
+  return `voters ${formatNames(voters, view)}${learners.length === 0 ? '' : `; learners ${formatNames(learners, view)}`}`;
+}
+
+function formatNames(members: readonly { readonly id: string }[], view: ClusterView): string {
+  return members
+    .map(({ id }) => getNodeNameOrId(view, id))
+    .toSorted(compareNaturally)
+    .join(', ');
 }
 
 export function renderChangeProgress(status: NodeStatus, view: ClusterView): readonly string[] {

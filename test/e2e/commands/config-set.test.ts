@@ -38,7 +38,7 @@ describe('the members of a cluster', () => {
 
     expect(set).toMatchObject({
       code: 0,
-      stdout: expect.stringMatching(/^Configuration \d+: voters node1, node2; learners reader\.\n$/),
+      stdout: expect.stringMatching(/^Configuration \d+: voters node1, node2; learners reader\.\nRemoved node3\.\n$/),
     });
     await eventually('node3 has stopped', async () =>
       / This node was removed from the cluster by .*\n[\s\S]* has stopped\n$/.test(await cluster.output('node3')),
