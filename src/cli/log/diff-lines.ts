@@ -14,16 +14,38 @@ const SPLIT_EXPLANATION =
 export const ALONE_WARNING =
   'Other members may have newer data. If any survive, compare them first with `raft log diff`.';
 
-export function renderDiffEntry({ index, versions, ended, unreadable, isConflict }: DiffEntry): string {
+/** Returns what the text calls a log. */
+export type LogNamer = (log: string) => string;
+
+export function renderDiffEntry(
+  { index, versions, ended, unreadable, isConflict }: DiffEntry,
+  getName: LogNamer = String,
+): string {
+  const formatNames = (logs: readonly string[]) => logs.map(getName).join(', ');
   return [
     `index ${index}${isConflict ? '  !! the logs conflict' : ''}`,
-    ...versions.map(({ term, kind, preview, logs }) => `  term ${term}  ${logs.join(', ')}: ${preview || kind}`),
-    ...(ended.length === 0 ? [] : [`  not in  ${ended.join(', ')}`]),
-    ...(unreadable.length === 0 ? [] : [`  not readable in  ${unreadable.join(', ')}`]),
+    ...versions.map(({ term, kind, preview, logs }) => `  term ${term}  ${formatNames(logs)}: ${preview || kind}`),
+    ...(ended.length === 0 ? [] : [`  not in  ${formatNames(ended)}`]),
+    ...(unreadable.length === 0 ? [] : [`  not readable in  ${formatNames(unreadable)}`]),
   ].join('\n');
 }
 
-export function renderDiffSummary(summary: DiffSummary): string {
+function renameLogs(summary: DiffSummary, getName: LogNamer): DiffSummary {
+  return {
+    ...summary,
+    logs: summary.logs.map((each) => ({ ...each, log: getName(each.log) })),
+    ranges: summary.ranges.map((each) => ({
+      ...each,
+      logs: each.logs.map(getName),
+      unreadable: each.unreadable.map(getName),
+    })),
+    newest: summary.newest.map(getName),
+    split: summary.split.map(getName),
+  };
+}
+
+export function renderDiffSummary(original: DiffSummary, getName: LogNamer = String): string {
+  const summary = renameLogs(original, getName);
   const { logs, ranges, rangesLeftOut, conflicts, split } = summary;
   if (logs.length === 1) return [...logs.map(describeLog), ALONE_WARNING].join('\n');
   const rangeLabels = ranges.map(formatIndexRange);

@@ -1,3 +1,4 @@
+import { basename, dirname } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
@@ -7,7 +8,14 @@ import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { chooseLog } from '../../cli/log/choose-log.ts';
 import { type ComparedLogs, openComparedLogs } from '../../cli/log/compared-logs.ts';
 import { countDirectories, openComparedStates } from '../../cli/log/compared-states.ts';
-import { ALONE_WARNING, addLegacyDiffKeys, renderDiffEntry, renderDiffSummary } from '../../cli/log/diff-lines.ts';
+import {
+  ALONE_WARNING,
+  addLegacyDiffKeys,
+  type LogNamer,
+  renderDiffEntry,
+  renderDiffSummary,
+} from '../../cli/log/diff-lines.ts';
+import { isClusterDirectory } from '../../cli/log/find-log.ts';
 import { formatKeyDifference, renderKeyDiffSummary, toJsonKeyDifference } from '../../cli/log/key-diff-lines.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { separateCommandBlocks } from '../../cli/log/log-lines.ts';
@@ -81,6 +89,8 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     ...dirFlags,
   };
 
+  #getName: LogNamer = String;
+
   async run(): Promise<void> {
     const { args, argv, flags } = await this.parse(LogDiff);
     if (flags['wal-dir'] !== undefined && countDirectories(argv.map(String)) > 1)
@@ -92,6 +102,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     const requireLog = (name: string) => this.requireLog(name, flags.dir, chooseLogFinder(flags));
     const given = argv.length > 1 ? argv.map(String) : [args.logs];
     const compared = await openComparedLogs(given, { flags, note: this.note, requireLog });
+    this.#getName = createLogNamer(compared, given);
     const masker = this.createMasker(flags);
     const servers: ExaminedLog[] = [];
     for (const log of compared.logs)
@@ -105,7 +116,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
   async #printSummary(compared: ComparedLogs, summary: DiffSummary, recoveryChoice: RecoveryChoice): Promise<void> {
     const { logs, namesWithoutLog, failure, onlyName, walDirectory } = compared;
     const isAlone = onlyName !== undefined;
-    const nextSteps = renderRecovery(recoveryChoice, onlyName, walDirectory);
+    const nextSteps = renderRecovery(recoveryChoice, onlyName, walDirectory, this.#getName);
     if (failure !== undefined && nextSteps.length === 0) throw failure;
     const suggestions = isAlone ? [ALONE_WARNING, ...nextSteps] : nextSteps;
     if (failure !== undefined) throw new RaftError(failure.code, failure.message, { suggestions });
@@ -118,7 +129,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     };
     const steps = separateCommandBlocks(nextSteps).map((line) => this.renderSuggestions(line));
     const advice = steps.length === 0 ? [] : ['', ...steps];
-    this.printResult(json, () => [renderDiffSummary(summary), ...advice].join('\n'));
+    this.printResult(json, () => [renderDiffSummary(summary, this.#getName), ...advice].join('\n'));
     const needsRescue = json.continueWith === null || json.continueWith.isRestore === true;
     const failureCode = isAlone && needsRescue ? 'damaged' : findFailureCode(summary);
     if (failureCode !== undefined) this.exit(getExitCode(failureCode));
@@ -160,7 +171,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
         if (masker === undefined) continue;
         bar.clear();
         // `unknown` is the deprecated JSON key for `unreadable`: the logs that are damaged here or start later.
-        await this.writeResult({ ...value, unknown: value.unreadable }, () => renderDiffEntry(value));
+        await this.writeResult({ ...value, unknown: value.unreadable }, () => renderDiffEntry(value, this.#getName));
       }
     });
   }
@@ -172,6 +183,13 @@ interface KeysFlags extends WalDirFlag {
   readonly dir?: string | undefined;
   readonly secrets?: boolean;
   readonly mask: boolean;
+}
+
+/** Calls the nodes of a cluster directory by their names, unless the user typed their paths or two names are equal. */
+function createLogNamer({ logs }: ComparedLogs, given: readonly (string | undefined)[]): LogNamer {
+  const getName = (log: string) => (!given.includes(log) && isClusterDirectory(dirname(log)) ? basename(log) : log);
+  const names = new Map(logs.map(({ name }) => [name, getName(name)]));
+  return new Set(names.values()).size === logs.length ? (log) => names.get(log) ?? log : String;
 }
 
 function findFailureCode(summary: DiffSummary): RaftErrorCode | undefined {

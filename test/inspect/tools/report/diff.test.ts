@@ -210,7 +210,7 @@ describe('a comparison of logs', () => {
 
   it('prints the entries in full', async () => {
     const { entries } = await compare(log('1 1'), log('1 2'), log('1'));
-    expect(entries.map(renderDiffEntry)).toEqual([
+    expect(entries.map((entry) => renderDiffEntry(entry))).toEqual([
       ['index 2', '  term 1  a: put k 2.1', '  term 2  b: put k 2.2', '  not in  c'].join('\n'),
     ]);
   });
