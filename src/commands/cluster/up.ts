@@ -18,6 +18,7 @@ import { renderSuggestions } from '../../cli/render-suggestions.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { ELECTION_TIMEOUT_RANGE_MS, MEMBERS_MAX } from '../../lib/limits.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
@@ -247,8 +248,11 @@ function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): st
 function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMode, hasExistingData: boolean): string {
   const isDetached = launchMode === 'detached';
   const commands = [
+    // Many terminals open in the home directory.
+    ...(isDetached ? [] : [`cd ${quoteShellArg(process.cwd())}`]),
     ...listFirstRequests(machine, hasExistingData),
     suggest('status'),
+    suggest('top'),
     suggest('log inspect', [nodes[0]?.name ?? 'NODE']),
     ...(isDetached ? [suggest('cluster down')] : []),
   ];

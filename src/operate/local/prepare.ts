@@ -1,3 +1,4 @@
+import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { type SuggestedFlags, suggest } from '../../lib/text/suggestion.ts';
 import { createCluster, editCluster, readCluster } from './cluster-file.ts';
@@ -102,7 +103,14 @@ async function assertNoNodeRunning(
 async function assertPortsFree(ports: readonly number[], suggestion: string): Promise<void> {
   const isFree = await Promise.all(ports.map(isPortFree));
   const takenPort = ports.find((_, position) => isFree[position] === false);
-  if (takenPort !== undefined) throw createPortInUseError(takenPort, 'no node was started', suggestion);
+  if (takenPort === undefined) return;
+  const error = createPortInUseError(takenPort, 'no node was started', suggestion);
+  const server = `127.0.0.1:${takenPort}`;
+  const [status] = await fetchNodeStatuses([`http://${server}`], {});
+  if (status === undefined) throw error;
+  throw new RaftError(error.code, `${error.message} A raft node answers there, perhaps started in another directory.`, {
+    suggestions: [`Use its cluster: ${suggest('top', [{ server }])}`, ...error.suggestions],
+  });
 }
 
 /** `consequence` is a clause such as `no node was started`. */
