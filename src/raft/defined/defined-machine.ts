@@ -2,6 +2,7 @@ import { types } from 'node:util';
 import { areBytesEqual, decodeUtf8, encodeUtf8, isBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { findOwnValue, isRecord } from '../../lib/json.ts';
+import { runSteps, type Steps } from '../../lib/steps.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import {
   type BuiltInMachine,
@@ -17,7 +18,7 @@ import type { LogIndex } from '../model/brands.ts';
 import { MACHINE_VERSION_LEVEL } from '../model/level.ts';
 import { decodeDefinedSnapshot, encodeDefinedSnapshot } from './defined-snapshot.ts';
 import { getVersion, type InputSchema, listVersions, summarizeCode, type UntypedDefinition } from './definition.ts';
-import { copyState, type LoadMigrated, migrateState, runSteps, type Steps } from './migrate-state.ts';
+import { copyState, type LoadMigrated, migrateState } from './migrate-state.ts';
 import {
   type Call,
   encodeResult,

@@ -4,6 +4,7 @@
 import { types } from 'node:util';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { hashInteger, INITIAL_HASH } from '../../lib/hash.ts';
+import { runSteps, type Steps } from '../../lib/steps.ts';
 import { describeMachine } from '../machine/machine-name.ts';
 import { decodeState, encodeState } from './defined-snapshot.ts';
 import { getVersion, listVersions, type UntypedDefinition } from './definition.ts';
@@ -11,16 +12,8 @@ import { StateBuilder } from './state-builder.ts';
 import { generateTokens, type Token } from './state-tokens.ts';
 import { COST_PER_STEP, getTokenCost, hashToken } from './value-hash.ts';
 
-export type Steps<Result> = Generator<void, Result>;
-
 /** Returns the migrated state. Drop the old one first, so that the heap need not hold both. */
 export type LoadMigrated = () => unknown;
-
-export function runSteps<Result>(steps: Steps<Result>): Result {
-  let step = steps.next();
-  while (step.done !== true) step = steps.next();
-  return step.value;
-}
 
 /**
  * Copies a state through the snapshot encoding. Nodes in one process then share no objects, even if the user's code

@@ -2,6 +2,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { areBytesEqual, isBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { hashBytes, INITIAL_HASH } from '../../lib/hash.ts';
+import { runSteps, type Steps } from '../../lib/steps.ts';
 import { type BuiltInMachine, COMMAND_SET, type CommandSet, MACHINE_NAME } from '../built-in-machine.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
@@ -152,11 +153,11 @@ export class SessionMachine {
 
   /** Returns the machine's own hash, or else hashes its values or its snapshot. Undefined if the state is too large. */
   hash(): number | undefined {
-    return runToEnd(this.hashInSteps());
+    return runSteps(this.hashInSteps());
   }
 
   /** Like `hash`. The state must not change between the steps. */
-  *hashInSteps(): Generator<void, number | undefined> {
+  *hashInSteps(): Steps<number | undefined> {
     if (this.#machine.hash !== undefined) return this.#machine.hash();
     if (this.commandSet === undefined) return this.hashSnapshot();
     if (this.#hasTooManyValuesToHash) return undefined;
@@ -169,7 +170,7 @@ export class SessionMachine {
 
   /** Hashes the state of a defined machine, whatever its size. Undefined for any other machine. */
   hashValues(): number | undefined {
-    return this.commandSet && runToEnd(this.commandSet.hashValues());
+    return this.commandSet && runSteps(this.commandSet.hashValues());
   }
 
   /** Hashes the machine's snapshot, without the sessions. Undefined if the snapshot is missing or too large. */
@@ -231,12 +232,6 @@ function requireLoadableSnapshot(machineSnapshot: Uint8Array, name = UNNAMED_MAC
   const owner = findSnapshotMachine(machineSnapshot) ?? UNNAMED_MACHINE;
   if (owner !== name && (isDefinedName(owner) || isDefinedName(name)))
     throw new WrongMachineError(`The snapshot is ${describeMismatch(owner, name, 'for')}.`, suggestMachine(owner));
-}
-
-function runToEnd<Result>(steps: Iterator<unknown, Result>): Result {
-  let step = steps.next();
-  while (step.done !== true) step = steps.next();
-  return step.value;
 }
 
 function* concatSnapshotParts(encodedSessions: Uint8Array, machineChunks: Iterable<Uint8Array>): Generator<Uint8Array> {

@@ -1,10 +1,10 @@
 import { toBytes } from '../../lib/bytes.ts';
 import { getErrorMessage } from '../../lib/errors.ts';
 import { createPrng, nextInteger, nextUint32, type Prng } from '../../lib/prng.ts';
+import type { Steps } from '../../lib/steps.ts';
 import { toDefinedType } from '../../raft/create-machine.ts';
 import { DefinedMachine } from '../../raft/defined/defined-machine.ts';
 import { getVersion } from '../../raft/defined/definition.ts';
-import type { Steps } from '../../raft/defined/migrate-state.ts';
 import type { Clock } from '../../raft/ports.ts';
 import type { StateMachine } from '../../raft/state-machine.ts';
 import { CommandSampler } from '../check/command-sampler.ts';
