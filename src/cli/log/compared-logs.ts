@@ -13,9 +13,11 @@ import { chooseLogs, listLogs } from './choose-log.ts';
 import { findLocalCluster, type ResolvedLog, resolveLogPath } from './find-log.ts';
 import type { WalDirFlag } from './wal-dir-flag.ts';
 
-interface DiffRequest {
+export interface DiffRequest {
   readonly flags: WalDirFlag & { readonly alone: boolean; readonly dir?: string | undefined };
   readonly note: Note;
+  /** The command to suggest. Default: `log diff`. */
+  readonly command?: 'log diff' | 'log inspect';
   requireLog(name: string): Promise<ResolvedLog>;
 }
 
@@ -53,7 +55,7 @@ export async function openComparedLogs(
 
 async function listNames(
   args: readonly (string | undefined)[],
-  { flags, note }: DiffRequest,
+  { flags, note, command = 'log diff' }: DiffRequest,
 ): Promise<readonly string[]> {
   const request = { command: 'log diff', args: [{ alone: true }], flags, note } as const;
   // An installed server has only one log, which is too few without --alone.
@@ -63,10 +65,10 @@ async function listNames(
   if (flags.alone && names.length !== 1) throw createUsageError(`--alone takes 1 log, not ${names.length}.`);
   if (!flags.alone && (names.length < 2 || names.length > MEMBERS_MAX)) {
     const nodes = (await findLocalCluster(flags.dir))?.nodes.map(({ name }) => name) ?? [];
-    const examples = [nodes.length < 2 ? suggest('log diff', ['LOG', 'LOG']) : suggest('log diff', nodes)];
+    const examples = [suggest(command, nodes.length < 2 ? ['LOG', 'LOG'] : nodes)];
     if (names.length === 1 && firstName !== STDIO_PATH && !existsSync(await resolveLogPath(firstName, flags.dir)))
       throw createUsageError(`${firstName} does not exist.`, examples);
-    if (names.length === 1)
+    if (names.length === 1 && command === 'log diff')
       examples.push(suggest('log diff', [firstName, { alone: true }], 'if no other member is left'));
     throw createUsageError(`Expected 2 to ${MEMBERS_MAX} logs, not ${names.length}.`, examples);
   }

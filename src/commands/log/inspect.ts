@@ -1,11 +1,12 @@
 import * as Flags from '@oclif/core/flags';
+import type { InferredFlags } from '@oclif/core/interfaces';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { canUseFullScreen } from '../../cli/io/terminal.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { chooseLog } from '../../cli/log/choose-log.ts';
-import { isStreamOrArchive, logArgument } from '../../cli/log/find-log.ts';
+import { isClusterDirectory, isStreamOrArchive, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
@@ -32,16 +33,23 @@ import { createUsageError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 
 export class LogInspect extends LogCommand {
-  static override summary = 'Browse a log, including any damaged regions.';
+  static override summary = 'Browse a log, including any damaged regions, or several logs side by side.';
 
   static override description =
     prose`In a terminal, opens a full-screen viewer: press ? for help and q to quit. Otherwise prints a table, or one
 object per line with --json. Filters do not hide damage, except outside the range set by --from and --to. Safe to run
-on a live node, where a write in progress does not count as damage.`;
+on a live node, where a write in progress does not count as damage.
+
+With several logs or --all, shows a row for each index and a column for each log, with the term of its entry. It takes
+the same logs as raft log diff, which also has the JSON output.`;
+
+  static override strict = false;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',
     '<%= config.bin %> <%= command.id %> node1 --follow',
+    '<%= config.bin %> <%= command.id %> node1 node2 node3',
+    '<%= config.bin %> <%= command.id %> --all --follow',
     '<%= config.bin %> <%= command.id %> ./node1 --from 100 --to 199',
     '<%= config.bin %> <%= command.id %> node1 --kind configuration --kind noop',
     `<%= config.bin %> <%= command.id %> node1 --where 'size > 1000 || key == "greeting"'`,
@@ -50,6 +58,7 @@ on a live node, where a write in progress does not count as damage.`;
   static override args = logArgument;
 
   static override flags = {
+    all: Flags.boolean({ description: 'Show the logs of all nodes of the local cluster side by side.' }),
     follow: Flags.boolean({
       char: 'f',
       description:
@@ -68,7 +77,8 @@ on a live node, where a write in progress does not count as damage.`;
   #hasPassedCommitIndex = false;
 
   async run(): Promise<void> {
-    const { args, flags } = await this.parse(LogInspect);
+    const { args, argv, flags } = await this.parse(LogInspect);
+    if (flags.all || argv.length > 1) return await this.#showSideBySide(argv.map(String), flags);
     const isFullScreen = canUseFullScreen() && !this.jsonEnabled();
     // Ink, the terminal UI library, is slow to load, so it loads only if needed, and while the log is being opened.
     const inspectorModule = isFullScreen ? import('../../cli/tui/inspector/run-inspector.ts') : undefined;
@@ -112,6 +122,29 @@ on a live node, where a write in progress does not count as damage.`;
     this.warnIfSecretsShown(flags, masker);
     this.note(describeNoMatch(flags, matchCount));
     noteUntimedEntries(selection, this.note);
+  }
+
+  async #showSideBySide(names: readonly string[], flags: InferredFlags<typeof LogInspect.flags>): Promise<void> {
+    if (this.jsonEnabled())
+      throw createUsageError('Several logs side by side have no JSON output.', [
+        suggest('log diff', [...names, { entries: true, json: true }]),
+      ]);
+    const singleLogFlags = Object.keys({ ...selectionFlags, ...backupFlag, ...walDirFlag, ...replayMachineFlag });
+    const singleLogFlag = singleLogFlags.find((name) => name in flags);
+    if (singleLogFlag !== undefined) throw createUsageError(`--${singleLogFlag} works only with a single log.`);
+    if (flags.all && !names.every(isClusterDirectory))
+      throw createUsageError('--all shows a whole cluster. Omit it, or the names of the logs.');
+    if (flags.follow && !canUseFullScreen()) throw createUsageError('--follow needs a terminal to show several logs.');
+    const { formatLogTable, openLogTable } = await import('../../cli/log/log-table.ts');
+    const { dir } = flags;
+    const table = await openLogTable(names, { dir, note: this.note, requireLog: (name) => this.requireLog(name, dir) });
+    if (!canUseFullScreen()) {
+      for await (const text of formatLogTable(table, this.createMasker(flags))) await this.write(text);
+      return;
+    }
+    const { runTable } = await import('../../cli/tui/inspector/table/run-table.ts');
+    const exit = await runTable(table, { isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
+    if (exit === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
   }
 
   /** `--json` keeps the raw preview and its default limit: `raft log dump` is for full entries. */

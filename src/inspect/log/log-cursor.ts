@@ -43,14 +43,27 @@ export class LogCursor {
   readonly termRuns: TermRun[] = [];
   #endsInDamage = false;
 
-  private constructor(log: NamedLog, commitHint: bigint) {
+  private constructor(log: NamedLog, items: AsyncGenerator<SegmentItem, void>, commitHint: bigint) {
     this.log = log;
     this.#commitHint = commitHint;
-    this.#items = createLogSource(log.location).read({ writerStatus: log.writerStatus });
+    this.#items = items;
   }
 
   static async open(log: NamedLog): Promise<LogCursor> {
-    const cursor = new LogCursor(log, await createLogSource(log.location).readCommitIndex());
+    const source = createLogSource(log.location);
+    return await LogCursor.openItems(
+      log,
+      source.read({ writerStatus: log.writerStatus }),
+      await source.readCommitIndex(),
+    );
+  }
+
+  static async openItems(
+    log: NamedLog,
+    items: AsyncGenerator<SegmentItem, void>,
+    commitHint: bigint,
+  ): Promise<LogCursor> {
+    const cursor = new LogCursor(log, items, commitHint);
     await cursor.advance();
     return cursor;
   }
@@ -63,8 +76,7 @@ export class LogCursor {
 
   /** The known commit index, or 0. It is capped below `repeatedIndex`, so it can decrease while the log is read. */
   get committedThrough(): bigint {
-    const repeated = this.repeatedIndex;
-    return repeated === undefined || repeated > this.#commitHint ? this.#commitHint : repeated - 1n;
+    return capCommitIndex(this.#commitHint, this.repeatedIndex);
   }
 
   /** Whether the cursor is past the log's true last entry: no later segment or trailing damage can hold another. */
@@ -111,4 +123,8 @@ export class LogCursor {
     if (lastTermRun?.term === term) lastTermRun.to = index;
     else this.termRuns.push({ term, from: index, to: index });
   }
+}
+
+export function capCommitIndex(commitHint: bigint, repeatedIndex: bigint | undefined): bigint {
+  return repeatedIndex === undefined || repeatedIndex > commitHint ? commitHint : repeatedIndex - 1n;
 }

@@ -1,7 +1,7 @@
 // The inspector's pure reducer: computes the next state from a key press or from the result of background work. A row
 // is one line of the list: an entry or a damaged region. `cursor` is the number of the selected row.
 
-import type { RowLookup } from '../../../inspect/log/index/row-index.ts';
+import type { RowNavigation } from '../../../inspect/log/index/row-index.ts';
 import type { SearchRequest } from '../../../inspect/tools/browse/search.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { isTimeOfDay } from '../../flags/time-flag.ts';
@@ -22,7 +22,6 @@ import {
   type TimeSearch,
 } from './inspector-state.ts';
 import { buildInspectorHelp } from './inspector-view.tsx';
-import { findRow } from './list-view.ts';
 import {
   jumpIfFound,
   jumpRememberingOrigin,
@@ -43,7 +42,7 @@ const UINT64_MAX = 2n ** 64n - 1n;
 
 const INTEGER_PATTERN = /^\s*(\d+|0x[0-9a-fA-F]+)\s*$/;
 
-export function reduceInspector(state: InspectorState, event: InspectorEvent, log: RowLookup): InspectorState {
+export function reduceInspector(state: InspectorState, event: InspectorEvent, log: RowNavigation): InspectorState {
   switch (event.type) {
     case 'key':
       return handleKey({ ...state, message: undefined, isSeekingDamage: false }, event.key, log);
@@ -80,7 +79,7 @@ export function reduceInspector(state: InspectorState, event: InspectorEvent, lo
   }
 }
 
-function handleResize(state: InspectorState, size: TerminalSize, log: RowLookup): InspectorState {
+function handleResize(state: InspectorState, size: TerminalSize, log: RowNavigation): InspectorState {
   const helpTop =
     state.helpTop === undefined
       ? undefined
@@ -92,7 +91,7 @@ function handleFilterProgress(
   state: InspectorState,
   filter: ListFilter,
   { insertedAboveCount, scannedFraction }: Extract<InspectorEvent, { readonly type: 'filter-progress' }>,
-  log: RowLookup,
+  log: RowNavigation,
 ): InspectorState {
   // Rows were inserted above: shift the list so that the selected row stays in place on the screen.
   const [cursor, listTop] = [state.cursor + insertedAboveCount, state.listTop + insertedAboveCount];
@@ -100,7 +99,7 @@ function handleFilterProgress(
 }
 
 /** Completes a pending jump if its target has loaded. When following the log (`tail -f`), moves to the last row. */
-function handleRowsAdded(state: InspectorState, log: RowLookup): InspectorState {
+function handleRowsAdded(state: InspectorState, log: RowNavigation): InspectorState {
   const { pendingJump } = state;
   const afterJump = { ...state, pendingJump: undefined, message: undefined };
   if (pendingJump === 'end' && areRowsLoaded(state)) return setCursor(afterJump, log.rowCount - 1, log);
@@ -112,7 +111,7 @@ function handleRowsAdded(state: InspectorState, log: RowLookup): InspectorState 
 }
 
 /** Opens a damaged log at its damage. A torn tail does not count, because a node starts despite it. */
-function seekDamage(state: InspectorState, log: RowLookup): InspectorState {
+function seekDamage(state: InspectorState, log: RowNavigation): InspectorState {
   if (!state.isSeekingDamage) return state;
   for (let row = log.findNextDamage(-1); row !== undefined; row = log.findNextDamage(row)) {
     const damage = log.getRow(row);
@@ -123,7 +122,11 @@ function seekDamage(state: InspectorState, log: RowLookup): InspectorState {
 }
 
 /** Jumps to the entry that changed the selected key, or shows why there is none. Ignored if the jump was cancelled. */
-function completeKeyChangeJump(state: InspectorState, indexOrMessage: bigint | string, log: RowLookup): InspectorState {
+function completeKeyChangeJump(
+  state: InspectorState,
+  indexOrMessage: bigint | string,
+  log: RowNavigation,
+): InspectorState {
   if (!hasPendingKeyChangeJump(state)) return state;
   const afterJump = { ...state, pendingJump: undefined };
   return typeof indexOrMessage === 'string'
@@ -134,7 +137,7 @@ function completeKeyChangeJump(state: InspectorState, indexOrMessage: bigint | s
 function handleSearchEnded(
   state: InspectorState,
   { id, outcome }: { readonly id: number; readonly outcome: SearchOutcome },
-  log: RowLookup,
+  log: RowNavigation,
 ): InspectorState {
   const { search } = state;
   if (search?.id !== id) return state;
@@ -173,7 +176,7 @@ function describeNoMatch(search: RunningSearch): string {
 
 const HALF_PAGE = 0.5;
 
-function handleKey(state: InspectorState, key: Key, log: RowLookup): InspectorState {
+function handleKey(state: InspectorState, key: Key, log: RowNavigation): InspectorState {
   if (key.type === 'interrupt') return { ...state, exitReason: 'interrupted' };
   if (state.prompt !== undefined) return handlePromptKey(state, state.prompt, key, log);
   if (key.type === 'paste') return state;
@@ -191,7 +194,7 @@ function handleKey(state: InspectorState, key: Key, log: RowLookup): InspectorSt
 }
 
 /** Handles the keys that move the cursor or scroll, mostly those of `less`. Returns undefined for any other key. */
-function handleMovementKey(state: InspectorState, key: Key, log: RowLookup): InspectorState | undefined {
+function handleMovementKey(state: InspectorState, key: Key, log: RowNavigation): InspectorState | undefined {
   const { cursor } = state;
   const ctrlLetter = 'ctrlLetter' in key ? key.ctrlLetter : undefined;
   const { pane, listRows, detailRows } = computeInspectorLayout(state);
@@ -247,7 +250,7 @@ function handleMovementKey(state: InspectorState, key: Key, log: RowLookup): Ins
   }
 }
 
-function handleCommandKey(state: InspectorState, key: Key, log: RowLookup): InspectorState {
+function handleCommandKey(state: InspectorState, key: Key, log: RowNavigation): InspectorState {
   switch (getKeyName(key)) {
     case 'q':
       return { ...state, exitReason: 'quit' };
@@ -278,7 +281,8 @@ function handleCommandKey(state: InspectorState, key: Key, log: RowLookup): Insp
     case 'o':
       return { ...state, storeKeyPosition: state.storeKeyPosition + 1 };
     case 'x':
-      if (findRow(log, state.cursor)?.type === 'damage') return { ...state, message: 'Damage is always shown in hex.' };
+      if (state.cursor < log.rowCount && log.getRow(state.cursor).type === 'damage')
+        return { ...state, message: 'Damage is always shown in hex.' };
       return { ...state, chosenFormat: state.screenMetrics.detailFormat === 'hex' ? 'text' : 'hex', detailTop: 0 };
     case 'y':
       return { ...state, copyRequest: { what: 'value' } };
@@ -305,7 +309,7 @@ function handleCommandKey(state: InspectorState, key: Key, log: RowLookup): Insp
 }
 
 /** Stops a search, a jump or the filter's scan; the filter itself stays. If none is running, returns to the list. */
-function handleEscape(state: InspectorState, log: RowLookup): InspectorState {
+function handleEscape(state: InspectorState, log: RowNavigation): InspectorState {
   const { search, pendingJump, filter, pane } = state;
   const isScanning = filter?.scannedFraction !== undefined && !filter.isStopped;
   if (search === undefined && pendingJump === undefined && !isScanning)
@@ -315,7 +319,7 @@ function handleEscape(state: InspectorState, log: RowLookup): InspectorState {
 }
 
 /** Shows or hides the key-value view. If showing the view opened the lower pane, hiding the view closes that pane. */
-function toggleKvView(state: InspectorState, log: RowLookup): InspectorState {
+function toggleKvView(state: InspectorState, log: RowNavigation): InspectorState {
   const { pane, stateView } = state;
   const isLowerPaneVisible = computeInspectorLayout(state).detailRows > 0;
   if (stateView !== undefined && isLowerPaneVisible) {
@@ -352,7 +356,7 @@ function scrollHorizontally(state: InspectorState, direction: 1 | -1): Inspector
 }
 
 /** Handles the key sequences of `less`: `1000G`, `50%`, `ma`, `'a`, `''`. Returns undefined for any other key. */
-function handleKeySequence(state: InspectorState, key: Key, log: RowLookup): InspectorState | undefined {
+function handleKeySequence(state: InspectorState, key: Key, log: RowNavigation): InspectorState | undefined {
   if (key.type !== 'text') return undefined;
   const { character } = key;
   // After `m`, only a letter names a mark. Any other key keeps its usual meaning.
@@ -382,20 +386,20 @@ function handleKeySequence(state: InspectorState, key: Key, log: RowLookup): Ins
 }
 
 /** Marks the selected row. `m` sets the unnamed mark (`name` is empty), and a letter after `m` names that mark. */
-function setMark(state: InspectorState, name: string, log: RowLookup): InspectorState {
+function setMark(state: InspectorState, name: string, log: RowNavigation): InspectorState {
   const marks = new Map(state.marks).set(name, log.toUnfilteredRow(state.cursor));
   if (name === '') return { ...state, marks, message: "Row marked. '' returns to it. Type a letter to name the mark." };
   marks.delete('');
   return { ...state, marks, message: `Row marked. '${name} returns to it.` };
 }
 
-function jumpToMark(state: InspectorState, name: string, log: RowLookup): InspectorState {
+function jumpToMark(state: InspectorState, name: string, log: RowNavigation): InspectorState {
   const unfilteredRow = state.marks.get(name) ?? (name === '' ? state.rowBeforeJump : undefined);
   const row = unfilteredRow === undefined ? undefined : log.fromUnfilteredRow(unfilteredRow);
   return jumpIfFound(state, row, `No row is marked. Press m${name} to mark one.`, log);
 }
 
-function handlePromptKey(state: InspectorState, prompt: Prompt, key: Key, log: RowLookup): InspectorState {
+function handlePromptKey(state: InspectorState, prompt: Prompt, key: Key, log: RowNavigation): InspectorState {
   const withoutPrompt = { ...state, prompt: undefined };
   if (key.type === 'escape' || (key.type === 'backspace' && prompt.text === '')) return withoutPrompt;
   if (key.type !== 'enter') return { ...state, prompt: editPrompt(prompt, key, state.promptHistory) };
@@ -405,7 +409,7 @@ function handlePromptKey(state: InspectorState, prompt: Prompt, key: Key, log: R
   return submitPrompt({ ...withoutPrompt, promptHistory }, prompt, log);
 }
 
-function submitPrompt(state: InspectorState, { type, text }: Prompt, log: RowLookup): InspectorState {
+function submitPrompt(state: InspectorState, { type, text }: Prompt, log: RowNavigation): InspectorState {
   if (type === 'search') return searchForPattern({ ...state, pattern: text === '' ? state.pattern : text }, 'forward');
   if (type === 'filter') return setFilter(state, text);
   const number = parseUint64(text);

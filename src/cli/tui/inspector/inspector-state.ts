@@ -70,6 +70,10 @@ export interface InspectorState {
   /** The number of the first visible row. */
   readonly listTop: number;
   readonly pane: PaneMode;
+  /** Set only if several logs are shown side by side: the number of the selected one. */
+  readonly selectedLog?: number | undefined;
+  /** Set when the user asks to see the selected log alone. */
+  readonly isOpeningLog?: boolean;
   /** The user's choice for the detail pane. If undefined, only damage and binary commands are shown as hex. */
   readonly chosenFormat: DetailFormat | undefined;
   readonly detailTop: number;
@@ -197,7 +201,7 @@ export function areRowsLoaded({ progress, filter }: Pick<InspectorState, 'progre
   return progress === undefined && (filter?.scannedFraction === undefined || filter.isStopped);
 }
 
-type LayoutState = Pick<InspectorState, 'size' | 'pane' | 'stateView'>;
+type LayoutState = Pick<InspectorState, 'size' | 'pane' | 'stateView' | 'selectedLog'>;
 
 /** The space for text inside each panel. The reducer needs it to scroll, and the reader to load only visible rows. */
 export interface InspectorLayout {
@@ -223,7 +227,14 @@ const SIDE_FRACTION = { wide: 0.33, narrow: 0.42 };
 /** On a narrower screen, the state replaces the detail. */
 const STATE_BESIDE_COLUMNS_MIN = 80;
 
-export function computeInspectorLayout({ size, pane: chosenPane, stateView }: LayoutState): InspectorLayout {
+export function computeInspectorLayout({
+  size,
+  pane: chosenPane,
+  stateView,
+  selectedLog,
+}: LayoutState): InspectorLayout {
+  // The list has a heading and, with several logs, a line at the commit index.
+  const extraRows = selectedLog === undefined ? 1 : 2;
   const pane = chosenPane === 'split' && size.rows < SPLIT_ROWS_MIN ? 'list' : chosenPane;
   const { rows, columns } = measurePage(size);
   const isWide = pane === 'split' && size.columns >= WIDE_COLUMNS_MIN;
@@ -232,11 +243,10 @@ export function computeInspectorLayout({ size, pane: chosenPane, stateView }: La
     const side = { rows: Math.floor(rows / 2), columns: detailColumns };
     const listColumns = columns - detailColumns - PANEL_FRAME.columns;
     const detailRows = stateView === undefined ? rows : rows - side.rows - PANEL_FRAME.rows;
-    return { pane, isWide, listRows: rows - 1, listColumns, detailRows, detailColumns, side };
+    return { pane, isWide, listRows: rows - extraRows, listColumns, detailRows, detailColumns, side };
   }
   const detailRows = { list: 0, split: Math.floor(rows * SIDE_FRACTION.narrow) - PANEL_FRAME.rows, detail: rows }[pane];
-  // The list's first line is its heading.
-  const listRows = { list: rows - 1, split: rows - detailRows - PANEL_FRAME.rows - 1, detail: 0 }[pane];
+  const listRows = { list: rows - extraRows, split: rows - detailRows - PANEL_FRAME.rows - extraRows, detail: 0 }[pane];
   const stateColumns = size.columns < STATE_BESIDE_COLUMNS_MIN ? columns : Math.floor(columns * SIDE_FRACTION.narrow);
   const side = { rows: detailRows, columns: stateColumns };
   const detailColumns = stateView === undefined ? columns : Math.max(0, columns - stateColumns - PANEL_FRAME.columns);

@@ -8,7 +8,7 @@ import { isPastCommitIndex } from '../../../inspect/log/known-commit.ts';
 import { groupDigits } from '../../../lib/text/format.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { Page, Panel, Screen } from '../screen/components.tsx';
-import { INSPECTOR_KEY_HELP, type KeyHelp, renderKeys } from '../screen/keys.ts';
+import { INSPECTOR_KEY_HELP, type KeyHelp, renderKeys, TABLE_KEY_HELP } from '../screen/keys.ts';
 import { type Line, line, PANEL_FRAME, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
 import { buildHelpPage, measurePage, type PageText } from '../screen/page-view.ts';
 import { measureText } from '../screen/text-width.ts';
@@ -74,7 +74,7 @@ export function buildInspectorView(state: InspectorState, data: InspectorData): 
   const details = [...(detail ? buildDetailPanels(detail, findRow(data.log, cursor), lower) : []), ...sides];
   const list = pane === 'detail' ? undefined : buildListPanel(state, data);
   const help = helpTop === undefined ? undefined : { page: buildInspectorHelp(state), top: helpTop };
-  return { size, help, isWide, list, details, ...renderStatusBar(state, data) };
+  return { size, help, isWide, list, details, ...renderStatusBar(state, (room) => renderKeyBar(state, data, room)) };
 }
 
 function renderPanes(state: InspectorState, data: InspectorData) {
@@ -111,7 +111,7 @@ function buildKvPanel({ title, lines, lineCount }: KvPane): PanelContent {
   return { title: line(title, 'bold'), children: lines, footer: renderScrollHint(lineCount - lines.length) };
 }
 
-function renderScrollHint(hiddenCount: number): Line {
+export function renderScrollHint(hiddenCount: number): Line {
   return line(hiddenCount > 0 ? `${formatCountWithNoun(hiddenCount, 'more line')}: J K scroll` : '', 'dim');
 }
 
@@ -185,7 +185,9 @@ function listUnusedKeys({ indexName }: InspectorState, { log, origins }: Inspect
   ];
 }
 
-export function buildInspectorHelp({ size, screenMetrics }: InspectorState): PageText {
+export function buildInspectorHelp({ size, screenMetrics, selectedLog }: InspectorState): PageText {
+  if (selectedLog !== undefined)
+    return buildHelpPage(TABLE_KEY_HELP, [line('A cell shows the term of an entry.', 'dim')], measurePage(size));
   const keys = INSPECTOR_KEY_HELP.filter(([key]) => !screenMetrics.unusedKeys.includes(key));
   return buildHelpPage(keys, [line('Map: █▓ selected, ╪ damage, │┃ terms', 'dim')], measurePage(size));
 }
@@ -219,7 +221,10 @@ function listFilterLabels({ filter }: InspectorState, selectionLabel: SelectionL
 }
 
 /** Renders the prompt, a message, a read error or the keys, with background activity on the right. */
-function renderStatusBar(state: InspectorState, data: InspectorData): Pick<InspectorView, 'status' | 'statusRight'> {
+export function renderStatusBar(
+  state: InspectorState,
+  renderKeyHints: (columns: number) => Line,
+): Pick<InspectorView, 'status' | 'statusRight'> {
   const { prompt, message, readError, size } = state;
   if (prompt !== undefined) return { status: renderPrompt(prompt, size.columns), statusRight: [] };
   const activity = listActivities(state).join(', ');
@@ -227,7 +232,7 @@ function renderStatusBar(state: InspectorState, data: InspectorData): Pick<Inspe
   const statusRight = activity === '' ? [] : line(activity, 'note');
   if (message !== undefined)
     return { status: line(message, 'note'), statusRight: measureText(message) <= room ? statusRight : [] };
-  return { status: readError === undefined ? renderKeyBar(state, data, room) : line(readError, 'fatal'), statusRight };
+  return { status: readError === undefined ? renderKeyHints(room) : line(readError, 'fatal'), statusRight };
 }
 
 function renderKeyBar(state: InspectorState, { log, entryEffect }: InspectorData, columns: number): Line {

@@ -218,7 +218,7 @@ function renderDamageCells(row: IndexedDamage, widths: readonly number[], column
   return [...cells, span(row.detail, style)];
 }
 
-function renderPreview(row: IndexedEntry, content: RowContent | undefined, omitsRoot: boolean): readonly Span[] {
+export function renderPreview(row: IndexedEntry, content: RowContent | undefined, omitsRoot: boolean): readonly Span[] {
   if (content === undefined) return [];
   if (content.type === 'changed') return [span('(this entry was replaced)', 'note')];
   const { kind } = content;

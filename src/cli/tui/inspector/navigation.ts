@@ -1,11 +1,11 @@
 // Pure state transitions that move the inspector's cursor and scroll its panes. A row is one line of the list: an
 // entry or a damaged region.
 
-import type { RowLookup } from '../../../inspect/log/index/row-index.ts';
+import type { RowNavigation } from '../../../inspect/log/index/row-index.ts';
 import { areRowsLoaded, computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 
 /** Jumps to the entry with a log index. If that part of the log is not loaded yet, the jump is deferred. */
-export function jumpToIndex(state: InspectorState, index: bigint, log: RowLookup): InspectorState {
+export function jumpToIndex(state: InspectorState, index: bigint, log: RowNavigation): InspectorState {
   const nearest = log.findRowByIndex(index);
   if (nearest?.isExact === true) return jumpRememberingOrigin(state, nearest.row, log);
   if (!areRowsLoaded(state)) return { ...state, pendingJump: index };
@@ -29,20 +29,20 @@ export function jumpToIndex(state: InspectorState, index: bigint, log: RowLookup
 }
 
 /** Returns the last log index, or undefined if the log ends in damage, which may hide more entries. */
-function findLastIndex(log: RowLookup): bigint | undefined {
+function findLastIndex(log: RowNavigation): bigint | undefined {
   const row = log.getRow(log.rowCount - 1);
   return row.type === 'entry' ? row.index : undefined;
 }
 
 /** Jumps to the last row loaded so far. If more rows are loading, jumps again once they are complete. */
-export function jumpToEnd(state: InspectorState, log: RowLookup): InspectorState {
+export function jumpToEnd(state: InspectorState, log: RowNavigation): InspectorState {
   const atLastRow = jumpRememberingOrigin(state, log.rowCount - 1, log);
   if (areRowsLoaded(state)) return atLastRow;
   return { ...atLastRow, pendingJump: 'end' };
 }
 
 /** Jumps to a row, and remembers the current row, so that the user can return to it by pressing `'` twice. */
-export function jumpRememberingOrigin(state: InspectorState, row: number, log: RowLookup): InspectorState {
+export function jumpRememberingOrigin(state: InspectorState, row: number, log: RowNavigation): InspectorState {
   const { listRows } = computeInspectorLayout(state);
   // The target is centred unless the rows on both sides of it are already in view.
   const isInView = row > state.listTop && row < state.listTop + listRows - 1;
@@ -54,18 +54,18 @@ export function jumpIfFound(
   state: InspectorState,
   row: number | undefined,
   notFoundMessage: string,
-  log: RowLookup,
+  log: RowNavigation,
 ): InspectorState {
   return row === undefined ? { ...state, message: notFoundMessage } : jumpRememberingOrigin(state, row, log);
 }
 
 /** Moves the cursor at the user's request, which stops following new entries and cancels a deferred jump. */
-export function moveCursor(state: InspectorState, row: number, log: RowLookup): InspectorState {
+export function moveCursor(state: InspectorState, row: number, log: RowNavigation): InspectorState {
   return setCursor({ ...state, isFollowing: false, pendingJump: undefined }, row, log);
 }
 
 /** Selects a row, clamped to the list, and scrolls it into view. A new selection resets the detail pane. */
-export function setCursor(state: InspectorState, row: number, log: RowLookup): InspectorState {
+export function setCursor(state: InspectorState, row: number, log: RowNavigation): InspectorState {
   const cursor = Math.max(0, Math.min(row, log.rowCount - 1));
   const isSameRow = cursor === state.cursor;
   const { detailTop, storeKeyPosition } = isSameRow ? state : { detailTop: 0, storeKeyPosition: 0 };
@@ -73,7 +73,7 @@ export function setCursor(state: InspectorState, row: number, log: RowLookup): I
 }
 
 /** Scrolls the list so that the selected row is visible and no blank space is left below the last row. */
-export function scrollToCursor(state: InspectorState, log: RowLookup): InspectorState {
+export function scrollToCursor(state: InspectorState, log: RowNavigation): InspectorState {
   const { listRows } = computeInspectorLayout(state);
   const topMax = Math.max(0, log.rowCount - listRows);
   return { ...state, listTop: Math.min(computeListTop(state, listRows), topMax) };

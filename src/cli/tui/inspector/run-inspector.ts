@@ -44,6 +44,8 @@ export interface InspectRequest extends IndexerOptions {
   readonly machine?: MachineType | undefined;
   /** Whether to start at the end of the log and stay there as it grows. */
   readonly isFollowing: boolean;
+  /** The entry to select at first. */
+  readonly startIndex?: bigint | undefined;
   readonly areSecretsMasked: boolean;
   /** The command-line flags that select entries, as shown in the title. */
   readonly selectionLabel?: SelectionLabel;
@@ -106,8 +108,8 @@ class Inspector {
     });
     const indexName = getIndexName(request.location);
     // With --follow or a selection, the user has already said which entries to show.
-    const isSeekingDamage = !isFollowing && request.selectionLabel === undefined;
-    const options = { isFollowing, isSeekingDamage, areSecretsMasked, indexName };
+    const isSeekingDamage = !isFollowing && request.selectionLabel === undefined && request.startIndex === undefined;
+    const options = { isFollowing, isSeekingDamage, areSecretsMasked, indexName, pendingJump: request.startIndex };
     this.#state = { ...createInspectorState(getTerminalSize()), ...options };
   }
 
@@ -293,7 +295,7 @@ class Inspector {
 
 /** Polls the log and indexes new rows until `signal` aborts. Indexing pauses while `onEvent` runs. */
 export async function keepIndexed(
-  indexer: Indexer,
+  indexer: Pick<Indexer, 'update'>,
   onEvent: (event: InspectorEvent) => Promise<void>,
   { signal, pollMs = TAIL_POLL_INTERVAL_MS }: { readonly signal: AbortSignal; readonly pollMs?: number },
 ): Promise<void> {

@@ -41,6 +41,12 @@ export const STYLE_CODES: Readonly<Record<Style, readonly SgrCode[]>> = {
   key: [BOLD, BLUE],
   removed: [RED],
   added: [GREEN],
+  // The cells of five consecutive terms: white on brown, blue, green, purple and teal.
+  'term-0': [createForegroundCode(231), ['48;5;94', '49']],
+  'term-1': [createForegroundCode(231), ['48;5;25', '49']],
+  'term-2': [createForegroundCode(231), ['48;5;28', '49']],
+  'term-3': [createForegroundCode(231), ['48;5;90', '49']],
+  'term-4': [createForegroundCode(231), ['48;5;23', '49']],
   'rate-low': [BOLD, createForegroundCode(33)],
   'rate-middle': [BOLD, createForegroundCode(31)],
   'rate-high': [BOLD, createForegroundCode(29)],

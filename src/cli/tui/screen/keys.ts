@@ -79,3 +79,12 @@ export const INSPECTOR_KEY_HELP: readonly KeyHelp[] = [
   ['?', 'show this help'],
   ['q', 'quit'],
 ];
+
+export const TABLE_KEY_HELP: readonly KeyHelp[] = [
+  ['n N', 'next or previous difference between the logs'],
+  ['e E', 'next or previous conflict or damage'],
+  ['← →', 'select a log'],
+  ['Enter', 'open the selected log alone, to search it or see its state; q returns'],
+  [':', 'go to an index'],
+  ...INSPECTOR_KEY_HELP.filter(([keys]) => /^(?:↑|PgUp|g G|t T|f$|J K|m |Ctrl-Z|\?|q)/.test(keys)),
+];

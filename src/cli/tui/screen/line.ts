@@ -26,6 +26,7 @@ export type Style =
   | 'key'
   | 'removed'
   | 'added'
+  | `term-${0 | 1 | 2 | 3 | 4}`
   | `${'rate' | 'latency'}-${'low' | 'middle' | 'high'}`;
 
 export interface Span {

@@ -26,6 +26,10 @@ export class ForeignIndexer implements Indexer {
       selection === undefined ? undefined : new Selector(selection, selection.skipEarlierSegments(location));
   }
 
+  get committedThrough(): bigint {
+    return this.#tailReader.committedThrough;
+  }
+
   async update({ signal, onProgress }: UpdateOptions = {}): Promise<boolean> {
     let isChanged = false;
     const totalBytes = sum(
@@ -39,7 +43,7 @@ export class ForeignIndexer implements Indexer {
       if (signal?.aborted === true) break;
     }
     if (!isChanged) return false;
-    const { committedThrough } = this.#tailReader;
+    const { committedThrough } = this;
     // The database is read only once, because a running server changes it.
     const known = this.rows.commitIndex ?? (await readKnownCommitIndex(this.#location, committedThrough));
     if (known !== undefined) this.rows.commitIndex = maxBigInt(known, committedThrough);

@@ -42,6 +42,8 @@ export interface UpdateOptions {
 /** Keeps the `RowIndex` of a log up to date. */
 export interface Indexer {
   readonly rows: RowIndex;
+  /** The commit index that the log itself records, as `raft log diff` reads it; 0 if there is none. */
+  readonly committedThrough: bigint;
   /** Indexes new data and returns whether there was any. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
   update(options?: UpdateOptions): Promise<boolean>;
 }
@@ -85,6 +87,10 @@ export class LogIndexer implements Indexer {
     this.#options = options;
     this.#location = options.selection?.skipEarlierSegments(location) ?? location;
     this.#reset();
+  }
+
+  get committedThrough(): bigint {
+    return this.rows.commitIndex ?? 0n;
   }
 
   async update({ signal, onProgress }: UpdateOptions = {}): Promise<boolean> {

@@ -3,15 +3,21 @@
 
 import { concatBytes, EMPTY_BYTES, getUint32 } from '../../../lib/bytes.ts';
 import { EXCERPT_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
-import { decodeFrame, decodeFrameHeader, FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES } from '../../../logfmt/frame.ts';
+import {
+  decodeFrame,
+  decodeFrameHeader,
+  decodeFrameUnchecked,
+  FRAME_FIELD_OFFSETS,
+  FRAME_HEADER_BYTES,
+} from '../../../logfmt/frame.ts';
 import type { PayloadKind } from '../../../raft/model/entry.ts';
 import type { EntryContent, RequestedChange } from '../../model/foreign-entry.ts';
 import { MemberHistory } from '../entry/members.ts';
 import { decodeEntryPayload, getPayloadKind, getPayloadTimeMs } from '../entry/payload.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import type { SegmentFile } from '../locate.ts';
-import { readBytes } from '../log-file.ts';
-import type { IndexedEntry, IndexedRow, RecordLocation } from './row-index.ts';
+import { readBytes, type SegmentItem } from '../log-file.ts';
+import type { IndexedEntry, IndexedRow, RecordLocation, RowLookup } from './row-index.ts';
 
 /** The data that the inspector's list shows for an entry, besides its index and term. */
 export interface EntryRowContent {
@@ -83,6 +89,37 @@ export async function* readEntryExcerpts(
     }
     if (row.segment.format === undefined && isWanted?.(bytes.subarray(FRAME_HEADER_BYTES, length)) === false) continue;
     yield { row, bytes: bytes.subarray(0, length), ...(await readEarlierRecords(row)) };
+  }
+}
+
+/** Yields a log from a row on, without verifying it again. Stops at an entry that was replaced after indexing. */
+export async function* readRowItems(rows: RowLookup, firstRow: number): AsyncGenerator<SegmentItem, void> {
+  let chunk: (RecordLocation & { readonly bytes: Uint8Array }) | undefined;
+  for (let number = firstRow; number < rows.rowCount; number++) {
+    const row = rows.getRow(number);
+    const { segment, offset } = row;
+    if (row.type === 'damage') {
+      yield { segment, item: { type: 'problem', problem: row } };
+      continue;
+    }
+    let bytes =
+      chunk?.segment === segment && chunk.offset <= offset ? chunk.bytes.subarray(offset - chunk.offset) : EMPTY_BYTES;
+    if (bytes.length < LENGTH_PREFIX_BYTES_MAX || bytes.length < getRecordLength(segment, bytes)) {
+      const read = await readUntilEnough(row, (bytesRead) => getRecordLength(segment, bytesRead));
+      // Slicing a `Buffer` is several times slower.
+      bytes = new Uint8Array(read.buffer, read.byteOffset, read.length);
+      if (bytes.length < getRecordLength(segment, bytes)) return;
+      chunk = { segment, offset, bytes };
+    }
+    const { format } = segment;
+    const frame = format
+      ? format.decodeEntry(bytes.subarray(0, format.measureRecord(bytes)), offset)
+      : decodeFrameUnchecked(bytes, 0, offset);
+    if (frame?.index !== row.index || frame.term !== row.term) return;
+    yield {
+      segment,
+      item: row.isOverwritten ? { type: 'entry', frame, isOverwritten: true } : { type: 'entry', frame },
+    };
   }
 }
 

@@ -46,8 +46,28 @@ export interface RowExtent extends Position {
 /** A read-only view of a `RowIndex`. */
 export type RowLookup = Omit<
   RowIndex,
-  'startSegment' | 'addEntry' | 'addForeignEntry' | 'skipEntry' | 'addDamage' | 'truncate' | 'truncateListeners'
+  | 'startSegment'
+  | 'addEntry'
+  | 'addForeignEntry'
+  | 'skipEntry'
+  | 'addDamage'
+  | 'truncate'
+  | 'truncateListeners'
+  | 'firstSegment'
+  | 'findNextFatalDamage'
 >;
+
+/** What the inspector needs to move through a list of rows. */
+export interface RowNavigation
+  extends Pick<
+    RowIndex,
+    | 'rowCount'
+    | `${'to' | 'from'}UnfilteredRow`
+    | `findRowBy${'Index' | 'Offset'}`
+    | `find${'Next' | 'Previous'}${'Damage' | 'TermChange'}`
+  > {
+  getRow(row: number): Pick<IndexedEntry, 'type' | 'index'> | IndexedDamage;
+}
 
 interface SegmentStart {
   readonly segment: SegmentFile;
@@ -108,6 +128,10 @@ export class RowIndex {
 
   get damageCount(): number {
     return this.#damages.length;
+  }
+
+  get firstSegment(): SegmentFile | undefined {
+    return this.#segments[0]?.segment;
   }
 
   get extent(): RowExtent {
@@ -252,6 +276,12 @@ export class RowIndex {
 
   findNextDamage(row: number): number | undefined {
     return this.#damages[countDamagesBefore(this.#damages, row + 1)]?.row;
+  }
+
+  findNextFatalDamage(row: number): DamagedRow | undefined {
+    let position = countDamagesBefore(this.#damages, row + 1);
+    while (this.#damages[position]?.problem.fatal === false) position++;
+    return this.#damages[position];
   }
 
   findPreviousDamage(row: number): number | undefined {

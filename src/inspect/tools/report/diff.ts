@@ -176,7 +176,10 @@ class LogComparison {
     }
     this.#firstDivergentIndex ??= index;
     this.#openRanges = versions.map((version) => this.#extendOrStartRange(version, unreadable));
-    const isConflict = areContradictory(versions);
+    const isConflict = areContradictory(
+      index,
+      versions.map(({ frame, cursors }) => ({ term: frame.term, commitIndex: getHighestCommitIndex(cursors) })),
+    );
     if (isConflict) this.#conflictCount++;
     return {
       type: 'entry',
@@ -192,13 +195,10 @@ class LogComparison {
     const compared = this.#cursors.map(({ log, first, last, committedThrough, termRuns }, position) => {
       return { name: log.name, first, last, committedThrough, termRuns, survivor: servers[position]?.survivor };
     });
-    // A log's standing says how it compares with the newest log. If the logs conflict, none of them can be trusted.
-    const standings = this.#conflictCount === 0 ? computeStandings(compared) : [];
-    const newest = compared.find((_, position) => standings[position]?.standing === 'newest');
-    const rivals = compared.filter((log) => newest !== undefined && maySplitFrom(newest, log));
+    const { standings, split } = rankLogs(compared, this.#conflictCount > 0);
     const logs = this.#cursors.map((cursor, position) => ({
       ...toLogSummary(cursor, requirePresent(compared[position], 'a compared log')),
-      ...((rivals.length === 0 ? standings[position] : undefined) ?? UNKNOWN_STANDING),
+      ...(standings[position] ?? UNKNOWN_STANDING),
     }));
     return {
       type: 'summary',
@@ -210,7 +210,7 @@ class LogComparison {
       rangesLeftOut: this.#omittedRangeCount,
       conflicts: this.#conflictCount,
       newest: logs.filter(({ standing }) => standing === 'newest').map(({ log }) => log),
-      split: newest === undefined || rivals.length === 0 ? [] : [newest, ...rivals].map(({ name }) => name),
+      split: split.map(({ name }) => name),
     };
   }
 
@@ -234,7 +234,7 @@ class LogComparison {
   }
 }
 
-function collectVersions(index: bigint, cursors: readonly LogCursor[]): readonly EntryVersion[] {
+export function collectVersions(index: bigint, cursors: readonly LogCursor[]): readonly EntryVersion[] {
   const versions: EntryVersion[] = [];
   for (const cursor of cursors) {
     const frame = cursor.current;
@@ -252,13 +252,28 @@ function collectVersions(index: bigint, cursors: readonly LogCursor[]): readonly
 }
 
 /** Whether the versions of one index violate Raft: two have the same term, or two are committed. */
-function areContradictory(versions: readonly EntryVersion[]): boolean {
-  const terms = new Set(versions.map(({ frame }) => frame.term));
-  const committedVersions = versions.filter(({ frame, cursors }) => getHighestCommitIndex(cursors) >= frame.index);
-  return terms.size < versions.length || committedVersions.length > 1;
+export function areContradictory(
+  index: bigint,
+  versions: readonly { readonly term: bigint; readonly commitIndex: bigint }[],
+): boolean {
+  const terms = new Set(versions.map(({ term }) => term));
+  return terms.size < versions.length || versions.filter(({ commitIndex }) => commitIndex >= index).length > 1;
 }
 
-function getHighestCommitIndex(cursors: readonly LogCursor[]): bigint {
+/** Says how each log compares with the newest. If the logs conflict or may have split, none has a standing. */
+export function rankLogs<Log extends ComparedLog>(
+  logs: readonly Log[],
+  hasConflict: boolean,
+): { readonly standings: readonly LogStanding[]; readonly split: readonly Log[] } {
+  const standings = hasConflict ? [] : computeStandings(logs);
+  const newest = logs.find((_, position) => standings[position]?.standing === 'newest');
+  const rivals = logs.filter((log) => newest !== undefined && maySplitFrom(newest, log));
+  return newest === undefined || rivals.length === 0
+    ? { standings, split: [] }
+    : { standings: [], split: [newest, ...rivals] };
+}
+
+export function getHighestCommitIndex(cursors: readonly Pick<LogCursor, 'committedThrough'>[]): bigint {
   return cursors.reduce((highest, { committedThrough }) => maxBigInt(highest, committedThrough), 0n);
 }
 
@@ -304,7 +319,7 @@ function toLogSummary(cursor: LogCursor, compared: ComparedLog): Omit<DiffLogSum
   };
 }
 
-function findLowestIndex(cursors: readonly LogCursor[]): bigint | undefined {
+export function findLowestIndex(cursors: readonly LogCursor[]): bigint | undefined {
   let index: bigint | undefined;
   for (const { current } of cursors) {
     if (current !== undefined && (index === undefined || current.index < index)) index = current.index;

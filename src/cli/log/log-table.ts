@@ -1,0 +1,81 @@
+// Opens and prints the table of `raft log inspect` with several logs.
+
+import type { SecretMasker } from '../../inspect/log/entry/secrets.ts';
+import type { NamedLog } from '../../inspect/log/log-cursor.ts';
+import { loadServerNames } from '../../inspect/log/names.ts';
+import { LogTable } from '../../inspect/tools/browse/log-table.ts';
+import { examineLog } from '../../inspect/tools/report/recovery-source.ts';
+import { createUsageError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
+import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
+import { withThroughputBar } from '../io/progress-bar.ts';
+import {
+  computeTableLayout,
+  readDescribedRows,
+  renderCommitLine,
+  renderTableHeading,
+  renderTableRow,
+  shortenNames,
+  TABLE_LEGEND,
+} from '../tui/inspector/table/table-lines.ts';
+import { type Line, line, measureLine, toPlainText } from '../tui/screen/line.ts';
+import { type DiffRequest, openComparedLogs } from './compared-logs.ts';
+import { findLocalCluster } from './find-log.ts';
+import { loadMemberNames } from './member-names.ts';
+
+const BATCH_ROWS = 1_000;
+
+type TableRequest = Pick<DiffRequest, 'note' | 'requireLog'> & { readonly dir: string | undefined };
+
+/** Opens the logs that `raft log diff` would. Without names, those of the local cluster. */
+export async function openLogTable(names: readonly string[], { dir, ...request }: TableRequest): Promise<LogTable> {
+  if (names.length === 0 && (await findLocalCluster(dir)) === undefined)
+    throw createUsageError('There is no local cluster here.', [
+      `Name the logs: ${suggest('log inspect', ['LOG', 'LOG'])}`,
+    ]);
+  const flags = { alone: false, dir };
+  const { logs, failure } = await openComparedLogs(names.length === 0 ? [undefined] : names, {
+    ...request,
+    flags,
+    command: 'log inspect',
+  });
+  if (failure !== undefined) throw failure;
+  return await createLogTable(logs);
+}
+
+export async function createLogTable(logs: readonly NamedLog[]): Promise<LogTable> {
+  const servers: NamedLog[] = [];
+  for (const log of logs) {
+    // The saved state of a Consul, Nomad or Vault server can decide which log is the newest.
+    const hasSavedState = log.location.segments[0].format?.survivor !== undefined;
+    servers.push(hasSavedState ? await withThroughputBar('Checking', (bar) => examineLog(log, bar.update)) : log);
+  }
+  const table = new LogTable(servers);
+  for (const { log, rows } of table.columns)
+    await loadServerNames(log.location, await loadMemberNames(log.location, rows.members));
+  return table;
+}
+
+/** Yields the text of the table in pieces. A row with a conflict ends with the versions that did not win. */
+export async function* formatLogTable(table: LogTable, secrets: SecretMasker): AsyncGenerator<string, void> {
+  await table.update();
+  const { rows, columns } = table;
+  const layout = computeTableLayout(rows, shortenNames(columns.map(({ log }) => log.name)), Number.POSITIVE_INFINITY);
+  const format = (lines: readonly Line[]) =>
+    lines.map((each) => `${escapeControlCharacters(toPlainText(each))}\n`).join('');
+  const heading = renderTableHeading(layout);
+  const commitLines = [renderCommitLine(rows.commitIndex, measureLine(heading))];
+  yield format([heading]);
+  for (let from = 0; from < rows.rowCount; from += BATCH_ROWS) {
+    const lines: Line[] = [];
+    for (const row of await readDescribedRows(table, from, from + BATCH_ROWS, secrets)) {
+      if (row.index > rows.commitIndex) lines.push(...commitLines.splice(0));
+      const others = row.versions
+        .slice(1)
+        .flatMap(({ term }, i) => [...line(`  (term ${term}: `), ...(row.previews[i + 1] ?? []), ...line(')')]);
+      lines.push([...renderTableRow(row, layout), ...others]);
+    }
+    yield format(lines);
+  }
+  yield format([...commitLines, line(TABLE_LEGEND)]);
+}

@@ -1,0 +1,124 @@
+// Runs the inspector on several logs. This file does the I/O, and turns the results into events for `reduceTable`.
+
+import { isDeepStrictEqual } from 'node:util';
+import { SecretMasker } from '../../../../inspect/log/entry/secrets.ts';
+import type { LogTable } from '../../../../inspect/tools/browse/log-table.ts';
+import { toRaftError } from '../../../../lib/errors.ts';
+import { getTerminalSize } from '../../screen/full-screen.ts';
+import { ScreenSession } from '../../screen/screen-session.ts';
+import {
+  computeInspectorLayout,
+  createInspectorState,
+  type InspectorEvent,
+  type InspectorState,
+} from '../inspector-state.ts';
+import { type InspectorView, renderInspectorScreen } from '../inspector-view.tsx';
+import { type InspectorExit, type InspectRequest, keepIndexed, runInspector } from '../run-inspector.ts';
+import { readDescribedRows, shortenNames } from './table-lines.ts';
+import { buildTableView, describeReplacement, reduceTable } from './table-view.ts';
+
+type TableOptions = Pick<InspectRequest, 'isFollowing' | 'areSecretsMasked'>;
+
+/** Shows logs side by side until the user quits. Needs a terminal, whose settings it always restores. */
+export async function runTable(table: LogTable, options: TableOptions): Promise<InspectorExit> {
+  return new TableScreen(table, options).run();
+}
+
+class TableScreen {
+  readonly #table: LogTable;
+  readonly #options: TableOptions;
+  readonly #names: readonly string[];
+  #screen = new ScreenSession<InspectorExit | 'open'>();
+  #state: InspectorState;
+  #rows: LogTable['rows'];
+  #isReading = false;
+  #drawnView: InspectorView | undefined;
+
+  constructor(table: LogTable, options: TableOptions) {
+    this.#table = table;
+    this.#options = options;
+    this.#rows = table.rows;
+    this.#names = shortenNames(table.columns.map(({ log }) => log.name));
+    const { isFollowing } = options;
+    this.#state = {
+      ...createInspectorState(getTerminalSize()),
+      selectedLog: 0,
+      isFollowing,
+      isSeekingDamage: !isFollowing,
+    };
+  }
+
+  async run(): Promise<InspectorExit> {
+    const abortController = new AbortController();
+    let updating: Promise<void> | undefined;
+    try {
+      for (;;) {
+        const exitReason = await this.#screen.run({
+          onStart: () => {
+            this.#handleResize();
+            // The comparison goes on while a single log is open, so it starts only once.
+            updating ??= keepIndexed(this.#table, (event) => this.#handleEvent(event), abortController);
+            return updating;
+          },
+          onKey: (key) => void this.#handleEvent({ type: 'key', key }).catch(this.#screen.fail),
+          onResize: () => this.#handleResize(),
+        });
+        if (exitReason !== 'open') return exitReason;
+        if ((await this.#openSelectedLog()) === 'interrupted') return 'interrupted';
+        this.#screen = new ScreenSession();
+      }
+    } finally {
+      abortController.abort();
+    }
+  }
+
+  async #openSelectedLog(): Promise<InspectorExit | undefined> {
+    const { selectedLog = 0, cursor, isFollowing } = this.#state;
+    const log = this.#table.columns[selectedLog]?.log;
+    const startIndex = isFollowing || cursor >= this.#rows.rowCount ? undefined : this.#rows.at(cursor).index;
+    return log && (await runInspector({ ...log, ...this.#options, isFollowing, startIndex }));
+  }
+
+  #handleResize(): void {
+    if (this.#drawnView !== undefined) this.#screen.canvas.clearAndRedraw(renderInspectorScreen(this.#drawnView));
+    this.#handleEvent({ type: 'resized', size: getTerminalSize() }).catch(this.#screen.fail);
+  }
+
+  async #handleEvent(event: InspectorEvent): Promise<void> {
+    const { rows } = this.#table;
+    const replacement = rows === this.#rows ? undefined : describeReplacement(this.#rows, rows, this.#names);
+    this.#rows = rows;
+    const { isOpeningLog, ...state } = reduceTable(this.#state, event, rows);
+    this.#state = { ...state, message: replacement ?? state.message };
+    if (state.exitReason !== undefined || isOpeningLog) return this.#screen.finish(state.exitReason ?? 'open');
+    // Do not start a second read: the running read repeats until it has caught up with the latest state.
+    if (this.#isReading) return;
+    this.#isReading = true;
+    try {
+      while (!(await this.#readAndDraw()));
+    } finally {
+      this.#isReading = false;
+    }
+  }
+
+  /** Returns whether the screen shows the latest state. */
+  async #readAndDraw(): Promise<boolean> {
+    const [state, { rows }] = [this.#state, this.#table];
+    const listEnd = state.listTop + computeInspectorLayout(state).listRows;
+    const secrets = new SecretMasker(this.#options.areSecretsMasked);
+    let { readError } = state;
+    const visibleRows = await readDescribedRows(this.#table, state.listTop, listEnd, secrets).catch((error) => {
+      readError = toRaftError(error).message;
+      return [];
+    });
+    const { detailTopMax, ...view } = buildTableView(
+      { ...state, readError },
+      { rows, names: this.#names, visibleRows },
+    );
+    if (!isDeepStrictEqual(view, this.#drawnView)) this.#screen.canvas.draw(renderInspectorScreen(view));
+    this.#drawnView = view;
+    if (state !== this.#state) return false;
+    this.#state = reduceTable(state, { type: 'drawn', screenMetrics: { ...state.screenMetrics, detailTopMax } }, rows);
+    return true;
+  }
+}

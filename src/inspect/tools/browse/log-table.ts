@@ -1,0 +1,126 @@
+// Several logs side by side, as in figure 7 of the Raft paper: a row for each index, and a column for each log. The
+// entries are compared and judged by the code of `raft log diff`.
+
+import { requirePresent } from '../../../lib/assert.ts';
+import { minBigInt, sum } from '../../../lib/math.ts';
+import type { UpdateOptions } from '../../log/index/log-indexer.ts';
+import { collectVersions, findLowestIndex, type ServerLog } from '../report/diff.ts';
+import { type ColumnCursor, TableColumn } from './table-column.ts';
+import { TableRows, type TableRun } from './table-rows.ts';
+
+/** The share of indexing in the progress. Comparing takes the rest. */
+const INDEXING_FRACTION = 0.15;
+
+const PROGRESS_INTERVAL_ROWS = 4096;
+
+/** Keeps the comparison of logs up to date. After a change, it compares only the indexes from there on. */
+export class LogTable {
+  readonly columns: readonly TableColumn[];
+  /** The rows as of the last update. */
+  rows: TableRows;
+
+  constructor(logs: readonly ServerLog[]) {
+    this.columns = logs.map((log) => new TableColumn(log));
+    this.rows = new TableRows([], this.columns, false);
+  }
+
+  /** Returns whether anything has changed. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
+  async update({ signal, onProgress }: UpdateOptions = {}): Promise<boolean> {
+    const { columns } = this;
+    // Later updates replace the rows all at once.
+    const report = async (fraction: number, runs: readonly TableRun[] = []) => {
+      if (this.rows.isComplete) return;
+      this.rows = new TableRows(runs, columns, false);
+      await onProgress?.({ doneBytes: fraction, totalBytes: 1 });
+    };
+    let isChanged = !this.rows.isComplete;
+    for (const [i, { indexer }] of columns.entries()) {
+      const options: UpdateOptions = {
+        ...(signal && { signal }),
+        onProgress: ({ doneBytes, totalBytes }) =>
+          report((INDEXING_FRACTION * (i + doneBytes / Math.max(1, totalBytes))) / columns.length),
+      };
+      if (await indexer.update(options)) isChanged = true;
+    }
+    const changedIndexes = columns.flatMap((column) => column.findChangedIndex() ?? []);
+    if (changedIndexes.length === 0 && !isChanged) return false;
+    const runs =
+      changedIndexes.length === 0
+        ? [...this.rows.runs]
+        : keepRunsBefore(this.rows.runs, changedIndexes.reduce(minBigInt));
+    const totalRows = sum(columns.map(({ rows }) => rows.rowCount));
+    for await (const doneRows of changedIndexes.length === 0 ? [] : compareRest(columns, runs)) {
+      if (signal?.aborted === true) return true;
+      await report(
+        INDEXING_FRACTION + ((1 - INDEXING_FRACTION) * doneRows) / totalRows,
+        runs.map((run) => ({ ...run })),
+      );
+    }
+    this.rows = new TableRows(runs, columns, true);
+    return true;
+  }
+}
+
+function keepRunsBefore(runs: readonly TableRun[], index: bigint): TableRun[] {
+  return runs
+    .filter(({ from }) => from < index)
+    .map((run) => ({ ...run, length: Math.min(run.length, Number(index - run.from)) }));
+}
+
+/** Appends the indexes after the last of `runs`. Now and then, yields how many rows of the logs are done. */
+async function* compareRest(columns: readonly TableColumn[], runs: TableRun[]): AsyncGenerator<number, void> {
+  const cursors = await Promise.all(columns.map((column, i) => column.openCursor(findLastRow(runs, i))));
+  const entries = cursors.map((cursor) => cursor.entries);
+  const getCells = (index: bigint) => columns.map((column, i) => column.getCell(cursors[i] as ColumnCursor, index));
+  for (let count = 1; ; count++) {
+    const index = findLowestIndex(entries);
+    const last = runs.at(-1);
+    const firstRow = last === undefined ? 0 : last.firstRow + last.length;
+    const nextIndex = last === undefined ? (index ?? 2n) - 1n : last.from + BigInt(last.length);
+    // Indexes that no log has get no rows, but their first one does if that is the only way to show damage.
+    if (
+      index !== nextIndex &&
+      nextIndex > 0n &&
+      last?.versions.length !== 0 &&
+      getCells(nextIndex).includes('damaged')
+    ) {
+      runs.push({ from: nextIndex, firstRow, length: 1, cells: getCells(nextIndex), versions: [] });
+      continue;
+    }
+    if (index === undefined) break;
+    const versions = collectVersions(index, entries).map(({ frame, cursors: holders }) => ({
+      term: frame.term,
+      columns: holders.map((holder) => entries.indexOf(holder)),
+    }));
+    const run = { from: index, firstRow, length: 1, cells: getCells(index), versions };
+    if (last !== undefined && index === nextIndex && isContinuation(last, run)) last.length++;
+    else runs.push(run);
+    for (const { entries: cursor, position } of cursors) {
+      if (cursor.current?.index !== index) continue;
+      position.previousRow = position.row;
+      await cursor.advance();
+    }
+    if (count % PROGRESS_INTERVAL_ROWS === 0) yield sum(cursors.map(({ position }) => position.row));
+  }
+  for (const [i, column] of columns.entries()) column.markCompared(requirePresent(cursors[i], 'a cursor'));
+}
+
+/** Returns the log's row of the last entry that `runs` has from a column, or -1. */
+function findLastRow(runs: readonly TableRun[], column: number): number {
+  const run = runs.findLast(({ cells }) => typeof cells[column] === 'number');
+  return run === undefined ? -1 : Number(run.cells[column]) + run.length - 1;
+}
+
+function isContinuation(run: TableRun, next: TableRun): boolean {
+  return (
+    run.cells.every((cell, i) => next.cells[i] === (typeof cell === 'number' ? cell + run.length : cell)) &&
+    run.versions.every(({ term, columns }, i) => {
+      const other = next.versions[i];
+      return (
+        other?.term === term &&
+        other.columns.length === columns.length &&
+        other.columns.every((column, j) => column === columns[j])
+      );
+    })
+  );
+}

@@ -1,0 +1,90 @@
+// One log of a `LogTable`. A row here is one of the log's own `RowIndex`: an entry or a damaged range.
+
+import { minBigInt } from '../../../lib/math.ts';
+import { createLogSource } from '../../log/create-source.ts';
+import type { Indexer } from '../../log/index/log-indexer.ts';
+import { readRowItems } from '../../log/index/row-content.ts';
+import type { RowIndex } from '../../log/index/row-index.ts';
+import { capCommitIndex, LogCursor } from '../../log/log-cursor.ts';
+import type { ServerLog } from '../report/diff.ts';
+
+/** Why a log has no entry at an index. */
+export type Absence = 'missing' | 'compacted' | 'damaged';
+
+/** The row of a log's entry at an index, or why it has none. */
+export type Cell = number | Absence;
+
+/** A log's position in a comparison. */
+export interface ColumnCursor {
+  readonly entries: LogCursor;
+  /** The rows of the current entry and of the one before it; -1 if there is none. */
+  readonly position: { row: number; previousRow: number };
+}
+
+export class TableColumn {
+  readonly log: ServerLog;
+  readonly indexer: Indexer;
+  readonly rows: RowIndex;
+  #repeatedIndex: bigint | undefined;
+  #comparedRowCount = 0;
+  /** The number of compared rows that the indexer has not removed since. */
+  #unchangedRowCount = 0;
+
+  constructor(log: ServerLog) {
+    this.log = log;
+    this.indexer = createLogSource(log.location).createIndexer(log);
+    this.rows = this.indexer.rows;
+    this.rows.truncateListeners.add((rowCount) => {
+      this.#unchangedRowCount = Math.min(this.#unchangedRowCount, rowCount);
+    });
+  }
+
+  get committedThrough(): bigint {
+    return capCommitIndex(this.indexer.committedThrough, this.#repeatedIndex);
+  }
+
+  /** Returns the lowest index at which the log may have changed since `markCompared`, if any. */
+  findChangedIndex(): bigint | undefined {
+    const { rows } = this;
+    const unchanged = this.#unchangedRowCount;
+    if (unchanged === this.#comparedRowCount && unchanged === rows.rowCount) return undefined;
+    const lastUnchanged = unchanged === 0 ? undefined : rows.getRow(unchanged - 1);
+    if (lastUnchanged?.type !== 'entry') return 0n;
+    let index = lastUnchanged.index + 1n;
+    // etcd replaces entries by appending their indexes again.
+    for (let number = unchanged; number < rows.rowCount; number++) {
+      const row = rows.getRow(number);
+      if (row.type === 'entry') index = minBigInt(index, row.index);
+    }
+    return index;
+  }
+
+  /** Opens a cursor at the entry after `previousRow`, which is the row of an entry or -1. */
+  async openCursor(previousRow: number): Promise<ColumnCursor> {
+    const firstRow = Math.max(0, previousRow);
+    const position = { row: firstRow - 1, previousRow };
+    const log = { ...this.log, progress: () => void position.row++ };
+    const entries = await LogCursor.openItems(log, readRowItems(this.rows, firstRow), 0n);
+    // The cursor has to see the previous entry, to check the order of those that follow.
+    if (previousRow >= 0) await entries.advance();
+    if (previousRow >= 0 && this.#repeatedIndex !== undefined) entries.repeatedIndex ??= this.#repeatedIndex;
+    return { entries, position };
+  }
+
+  markCompared({ entries }: ColumnCursor): void {
+    this.#repeatedIndex = entries.repeatedIndex;
+    this.#comparedRowCount = this.rows.rowCount;
+    this.#unchangedRowCount = this.rows.rowCount;
+  }
+
+  getCell({ entries, position }: ColumnCursor, index: bigint): Cell {
+    if (entries.current?.index === index) return position.row;
+    const damage = this.rows.findNextFatalDamage(position.previousRow);
+    const hasEnded = entries.current === undefined;
+    const isDamaged = damage !== undefined && (hasEnded || damage.row < position.row);
+    const isBeforeFiles = index < (this.rows.firstSegment?.firstIndex ?? 0n);
+    // Damage hides an index before the first segment only if a segment is lost.
+    if (isDamaged && (!isBeforeFiles || damage.problem.kind === 'index-gap')) return 'damaged';
+    return hasEnded && !isBeforeFiles ? 'missing' : 'compacted';
+  }
+}

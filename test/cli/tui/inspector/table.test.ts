@@ -1,0 +1,150 @@
+import { cp, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { createLogTable, formatLogTable } from '../../../../src/cli/log/log-table.ts';
+import {
+  computeInspectorLayout,
+  createInspectorState,
+  type InspectorState,
+} from '../../../../src/cli/tui/inspector/inspector-state.ts';
+import { renderInspectorScreen } from '../../../../src/cli/tui/inspector/inspector-view.tsx';
+import { readDescribedRows, shortenNames } from '../../../../src/cli/tui/inspector/table/table-lines.ts';
+import { buildTableView, reduceTable } from '../../../../src/cli/tui/inspector/table/table-view.ts';
+import { renderRows } from '../../../../src/cli/tui/screen/canvas.ts';
+import { SecretMasker } from '../../../../src/inspect/log/entry/secrets.ts';
+import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
+import { NOOP } from '../../../inspect/entries.ts';
+import { collect, TempDir } from '../../../inspect/temp-dir.ts';
+import { fixturePath } from '../../../logfmt/logs.ts';
+import { type Contents, type NodeOptions, writeNode } from '../../../support/node-files.ts';
+import { expectFrame } from '../expect-frame.ts';
+import { keysFrom } from '../keys-from.ts';
+
+type Nodes = readonly (readonly [terms: string, NodeOptions])[];
+
+/** Each digit is an entry of that term. */
+function toContents(terms: string): Contents {
+  return [...terms].map((term, i) => [Number(term), term === terms[i - 1] ? `put key${i + 1} term${term}` : NOOP]);
+}
+
+const SCENES = {
+  'figure-7': [
+    ['1114455666', { committed: 9 }],
+    ['111445566', { committed: 9 }],
+    ['1114', { committed: 4 }],
+    ['11144556666', { committed: 9 }],
+    ['111445566677', { committed: 9 }],
+    ['1114444', { committed: 5 }],
+    ['11122233333', { committed: 3 }],
+  ],
+  compacted: [
+    ['11122222', { committed: 8, first: 6 }],
+    ['11122222', { committed: 8, first: 3 }],
+    ['111222', { committed: 6 }],
+  ],
+  damaged: [
+    ['1112222', { committed: 6 }],
+    ['111222', { committed: 6, damaged: 3 }],
+    ['11122222', { committed: 8, damaged: 8 }],
+  ],
+} satisfies Record<string, Nodes>;
+
+function writeNodes(dir: TempDir, nodes: Nodes): Promise<readonly string[]> {
+  return Promise.all(nodes.map(([terms, options], i) => writeNode(dir, `node${i + 1}`, toContents(terms), options)));
+}
+
+async function openTable(paths: readonly string[]) {
+  const logs = paths.map(async (name) => ({ name, location: await locateAnyLog(name), writerStatus: 'none' as const }));
+  return await createLogTable(await Promise.all(logs));
+}
+
+/** Opens the view, presses keys, and returns the screen without colours. */
+async function show(paths: readonly string[], keys = '', columns = 80, rows = 24): Promise<string> {
+  const table = await openTable(paths);
+  await table.update();
+  const initial: InspectorState = { ...createInspectorState({ columns, rows }), selectedLog: 0, isSeekingDamage: true };
+  let state = reduceTable(initial, { type: 'indexed', progress: undefined }, table.rows);
+  for (const key of keysFrom(keys)) state = reduceTable(state, { type: 'key', key }, table.rows);
+  const listEnd = state.listTop + computeInspectorLayout(state).listRows;
+  const visibleRows = await readDescribedRows(table, state.listTop, listEnd, new SecretMasker(true));
+  const view = buildTableView(state, { rows: table.rows, names: shortenNames(paths), visibleRows });
+  return renderRows(renderInspectorScreen(view), columns).join('\n');
+}
+
+describe.each([
+  [80, 24],
+  [160, 50],
+])('logs side by side on %dx%d', (columns, rows) => {
+  it.each(Object.entries(SCENES))('look as stored: %s', async (name, nodes) => {
+    await using dir = await TempDir.make();
+    expectFrame(`${columns}x${rows}-table-${name}`, await show(await writeNodes(dir, nodes), '', columns, rows));
+  });
+
+  it('look as stored: three members of etcd', async () => {
+    await using dir = await TempDir.make();
+    const paths = ['m1', 'm2', 'm3'].map((name) => join(dir.path, name));
+    for (const [i, name] of ['m1', 'm1', 'm3'].entries())
+      await cp(fixturePath(`etcd/overwritten/${name}`), paths[i] ?? '', { recursive: true });
+    // m2 is a copy of m1 that stopped a few entries earlier.
+    const wal = join(dir.path, 'm2/member/wal/0000000000000000-0000000000000000.wal');
+    const bytes = await readFile(wal);
+    await writeFile(wal, bytes.subarray(0, bytes.indexOf('won/again-3')));
+    expectFrame(`${columns}x${rows}-table-etcd`, await show(paths, '', columns, rows));
+  });
+});
+
+it.each([
+  ['', 4],
+  ['n', 5],
+  ['nnN', 5],
+  ['Gg', 1],
+  [':11<enter>', 11],
+  ['gt', 4],
+])('selects, after the keys "%s", index %d', async (keys, index) => {
+  await using dir = await TempDir.make();
+  expect(await show(await writeNodes(dir, SCENES['figure-7']), keys)).toContain(`╭ Entry ${index} `);
+});
+
+it('names no winner before a version is committed, and none if the logs contradict each other', async () => {
+  await using dir = await TempDir.make();
+  const open = await show(
+    await writeNodes(dir, [
+      ['111', { committed: 2 }],
+      ['112', { committed: 2 }],
+    ]),
+  );
+  expect(open).toMatch(
+    /term 2 +in the newest log, not known to be committed +in node2.*term 1 +from a deposed leader +in node1/s,
+  );
+  const broken = await show(
+    await writeNodes(dir, [
+      ['111', { committed: 3 }],
+      ['112', { committed: 3 }],
+    ]),
+  );
+  expect(broken).toMatch(/> +3 .*!1 .*!2 .*Raft rules this out/s);
+  expect(open + broken).not.toContain('won');
+});
+
+it('scrolls to the selected log if there are too many for the screen', async () => {
+  await using dir = await TempDir.make();
+  const paths = await writeNodes(
+    dir,
+    Array.from({ length: 9 }, () => ['11', { committed: 2 }]),
+  );
+  expect(await show(paths, '<right>'.repeat(9), 50, 12)).toMatch(/index +node7 node8 node9 +entry/);
+});
+
+it('prints the table without a terminal', async () => {
+  await using dir = await TempDir.make();
+  const table = await openTable(await writeNodes(dir, SCENES['figure-7']));
+  expectFrame('table-printed', (await collect(formatLogTable(table, new SecretMasker(true)))).join('').trimEnd());
+});
+
+it.each([
+  [['raft-data/node1', 'raft-data/node2'], 'node1 node2'],
+  [['/a/m1/member/wal', '/a/m2/member/wal/'], 'm1 m2'],
+  [['node1', 'node1/log'], 'node1 node1/log'],
+])('shortens the names %j', (paths, names) => {
+  expect(shortenNames(paths).join(' ')).toBe(names);
+});
