@@ -1,3 +1,4 @@
+import type { LogTable } from '../../inspect/tools/browse/log-table.ts';
 import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
@@ -22,6 +23,11 @@ export function createLocalNodeFiles({ dir }: Cluster) {
     async locateLog(name: string): Promise<ResolvedLog> {
       const [node] = await selectByName(name);
       return await findLog(node?.dataDir ?? name, dir, () => {});
+    },
+    async openAllLogs(): Promise<LogTable> {
+      const { openLogTable } = await import('../log/log-table.ts');
+      const note = () => {};
+      return await openLogTable([], { dir, note, requireLog: (name) => findLog(name, dir, note) });
     },
   };
 }

@@ -34,6 +34,10 @@ describe('raft top on a terminal', () => {
     await terminal.shows(/^╭ node1 .*entr/m);
     terminal.type('q');
     await terminal.shows(/^│ Writes are accepted/m);
+    terminal.type('a');
+    await terminal.shows(/index +node1 node2 node3 .*committed up to.*following/s);
+    terminal.type('q');
+    await terminal.shows(/^│ Writes are accepted/m);
     terminal.type('q');
 
     expect(await terminal.left()).toMatchObject({ code: 0, ...RESTORED });

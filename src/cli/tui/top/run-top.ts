@@ -9,6 +9,7 @@ import type { TopNodeActions } from '../../../operate/local/node-actions.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import type { LocalNodeFiles } from '../../node/local-node-files.ts';
 import { type InspectorExit, runInspector } from '../inspector/run-inspector.ts';
+import { runTable } from '../inspector/table/run-table.ts';
 import { getTerminalSize } from '../screen/full-screen.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
 import { findSelectedNode } from './top-pages.ts';
@@ -26,7 +27,7 @@ export interface TopRequest {
   readonly nodeFiles?: LocalNodeFiles | undefined;
 }
 
-export type TopExit = Exclude<TopState['exitReason'], undefined | 'inspect'>;
+export type TopExit = Exclude<TopState['exitReason'], undefined | 'inspect' | 'inspect-all'>;
 
 const DRAW_INTERVAL_MS_MIN = 100;
 
@@ -57,7 +58,7 @@ export async function runTop(request: TopRequest): Promise<TopExit> {
 
 class TopScreen {
   readonly #request: TopRequest;
-  #screen = new ScreenSession<TopExit | 'inspect'>();
+  #screen = new ScreenSession<NonNullable<TopState['exitReason']>>();
   #samplingTask: Promise<void> | undefined;
   readonly #timeline: Timeline;
   #state: TopState;
@@ -85,8 +86,8 @@ class TopScreen {
           onKey: (key) => this.#dispatch({ type: 'key', key }),
           onResize: () => this.#handleResize(),
         });
-        if (exitReason !== 'inspect') return exitReason;
-        if ((await this.#openInspector()) === 'interrupted') return 'interrupted';
+        if (exitReason !== 'inspect' && exitReason !== 'inspect-all') return exitReason;
+        if ((await this.#openInspector(exitReason === 'inspect-all')) === 'interrupted') return 'interrupted';
         this.#screen = new ScreenSession();
       }
     } finally {
@@ -95,13 +96,15 @@ class TopScreen {
     }
   }
 
-  /** Opens the selected node's log in the inspector until the user quits it. Sampling continues meanwhile. */
-  async #openInspector(): Promise<InspectorExit | undefined> {
+  /** Opens the selected node's log, or all logs, in the inspector until the user quits it. Sampling continues meanwhile. */
+  async #openInspector(showsAll: boolean): Promise<InspectorExit | undefined> {
     const nodeName = this.#getSelectedNodeName();
     let message: TopState['message'];
     try {
-      const log = await this.#request.nodeFiles?.locateLog(nodeName);
-      if (log === undefined) return undefined;
+      const { nodeFiles } = this.#request;
+      if (nodeFiles === undefined) return undefined;
+      if (showsAll) return await runTable(await nodeFiles.openAllLogs(), { isFollowing: true, areSecretsMasked: true });
+      const log = await nodeFiles.locateLog(nodeName);
       return await runInspector({ ...log, name: nodeName, isFollowing: false, areSecretsMasked: true });
     } catch (error) {
       message = { text: toRaftError(error).message, isFailure: true };

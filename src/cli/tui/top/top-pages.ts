@@ -67,7 +67,7 @@ const GENERAL_KEY_HELP: readonly KeyHelp[] = [
   ['↑ ↓  j k', 'select a node'],
   ['Enter', 'show the details of the node, or why it is down'],
   ['l', 'show the output of its process'],
-  ['i', 'open its Raft log in the inspector; q returns here'],
+  ['i a', 'open its Raft log, or all logs side by side; q returns here'],
   ['/', 'filter nodes, events and output'],
   ['!', 'list all problems and their fixes'],
   ['s', 'sort by name, lag, disk, rtt, event loop, cpu or memory'],

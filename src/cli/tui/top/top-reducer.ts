@@ -124,6 +124,11 @@ function handleGeneralKey(state: TopState, key: Key, overview: ClusterOverview):
     case 'l':
     case 'i':
       return openOutputOrLog(state, key, overview);
+    case 'a': {
+      if (state.isLocal) return { ...state, exitReason: 'inspect-all' };
+      const text = `Copy the data directories to one host, and run: ${suggest('log inspect', ['DIR', 'DIR'])}`;
+      return { ...state, message: { text, isFailure: false } };
+    }
     case '/':
       return { ...state, isTypingFilter: true, filter: '' };
     case '!':

@@ -50,8 +50,8 @@ export interface TopState {
   readonly stoppedAtMs: Readonly<Record<string, number>>;
   /** A status message, shown until the next key press. Unless it reports a failure, it also expires. */
   readonly message: StatusMessage | undefined;
-  /** Set when the view closes. `inspect` opens the log inspector, and reopens this view afterwards. */
-  readonly exitReason: 'quit' | 'interrupted' | 'inspect' | undefined;
+  /** Set when the view closes. `inspect` and `inspect-all` open the inspector, and reopen this view afterwards. */
+  readonly exitReason: 'quit' | 'interrupted' | 'inspect' | 'inspect-all' | undefined;
 }
 
 export type TopEvent =

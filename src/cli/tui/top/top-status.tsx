@@ -50,9 +50,9 @@ function findQuorumWarning(request: NodeActionRequest, state: TopState, overview
 /** Renders as many keys as fit in `columns`. */
 export function renderKeyBar({ canChangeCluster }: TopState, columns: number): Line {
   const keys = [
-    ...Object.entries({ '?': 'help', q: 'quit', Enter: 'details', l: 'output', i: 'log' }),
+    ...Object.entries({ '?': 'help', q: 'quit', Enter: 'details', i: 'log', a: 'all logs' }),
     ...Object.entries(canChangeCluster ? ACTIONS_BY_KEY : {}),
-    ...Object.entries({ '/': 'filter', s: 'sort', '+ -': 'zoom', p: 'freeze' }),
+    ...Object.entries({ l: 'output', '/': 'filter', s: 'sort', '+ -': 'zoom', p: 'freeze' }),
   ];
   return renderKeys(keys, columns);
 }

@@ -310,6 +310,8 @@ describe('from a row to its cause', () => {
     expect(screen.lastLine).toBe('Run on the host of node1: journalctl -u raft -n 100');
     screen.press('i');
     expect(screen.lastLine).toBe('Run on the host of node1: raft log inspect /var/lib/raft');
+    screen.press('a');
+    expect(screen.lastLine).toBe('Copy the data directories to one host, and run: raft log inspect DIR DIR');
   });
 
   it('has other names for a member of etcd', () => {
