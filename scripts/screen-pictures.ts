@@ -2,8 +2,9 @@
  * Captures `raft top` and `raft log inspect` on a real cluster, for the README. Needs `chromium` on the PATH, and
  * the DejaVu fonts.
  *
- *   npm run build && npx tsx scripts/screen-pictures.ts
+ *   npm run build && npx tsx scripts/screen-pictures.ts [inspector] [logs] [top]
  */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -12,6 +13,7 @@ import { execa } from 'execa';
 import { chromium } from 'playwright-core';
 import { createDirectory } from '../bench/cleanup.ts';
 import { raft, raftArguments } from '../bench/raft.ts';
+import type { TerminalSize } from '../src/cli/tui/screen/line.ts';
 import { createClient } from '../src/index.ts';
 import { PtyTerminal } from '../test/support/pty-terminal.ts';
 
@@ -21,7 +23,11 @@ const [BACKGROUND, FOREGROUND] = ['#11151c', '#c9d1d9'];
 const WRITERS = 8;
 const STEP_MS = 20_000;
 
-await saveScreenshots({ inspector: await withNewCluster(captureInspector), top: await withNewCluster(captureTop) });
+const wanted = process.argv.slice(2);
+const screens: Record<string, string> = {};
+for (const [name, use] of Object.entries({ inspector: captureInspector, logs: captureLogs, top: captureTop }))
+  if (wanted.length === 0 || wanted.includes(name)) screens[name] = await withNewCluster(use);
+await saveScreenshots(screens);
 
 /** Uses the default directory, so that the screens suggest commands without `--dir`. */
 async function withNewCluster(use: (servers: readonly string[]) => Promise<string>): Promise<string> {
@@ -50,6 +56,22 @@ async function captureInspector(): Promise<string> {
   );
 }
 
+/** Shows the tutorial's partition, before it heals. */
+async function captureLogs([first = '', second = '']: readonly string[]): Promise<string> {
+  for (const color of ['blue', 'green']) raft('kv', 'put', 'color', color);
+  raft('cluster', 'down');
+  raft('cluster', 'up', '--detach', '--election-timeout-ms', '5000');
+  raft('leader', 'transfer', 'node1');
+  raft('kv', 'put', 'color', 'red');
+  raft('cluster', 'partition', 'node1');
+  const ghost = raftArguments('kv', 'put', 'color', 'ghost', '--server', first, '--timeout', '2');
+  await execa(process.execPath, ghost, { reject: false });
+  await setTimeout(10_000);
+  raft('kv', 'put', 'color', 'real', '--server', second, '--timeout', '30');
+  const isSettled = /"real" .*\n.*committed up to.*won: committed/s;
+  return await capture(['log', 'inspect', '--all'], (terminal) => terminal.shows(isSettled), { columns: 80, rows: 24 });
+}
+
 /** Shows the cluster under write load, after its leader was killed. */
 async function captureTop(servers: readonly string[]): Promise<string> {
   using client = createClient({ servers });
@@ -69,12 +91,18 @@ async function captureTop(servers: readonly string[]): Promise<string> {
 }
 
 /** Runs a command on a terminal, and returns its screen as HTML once `prepare` has resolved. */
-async function capture(args: readonly string[], prepare: (terminal: PtyTerminal) => Promise<unknown>): Promise<string> {
-  const terminal = new PtyTerminal(args, SCREEN);
+async function capture(
+  args: readonly string[],
+  prepare: (terminal: PtyTerminal) => Promise<unknown>,
+  size: TerminalSize = SCREEN,
+): Promise<string> {
+  const terminal = new PtyTerminal(args, { ...SCREEN, ...size });
   try {
     await prepare(terminal);
     await terminal.shows(/quit/);
-    return terminal.cells.map((row) => row.map(renderCell).join('')).join('');
+    const style = `display:inline-grid;grid:auto-flow 24px/repeat(${size.columns},12px);padding:16px;
+      background:${BACKGROUND};font:20px/24px 'DejaVu Sans Mono'`;
+    return `<main style="${style}">${terminal.cells.flat().map(renderCell).join('')}</main>`;
   } finally {
     terminal.close();
   }
@@ -103,10 +131,8 @@ async function saveScreenshots(screens: Readonly<Record<string, string>>): Promi
   const { stdout: executablePath } = await execa('which', ['chromium']);
   await using browser = await chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-lcd-text'] });
   const page = await browser.newPage();
-  const style = `display:inline-grid;grid:auto-flow 24px/repeat(${SCREEN.columns},12px);padding:16px;
-    background:${BACKGROUND};font:20px/24px 'DejaVu Sans Mono'`;
   for (const [name, html] of Object.entries(screens)) {
-    await page.setContent(`<main style="${style}">${html}</main>`);
+    await page.setContent(html);
     await page.locator('main').screenshot({ path: join(IMAGES, `${name}.png`) });
   }
 }

@@ -1,7 +1,9 @@
+import { readFileSync } from 'node:fs';
 import { mkdir, symlink } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { execa } from 'execa';
 import { expect, it, vi } from 'vitest';
+import { requirePresent } from '../../../src/lib/assert.ts';
 import { blocksOf, ROOT, readDocument } from '../../docs/markdown.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { raft, temporaryDirectory } from './runner.ts';
@@ -39,10 +41,17 @@ function linesOf(output: string): readonly string[] {
 
 const listDownNodes = (status: string) => status.match(/^node\d(?= +down )/gm) ?? [];
 
+function readNodeUrls(cwd: string): readonly string[] {
+  const { nodes } = JSON.parse(readFileSync(join(cwd, 'raft-data/cluster.json'), 'utf8'));
+  return nodes.map(({ url }: { readonly url: string }) => url);
+}
+
 /** Runs a step in a shell, and compares its exit code and output with the tutorial's. */
 async function checkStep({ line, output }: Step, cwd: string, env: Readonly<Record<string, string>>): Promise<void> {
   // The default ports may be in use.
-  const typed = line.replace('cluster up', 'cluster up --base-port 0');
+  const typed = line
+    .replace('cluster up -n', 'cluster up --base-port 0 -n')
+    .replace(/127\.0\.0\.1:760(\d)/, (_, number) => readNodeUrls(cwd)[Number(number)] ?? '');
   const { all, exitCode } = await execa(typed, {
     cwd,
     env,
@@ -54,7 +63,8 @@ async function checkStep({ line, output }: Step, cwd: string, env: Readonly<Reco
   });
   // A slow host does not excuse this, so it fails the test even if the step is repeated.
   if (line.startsWith('raft status')) expect.soft(listDownNodes(all), all).toEqual(listDownNodes(output ?? ''));
-  const [, documented = '0'] = TUTORIAL.split(`\`${line}\` then exits with code `);
+  const subject = line.includes('ghost') ? '`ghost`' : `\`${line}\` then`;
+  const [, documented = '0'] = TUTORIAL.split(`${subject} exits with code `);
   expect(exitCode, `${line}\n${all}`).toBe(Number.parseInt(documented, 10));
   if (output === undefined) return;
   // A busy machine may have more to report.
@@ -73,10 +83,25 @@ async function checkScreen({ line }: Step, cwd: string): Promise<void> {
   }
 }
 
+/** Runs the step that heals the partition, while the second terminal follows all logs. */
+async function checkReplacement(terminal: PtyTerminal, heal: () => Promise<void>): Promise<void> {
+  await terminal.shows(/first conflict.*!\d.*put "color" = "real" .*\n.*─ committed up to \d+ ─/s);
+  terminal.type('ge');
+  await terminal.shows(
+    /won: committed +in node2, node3, node4, node5.*lost: from a deposed leader +in node1.*"ghost"/s,
+  );
+  await heal();
+  await terminal.shows(/no conflict.*committed +in node1, node2, node3, node4, node5.*node1 replaced entry \d+/s);
+  expect(terminal.text).not.toContain('ghost');
+  terminal.type('q');
+  expect(await terminal.left()).toMatchObject({ code: 0 });
+}
+
 it('docs/tutorial.md works as it is typed', async () => {
   const directory = await temporaryDirectory();
   const bin = join(directory.path, 'bin');
   const cwd = join(directory.path, 'work');
+  let secondTerminal: PtyTerminal | undefined;
   try {
     await Promise.all([mkdir(bin), mkdir(cwd)]);
     await symlink(join(ROOT, 'bin/run.js'), join(bin, 'raft'));
@@ -87,9 +112,15 @@ it('docs/tutorial.md works as it is typed', async () => {
       // Ask again, as a reader would: on a busy machine, a healthy node may be too slow for one `raft status`.
       if (step.line.startsWith('raft status')) await vi.waitFor(() => checkStep(step, cwd, env), { timeout: 60_000 });
       else if (/^raft (top|log inspect \w+)$/.test(step.line)) await checkScreen(step, cwd);
+      else if (step.line.endsWith('--follow')) {
+        secondTerminal = new PtyTerminal(step.line.split(' ').slice(1), { columns: 80, rows: 24, cwd });
+        await secondTerminal.shows(/5 logs.*no conflict ╮.*following/s);
+      } else if (step.line === 'raft cluster heal')
+        await checkReplacement(requirePresent(secondTerminal, 'a second terminal'), () => checkStep(step, cwd, env));
       else await checkStep(step, cwd, env);
     }
   } finally {
+    secondTerminal?.close();
     await raft(['cluster', 'down'], { cwd });
     await directory.remove();
   }
