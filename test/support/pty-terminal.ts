@@ -125,12 +125,12 @@ export class PtyTerminal {
 
   /** Sends a signal to the command itself. */
   signal(name: NodeJS.Signals): void {
-    process.kill(this.#commandPid(), name);
+    process.kill(this.commandPid, name);
   }
 
   /** Closes the terminal under the command, and resolves once that has ended. */
   async hangUp(): Promise<void> {
-    const pid = this.#commandPid();
+    const pid = this.commandPid;
     // The types of node-pty leave it out. The shell stays: its end would send more signals than SIGHUP.
     (this.#pty as IPty & { destroy(): void }).destroy();
     try {
@@ -184,7 +184,7 @@ export class PtyTerminal {
     this.#terminal.dispose();
   }
 
-  #commandPid(): number {
+  get commandPid(): number {
     const children = readFileSync(`/proc/${this.#pty.pid}/task/${this.#pty.pid}/children`, 'utf8');
     return Number(children.trim().split(' ')[0]);
   }
