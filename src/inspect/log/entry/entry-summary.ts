@@ -55,10 +55,10 @@ function formatLevel({ level }: { readonly level: number }): string {
   return `feature level ${level}`;
 }
 
-/** The words that `formatKvCommand` adds to those of a command. A search relies on the list being complete. */
-export const KV_SUMMARY_WORDS =
+/** The words that a summary adds to a native entry, except a configuration. A search relies on a complete list. */
+export const SUMMARY_WORDS =
   'and at by cas check delete does exists expire for get grant held if index is it keys last lease list lock most ' +
-  'not prefix put release reservation slots stop the token TTL wait was with written';
+  'not prefix put release reservation slots stop the token TTL wait was with written feature level noop no-op unknown';
 
 function formatKvCommand(command: KvCommand, formatId = (id: string) => id): string {
   const quote = (text: string) => JSON.stringify(text);
