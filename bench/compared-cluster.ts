@@ -20,6 +20,8 @@ export interface ClusterOptions {
   readonly syncMs?: number;
   readonly tls?: boolean;
   readonly distance?: Distance;
+  /** A command that runs each node, such as `env A=1`. */
+  readonly prefix?: readonly string[];
 }
 
 interface Member {
@@ -34,7 +36,7 @@ interface Member {
   readonly tls: TlsFiles | undefined;
 }
 
-class Node {
+export class Node {
   readonly url: string;
   readonly #command: readonly string[];
   #process: ChildProcess | undefined;
@@ -83,7 +85,7 @@ export class Cluster implements AsyncDisposable {
   /** Prepares addresses and certificates. Starting is a separate step, so that it can be timed. */
   static async create(
     system: System,
-    { size = 3, syncMs, tls = false, distance }: ClusterOptions = {},
+    { size = 3, syncMs, tls = false, distance, prefix = [] }: ClusterOptions = {},
   ): Promise<Cluster> {
     const directory = createDirectory();
     const authority = join(directory, 'tls');
@@ -99,8 +101,8 @@ export class Cluster implements AsyncDisposable {
     }
     const peers = members.map(({ id, advertisedUrl }) => `${id}=${advertisedUrl}`).join(',');
     const buildCommand = system === 'raft' ? buildRaftCommand : buildEtcdCommand;
-    const prefix = syncMs === undefined ? [] : buildSlowDiskPrefix(system, syncMs);
-    const nodes = members.map((member) => new Node(member.url, [...prefix, ...buildCommand(member, peers)]));
+    const wrapper = [...prefix, ...(syncMs === undefined ? [] : buildSlowDiskPrefix(system, syncMs))];
+    const nodes = members.map((member) => new Node(member.url, [...wrapper, ...buildCommand(member, peers)]));
     return new Cluster(
       system,
       directory,
@@ -176,7 +178,10 @@ function buildRaftCommand({ id, dataDir, url, advertisedUrl, tls }: Member, peer
   ];
 }
 
-function buildEtcdCommand({ id, dataDir, url, peerUrl, advertisedUrl, httpUrl, tls }: Member, peers: string): string[] {
+export function buildEtcdCommand(
+  { id, dataDir, url, peerUrl, advertisedUrl, httpUrl, tls }: Member,
+  peers: string,
+): string[] {
   const command = [
     ...['etcd', `--name=${id}`, `--data-dir=${dataDir}`, `--initial-cluster=${peers}`, '--log-level=error'],
     ...[`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
@@ -198,7 +203,7 @@ function issueCertificate(directory: string, ...args: readonly string[]): TlsFil
   return { authority: join(directory, 'ca.crt'), identity: file };
 }
 
-async function findFreePorts(count: number): Promise<number[]> {
+export async function findFreePorts(count: number): Promise<number[]> {
   const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
   await Promise.all(servers.map((server) => once(server, 'listening')));
   const ports = servers.map((server) => (server.address() as AddressInfo).port);

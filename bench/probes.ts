@@ -15,18 +15,23 @@ export interface Status {
   readonly isLeader: boolean;
   /** Of the last applied entry. In both systems, a write of `server-load.ts` is one entry. */
   readonly index: number;
+  readonly term: number;
 }
 
 export async function fetchStatus(system: System, url: string, tls: TlsFiles | undefined): Promise<Status> {
   if (system === 'raft') {
     const signal = AbortSignal.timeout(STATUS_TIMEOUT_MS);
-    const { role, lastApplied }: NodeStatus = JSON.parse(await sendHttp(`${url}/raft/status`, tls, signal));
-    return { isLeader: role === 'leader', index: lastApplied };
+    const { role, lastApplied, term }: NodeStatus = JSON.parse(await sendHttp(`${url}/raft/status`, tls, signal));
+    return { isLeader: role === 'leader', index: lastApplied, term };
   }
   const etcd = openEtcd3(url, tls);
   try {
     const status = await etcd.maintenance.status({ deadline: Date.now() + STATUS_TIMEOUT_MS });
-    return { isLeader: status.leader === status.header.member_id, index: Number(status.raftAppliedIndex) };
+    return {
+      isLeader: status.leader === status.header.member_id,
+      index: Number(status.raftAppliedIndex),
+      term: Number(status.raftTerm),
+    };
   } finally {
     etcd.close();
   }
