@@ -22,7 +22,10 @@ export function resolveAlias(checker: ts.TypeChecker, symbol: ts.Symbol): ts.Sym
 }
 
 export function describeSymbol(checker: ts.TypeChecker, symbol: ts.Symbol, choice: MemberChoice): Description {
-  const declarations = dropImplementations(symbol.declarations ?? []);
+  // Overloads are ordered for the compiler. Readers need the basic form first, which is the one with an example.
+  const declarations = dropImplementations(symbol.declarations ?? []).toSorted(
+    (a, b) => Number(hasExample(b)) - Number(hasExample(a)),
+  );
   const [first] = declarations;
   if (first === undefined || !(ts.isInterfaceDeclaration(first) || ts.isClassDeclaration(first))) {
     return {
@@ -54,6 +57,10 @@ export function describeSymbol(checker: ts.TypeChecker, symbol: ts.Symbol, choic
 function dropImplementations(nodes: readonly ts.NamedDeclaration[]): readonly ts.NamedDeclaration[] {
   const overloads = nodes.filter((node) => findBody(node) === undefined).map(({ name }) => name?.getText());
   return nodes.filter((node) => findBody(node) === undefined || !overloads.includes(node.name?.getText()));
+}
+
+function hasExample(node: ts.Node): boolean {
+  return ts.getJSDocTags(node).some(({ tagName }) => tagName.text === 'example');
 }
 
 /** Users cannot reach a member whose key is one of the library's own symbols. */

@@ -287,9 +287,9 @@ export interface ServiceStatus {
   readonly lastIndex: LogIndex;
   readonly commitIndex: LogIndex;
   readonly lastApplied: LogIndex;
-  /** Equal to `lastApplied`; not a time. Clients of the first release pass it back to open a session. */
+  /** Equal to `lastApplied`; not a time. Old clients pass it back to open a session. */
   readonly logTimeMs?: LogIndex;
-  /** Whether `members` lists this data directory, and not an earlier one with the same id. Missing before 0.4.0. */
+  /** Whether `members` lists this data directory, and not an earlier one with the same id. Older nodes omit it. */
   readonly isMember?: boolean;
   /**
    * Whether this node has lost data: other nodes have seen votes or entries that it no longer has. An outdated node
@@ -350,7 +350,7 @@ export interface ServiceMember {
    * that this node has applied do not show it.
    */
   readonly origin?: 'added' | 'demoted' | undefined;
-  /** Unused constants, sent only because clients of the first release read them. */
+  /** Unused constants, sent only because old clients read them. */
   readonly dialect?: 'extended';
   readonly mayBeOriginal?: false;
 }

@@ -13,3 +13,7 @@ it('the library reference has every function and class, and the methods of the c
   expect(Object.keys(library).filter((name) => !new RegExp(`^### (function )?${name}$`, 'm').test(page))).toEqual([]);
   expect(page).toMatch(/^- `get\(key: string.*\n {2}Reads a key/m);
 });
+
+it('the reference of an overloaded function begins with its basic form', () => {
+  expect(readDocument('docs/reference/library.md')).toMatch(/^### function defineMachine\n\nDefines a state machine/m);
+});

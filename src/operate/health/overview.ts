@@ -78,7 +78,7 @@ export interface NodeOverview {
    * - `paused`: suspended by SIGSTOP, which is detected only on this host.
    * - `silent`: accepts connections but does not respond.
    * - `unreachable`: no connection, or one side rejects the other.
-   * - `incompatible`: runs the first release (data format 1).
+   * - `incompatible`: runs a release with data format 1.
    */
   readonly state: 'running' | 'starting' | 'stopped' | 'paused' | 'silent' | 'unreachable' | 'incompatible';
   readonly role: NodeStatus['role'] | null;
@@ -131,7 +131,7 @@ export interface UpgradeProgress {
 
 /** The stable identifier of a kind of problem, for scripts. */
 export type ProblemCode =
-  // Nodes run the first release (data format 1), which cannot work with later ones.
+  // Nodes run a release with data format 1, which cannot work with later ones.
   | 'first-release'
   | 'other-cluster'
   // Another program or node responds at a member's address.
