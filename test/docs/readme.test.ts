@@ -4,10 +4,12 @@ import { blocksOf, readDocument } from './markdown.ts';
 const README = readDocument('README.md');
 
 describe('the README', () => {
-  it('opens with the lines that install and run the program, and the line that runs the tests', () => {
-    const firstScreen = blocksOf(README.slice(0, README.indexOf('!['))).map(({ text }) => text);
-    expect(firstScreen).toEqual([
-      expect.stringMatching(/^npm install --global \.\nraft cluster up -n 5.*raft command.*raft config set.*raft top/s),
+  it('opens with the picture of top, the line that starts a cluster, the commands to try and the tests', () => {
+    const firstScreen = README.slice(0, README.indexOf('\n## '));
+    expect(firstScreen.slice(0, firstScreen.indexOf('```'))).toContain('(docs/images/top.png)');
+    expect(blocksOf(firstScreen).map(({ text }) => text)).toEqual([
+      'npm install --global . && raft cluster up -n 5 --detach\n',
+      expect.stringMatching(/^raft command.*raft config set.*raft top/s),
       'raft log inspect node1.log\n',
       'npm ci && npm test\n',
     ]);
@@ -23,7 +25,7 @@ describe('the README', () => {
   });
 
   it('has the test command that .ci/run starts with', () => {
-    const [, command] = /^step '(.*)'$/m.exec(readDocument('.ci/run')) ?? [];
-    expect(README.match(/^npm .* npm test$/gm)).toEqual([command]);
+    const steps = readDocument('.ci/run').match(/(?<=^step ').*(?='$)/gm) ?? [];
+    expect(README.match(/^npm .* npm test$/gm)).toEqual([steps.slice(0, 2).join(' && ')]);
   });
 });

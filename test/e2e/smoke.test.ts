@@ -4,7 +4,7 @@ import { blocksOf, readDocument } from '../docs/markdown.ts';
 import { STEADY_LEADER, TestCluster } from './commands/cluster-runner.ts';
 import { raft } from './commands/runner.ts';
 
-const README_LINES = blocksOf(readDocument('README.md')).flatMap(({ text }) => text.split('\n'));
+const README_LINES = blocksOf(readDocument('README.md')).flatMap(({ text }) => text.split(/\n| && /));
 const NO_DEADLINE = ['--timeout', '100'];
 
 it("the README's first commands work on a real cluster", async () => {
