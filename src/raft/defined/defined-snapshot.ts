@@ -42,14 +42,9 @@ export function* encodeDefinedSnapshot(content: DefinedState): Generator<Uint8Ar
       ? [FORMAT_NAME, PLAIN_FORMAT, machineName, nowMs, enabledCommands]
       : [FORMAT_NAME, VERSIONED_FORMAT, machineName, nowMs, enabledCommands, { version, prepared }],
   );
-  yield* encodeState(content.state);
-}
-
-/** Encodes the lines that follow the header. */
-export function* encodeState(state: unknown): Generator<Uint8Array, void> {
   let line: Token[] = [];
   let weight = 0;
-  for (const token of generateTokens(state)) {
+  for (const token of generateTokens(content.state)) {
     line.push(token);
     const text = Array.isArray(token) ? token[1] : token;
     weight += TOKEN_WEIGHT + (typeof text === 'string' ? text.length : 0);
@@ -76,23 +71,18 @@ export function decodeDefinedSnapshot(snapshot: Uint8Array): DefinedState {
   if (format !== FORMAT_NAME || !Array.isArray(enabledCommands)) throw createDamagedStateError('it has no header');
   const { version, prepared } = formatVersion === PLAIN_FORMAT ? { version: 1 } : Object(versions);
   if (!Number.isInteger(version)) throw createDamagedStateError('its header has no version');
-  const state = decodeState(splitLines(snapshot.subarray(headerEnd)));
+  const state = decodeState(snapshot.subarray(headerEnd));
   return { machineName: String(machineName), nowMs: Number(nowMs), enabledCommands, version, prepared, state };
 }
 
-/** Decodes the lines of `encodeState`. Errors: `damaged`. */
-export function decodeState(lines: Iterable<Uint8Array>): unknown {
+function decodeState(lines: Uint8Array): unknown {
   const builder = new StateBuilder();
-  for (const line of lines) for (const token of parseLine(line)) builder.add(token);
-  return builder.finish();
-}
-
-function* splitLines(bytes: Uint8Array): Generator<Uint8Array, void> {
-  for (let start = 0; start < bytes.length; ) {
-    const end = bytes.indexOf(LINE_FEED, start) + 1 || bytes.length;
-    yield bytes.subarray(start, end);
+  for (let start = 0; start < lines.length; ) {
+    const end = lines.indexOf(LINE_FEED, start) + 1 || lines.length;
+    for (const token of parseLine(lines.subarray(start, end))) builder.add(token);
     start = end;
   }
+  return builder.finish();
 }
 
 function parseLine(line: Uint8Array): readonly Token[] {

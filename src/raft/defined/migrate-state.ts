@@ -2,15 +2,19 @@
 // few milliseconds. The state must not change between them.
 
 import { types } from 'node:util';
+import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { hashInteger, INITIAL_HASH } from '../../lib/hash.ts';
 import { runSteps, type Steps } from '../../lib/steps.ts';
 import { describeMachine } from '../machine/machine-name.ts';
-import { decodeState, encodeState } from './defined-snapshot.ts';
 import { getVersion, listVersions, type UntypedDefinition } from './definition.ts';
 import { StateBuilder } from './state-builder.ts';
 import { generateTokens, type Token } from './state-tokens.ts';
 import { COST_PER_STEP, getTokenCost, hashToken } from './value-hash.ts';
+
+/** `JSON.parse` shares equal strings up to this length. */
+const INTERNED_LENGTH_MAX = 10;
+const LONG_STRING_TAG = 'string';
 
 /** Returns the migrated state. Drop the old one first, so that the heap need not hold both. */
 export type LoadMigrated = () => unknown;
@@ -35,7 +39,11 @@ export function* migrateState(
   let current = target;
   function* runMigrations(): Steps<unknown> {
     let result = state;
-    for (current of versions) result = requireState(current.migrate?.call(undefined, yield* copyInSteps(result)));
+    for (current of versions) {
+      // Two assignments, so that the result of one `migrate` is freed before the next one runs.
+      result = yield* copyInSteps(result);
+      result = requireState(current.migrate?.call(undefined, result));
+    }
     return result;
   }
   try {
@@ -71,15 +79,36 @@ function requireState(result: unknown): unknown {
 
 /**
  * Without a `migrate`, the state is still copied: that flattens its constants and getters, as on a member of an earlier
- * release. The copy waits outside the heap.
+ * release. The copy waits outside the heap, except for long strings: parsing would duplicate those that are shared.
  */
 function* encodeInSteps(state: unknown): Steps<LoadMigrated> {
-  const lines: Uint8Array[] = [];
-  for (const line of encodeState(state)) {
-    lines.push(line);
+  const batches: Uint8Array[] = [];
+  const longStrings: string[] = [];
+  let batch: Token[] = [];
+  const endBatch = () => {
+    batches.push(encodeUtf8(JSON.stringify(batch)));
+    batch = [];
+  };
+  const add = (token: Token) => {
+    const isLong = typeof token === 'string' && token.length > INTERNED_LENGTH_MAX;
+    batch.push(isLong ? [LONG_STRING_TAG, longStrings.push(token) - 1] : token);
+  };
+  for (const _step of visitTokens(state, add)) {
+    endBatch();
     yield;
   }
-  return () => decodeState(lines);
+  endBatch();
+  return createBatchLoader(batches, longStrings);
+}
+
+function createBatchLoader(batches: readonly Uint8Array[], longStrings: readonly string[]): LoadMigrated {
+  return () => {
+    const builder = new StateBuilder();
+    for (const batch of batches)
+      for (const token of JSON.parse(decodeUtf8(batch)))
+        builder.add(Array.isArray(token) && token[0] === LONG_STRING_TAG ? longStrings[token[1]] : token);
+    return builder.finish();
+  };
 }
 
 function* copyInSteps(state: unknown, onToken?: (token: Token) => void): Steps<unknown> {

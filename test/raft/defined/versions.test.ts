@@ -5,6 +5,7 @@ import { toDefinedType } from '../../../src/raft/create-machine.ts';
 import { DefinedMachine } from '../../../src/raft/defined/defined-machine.ts';
 import { defineMachine } from '../../../src/raft/defined/definition.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
+import { measureHeap } from '../../support/heap.ts';
 import { seatsV1, seatsV2, seatsV3 } from '../../support/seats.ts';
 
 const START = 'seats:enable buy clear';
@@ -47,6 +48,15 @@ describe('a log with versions', () => {
     machine.restore(save(replay(seatsV1, START, PREPARE)));
     machine.apply(logIndex(3), encodeUtf8(ENABLE));
     expect(machine.version).toBe(2);
+  });
+
+  it('does not duplicate a shared string for a version without migrate', () => {
+    const first = { ...seatsV1, state: () => ({ rows: Array(4_000).fill('text '.repeat(4_000)) }) };
+    const machine = replay({ ...seatsV2, previous: first, migrate: undefined }, START, PREPARE);
+    const heapBytes = measureHeap();
+    machine.apply(logIndex(3), encodeUtf8(ENABLE));
+    expect(measureHeap() - heapBytes).toBeLessThan(20_000_000);
+    expect([machine.version, Object(machine.state).rows.at(-1)]).toEqual([2, 'text '.repeat(4_000)]);
   });
 
   it('uses the snapshot format of 0.3.0 only at version 1', () => {
