@@ -25,6 +25,9 @@ const PAUSE_MS_MAX = 50;
 const EXTRA_APPLY_MS_MIN = 3_000;
 const EXTRA_BYTES_PER_APPLY_MS = 2_000;
 
+/** A snapshot interrupts a transfer to a peer only if it frees at least this much log. */
+const RESTART_LOG_BYTES_MIN = DISK_RESERVE_BYTES / 4;
+
 /** After an `only` snapshot, no other is retained, even for a peer. For `extra`, see `SaveOptions.extra`. */
 type SnapshotKind = 'regular' | 'only' | 'extra';
 
@@ -140,7 +143,7 @@ export class Snapshotter {
     if (this.#isSaving || this.#hasFailed || this.#isStopped || !this.#deps.machine.canSnapshot) return;
     if (this.#needsReplacement) return this.#startSnapshot('regular');
     const kind = this.#findDueKind();
-    if (kind !== undefined && this.#hasMembers() && (kind === 'only' || !this.#isSending())) this.#startSnapshot(kind);
+    if (kind !== undefined && this.#hasMembers()) this.#startSnapshot(kind);
   }
 
   /** Makes an extra snapshot due until one covers `index`. May be called while an entry is being applied. */
@@ -196,8 +199,11 @@ export class Snapshotter {
     // On a tight disk, take the snapshot early: once the new log reaches half of the spare space.
     const halfSpareBytes = this.spareBytes / 2;
     // Stop keeping the log for a peer while there is still room for the writes that arrive during the snapshot.
-    if (newLogBytes >= halfSpareBytes && this.#isSending() && isLowOnSpace(core, this.spareBytes - 4 * intervalBytes))
-      return 'only';
+    if (this.#isSending()) {
+      // On a full disk, every entry makes a snapshot due. Restarting a transfer for each would free almost nothing.
+      const isWorthRestart = newLogBytes >= Math.max(halfSpareBytes, Math.min(logBytesMin, RESTART_LOG_BYTES_MIN));
+      return isWorthRestart && isLowOnSpace(core, this.spareBytes - 4 * intervalBytes) ? 'only' : undefined;
+    }
     if (newLogBytes >= Math.min(intervalBytes, halfSpareBytes))
       return halfSpareBytes < intervalBytes ? 'only' : 'regular';
     const intervalMs = Math.max(EXTRA_APPLY_MS_MIN, this.#lastSnapshotBytes / EXTRA_BYTES_PER_APPLY_MS);
