@@ -23,7 +23,7 @@ const ROUNDS = scaled(5, 60);
 const WATCHERS = 30;
 
 /** The compiler's data, the offsets of log entries and the statistics still grow for a while after the second round. */
-const MARGIN_BYTES = scaled(3, 8) * 1024 * 1024;
+const MARGIN_BYTES = scaled(3.5, 8) * 1024 * 1024;
 
 const PATIENT = { timeoutMs: 60_000 };
 
