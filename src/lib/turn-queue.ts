@@ -1,3 +1,6 @@
+import { RaftError } from './errors.ts';
+import { PENDING_READS_MAX } from './limits.ts';
+
 const TURN_MS_MAX = 20;
 
 interface TurnClock {
@@ -5,28 +8,47 @@ interface TurnClock {
   soon(callback: () => void): void;
 }
 
-/**
- * Limits the time that many tasks together take in one turn of the event loop, when one event wakes them all. Right
- * before its work, each task checks `isSpent`. If it is, the task waits for the next turn and checks again.
- */
-export class TurnBudget {
+/** Spreads reads over several turns of the event loop if one event wakes many of them, so that timers still run. */
+export class TurnQueue {
   readonly #clock: TurnClock;
-  #startedAtMs: number | undefined;
+  readonly #waiting: (() => void)[] = [];
+  #turnStartedAtMs: number | undefined;
+  #isStopped = false;
 
   constructor(clock: TurnClock) {
     this.#clock = clock;
   }
 
-  isSpent(): boolean {
-    if (this.#startedAtMs !== undefined) return this.#clock.nowMs() - this.#startedAtMs >= TURN_MS_MAX;
-    this.#startedAtMs = this.#clock.nowMs();
-    this.#clock.soon(() => {
-      this.#startedAtMs = undefined;
+  /** Runs `read` at once if this turn has time left, or else in order. Errors: `stopping`, `too-many`, those of `read`. */
+  run<Result>(read: () => Result, signal?: AbortSignal): Result | Promise<Result> {
+    if (this.#waiting.length === 0 && this.#hasTime()) return read();
+    if (this.#waiting.length >= PENDING_READS_MAX)
+      throw new RaftError('too-many', 'This node has too many pending reads. This one was refused.');
+    return new Promise((resolve, reject) => {
+      this.#waiting.push(() => {
+        if (this.#isStopped || signal?.aborted === true)
+          return reject(new RaftError('stopping', 'The read was cancelled, or the node stopped, before it ran.'));
+        try {
+          resolve(read());
+        } catch (error) {
+          reject(error);
+        }
+      });
     });
-    return false;
   }
 
-  waitForNextTurn(): Promise<void> {
-    return new Promise((resolve) => this.#clock.soon(resolve));
+  /** The waiting reads then fail: a machine that has thrown may have applied half of a command. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  #hasTime(): boolean {
+    if (this.#turnStartedAtMs !== undefined) return this.#clock.nowMs() - this.#turnStartedAtMs < TURN_MS_MAX;
+    this.#turnStartedAtMs = this.#clock.nowMs();
+    this.#clock.soon(() => {
+      this.#turnStartedAtMs = undefined;
+      while (this.#waiting.length > 0 && this.#hasTime()) this.#waiting.shift()?.();
+    });
+    return true;
   }
 }

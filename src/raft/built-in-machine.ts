@@ -121,6 +121,8 @@ export interface MachineHost {
    * before it queries the machine. `term` is the term in which the query arrived.
    */
   read(query: Uint8Array, options: RequestOptions, onConfirmed?: (term: Term) => Promise<void>): Promise<Uint8Array>;
+  /** Runs a query on this node's state as it is. Errors: `stopping`, `too-many`. */
+  readStale(query: Uint8Array, options: RequestOptions): Uint8Array | Promise<Uint8Array>;
   /**
    * Proposes a command that originates on the leader, and resolves when it is applied. The command is appended in the
    * current term or not at all, is never forwarded, and may use the reserved disk space.

@@ -107,7 +107,7 @@ describe('memory', () => {
 });
 
 describe('timers get their turn', () => {
-  it('between slow queries that arrive together', async () => {
+  it.each(['linearizable', 'stale'] as const)('between slow %s queries that arrive together', async (consistency) => {
     const [getTurn, spend] = [countTurns(), controlClock()];
     const turns = new Set<number>();
     const server = await startServer({
@@ -119,7 +119,7 @@ describe('timers get their turn', () => {
       },
     });
     const optionSets = [{}, {}, {}, { timeoutMs: 60_000 }, { timeoutMs: 60_000 }];
-    await Promise.all(optionSets.map((options) => server.query(encodeUtf8('a'), 'linearizable', options)));
+    await Promise.all(optionSets.map((options) => server.query(encodeUtf8('a'), consistency, options)));
     expect(turns.size).toBe(optionSets.length);
   });
 

@@ -2,7 +2,7 @@ import type { WatchLine } from '../../client/protocol/schema.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { INDEX_MAX, KEY_BYTES_MAX } from '../../lib/limits.ts';
-import { TurnBudget } from '../../lib/turn-budget.ts';
+import { TurnQueue } from '../../lib/turn-queue.ts';
 import {
   NDJSON_CONTENT_TYPE,
   type RouteRequest,
@@ -15,7 +15,7 @@ import type { RaftService, Watch, WatchNews } from '../../raft/service.ts';
 import type { ChangeSelector } from '../../raft/state-machine.ts';
 
 /** Shared by all watches, because one large transaction can wake hundreds of them. */
-const formatBudget = new TurnBudget(systemClock);
+const formatQueue = new TurnQueue(systemClock);
 
 /** `GET /raft/watch` streams a JSON line for each change, with heartbeats in between. */
 export async function handleWatch(
@@ -39,8 +39,8 @@ export async function handleWatch(
 async function* streamWatchLines(watch: Watch, service: RaftService): AsyncGenerator<string, void> {
   try {
     for (let update = await watch.next(); update !== undefined; update = await watch.next()) {
-      while (formatBudget.isSpent()) await formatBudget.waitForNextTurn();
-      yield formatWatchUpdate(update, listMemberUrls(service));
+      const news = update;
+      yield await formatQueue.run(() => formatWatchUpdate(news, listMemberUrls(service)));
     }
   } catch (error) {
     yield formatWatchLine({ type: 'error', ...toErrorBody(toRaftError(error)) });

@@ -2,7 +2,6 @@ import { RaftError } from '../../lib/errors.ts';
 import { STATS_LOCKS_MAX } from '../../lib/limits.ts';
 import type { MachineHost, MachineService } from '../built-in-machine.ts';
 import type { Consistency, QueryOptions } from '../service.ts';
-import type { StateMachine } from '../state-machine.ts';
 import { startsLikePut, tryParseLeaseQuery } from './kv-command.ts';
 import { LeaseExpiry } from './lease-expiry.ts';
 import type { LeaseStore } from './lease-table.ts';
@@ -13,7 +12,7 @@ import { ReservationGuard, StopReservations } from './reservations.ts';
  * Creates the parts of the key-value store that are not replicated: lease expiry, requests that wait for a lock, and
  * the granting of stop reservations (locks that permit the planned stop of a node).
  */
-export function createKvService(machine: LeaseStore & Pick<StateMachine, 'query'>, host: MachineHost): MachineService {
+export function createKvService(machine: LeaseStore, host: MachineHost): MachineService {
   const deps = { ...host, machine };
   const leaseExpiry = new LeaseExpiry(deps);
   const lockWaits = new LockWaiters(deps);
@@ -38,7 +37,7 @@ export function createKvService(machine: LeaseStore & Pick<StateMachine, 'query'
     // again for a forwarded query.
     if (leaseQuery?.op === 'lease' && options.forwarded !== true)
       await lockWaits.waitWhileQueued(leaseQuery.lease, leaseQuery.waitMs);
-    return consistency === 'stale' ? machine.query(query) : await host.read(query, options);
+    return await (consistency === 'stale' ? host.readStale(query, options) : host.read(query, options));
   }
 
   return {

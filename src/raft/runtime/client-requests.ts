@@ -2,7 +2,6 @@ import { requirePresent } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_WAIT_MS_MAX } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { TurnBudget } from '../../lib/turn-budget.ts';
 import type { MachineService } from '../built-in-machine.ts';
 import { hasCompleteData } from '../core/abstention.ts';
 import { getLatestConfiguration } from '../core/configuration-log.ts';
@@ -42,6 +41,8 @@ import {
 import { pollUntil, toWaitLimits, type WaitLimits, withDeadline } from './waiting.ts';
 
 export interface ClientRequestsDeps {
+  /** Queries the machine, in a later turn of the event loop if this one has taken long. */
+  runQuery(query: Uint8Array, signal?: AbortSignal): Uint8Array | Promise<Uint8Array>;
   readonly core: CoreState;
   readonly driver: CoreDriver;
   readonly applier: Applier;
@@ -91,12 +92,10 @@ interface ValidatedSeries {
  */
 export class ClientRequests {
   readonly #deps: ClientRequestsDeps;
-  readonly #queryBudget: TurnBudget;
   readonly #leaderChangeListeners = new Set<() => void>();
 
   constructor(deps: ClientRequestsDeps) {
     this.#deps = deps;
-    this.#queryBudget = new TurnBudget(deps.clock);
   }
 
   /**
@@ -155,7 +154,10 @@ export class ClientRequests {
   ): Promise<Uint8Array> {
     if (onConfirmed !== undefined || options.signal !== undefined || options.timeoutMs !== undefined)
       return this.#readUnshared(query, options, {}, onConfirmed);
-    return this.readTyped({ run: () => this.#runQuery(query), encode: () => query, decode: (bytes) => bytes }, options);
+    return this.readTyped(
+      { run: () => this.#deps.runQuery(query), encode: () => query, decode: (bytes) => bytes },
+      options,
+    );
   }
 
   /**
@@ -169,12 +171,6 @@ export class ClientRequests {
       if (toRaftError(error).code !== 'not-leader' || options.forwarded === true) throw error;
       return this.#readUnshared(query.encode(), options, { expectsLeaderChange: true }).then(query.decode);
     });
-  }
-
-  /** One round of heartbeats releases all waiting queries at once, and each may be a long listing. */
-  #runQuery(query: Uint8Array): Uint8Array | Promise<Uint8Array> {
-    if (!this.#queryBudget.isSpent()) return this.#deps.machine.query(query);
-    return this.#queryBudget.waitForNextTurn().then(() => this.#runQuery(query));
   }
 
   async #readUnshared(
@@ -192,7 +188,7 @@ export class ClientRequests {
           const term = core.currentTerm;
           await this.#deps.applier.waitUntilApplied(await this.#confirmReadIndex(limits), limits);
           await onConfirmed?.(term);
-          return await this.#runQuery(query);
+          return await this.#deps.runQuery(query, limits.signal);
         },
         (leader, signal) =>
           this.#forwardUntilLeaderChanges(leader, signal, (abortSignal) =>

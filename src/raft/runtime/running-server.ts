@@ -8,6 +8,7 @@ import {
   SNAPSHOT_LOG_BYTES_MIN,
 } from '../../lib/limits.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
+import { TurnQueue } from '../../lib/turn-queue.ts';
 import { getFrameBytes } from '../../logfmt/frame.ts';
 import { ATTACH, type MachineHost, type MachineService } from '../built-in-machine.ts';
 import type { CommittedRange, CoreEvent, Outcome, OutgoingMessage } from '../core/effects.ts';
@@ -81,21 +82,13 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly #fileCheck: FileCheck;
   readonly #scrubber: Scrubber;
   readonly #stateBytesMax: number;
+  readonly #queries: TurnQueue;
   #machineVersion: number | undefined;
   #cancelPeriodicTasks: readonly (() => void)[] = [];
 
   constructor(deps: RunningServerDeps) {
-    const {
-      options,
-      machine,
-      recorder,
-      core,
-      storage,
-      connection,
-      stateHashes,
-      determinism,
-      requestStop: onFailure,
-    } = deps;
+    const { options, machine, recorder, core, storage, connection, stateHashes, determinism } = deps;
+    const onFailure = deps.requestStop;
     const { clock, logger } = options;
     const { store, snapshots, self, peerMemory, recovered, bootstrapLevel } = storage;
     const { clusterId } = self;
@@ -119,6 +112,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#stateBytesMax = options.stateBytesMax ?? MACHINE_STATE_BYTES_MAX;
     this.requests = new ClientRequests({
       ...sharedDeps,
+      runQuery: this.#runQuery,
       connection,
       self,
       peerMemory,
@@ -127,7 +121,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       sharedReads: this.#sharedReads,
       stateBytesMax: this.#stateBytesMax,
     });
-    this.localCalls = new LocalCalls({ ...sharedDeps, requests: this.requests });
+    this.localCalls = new LocalCalls({ ...sharedDeps, requests: this.requests, runQuery: this.#runQuery });
     this.watches = new Watches({
       ...sharedDeps,
       machine: options.machine,
@@ -135,6 +129,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       getLeader: () => getLeaderHint(core),
     });
     this.#deps = deps;
+    this.#queries = new TurnQueue(clock);
     this.#machineVersion = machine.commandSet?.version;
     this.#driver = driver;
     this.#applier = applier;
@@ -190,6 +185,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#scrubber.stop();
     this.#pending.stop();
     this.#applier.stop();
+    this.#queries.stop();
     this.#snapshotter.stop();
     this.watches.stop();
     this.localCalls.stop();
@@ -373,6 +369,10 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#deps.requestStop(reason);
   }
 
+  /** One round of heartbeats releases all waiting queries at once, and each may be a long listing. */
+  readonly #runQuery = (query: Uint8Array, signal?: AbortSignal) =>
+    this.#queries.run(() => this.#deps.machine.query(query), signal);
+
   /** Returns undefined if the state cannot be encoded: a backup then gets no snapshot, but must still get the entries. */
   #tryHash(): Promise<number | undefined> {
     return this.#applier.readInSteps(this.#deps.machine.hashInSteps(), () => true).catch(() => undefined);
@@ -402,6 +402,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
         applier.waitUntilApplied(index, toWaitLimits(requestOptions, core.options)),
       readIndex: (requestOptions) => this.requests.readIndex(requestOptions),
       read: (query, requestOptions, onConfirmed) => this.requests.readLinearizable(query, requestOptions, onConfirmed),
+      readStale: (query, { signal }) => this.#runQuery(query, signal),
       propose: (command) => this.requests.submitInternalCommand(command),
       requireLevel: (command, requestOptions) => this.clusterLevel.requireSupport(command, requestOptions),
       getStartCount: (id) =>
@@ -435,7 +436,7 @@ function createDefaultService(machine: SessionMachine, host: MachineHost): Machi
     replaced: () => {},
     maintain: async () => {},
     query: async (query, consistency, options) =>
-      consistency === 'stale' ? machine.query(query) : await host.read(query, options),
+      await (consistency === 'stale' ? host.readStale(query, options) : host.read(query, options)),
     needsScreening: (command) => machine.commandSet?.isNowReset(command) === true,
     screen: async () => {
       throw new RaftError('not-permitted', 'Setting now back needs the admin role. Nothing was done.');

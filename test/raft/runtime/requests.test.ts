@@ -71,6 +71,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
   };
   const transport = { start: unused, send: unused, stop: unused };
   const requests = new ClientRequests({
+    runQuery: (query) => machine.query(query),
     core,
     clock,
     machine,
