@@ -10,6 +10,7 @@ import { type DiffEntry, diffLogs } from '../../../../src/inspect/tools/report/d
 import { examineLog } from '../../../../src/inspect/tools/report/recovery-source.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
 import { type Contents, writeNode } from '../../../support/node-files.ts';
+import { unpackFixture } from '../../../support/unpack-fixture.ts';
 import { segmentName, TempDir } from '../../temp-dir.ts';
 
 const rarely = <Value>(value: fc.Arbitrary<Value>) => fc.oneof({ arbitrary: fc.constant(undefined), weight: 5 }, value);
@@ -156,4 +157,14 @@ it.each([
 ])('has the verdicts of log diff on %s and %s', async (...names) => {
   const paths = names.map((name) => fixturePath(name));
   expect(await expectVerdictsOfDiff(await createLogTable(await locate(paths)), paths)).toContain('committed');
+});
+
+it.each([
+  ['nomad-diverged/n1', 'nomad-diverged/n3', 'nomad-diverged/n1-snapshot-only'],
+  ['consul-split/newest', 'consul-split/behind', 'consul-split/recovered'],
+])('has the verdicts of log diff on %s and the other servers', async (...names) => {
+  await using dir = await TempDir.make();
+  unpackFixture('hashicorp-servers.tar.br', dir.path);
+  const paths = names.map((name) => join(dir.path, name));
+  expect(await expectVerdictsOfDiff(await createLogTable(await locate(paths)), paths)).toContain('missing');
 });
