@@ -41,6 +41,10 @@ export async function loadToken(disk: Disk): Promise<string | undefined> {
 
 /** Writes nothing unless there is a token, so that a member can start on a full disk. */
 export async function eraseToken(disk: Disk): Promise<void> {
+  if (await hasUnusedToken(disk)) await replaceFile(disk, TOKEN_FILE, EMPTY_BYTES);
+}
+
+export async function hasUnusedToken(disk: Disk): Promise<boolean> {
   const bytes = await readSmallFile(disk, TOKEN_FILE, SMALL_BODY_BYTES_MAX);
-  if (bytes !== undefined && bytes.length > 0) await replaceFile(disk, TOKEN_FILE, EMPTY_BYTES);
+  return bytes !== undefined && bytes.length > 0;
 }

@@ -1,8 +1,10 @@
 // What a node under `--auto-join` does next (docs/internals/decisions/0028-auto-join.md). No I/O.
 
 import type { NodeStatus } from '../../client/protocol/schema.ts';
+import { assert } from '../../lib/assert.ts';
 import { stripScheme } from '../../lib/node-url.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { compareNodeIds } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { deriveClusterId } from '../cluster-id.ts';
 import { findMember, type Wait } from '../join/decide-step.ts';
@@ -44,6 +46,10 @@ export function decideBootstrap(
   self: EmptyNode,
   answers: readonly Answer[],
 ): { readonly type: 'bootstrap'; readonly clusterId: string } | { readonly type: 'cluster-exists' } | Wait {
+  assert(
+    self.peers.toSorted((a, b) => compareNodeIds(a.id, b.id)).every((peer, position) => peer === self.peers[position]),
+    'The initial members are not sorted, so nodes may disagree on which one bootstraps',
+  );
   const clusters = groupByCluster(answers);
   const own = clusters.find(({ clusterId }) => listsToken(clusterId, self));
   if (own !== undefined && clusters.length > 1)

@@ -3,6 +3,7 @@
 import { once } from 'node:events';
 import type { ProgressRunner } from '../../client/admin/change-members.ts';
 import type { ClusterEndpoints } from '../../client/admin/cluster-view.ts';
+import { assert } from '../../lib/assert.ts';
 import { type RaftError, toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
@@ -17,7 +18,7 @@ import { type NodeOptions, type RunningNode, toStartupSettings } from '../open-n
 import { readRecordedPeers } from '../recovery/recorded-peers.ts';
 import { prepareRejoin } from '../recovery/rejoin.ts';
 import { RECOVERY_INTERVAL_MS_MIN, type RunNodeOptions, runNode } from '../run-node.ts';
-import { eraseToken, loadToken, requireBlankVolume } from './bootstrap-token.ts';
+import { eraseToken, hasUnusedToken, loadToken, requireBlankVolume } from './bootstrap-token.ts';
 import { chooseLeader, decideBootstrap, decideRejoin, formatOffer, type Volume } from './decide.ts';
 import { fetchAnswers, fetchClusters, type Seeds } from './survey.ts';
 import { serveWhileWaiting, type WaitingNode } from './waiting-node.ts';
@@ -73,6 +74,7 @@ async function prepareFirstStart(context: Context, node: WaitingNode): Promise<S
   // Erase the token after `node.json` is written, but before the first vote. A restart repeats this after a crash.
   node.setOffer(undefined);
   await eraseToken(node.disk);
+  assert(!(await hasUnusedToken(node.disk)), 'A volume that may vote still has its bootstrap token');
   if (await hasData(node.disk)) return {};
   return await waitToJoin(context, node, 'empty');
 }
@@ -101,6 +103,7 @@ async function waitToBootstrap({ options, seeds, tls, signal, onWaiting }: Conte
     }
     const { clusterId } = decision;
     await node.lock.requireHeld();
+    assert(await hasUnusedToken(node.disk), 'A volume takes part in a bootstrap without an unused token');
     const newDirectory = { disk: node.disk, directory, id, name, clusterId, blankDirectory: 'initialize' } as const;
     await (await openDataDirectory(newDirectory, seeds.peers)).store.close();
     return logger.info(`bootstrapped as an initial member of cluster ${clusterId}`);
