@@ -4,6 +4,7 @@ import { compareNodeIds } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 
 const DERIVED_ID_HEX_DIGITS = 32;
+const DIGEST_LENGTH = 8;
 
 /** Visible ASCII without spaces, because the id is sent in an HTTP header. */
 const CLUSTER_ID_PATTERN = /^[\x21-\x7e]{1,128}$/;
@@ -26,4 +27,23 @@ export function deriveClusterId(members: readonly PeerAddress[]): string {
     .map(({ id, url }) => `${id}=${url ?? ''}`)
     .join(',');
   return createHash('sha256').update(text).digest('hex').slice(0, DERIVED_ID_HEX_DIGITS);
+}
+
+/** Returns the first part of every cluster id that these initial members compose under `--auto-join`. */
+export function digestPeers(peers: readonly PeerAddress[]): string {
+  return deriveClusterId(peers).slice(0, DIGEST_LENGTH);
+}
+
+/**
+ * Whether a data directory bootstrapped its cluster alone, and the same initial member also bootstrapped the other
+ * cluster. A directory that joined has no `peers`, and a recovery or restore chooses a random cluster id.
+ */
+export function hasBootstrappedBoth(
+  { clusterId, peers }: { readonly clusterId: string; readonly peers: readonly PeerAddress[] },
+  otherClusterId: string,
+): boolean {
+  if (peers.length !== 1 || otherClusterId === clusterId) return false;
+  return [clusterId, otherClusterId].every(
+    (id) => id === deriveClusterId(peers) || id.startsWith(`${digestPeers(peers)}-`),
+  );
 }

@@ -34,6 +34,8 @@ import { PeerTransport, type PeerTransportOptions } from '../raft/transport/peer
 import { createSocketDialer, wrapSocket } from '../raft/transport/socket-stream.ts';
 import { StreamWire, serveStream } from '../raft/transport/stream-wire.ts';
 import type { WireMessageHandler } from '../raft/transport/wire.ts';
+import { hasBootstrappedBoth } from './cluster-id.ts';
+import { readNodeIdentity } from './data-directory.ts';
 import { addOpenApiRoute } from './routes/openapi/document.ts';
 import { type ClientRoutesOptions, createClientRoutes, createLivenessRoute } from './routes/routes.ts';
 
@@ -122,6 +124,7 @@ export class HttpNetwork implements Network {
     });
     const dial = faultyLinks === undefined ? directDial : faultyLinks.wrapDial(directDial, () => this.#listenUrl ?? '');
     const wire = protocol === 'http' ? new HttpWire(timeouts) : new StreamWire({ dial, clock: systemClock, timeouts });
+    const identity = dataDir === undefined ? undefined : await readNodeIdentity(dataDir);
     const transport = new PeerTransport({
       ...node,
       moved,
@@ -136,6 +139,7 @@ export class HttpNetwork implements Network {
       run: randomUUID(),
       listensAt: () => this.#listenUrl,
       isRefused: (url) => tlsRejectedUrls.has(url),
+      hasAlsoBootstrapped: (otherClusterId) => identity !== undefined && hasBootstrappedBoth(identity, otherClusterId),
     });
     this.#findMemberUrl = (id) => transport.findMemberUrl(id);
     const { clusterId, incarnation } = self;

@@ -6,14 +6,13 @@ import { stripScheme } from '../../lib/node-url.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { compareNodeIds } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
-import { deriveClusterId } from '../cluster-id.ts';
+import { digestPeers } from '../cluster-id.ts';
 import { findMember, type Wait } from '../join/decide-step.ts';
 import type { FoundLeader } from '../join/join-cluster.ts';
 
 /** The cluster id lists one token for each initial member, and has at most 128 characters. */
 export const INITIAL_MEMBERS_MAX = 9;
 export const TOKEN_BYTES = 6;
-const DIGEST_LENGTH = 8;
 
 /** What an address answered. `problem` completes a sentence that starts with the address. */
 export type Answer = { readonly url: string } & (
@@ -32,10 +31,6 @@ export interface EmptyNode {
 /** An offer starts with a digest of the initial members, so that nodes with different lists never bootstrap together. */
 export function formatOffer({ peers, token }: Omit<EmptyNode, 'id'>): string {
   return `${digestPeers(peers)}-${token}`;
-}
-
-function digestPeers(peers: readonly PeerAddress[]): string {
-  return deriveClusterId(peers).slice(0, DIGEST_LENGTH);
 }
 
 /**

@@ -93,3 +93,11 @@ export function describeDeferredFinding(peerId: NodeId, dataDir = 'DIR'): string
     `If node ${peerId} is left over from a deleted cluster, stop it. If it joined this cluster, leave it running: this node has lost its data and must rejoin: ${suggest('node rejoin', [{ 'data-dir': dataDir }])}`
   );
 }
+
+/** Returns the warning of a sole voter that hears from a cluster that it bootstrapped with another data directory. */
+export function describeSecondBootstrap({ id, url, clusterId }: Hello, dataDir = 'DIR'): string {
+  return (
+    `This node has bootstrapped a second cluster, and accepts no more writes: node ${id} still runs cluster ${clusterId}. ` +
+    `To return to that cluster, stop this node and run: ${suggest('node rejoin', [{ 'data-dir': dataDir, server: url ?? 'URL' }])}`
+  );
+}

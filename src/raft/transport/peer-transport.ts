@@ -29,7 +29,13 @@ import {
   hasRejoined,
   isDataLoss,
 } from './admission.ts';
-import { DataFindings, describeDeferredFinding, findComparisonAboutSelf, toDataFinding } from './findings.ts';
+import {
+  DataFindings,
+  describeDeferredFinding,
+  describeSecondBootstrap,
+  findComparisonAboutSelf,
+  toDataFinding,
+} from './findings.ts';
 import { MEMBERS_TEXT_LENGTH_MAX } from './hello-header.ts';
 import {
   collectOperatorMoves,
@@ -72,6 +78,8 @@ export interface PeerTransportOptions extends Omit<NetworkNode, 'timeouts'> {
   listensAt(): string | undefined;
   /** Whether this process has rejected the certificate at a base URL. Such a rejection is already logged. */
   isRefused?(url: string): boolean;
+  /** Whether this node bootstrapped its cluster alone, and also the given one, with another data directory. */
+  hasAlsoBootstrapped?(otherClusterId: string): boolean;
 }
 
 interface Peer {
@@ -230,6 +238,7 @@ export class PeerTransport implements Transport {
         return reply({ type: 'lost', hello: selfHello });
       case 'refused':
         this.#warnOnce(`Refused a message: ${this.#describeClusterDifference(hello) ?? admission.reason}.`);
+        this.#detectSecondBootstrap(hello);
         return reply({
           ...admission,
           hello: admission.problem === 'foreign' ? this.#buildOtherClusterHello() : selfHello,
@@ -250,6 +259,18 @@ export class PeerTransport implements Transport {
       return reply({ type: 'lost', hello: selfHello });
     const respond = (response: Response) => reply({ type: 'answered', hello: this.#getSelfHello(), response });
     this.#handlers.request(hello.id, message, respond, this.#reachability.isReachable(hello.id));
+  }
+
+  /**
+   * A sole initial member that is wiped bootstraps again, under `--auto-join` with a new cluster id. Its former peers
+   * see only a foreign node and report no loss, so their message itself counts as the finding. An outsider must not
+   * stop a cluster with several voters.
+   */
+  #detectSecondBootstrap(hello: Hello): void {
+    const { self, dataDir, isQuorum, hasAlsoBootstrapped } = this.#options;
+    if (!isQuorum((id) => id === self.id) || hasAlsoBootstrapped?.(hello.clusterId) !== true) return;
+    this.#warnOnce(describeSecondBootstrap(hello, dataDir));
+    this.#findings.reportLoss(hello, 'replaced', hello.commitIndex);
   }
 
   #getPeerContext({ id }: Hello): Pick<AdmissionContext, 'selfHello' | 'member' | 'remembered'> {

@@ -90,6 +90,7 @@ it.each([...QUICK_CASES, ...LONG_CASES.slice(0, scaled(0, LONG_CASES.length))])(
       split.find(({ world }) => !world.exceptions.includes(ALL_INITIAL))?.history,
       'two clusters accept writes',
     ).toBeUndefined();
+    expect(split.find(({ isFinal }) => isFinal)?.history, 'two clusters accept writes for good').toBeUndefined();
     expect(states.find(({ world }) => hasReusedIdentity(world))?.history, 'a wiped node votes again').toBeUndefined();
     expect(listEndless(states)[0]?.history, 'the nodes never come to rest').toBeUndefined();
     expect(

@@ -12,6 +12,7 @@ import {
   groupByCluster,
   type Volume,
 } from '../../../src/node/auto-join/decide.ts';
+import { hasBootstrappedBoth } from '../../../src/node/cluster-id.ts';
 import {
   chooseRejoinSuffrage,
   decideJoinStep,
@@ -186,6 +187,7 @@ export class ClusterModel {
       this.#finish(node, {
         [`is ${node.process.type}, and goes on`]: this.#advance(world, node),
         'copies the log': this.#replicate(world, node),
+        'hears from another cluster': this.#hearFromOtherCluster(world, node),
       }),
     );
   }
@@ -244,6 +246,21 @@ export class ClusterModel {
     const cluster = listWritableClusters(world).find((each) => hasDataOf(node, each));
     if (process.type !== 'running' || !data || !cluster || data.configuration.index === cluster.index) return undefined;
     return setNode(world, id, { data: { ...data, configuration: { index: cluster.index, members: cluster.members } } });
+  }
+
+  #hearFromOtherCluster(world: World, { id, data, process }: Node): World | undefined {
+    const cluster = world.clusters.find((each) => each.id === data?.clusterId);
+    if (process.type !== 'running' || !data || !cluster || data.isOutdated) return undefined;
+    const identity = { clusterId: data.clusterId, peers: data.isInitial ? this.#peers : [] };
+    const isReached = world.nodes.some(
+      (other) =>
+        other.process.type === 'running' &&
+        other.data &&
+        findIn(other.data.configuration, id) &&
+        hasBootstrappedBoth(identity, other.data.clusterId),
+    );
+    const isSoleVoter = hasMajority(world, cluster, (each) => each.id === id);
+    return isReached && isSoleVoter ? setNode(world, id, { data: { ...data, isOutdated: true } }) : undefined;
   }
 
   /** Returns undefined if the node waits. */
