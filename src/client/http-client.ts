@@ -358,7 +358,9 @@ export class HttpClient extends Coordinator implements RaftClient {
       if (server === undefined || deadline.isExpired) return undefined;
       const request = { path, body, timeoutMs: deadline.getRemainingMs() };
       const exchange = await postToServer(this.#agents, server, request, deadline);
-      return this.#classifyAndCacheServer(server, exchange, () => classifyAdminResult(server, exchange, parseResult));
+      return this.#classifyAndCacheServer(server, exchange, () =>
+        classifyAdminResult(server, exchange, parseResult, callKind === 'upgrade'),
+      );
     });
   }
 

@@ -21,4 +21,7 @@ it.each([
 
 it('reports that an admin request may take effect after the proxy has timed out', () => {
   expect(() => classifyAdminResult(SERVER, answer(504), () => null)).toThrow('may still take effect');
+  expect(() => classifyAdminResult(SERVER, answer(504), () => null, true)).toThrow(
+    expect.objectContaining({ suggestions: [expect.stringContaining('raft status'), expect.any(String)] }),
+  );
 });

@@ -113,14 +113,18 @@ export function classifyAdminResult<T>(
   server: string,
   exchange: ExchangeResult,
   parseResult: (body: Uint8Array) => T,
+  isUpgrade = false,
 ): AttemptOutcome<T> {
   if (exchange.type === 'failed') {
     if (!exchange.sent) return { type: 'again', error: createExchangeError(server, exchange) };
-    throw new RaftError(
-      'outcome-unknown',
-      `${describeMissingAnswer(server, exchange)} The request may still take effect.`,
-      { suggestions: [suggest('config get', [], 'shows the members, and the progress of a change')] },
-    );
+    const message = `${describeMissingAnswer(server, exchange)} The request may still take effect.`;
+    const suggestions = isUpgrade
+      ? [
+          suggest('status', [], 'shows whether the upgrade is finished'),
+          'A large state needs a longer timeout. If the leader has crashed, find the cause in its output before you try again.',
+        ]
+      : [suggest('config get', [], 'shows the members, and the progress of a change')];
+    throw new RaftError('outcome-unknown', message, { suggestions });
   }
   if (exchange.status === 200) return { type: 'done', value: parseResult(exchange.body) };
   const error = parseNodeError(exchange.body);
