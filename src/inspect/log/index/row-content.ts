@@ -102,19 +102,22 @@ export async function* readRowItems(rows: RowLookup, firstRow: number): AsyncGen
       yield { segment, item: { type: 'problem', problem: row } };
       continue;
     }
-    let bytes =
-      chunk?.segment === segment && chunk.offset <= offset ? chunk.bytes.subarray(offset - chunk.offset) : EMPTY_BYTES;
-    if (bytes.length < LENGTH_PREFIX_BYTES_MAX || bytes.length < getRecordLength(segment, bytes)) {
-      const read = await readUntilEnough(row, (bytesRead) => getRecordLength(segment, bytesRead));
+    // The record is not sliced out of the chunk, which would be slow.
+    if (
+      chunk?.segment !== segment ||
+      chunk.offset > offset ||
+      !hasRecord(segment, chunk.bytes, offset - chunk.offset)
+    ) {
+      const { buffer, byteOffset, length } = await readUntilEnough(row, (bytes) => getRecordLength(segment, bytes));
       // Slicing a `Buffer` is several times slower.
-      bytes = new Uint8Array(read.buffer, read.byteOffset, read.length);
-      if (bytes.length < getRecordLength(segment, bytes)) return;
-      chunk = { segment, offset, bytes };
+      chunk = { segment, offset, bytes: new Uint8Array(buffer, byteOffset, length) };
+      if (length < getRecordLength(segment, chunk.bytes)) return;
     }
-    const { format } = segment;
-    const frame = format
-      ? format.decodeEntry(bytes.subarray(0, format.measureRecord(bytes)), offset)
-      : decodeFrameUnchecked(bytes, 0, offset);
+    const { bytes } = chunk;
+    const start = offset - chunk.offset;
+    const frame = segment.format
+      ? segment.format.decodeEntry(bytes.subarray(start, start + getRecordLength(segment, bytes, start)), offset)
+      : decodeFrameUnchecked(bytes, start, offset);
     if (frame?.index !== row.index || frame.term !== row.term) return;
     yield {
       segment,
@@ -197,9 +200,14 @@ function getExcerptLength(segment: SegmentFile, bytes: Uint8Array): number {
   return segment.format === undefined ? Math.min(length, EXCERPT_BYTES_MAX) : length;
 }
 
-function getRecordLength({ format }: SegmentFile, bytes: Uint8Array): number {
-  if (format !== undefined) return format.measureRecord(bytes);
-  const size = bytes.length < FRAME_HEADER_BYTES ? 0 : getUint32(bytes, FRAME_FIELD_OFFSETS.size);
+function hasRecord(segment: SegmentFile, bytes: Uint8Array, start: number): boolean {
+  const available = bytes.length - start;
+  return available >= LENGTH_PREFIX_BYTES_MAX && available >= getRecordLength(segment, bytes, start);
+}
+
+function getRecordLength({ format }: SegmentFile, bytes: Uint8Array, start = 0): number {
+  if (format !== undefined) return format.measureRecord(bytes.subarray(start));
+  const size = bytes.length < start + FRAME_HEADER_BYTES ? 0 : getUint32(bytes, start + FRAME_FIELD_OFFSETS.size);
   return FRAME_HEADER_BYTES + Math.min(size, FRAME_COMMAND_BYTES_MAX);
 }
 

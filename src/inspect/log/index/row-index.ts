@@ -227,15 +227,10 @@ export class RowIndex {
     const index = this.#getIndex(row);
     const isOverwritten = this.#overwrites.isOverwritten(row, index);
     const earlierParts = this.#earlierParts.get(row);
-    return {
-      type: 'entry',
-      segment,
-      offset,
-      index,
-      term,
-      ...(isOverwritten ? { isOverwritten } : {}),
-      ...(earlierParts === undefined ? {} : { earlierParts }),
-    };
+    const entry = { type: 'entry', segment, offset, index, term } as const;
+    // Comparing logs calls this for every entry, and spreading is slow.
+    if (!isOverwritten && earlierParts === undefined) return entry;
+    return { ...entry, ...(isOverwritten && { isOverwritten }), ...(earlierParts && { earlierParts }) };
   }
 
   /** Whether any row in `[from, to)` is damaged. */

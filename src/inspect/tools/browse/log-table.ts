@@ -11,7 +11,8 @@ import { TableRows, type TableRun } from './table-rows.ts';
 /** The share of indexing in the progress. Comparing takes the rest. */
 const INDEXING_FRACTION = 0.15;
 
-const PROGRESS_INTERVAL_ROWS = 4096;
+/** Each report draws a frame, so more of them would slow the comparison. */
+const PROGRESS_INTERVAL_ROWS = 32_768;
 
 /** Keeps the comparison of logs up to date. After a change, it compares only the indexes from there on. */
 export class LogTable {
