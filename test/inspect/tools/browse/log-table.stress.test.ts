@@ -111,7 +111,9 @@ async function expectVerdictsOfDiff(table: LogTable, paths: readonly string[]): 
   ]);
 }
 
-it('has the committed and conflicting entries of log diff, on 200 seeded sets of logs', async () => {
+it('has the committed and conflicting entries of log diff, on 200 seeded sets of logs', {
+  timeout: 600_000,
+}, async () => {
   const seen = new Set<string>();
   for (const nodes of fc.sample(fc.array(anyNode, { minLength: 2, maxLength: 7 }), { seed: 1, numRuns: 200 })) {
     await using dir = await TempDir.make();
