@@ -116,9 +116,11 @@ it.for(['has a second voter', 'was recovered'] as const)(
     await startAll(kind === 'was recovered' ? [founder] : [founder, newcomer]);
     if (kind === 'was recovered') {
       leftover.start();
-      await eventually('it is outdated', async () => (await founder.fetchStatus()).isOutdated || undefined);
+      // The status shows the mark before it is on disk, where the recovery looks for it.
+      await eventually('it is marked', () => readdirSync(founder.dataDir).includes('outdated') || undefined);
       for (const node of [founder, leftover]) await node.kill();
-      expect(await raft(['recover', 'apply', founder.dataDir])).toMatchObject({ code: 0 });
+      const { code, stderr } = await raft(['recover', 'apply', founder.dataDir]);
+      expect(code, stderr).toBe(0);
       await startAll([founder]);
     }
 
