@@ -1,6 +1,7 @@
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { entriesOf, NOOP } from '../../inspect/entries.ts';
 import { segmentName, TempDir } from '../../inspect/temp-dir.ts';
+import { writeCommitIndex } from '../../support/node-files.ts';
 import { Inspected } from './inspected.ts';
 
 const BEGIN = '<!-- picture: inspector -->';
@@ -18,6 +19,7 @@ export async function withCurrentPicture(document: string): Promise<string> {
 async function drawn(): Promise<string> {
   await using dir = await TempDir.make();
   const path = await dir.write(segmentName(1), sampleLog());
+  await writeCommitIndex(dir.path, 30);
   const inspected = await Inspected.open(path, { columns: 100, rows: 22 }, 'broken.log');
   await inspected.press(':9<enter>');
   return inspected.frame;
