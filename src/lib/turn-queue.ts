@@ -21,13 +21,13 @@ export class TurnQueue {
 
   /** Runs `read` at once if this turn has time left, or else in order. Errors: `stopping`, `too-many`, those of `read`. */
   run<Result>(read: () => Result, signal?: AbortSignal): Result | Promise<Result> {
+    if (this.#isStopped) throw createNotRunError();
     if (this.#waiting.length === 0 && this.#hasTime()) return read();
     if (this.#waiting.length >= PENDING_READS_MAX)
       throw new RaftError('too-many', 'This node has too many pending reads. This one was refused.');
     return new Promise((resolve, reject) => {
       this.#waiting.push(() => {
-        if (this.#isStopped || signal?.aborted === true)
-          return reject(new RaftError('stopping', 'The read was cancelled, or the node stopped, before it ran.'));
+        if (this.#isStopped || signal?.aborted === true) return reject(createNotRunError());
         try {
           resolve(read());
         } catch (error) {
@@ -37,7 +37,7 @@ export class TurnQueue {
     });
   }
 
-  /** The waiting reads then fail: a machine that has thrown may have applied half of a command. */
+  /** All reads then fail: a machine that has thrown may have applied half of a command. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -51,4 +51,8 @@ export class TurnQueue {
     });
     return true;
   }
+}
+
+function createNotRunError(): RaftError {
+  return new RaftError('stopping', 'The read was cancelled, or the node stopped, before it ran.');
 }

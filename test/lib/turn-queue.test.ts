@@ -38,6 +38,13 @@ it.each(['aborted', 'stopped'])('does not run a read once it is %s', async (reas
   expect(ran).toEqual([0]);
 });
 
+it('runs no new read after it has stopped', async () => {
+  const { queue, run, endTurn } = createBusyQueue();
+  endTurn();
+  queue.stop();
+  await expect(run(1)).rejects.toMatchObject({ code: 'stopping' });
+});
+
 it('refuses more reads than a node may hold', async () => {
   const { run } = createBusyQueue();
   for (let id = 1; id <= PENDING_READS_MAX; id++) void run(id);
