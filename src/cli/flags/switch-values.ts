@@ -4,10 +4,9 @@ import { createUsageError } from '../../lib/errors.ts';
 
 type Flags = Readonly<Record<string, { readonly type: string; readonly char?: string; readonly aliases?: string[] }>>;
 
-/** Scripts may attach an argument to these switches, as in `--learner=URL`. It stays an argument. */
-const SWITCH_WITH_ARGUMENT = /^--(alone|apply|follow|force|keys|learner|list|plan|purge|release|token)=./;
-/** Here, 1 is the id of a node. */
-const SWITCH_WITH_NODE_ID = /^--(learner|release)=1$/;
+/** Scripts may attach an argument to these switches, as in `--learner=URL`. Only true and false are booleans here. */
+const SWITCH_WITH_ARGUMENT =
+  /^(alone|apply|follow|force|keys|learner|list|plan|purge|release|token)=(?!(true|false)?$)/i;
 
 /** Rewrites `--flag=true` as `--flag`, and removes the flag for `--flag=false`. Errors: `usage` for other values. */
 export function resolveSwitchValues(argv: readonly string[], flags: Flags): string[] {
@@ -22,10 +21,9 @@ export function resolveSwitchValues(argv: readonly string[], flags: Flags): stri
     const [, typedName, value = ''] = /^(-[^=]+)=(.*)$/s.exec(word) ?? [];
     const [name, flag] = findFlag(typedName) ?? [];
     const isValueOfOption = findFlag(argv[position - 1])?.[1].type === 'option';
-    if (flag?.type !== 'boolean' || isValueOfOption || SWITCH_WITH_NODE_ID.test(word)) words.push(word);
+    if (flag?.type !== 'boolean' || isValueOfOption || SWITCH_WITH_ARGUMENT.test(`${name}=${value}`)) words.push(word);
     else if (/^(true|1|yes|on)$/i.test(value)) words.push(`--${name}`);
     else if (/^(false|0|no|off)$/i.test(value)) words = words.filter((each) => findFlag(each)?.[0] !== name);
-    else if (SWITCH_WITH_ARGUMENT.test(word)) words.push(word);
     else throw createUsageError(`${typedName}: Expected true, false or no value, not "${value}".`);
   }
   return [...words, ...argv.slice(end)];

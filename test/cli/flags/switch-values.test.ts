@@ -12,7 +12,8 @@ const resolve = (line: string) => resolveSwitchValues(line.split(' '), FLAGS).jo
 it.each([
   ['a --json=true b', 'a --json b'],
   ['a --json=False b', 'a b'],
-  ['--force=1 --json=0', '--force'],
+  ['--json=1 --force=False', '--json'],
+  ['--force=true --json=0', '--force'],
   ['-f=true', '--force'],
   ['-f a --force=false', 'a'],
   ['--force=false --force', '--force'],
@@ -31,6 +32,10 @@ it.each([
   '--unknown=true',
   '--learner=http://host:7600',
   '--learner=1',
+  '--force=1 2 3',
+  '-f=1 2 3',
+  '--force=no',
+  '--force=true-copy',
 ])('%s is left as it is', (line) => {
   expect(resolve(line)).toBe(line);
 });
