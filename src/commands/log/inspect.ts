@@ -160,7 +160,8 @@ the same logs as raft log diff, which also has the JSON output.`;
     masker: SecretMasker,
     warnIfSecretsShown: () => void,
   ): Promise<void> {
-    for await (const event of tailLog(location)) {
+    // The commit index was read at the start, so it does not apply to entries that arrive later.
+    for await (const event of tailLog(location, { onCaughtUp: () => (this.#commitIndex = undefined) })) {
       // The node has truncated its log, to replace entries.
       if (event.type === 'cut') {
         this.note(

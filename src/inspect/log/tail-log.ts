@@ -7,6 +7,8 @@ export interface TailLogOptions {
   /** Ends the iteration without an error. */
   readonly signal?: AbortSignal;
   readonly pollMs?: number;
+  /** Called whenever all that the log has so far has been yielded. */
+  readonly onCaughtUp?: () => void;
 }
 
 /** The default polling interval: responsive for a user, and negligible load for the node. */
@@ -18,7 +20,7 @@ export const TAIL_POLL_INTERVAL_MS = 100;
  */
 export async function* tailLog(
   location: LogLocation,
-  { signal, pollMs = TAIL_POLL_INTERVAL_MS }: TailLogOptions = {},
+  { signal, pollMs = TAIL_POLL_INTERVAL_MS, onCaughtUp }: TailLogOptions = {},
 ): AsyncGenerator<TailEvent, void> {
   const tailer = createLogSource(location).createTailer();
   const isAborted = () => signal?.aborted === true;
@@ -27,6 +29,7 @@ export async function* tailLog(
       if (isAborted()) return;
       yield event;
     }
+    onCaughtUp?.();
     await sleep(pollMs, signal);
   }
 }

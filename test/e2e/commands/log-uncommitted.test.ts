@@ -1,7 +1,12 @@
+import { appendFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { encodeFrames } from '../../../src/logfmt/frame.ts';
+import { entriesOf } from '../../inspect/entries.ts';
+import { segmentName } from '../../inspect/temp-dir.ts';
 import { writeNode } from '../../support/node-files.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { jsonLines, raft } from './runner.ts';
+import { jsonLines, raft, startInTest } from './runner.ts';
 
 const WRITES = [
   [1, 'put color blue'],
@@ -24,4 +29,16 @@ it.each([
   expect(marked.stderr).toMatch(/^.* after index 1\b.* not known to be committed\.\n$/);
   expect(unmarked).toMatchObject({ code: 0, stdout: marked.stdout, stderr: '' });
   expect(jsonLines(json.stdout).map((row) => (row as { knownCommitted?: boolean }).knownCommitted)).toEqual(marks);
+});
+
+it('raft log inspect --follow does not mark entries that arrive after the start', async () => {
+  const node = await writeNode({ path: temporaryDirectory() }, 'a', WRITES.slice(0, 1), { committed: 1 });
+  const follow = (...flags: string[]) => startInTest(['log', 'inspect', node, '--follow', '--to', '2', ...flags]);
+  const [text, json] = [follow(), follow('--json')];
+  await Promise.all([text.line(/blue/), json.line(/blue/)]);
+  await appendFile(join(node, segmentName(1)), encodeFrames(entriesOf(WRITES).slice(1)));
+
+  expect(await text.ended).toMatchObject({ code: 0, stdout: expect.stringContaining('ghost'), stderr: '' });
+  const rows = jsonLines((await json.ended).stdout) as readonly { knownCommitted?: boolean }[];
+  expect(rows.map((row) => row.knownCommitted)).toEqual([true, undefined]);
 });
