@@ -83,6 +83,18 @@ async function checkScreen({ line }: Step, cwd: string): Promise<void> {
   }
 }
 
+/** node1 steps down 5 s after the partition. If the write comes later, as on a slow host, makes it the leader again. */
+async function checkGhostWrite(step: Step, cwd: string, env: Readonly<Record<string, string>>): Promise<void> {
+  let setup: readonly string[] = [];
+  const attempt = async () => {
+    for (const line of setup) await checkStep({ line, output: undefined }, cwd, env);
+    setup = ['raft cluster heal', 'raft leader transfer node1', 'raft cluster partition node1'];
+    await checkStep(step, cwd, env);
+    expect((await raft(['log', 'inspect', 'node1'], { cwd })).stdout).toMatch(/"ghost"\s*$/);
+  };
+  await vi.waitFor(attempt, { timeout: 120_000 });
+}
+
 /** Runs the step that heals the partition, while the second terminal follows all logs. */
 async function checkReplacement(terminal: PtyTerminal, heal: () => Promise<void>): Promise<void> {
   await terminal.shows(/first conflict.*!\d.*put "color" = "real" .*\n.*─ committed up to \d+ ─/s);
@@ -92,7 +104,8 @@ async function checkReplacement(terminal: PtyTerminal, heal: () => Promise<void>
   );
   await heal();
   await terminal.shows(/no conflict.*committed +in node1, node2, node3, node4, node5.*node1 replaced entry \d+/s);
-  expect(terminal.text).not.toContain('ghost');
+  // The table can still show an earlier attempt that came so late that the next leader committed it.
+  expect(terminal.text).not.toMatch(/╭ Entry .*ghost/s);
   terminal.type('q');
   expect(await terminal.left()).toMatchObject({ code: 0 });
 }
@@ -112,6 +125,7 @@ it('docs/tutorial.md works as it is typed', async () => {
       // Ask again, as a reader would: on a busy machine, a healthy node may be too slow for one `raft status`.
       if (step.line.startsWith('raft status')) await vi.waitFor(() => checkStep(step, cwd, env), { timeout: 60_000 });
       else if (/^raft (top|log inspect \w+)$/.test(step.line)) await checkScreen(step, cwd);
+      else if (step.line.includes('ghost')) await checkGhostWrite(step, cwd, env);
       else if (step.line.endsWith('--follow')) {
         secondTerminal = new PtyTerminal(step.line.split(' ').slice(1), { columns: 80, rows: 24, cwd });
         await secondTerminal.shows(/5 logs.*no conflict ╮.*following/s);
