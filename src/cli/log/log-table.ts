@@ -59,6 +59,7 @@ export async function createLogTable(logs: readonly NamedLog[]): Promise<LogTabl
 /** Yields the text of the table in pieces. A row with a conflict ends with the versions that did not win. */
 export async function* formatLogTable(table: LogTable, secrets: SecretMasker): AsyncGenerator<string, void> {
   await table.update();
+  if (table.failure !== undefined) throw table.failure;
   const { rows, columns } = table;
   const layout = computeTableLayout(rows, shortenNames(columns.map(({ log }) => log.name)), Number.POSITIVE_INFINITY);
   const format = (lines: readonly Line[]) =>

@@ -1,3 +1,4 @@
+import { rm } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { writeNode } from '../../support/node-files.ts';
@@ -33,6 +34,18 @@ it('follows an entry to a follower, and moves the line when it is committed', as
   await terminal.shows(/committed up to 1 .*> +2 +\[ 1 \] +· /s);
   await writeNode(parent, 'node2', entries, { committed: 2 });
   await terminal.shows(/> +2 +\[ 1 \] +1 .*committed up to 2 /s);
+});
+
+it('goes on following if a log is deleted, and reports that', async () => {
+  const parent = { path: temporaryDirectory() };
+  const write = (name: string, length: number) =>
+    writeNode(parent, name, Array(length).fill([1, 'put a 1']), { committed: length });
+  const deleted = await write('node2', 1);
+  const terminal = inspect(await write('node1', 1), [deleted, '--follow'], { columns: 240 });
+  await terminal.shows(/committed up to 1 /);
+  await rm(deleted, { recursive: true });
+  await write('node1', 2);
+  await terminal.shows(/> +2 +\[ 1 \] +· .*committed up to 2 .*\/node2/s);
 });
 
 it('prints the table without a terminal', async () => {

@@ -2,6 +2,7 @@
 // entries are compared and judged by the code of `raft log diff`.
 
 import { requirePresent } from '../../../lib/assert.ts';
+import type { RaftError } from '../../../lib/errors.ts';
 import { minBigInt, sum } from '../../../lib/math.ts';
 import type { UpdateOptions } from '../../log/index/log-indexer.ts';
 import { collectVersions, findLowestIndex, type ServerLog } from '../report/diff.ts';
@@ -19,6 +20,8 @@ export class LogTable {
   readonly columns: readonly TableColumn[];
   /** The rows as of the last update. */
   rows: TableRows;
+  /** Why a log was unreadable in the last update. Such a log counts as empty, so that the others stay up to date. */
+  failure: RaftError | undefined;
 
   constructor(logs: readonly ServerLog[]) {
     this.columns = logs.map((log) => new TableColumn(log));
@@ -35,14 +38,15 @@ export class LogTable {
       await onProgress?.({ doneBytes: fraction, totalBytes: 1 });
     };
     let isChanged = !this.rows.isComplete;
-    for (const [i, { indexer }] of columns.entries()) {
+    for (const [i, column] of columns.entries()) {
       const options: UpdateOptions = {
         ...(signal && { signal }),
         onProgress: ({ doneBytes, totalBytes }) =>
           report((INDEXING_FRACTION * (i + doneBytes / Math.max(1, totalBytes))) / columns.length),
       };
-      if (await indexer.update(options)) isChanged = true;
+      if (await column.update(options)) isChanged = true;
     }
+    this.failure = columns.find(({ failure }) => failure !== undefined)?.failure;
     const changedIndexes = columns.flatMap((column) => column.findChangedIndex() ?? []);
     if (changedIndexes.length === 0 && !isChanged) return false;
     const runs =
@@ -85,7 +89,7 @@ async function* compareRest(columns: readonly TableColumn[], runs: TableRun[]): 
       last?.versions.length !== 0 &&
       getCells(nextIndex).includes('damaged')
     ) {
-      runs.push({ from: nextIndex, firstRow, length: 1, cells: getCells(nextIndex), versions: [] });
+      runs.push({ from: nextIndex, firstRow, length: 1, cells: getCells(nextIndex), versions: [], afterDamage: [] });
       continue;
     }
     if (index === undefined) break;
@@ -93,7 +97,10 @@ async function* compareRest(columns: readonly TableColumn[], runs: TableRun[]): 
       term: frame.term,
       columns: holders.map((holder) => entries.indexOf(holder)),
     }));
-    const run = { from: index, firstRow, length: 1, cells: getCells(index), versions };
+    const afterDamage = [...columns.keys()].filter(
+      (i) => columns[i]?.followsDamage(cursors[i] as ColumnCursor, index) && last?.cells[i] !== 'damaged',
+    );
+    const run = { from: index, firstRow, length: 1, cells: getCells(index), versions, afterDamage };
     if (last !== undefined && index === nextIndex && isContinuation(last, run)) last.length++;
     else runs.push(run);
     for (const { entries: cursor, position } of cursors) {

@@ -1,8 +1,9 @@
 // One log of a `LogTable`. A row here is one of the log's own `RowIndex`: an entry or a damaged range.
 
+import { type RaftError, toRaftError } from '../../../lib/errors.ts';
 import { minBigInt } from '../../../lib/math.ts';
 import { createLogSource } from '../../log/create-source.ts';
-import type { Indexer } from '../../log/index/log-indexer.ts';
+import type { Indexer, UpdateOptions } from '../../log/index/log-indexer.ts';
 import { readRowItems } from '../../log/index/row-content.ts';
 import type { RowIndex } from '../../log/index/row-index.ts';
 import { capCommitIndex, LogCursor } from '../../log/log-cursor.ts';
@@ -25,6 +26,8 @@ export class TableColumn {
   readonly log: ServerLog;
   readonly indexer: Indexer;
   readonly rows: RowIndex;
+  failure: RaftError | undefined;
+  #wasUnreadable = false;
   #repeatedIndex: bigint | undefined;
   #comparedRowCount = 0;
   /** The number of compared rows that the indexer has not removed since. */
@@ -40,11 +43,19 @@ export class TableColumn {
   }
 
   get committedThrough(): bigint {
-    return capCommitIndex(this.indexer.committedThrough, this.#repeatedIndex);
+    return this.failure ? 0n : capCommitIndex(this.indexer.committedThrough, this.#repeatedIndex);
+  }
+
+  async update(options: UpdateOptions): Promise<boolean> {
+    const result = await this.indexer.update(options).catch(toRaftError);
+    this.failure = typeof result === 'boolean' ? undefined : result;
+    return result === true;
   }
 
   /** Returns the lowest index at which the log may have changed since `markCompared`, if any. */
   findChangedIndex(): bigint | undefined {
+    if (this.#wasUnreadable) return this.failure ? undefined : 0n;
+    if (this.failure) return 0n;
     const { rows } = this;
     const unchanged = this.#unchangedRowCount;
     if (unchanged === this.#comparedRowCount && unchanged === rows.rowCount) return undefined;
@@ -61,7 +72,7 @@ export class TableColumn {
 
   /** Opens a cursor at the entry after `previousRow`, which is the row of an entry or -1. */
   async openCursor(previousRow: number): Promise<ColumnCursor> {
-    const firstRow = Math.max(0, previousRow);
+    const firstRow = this.failure ? this.rows.rowCount : Math.max(0, previousRow);
     const position = { row: firstRow - 1, previousRow };
     const log = { ...this.log, progress: () => void position.row++ };
     const entries = await LogCursor.openItems(log, readRowItems(this.rows, firstRow), 0n);
@@ -72,13 +83,20 @@ export class TableColumn {
   }
 
   markCompared({ entries }: ColumnCursor): void {
+    this.#wasUnreadable = this.failure !== undefined;
     this.#repeatedIndex = entries.repeatedIndex;
     this.#comparedRowCount = this.rows.rowCount;
     this.#unchangedRowCount = this.rows.rowCount;
   }
 
+  followsDamage({ entries, position: { row, previousRow } }: ColumnCursor, index: bigint): boolean {
+    if (row === previousRow + 1 || entries.current?.index !== index) return false;
+    return (this.rows.findNextFatalDamage(previousRow)?.row ?? row) < row;
+  }
+
   getCell({ entries, position }: ColumnCursor, index: bigint): Cell {
     if (entries.current?.index === index) return position.row;
+    if (this.failure) return 'missing';
     const damage = this.rows.findNextFatalDamage(position.previousRow);
     const hasEnded = entries.current === undefined;
     const isDamaged = damage !== undefined && (hasEnded || damage.row < position.row);

@@ -15,6 +15,8 @@ export interface TableRun {
   length: number;
   readonly cells: readonly Cell[];
   readonly versions: readonly { readonly term: bigint; readonly columns: readonly number[] }[];
+  /** The columns in which damage precedes the first entry, without hiding an index. */
+  readonly afterDamage: readonly number[];
 }
 
 /** One of the distinct entries at an index. */
@@ -31,7 +33,7 @@ export interface TableVersion {
 /** From the winner to the loser. */
 const VERDICTS = ['committed', 'newest', 'unknown', 'deposed', 'replaced'] as const;
 
-export interface TableRow {
+export interface TableRow extends Pick<TableRun, 'afterDamage'> {
   readonly index: bigint;
   readonly cells: readonly Cell[];
   /** The best one comes first. */
@@ -81,6 +83,7 @@ export class TableRows implements RowNavigation {
       index,
       cells: run.cells.map((cell) => (typeof cell === 'number' ? cell + offset : cell)),
       versions: versions.sort((a, b) => VERDICTS.indexOf(a.verdict) - VERDICTS.indexOf(b.verdict)),
+      afterDamage: offset === 0 ? run.afterDamage : [],
       isContradictory: areContradictory(index, held),
     };
   }
@@ -147,8 +150,8 @@ export class TableRows implements RowNavigation {
   }
 }
 
-function isFaulty({ versions, cells }: TableRun): boolean {
-  return versions.length > 1 || cells.includes('damaged');
+function isFaulty({ versions, cells, afterDamage }: TableRun): boolean {
+  return versions.length > 1 || cells.includes('damaged') || afterDamage.length > 0;
 }
 
 function hasNewTerm({ versions }: TableRun, previous?: TableRun): boolean {

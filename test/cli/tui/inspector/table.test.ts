@@ -1,4 +1,4 @@
-import { cp, readFile, writeFile } from 'node:fs/promises';
+import { cp, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { createLogTable, formatLogTable } from '../../../../src/cli/log/log-table.ts';
@@ -13,8 +13,9 @@ import { buildTableView, reduceTable } from '../../../../src/cli/tui/inspector/t
 import { renderRows } from '../../../../src/cli/tui/screen/canvas.ts';
 import { SecretMasker } from '../../../../src/inspect/log/entry/secrets.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
-import { NOOP } from '../../../inspect/entries.ts';
-import { collect, TempDir } from '../../../inspect/temp-dir.ts';
+import { encodeFrames } from '../../../../src/logfmt/frame.ts';
+import { entriesOf, NOOP } from '../../../inspect/entries.ts';
+import { collect, segmentName, TempDir } from '../../../inspect/temp-dir.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
 import { type Contents, type NodeOptions, writeNode } from '../../../support/node-files.ts';
 import { expectFrame } from '../expect-frame.ts';
@@ -56,6 +57,10 @@ function writeNodes(dir: TempDir, nodes: Nodes): Promise<readonly string[]> {
 async function openTable(paths: readonly string[]) {
   const logs = paths.map(async (name) => ({ name, location: await locateAnyLog(name), writerStatus: 'none' as const }));
   return await createLogTable(await Promise.all(logs));
+}
+
+async function print(paths: readonly string[]): Promise<string> {
+  return (await collect(formatLogTable(await openTable(paths), new SecretMasker(true)))).join('');
 }
 
 /** Opens the view, presses keys, and returns the screen without colours. */
@@ -126,6 +131,55 @@ it('names no winner before a version is committed, and none if the logs contradi
   expect(open + broken).not.toContain('won');
 });
 
+it.each([
+  ['compacted', '111', { first: 6 }, /^ +3 +\?1 +~ /m],
+  ['damaged', '1111', { damaged: 3 }, /^ +3 +!1 +x /m],
+])('marks an uncommitted entry at an index that the other log has %s', async (_, terms, options, row) => {
+  await using dir = await TempDir.make();
+  const text = await print(
+    await writeNodes(dir, [
+      [terms, { committed: 2 }],
+      ['1122222', { committed: 7, ...options }],
+    ]),
+  );
+  expect(text).toMatch(row);
+  expect(text.match(/\?\d/g) ?? []).toHaveLength('first' in options ? 1 : 0);
+});
+
+const encode = (terms: string, from: number, to?: number) => encodeFrames(entriesOf(toContents(terms)).slice(from, to));
+
+it.each([
+  ['garbage', Buffer.alloc(50, 'garbage')],
+  ['repeated entries', encode('111', 1)],
+  ['a second history', encode('122', 1)],
+])('opens at the entry after %s, although no index is hidden', async (_, inserted) => {
+  await using dir = await TempDir.make();
+  const node = ['11122', { committed: 5 }] as const;
+  const paths = await writeNodes(dir, [node, node]);
+  await writeFile(join(dir.path, 'node2', segmentName(1)), [encode('11122', 0, 3), inserted, encode('11122', 3)]);
+  expect(await show(paths)).toMatch(/first damage at index 4.*> +4 +2 +\[ 2x\].*follows damage in node2/s);
+  expect((await print(paths)).match(/^.*\dx/gm)).toEqual([expect.stringMatching(/^ +4 +2 +2x$/)]);
+});
+
+it('keeps comparing the other logs while one is gone', async () => {
+  await using dir = await TempDir.make();
+  const node = ['11', { committed: 2 }] as const;
+  const table = await openTable(await writeNodes(dir, [node, node]));
+  const listCells = () => Array.from({ length: table.rows.rowCount }, (_, row) => table.rows.at(row).cells.join());
+  await table.update();
+  await rename(join(dir.path, 'node2'), join(dir.path, 'moved'));
+  for (const terms of ['111', '1111']) {
+    await writeNodes(dir, [[terms, { committed: 2 }]]);
+    expect(await table.update()).toBe(true);
+    expect(listCells()).toEqual([...terms].map((_, row) => `${row},missing`));
+  }
+  expect(await table.update()).toBe(false);
+  await expect(collect(formatLogTable(table, new SecretMasker(true)))).rejects.toThrow('node2');
+  await rename(join(dir.path, 'moved'), join(dir.path, 'node2'));
+  await table.update();
+  expect([table.failure, listCells()]).toEqual([undefined, ['0,0', '1,1', '2,missing', '3,missing']]);
+});
+
 it('scrolls to the selected log if there are too many for the screen', async () => {
   await using dir = await TempDir.make();
   const paths = await writeNodes(
@@ -137,8 +191,7 @@ it('scrolls to the selected log if there are too many for the screen', async () 
 
 it('prints the table without a terminal', async () => {
   await using dir = await TempDir.make();
-  const table = await openTable(await writeNodes(dir, SCENES['figure-7']));
-  expectFrame('table-printed', (await collect(formatLogTable(table, new SecretMasker(true)))).join('').trimEnd());
+  expectFrame('table-printed', (await print(await writeNodes(dir, SCENES['figure-7']))).trimEnd());
 });
 
 it.each([

@@ -106,7 +106,7 @@ class TableScreen {
     const [state, { rows }] = [this.#state, this.#table];
     const listEnd = state.listTop + computeInspectorLayout(state).listRows;
     const secrets = new SecretMasker(this.#options.areSecretsMasked);
-    let { readError } = state;
+    let readError = this.#table.failure?.message ?? state.readError;
     const visibleRows = await readDescribedRows(this.#table, state.listTop, listEnd, secrets).catch((error) => {
       readError = toRaftError(error).message;
       return [];

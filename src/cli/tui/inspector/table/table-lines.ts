@@ -30,7 +30,7 @@ const ABSENCES: Readonly<Record<Absence, { readonly sign: string; readonly text:
   damaged: { sign: 'x', text: 'damaged in', style: 'alarm' },
 };
 
-export const TABLE_LEGEND = '! conflict  · missing  ~ compacted  x damaged';
+export const TABLE_LEGEND = '! conflict  ? commit unknown  · missing  ~ compacted  x damaged';
 
 const VERDICT_LABELS: Readonly<Record<TableVersion['verdict'], Span>> = {
   committed: span('committed', 'healthy'),
@@ -123,27 +123,32 @@ export function renderTableHeading({ names, shownColumns, indexWidth, cellWidth,
 export function renderTableRow(row: DescribedRow, layout: TableLayout, selectedWidth?: number): Line {
   const isSelected = selectedWidth !== undefined;
   const cells = layout.shownColumns.flatMap((column) => {
-    const { text, style } = renderCell(row, column);
+    const { text, style } = renderCell(row, column, layout.commitIndex);
     const inner = centre(text, layout.cellWidth - 2);
     return [span(' '), span(isSelected && column === layout.selectedColumn ? `[${inner}]` : ` ${inner} `, style)];
   });
   const index = `${isSelected ? '>' : ' '}${String(row.index).padStart(layout.indexWidth)} `;
   const start = [span(index, isSelected ? 'selected' : 'plain'), ...cells, span(' ')];
   const preview = [span(' '), ...(row.previews[0] ?? [])];
-  const isPast = layout.commitIndex > 0n && row.index > layout.commitIndex;
-  if (!isSelected) return [...start, ...preview.map((each) => (isPast ? span(each.text, 'dim') : each))];
+  const isDim = layout.commitIndex > 0n && row.versions[0]?.verdict !== 'committed';
+  if (!isSelected) return [...start, ...preview.map((each) => (isDim ? span(each.text, 'dim') : each))];
   return [...start, ...fitLine(preview, selectedWidth - measureLine(start)).map(({ text }) => span(text, 'selected'))];
 }
 
-function renderCell({ cells, versions, isContradictory }: TableRow, column: number): Span {
+function renderCell(row: TableRow, column: number, commitIndex: bigint): Span {
+  const { index, cells, versions, isContradictory, afterDamage } = row;
   const version = versions.find(({ columns }) => columns.includes(column));
   const cell = cells[column];
   if (version === undefined) {
     const { sign, style } = ABSENCES[typeof cell === 'string' ? cell : 'missing'];
     return span(sign, style);
   }
-  const isWinner = !isContradictory && (version.verdict === 'committed' || version.verdict === 'newest');
-  return span(`${versions.length > 1 && !isWinner ? '!' : ' '}${version.term} `, getTermStyle(version.term));
+  const { term, verdict } = version;
+  const isWinner = !isContradictory && (verdict === 'committed' || verdict === 'newest');
+  const isInConflict = verdict === 'deposed' || (versions.length > 1 && !isWinner);
+  // Without a sign, an entry above the commit line would look committed.
+  const sign = isInConflict ? '!' : verdict !== 'committed' && index <= commitIndex ? '?' : ' ';
+  return afterDamage.includes(column) ? span(`${sign}${term}x`, 'alarm') : span(`${sign}${term} `, getTermStyle(term));
 }
 
 function getTermStyle(term: bigint): Style {
@@ -185,6 +190,8 @@ export function renderVersions(row: DescribedRow, names: readonly string[], widt
       ? []
       : wrapToLines(`${text} ${listNames(columns)}`, width, absence === 'damaged' ? 'fatal' : 'dim');
   });
+  if (row.afterDamage.length > 0)
+    absences.push(...wrapToLines(`follows damage in ${listNames(row.afterDamage)}`, width, 'fatal'));
   const warning = 'Raft rules this out: a log is damaged, or from another cluster.';
   return [...(row.isContradictory ? wrapToLines(warning, width, 'fatal') : []), ...versions, ...absences];
 }

@@ -51,8 +51,9 @@ export function reduceTable(state: InspectorState, event: InspectorEvent, rows: 
   // The view opens at the first conflict or damage, or else at the end.
   const row = rows.findNextDamage(-1);
   if (row === undefined) return setCursor(next, rows.isComplete ? rows.rowCount - 1 : 0, rows);
-  const { cells, versions } = rows.at(row);
-  const selectedLog = cells.includes('damaged') ? cells.indexOf('damaged') : versions.at(-1)?.columns[0];
+  const { cells, versions, afterDamage } = rows.at(row);
+  const damagedLog = cells.includes('damaged') ? cells.indexOf('damaged') : afterDamage[0];
+  const selectedLog = damagedLog ?? versions.at(-1)?.columns[0];
   return jumpRememberingOrigin({ ...next, selectedLog, isSeekingDamage: false }, row, rows);
 }
 
