@@ -100,6 +100,15 @@ export class TableRows implements RowNavigation {
     return this.#findRun(row, direction, (run) => isFaulty(run) || run.cells.includes('missing'));
   }
 
+  /** Finds the first indexes between two rows that no log has. The logs cannot be compared across them. */
+  findGap(): { readonly from: bigint; readonly to: bigint } | undefined {
+    const gaps = this.runs.map(({ from, length }, i) => ({
+      from: from + BigInt(length),
+      to: (this.runs[i + 1]?.from ?? 0n) - 1n,
+    }));
+    return gaps.find(({ from, to }) => from <= to);
+  }
+
   findNextDamage(row: number): number | undefined {
     return this.#findRun(row, 1, isFaulty);
   }

@@ -201,3 +201,12 @@ it.each([
 ])('shortens the names %j', (paths, names) => {
   expect(shortenNames(paths).join(' ')).toBe(names);
 });
+
+it('does not call logs free of conflicts if they have no entry in common', async () => {
+  await using dir = await TempDir.make();
+  const paths = await writeNodes(dir, [
+    ['111', { committed: 3 }],
+    ['11122222', { committed: 8, first: 7 }],
+  ]);
+  expect(await show(paths)).toContain('no log has index 4 to 6');
+});

@@ -135,6 +135,8 @@ function renderTable(state: InspectorState, { rows, names, visibleRows }: TableD
 
 function describeFaults(rows: TableRows): Line {
   const row = rows.findNextDamage(-1);
+  const gap = row === undefined ? rows.findGap() : undefined;
+  if (gap !== undefined) return line(`no log has index ${gap.from} to ${gap.to}`, 'note');
   if (row === undefined) return line(`no conflict${rows.isComplete ? '' : ' so far'}`, 'healthy');
   const { index, versions } = rows.at(row);
   return versions.length > 1
