@@ -77,16 +77,14 @@ it('fits every size, with few or many nodes', () => {
 });
 
 function withNodeCount(overview: ClusterOverview, count: number): ClusterOverview {
-  const more = overview.nodes
-    .slice(-1)
-    .flatMap((node) =>
-      Array.from({ length: count - 3 }, (_, i) => ({
-        ...node,
-        id: `more${i}`,
-        name: `node${i + 4}`,
-        url: `http://${i}`,
-      })),
-    );
+  const more = overview.nodes.slice(-1).flatMap((node) =>
+    Array.from({ length: count - 3 }, (_, i) => ({
+      ...node,
+      id: `more${i}`,
+      name: `node${i + 4}`,
+      url: `http://${i}`,
+    })),
+  );
   return { ...overview, nodes: [...overview.nodes, ...more] };
 }
 

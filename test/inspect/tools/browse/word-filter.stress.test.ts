@@ -85,8 +85,8 @@ it('a search for a word finds the same rows as one that decodes every entry', as
     );
     expect(missed, pattern).toEqual([]);
   }
+  // A group means the same, but is not a plain word.
   for (const pattern of ['seventh', ...fc.sample(fc.constantFrom(...patterns), { seed: 1, numRuns: 30 })])
-    // A group means the same, but is not a plain word.
     for (const isNegated of [false, true])
       expect(await find(pattern, isNegated), pattern).toEqual(await find(`(${pattern})`, isNegated));
 });
