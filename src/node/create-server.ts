@@ -9,13 +9,12 @@ import { toStateMachine } from '../raft/create-machine.ts';
 import { describeMachine, isDefinedName, WrongMachineError } from '../raft/machine/machine-name.ts';
 import type { LogIndex } from '../raft/model/brands.ts';
 import { DEFAULT_TIMING, type Timing } from '../raft/model/timing.ts';
-import { createSystemProcessTable, readProcessUsage } from '../raft/processes.ts';
+import { readProcessUsage } from '../raft/processes.ts';
 import { readNodeId } from '../raft/request-numbers.ts';
 import type { ServerOptions } from '../raft/runtime/server-options.ts';
 import { Server } from '../raft/server.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
-import { acquireLock } from '../raft/storage/lock.ts';
-import { openDataDirectory, openDataDisk } from './data-directory.ts';
+import { lockDataDirectory, openDataDirectory } from './data-directory.ts';
 import { readStartupSettings } from './startup-settings.ts';
 
 /**
@@ -70,8 +69,7 @@ export function createServer(options: CreateServerOptions): Server {
     timing: readTiming(options.timing),
     openStore: async (members) => {
       if (typeof directory !== 'string') throw createUsageError('createServer needs a dataDir.');
-      const disk = await openDataDisk(directory);
-      const lock = await acquireLock(directory, createSystemProcessTable(), { id });
+      const { disk, lock } = await lockDataDirectory(directory, id);
       try {
         await throwIfDataOfDefinedMachine(directory);
         // Passing `findCluster` marks the node as joining an existing cluster.

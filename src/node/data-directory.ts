@@ -17,9 +17,10 @@ import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import { decodePayload } from '../raft/model/entry.ts';
 import type { OpenedStore } from '../raft/ports.ts';
+import { createSystemProcessTable } from '../raft/processes.ts';
 import type { Disk } from '../raft/storage/disk.ts';
 import { LOG_DIRECTORY, NODE_FILE, STATE_FILE } from '../raft/storage/layout.ts';
-import type { HeldLock } from '../raft/storage/lock.ts';
+import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
 import { NodeDisk } from '../raft/storage/node-disk.ts';
 import { openStorage } from '../raft/storage/open-storage.ts';
 import { readSmallFile } from '../raft/storage/small-file.ts';
@@ -40,6 +41,8 @@ export interface DataDirectoryOptions {
   readonly blankDirectory: 'initialize' | 'refuse';
   /** The store releases this lock when it closes. Not needed if the directory is only being initialized. */
   readonly lock?: HeldLock | undefined;
+  /** Whether the lock outlives the store, and the caller releases it. */
+  readonly keepsLock?: boolean;
   /** Whether the caller fills the new directory with the data of an earlier cluster. */
   readonly isRestored?: boolean;
   /** Set only for a joining node: fetches the id of the cluster to join. Called only if there is no `node.json`. */
@@ -60,6 +63,12 @@ export async function openDataDisk(directory: string, modesFrom?: string): Promi
   }
 }
 
+/** Creates and locks a node's directory, unless this process holds `heldLock`. Errors: also those of `acquireLock`. */
+export async function lockDataDirectory(directory: string, id: string, heldLock?: HeldLock) {
+  const disk = await openDataDisk(directory);
+  return { disk, lock: heldLock ?? (await acquireLock(directory, createSystemProcessTable(), { id })) };
+}
+
 /**
  * Opens the storage in a node's data directory. If `members` is undefined, uses the members that the directory was
  * created with. Errors: those of `openStorage`, and `usage` for an invalid cluster id.
@@ -68,7 +77,7 @@ export async function openDataDirectory(
   options: DataDirectoryOptions,
   members: readonly PeerAddress[] | undefined,
 ): Promise<OpenedStore> {
-  const { disk, directory, id, name, blankDirectory, isRestored, lock } = options;
+  const { disk, directory, id, name, blankDirectory, isRestored, lock, keepsLock } = options;
   // The cluster id is sent in a header of every message, so it must be valid there.
   if (options.clusterId !== undefined) checkClusterId(options.clusterId);
   const isNew = (await readSmallFile(disk, NODE_FILE, SMALL_BODY_BYTES_MAX)) === undefined;
@@ -84,6 +93,7 @@ export async function openDataDirectory(
     identity: { id, name, incarnation: randomUUID(), isJoining, isRestored, clusterId, peers },
     blankDirectory,
     lock,
+    keepsLock,
   });
   const storedMembers = identity.peers.map((peer) => ({
     id: peer.id,

@@ -8,32 +8,33 @@ import { LINK_FAULTS_POLL_MS, NO_LINK_FAULTS, parseLinkFaults } from '../lib/lin
 import { createSafeLogger, type Logger } from '../lib/logger.ts';
 import { pluralize } from '../lib/text/pluralize.ts';
 import { suggest } from '../lib/text/suggestion.ts';
+import type { TlsOptions } from '../net/http/tls-acceptor.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import { systemClock } from '../raft/clock.ts';
 import { createBuiltInMachine, type MachineType } from '../raft/create-machine.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { OpenedStore } from '../raft/ports.ts';
-import { createSystemProcessTable } from '../raft/processes.ts';
 import type { ServerOptions } from '../raft/runtime/server-options.ts';
 import type { Server } from '../raft/server.ts';
 import type { MembershipRequest, ServiceStatus } from '../raft/service.ts';
 import type { Disk } from '../raft/storage/disk.ts';
 import { STARTUP_FILE } from '../raft/storage/layout.ts';
-import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
+import type { HeldLock } from '../raft/storage/lock.ts';
 import { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { createSystemServer } from './create-server.ts';
-import { openDataDirectory, openDataDisk, readNodeIdentity, requireLogMatchesMachine } from './data-directory.ts';
+import { openDataDirectory, readNodeIdentity, requireLogMatchesMachine } from './data-directory.ts';
+import type { Policy } from './decide-next.ts';
 import { HandlerMonitor } from './handler-monitor.ts';
 import { HttpNetwork } from './http-network.ts';
 import { fetchClusterStatus } from './join/cluster-status.ts';
 import { findPendingJoin, type Obstacle } from './join/decide-step.ts';
 import { ClusterJoin, type JoinContext } from './join/join-cluster.ts';
 import { readAddedAt, removeJoinMark, saveJoinMark } from './join/join-mark.ts';
-import { loadNodeTls } from './node-tls.ts';
 import { upgradeScheme } from './own-address.ts';
 import { readStartupSettings, type StartupSettings, saveStartupSettings } from './startup-settings.ts';
 import { VERSION } from './version.ts';
+import type { WaitReason } from './wait-reason.ts';
 
 export interface NodeOptions extends StartupSettings, Pick<ServerOptions, 'onRoleChange'>, Pick<NodeReport, 'healed'> {
   /** Creates the state machine that the `machine` option names. Not needed for a built-in machine. */
@@ -43,7 +44,6 @@ export interface NodeOptions extends StartupSettings, Pick<ServerOptions, 'onRol
   readonly dataDir: string;
   /** The initial configuration, including this node; undefined to read it from the data directory. */
   readonly peers: readonly PeerAddress[] | undefined;
-  readonly autoJoin?: JoinContext['autoJoin'];
   /** New addresses of members that moved while the whole cluster was down. */
   readonly moved?: readonly PeerAddress[] | undefined;
   /** What to do with an empty directory. Pass `refuse` if the node has run before: empty then means data loss. */
@@ -55,6 +55,23 @@ export interface NodeOptions extends StartupSettings, Pick<ServerOptions, 'onRol
   readonly logger: Logger;
 }
 
+export interface RunNodeOptions extends Policy {
+  readonly signal: AbortSignal;
+  onStarted(node: RunningNode): void;
+  /** Called if the node listens, but cannot run without the other nodes. */
+  readonly onWaiting?: ((reason: WaitReason) => void) | undefined;
+}
+
+/** What a node keeps from its start to its exit, however often it waits and runs in between. */
+export interface Life extends RunNodeOptions {
+  /** As the node was started. A run after a rejoin has others. */
+  readonly options: NodeOptions;
+  readonly disk: Disk;
+  readonly lock: HeldLock;
+  readonly tls: TlsOptions | undefined;
+  readonly waitReason: WaitReason;
+}
+
 export interface RunningNode {
   readonly id: NodeId;
   readonly server: Server;
@@ -64,6 +81,7 @@ export interface RunningNode {
   readonly stopped: Promise<RaftError | null>;
   /** Undefined if the node has no need to ask the leader about its membership. */
   readonly join: ClusterJoin | undefined;
+  readonly waitReason: WaitReason;
   /** The result of `ClusterJoin.run`. */
   readonly joined: Promise<Obstacle | undefined>;
   stop(): Promise<void>;
@@ -81,24 +99,11 @@ const LEADER_HEAD_START_MS = 3_000;
 const NO_LEADER_WARNING_MS = 15_000;
 
 /**
- * Starts one node: locks the data directory, listens, reads the log and takes part in the cluster. Errors:
- * `already-running`, `address-in-use`, `damaged`, `configuration`, `cannot-create`, `not-permitted`, `disk-full`,
- * `disk-failed`.
+ * Starts one run of a node: listens, reads the log and takes part in the cluster. Errors: `address-in-use`, `damaged`,
+ * `configuration`, `cannot-create`, `not-permitted`, `disk-full`, `disk-failed`.
  */
-export async function openNode(options: NodeOptions): Promise<RunningNode> {
-  const { id, dataDir } = options;
-  const disk = await openDataDisk(dataDir);
-  const lock = await acquireLock(dataDir, createSystemProcessTable(), { id });
-  try {
-    return await startWithLock(options, disk, lock);
-  } catch (error) {
-    await lock.release();
-    throw error;
-  }
-}
-
-async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): Promise<RunningNode> {
-  const tls = loadNodeTls(options.tls, options);
+export async function openNode(options: NodeOptions, life: Life): Promise<RunningNode> {
+  const { disk, lock, tls, waitReason } = life;
   let hadEntries = false;
   const monitor = new HandlerMonitor(createSafeLogger(options.logger));
   const stateMachine = options.createMachine?.(monitor.wrap) ?? createBuiltInMachine(options.machine);
@@ -111,14 +116,14 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
   const { machine, logger, networkFile } = options;
   const movedUrls = toMovedUrlMap(options);
   const faultyLinks = networkFile === undefined ? undefined : new FaultyLinks(systemClock);
-  let join: Pick<ClusterJoin, 'waitReason'> | undefined = options.join && { waitReason: 'it is starting' };
+  waitReason.text = options.join && 'it is starting';
   const network = new HttpNetwork(server, {
     ...options.listen,
     dataDir: options.dataDir,
     machine,
     version: VERSION,
     healed: options.healed,
-    getWaitReason: () => join?.waitReason,
+    getWaitReason: () => waitReason.text,
     logger,
     tls,
     advertise: options.advertise,
@@ -132,15 +137,14 @@ async function startWithLock(options: NodeOptions, disk: Disk, lock: HeldLock): 
     if (options.peers !== undefined) server.setConfiguration(options.peers);
     server.connect(network);
     const url = await network.listen();
-    await lock.update({ url });
+    await lock.update({ url, waits: undefined });
     monitor.watchUntil(server.stopped);
     await server.start();
     const ownUrl = upgradeScheme(options.advertise ?? url, options.tls);
-    const joining = await startJoin(options, { server, disk, url: ownUrl, credentials: tls?.credentials, hadEntries });
-    join = joining.join;
+    const joining = await startJoin(options, life, { server, url: ownUrl, credentials: tls?.credentials, hadEntries });
     if (tls !== undefined) scheduleTransferBeforeExpiry(server, tls.credentials, logger);
     if (movedUrls.size > 0) void commitMovedAddresses(server, movedUrls, logger);
-    return { ...joining, id: options.id, server, url, stopped: server.stopped, stop: () => server.stop() };
+    return { ...joining, id: options.id, server, url, waitReason, stopped: server.stopped, stop: () => server.stop() };
   } catch (error) {
     await network.close();
     throw error;
@@ -159,15 +163,18 @@ export function toStartupSettings(options: NodeOptions): StartupSettings {
 }
 
 interface StartedNode extends Pick<JoinContext, 'server' | 'url' | 'credentials'> {
-  readonly disk: Disk;
   /** Whether the log had entries when it was opened. Since then, it may have got those meant for a predecessor. */
   readonly hadEntries: boolean;
 }
 
 /** Saves the startup settings, which name a join for as long as it is unfinished, and starts the join loop if needed. */
-async function startJoin(options: NodeOptions, node: StartedNode): Promise<Pick<RunningNode, 'join' | 'joined'>> {
-  const { dataDir, autoJoin, logger } = options;
-  const { server, disk, url, credentials, hadEntries } = node;
+async function startJoin(
+  options: NodeOptions,
+  { disk, seeds, waitReason }: Life,
+  node: StartedNode,
+): Promise<Pick<RunningNode, 'join' | 'joined'>> {
+  const { dataDir, logger } = options;
+  const { server, url, credentials, hadEntries } = node;
   const own = server.status();
   const saved = await readStartupSettings(dataDir).catch(() => undefined);
   const pending = findPendingJoin(options.join, saved?.join, { ...own, hadEntries });
@@ -186,17 +193,19 @@ async function startJoin(options: NodeOptions, node: StartedNode): Promise<Pick<
       `waiting to be added: ${suggest('config add', [url, { server: pending.servers.join(','), tls: credentials?.files?.join(',') }])}`,
     );
   // A member's restart must not depend on a leader, which may need that very node. `--auto-join` asks in the background.
-  const isKnownMember = wanted === undefined && own.isMember === true && autoJoin === undefined;
-  if (options.join === undefined || isStandby || isKnownMember)
+  const isKnownMember = wanted === undefined && own.isMember === true && seeds === undefined;
+  if (options.join === undefined || isStandby || isKnownMember) {
+    waitReason.text = undefined;
     return { join: undefined, joined: Promise.resolve(undefined) };
+  }
 
   const identity = requirePresent(await readNodeIdentity(dataDir), 'the identity of a running node');
   const addedAt = await readAddedAt(disk, identity.incarnation);
   const onAdded = (index: number | undefined) => saveJoinMark(disk, identity.incarnation, index);
   if (!hadEntries) await onAdded(addedAt);
   const { servers } = options.join;
-  const goal = { wanted, addedAt, resumesUnsavedJoin: autoJoin !== undefined && !hasJoinedAsLearner };
-  const join = new ClusterJoin({ ...node, ...goal, dataDir, identity, servers, autoJoin, logger, onAdded });
+  const goal = { wanted, addedAt, resumesUnsavedJoin: seeds !== undefined && !hasJoinedAsLearner };
+  const join = new ClusterJoin({ ...node, ...goal, dataDir, identity, servers, seeds, waitReason, logger, onAdded });
   const joined = join.run().then(
     async (obstacle) => {
       if (obstacle === undefined && wanted !== undefined) await saveAsJoined();
@@ -224,7 +233,7 @@ function createNodeServer(
   const findCluster =
     join &&
     (async () => (await fetchClusterStatus(join.servers, options.machine, { credentials, clusterId })).clusterId);
-  const directoryOptions = { disk, directory, id, name, clusterId, blankDirectory, lock, findCluster };
+  const directoryOptions = { disk, directory, id, name, clusterId, blankDirectory, lock, keepsLock: true, findCluster };
   return createSystemServer({
     id,
     name,

@@ -1,50 +1,98 @@
-import { RaftError, toRaftError } from '../lib/errors.ts';
-import { type NodeOptions, openNode, type RunningNode } from './open-node.ts';
-import { replaceDamagedData } from './recovery/replace-damaged-data.ts';
+// The life of a node. It holds the lock on its data directory throughout, and alternates between waiting and running.
 
-/** If the data is damaged again this soon after a recovery, the node stops: another copy would not help. */
-export const RECOVERY_INTERVAL_MS_MIN = 600_000;
+import { onAbort } from '../lib/abort.ts';
+import { type RaftError, toRaftError } from '../lib/errors.ts';
+import { sleep } from '../lib/sys/sleep.ts';
+import { bootstrapIfEmpty } from './auto-join/bootstrap.ts';
+import { lockDataDirectory } from './data-directory.ts';
+import { decideNext, type RunEnd } from './decide-next.ts';
+import type { Obstacle } from './join/decide-step.ts';
+import { loadNodeTls } from './node-tls.ts';
+import { type Life, type NodeOptions, openNode, type RunNodeOptions, type RunningNode } from './open-node.ts';
+import { type Start, waitToRejoin } from './recovery/wait-to-rejoin.ts';
+import { WaitReason } from './wait-reason.ts';
+import { serveWhileWaiting, stayOut } from './waiting-node.ts';
 
-export interface RunNodeOptions {
-  readonly signal: AbortSignal;
-  /** Whether to leave damaged data to the operator instead of replacing it. */
-  readonly keepsDamagedData: boolean;
-  onStarted(node: RunningNode): void;
-  /** Called under `--auto-join` if the node listens, but cannot start without the other nodes. */
-  readonly onWaiting?: (() => void) | undefined;
-}
+const OUTDATED_POLL_MS = 1_000;
 
 /**
- * Runs a node until it stops. If its data is damaged and the peers have a majority without it, moves the data aside
- * and copies everything from them. Returns the error that stopped the node (see `openNode`), or null if `signal`
- * did.
+ * Runs a node until it stops for good. Returns the error that stopped it (see `openNode`, and `already-running` if the
+ * directory is locked), or null if `signal` did.
  */
 export async function runNode(options: NodeOptions, runOptions: RunNodeOptions): Promise<RaftError | null> {
-  let nextOptions = options;
-  let lastRecoveryAtMs = Number.NEGATIVE_INFINITY;
-  for (;;) {
-    const stopReason = await runOnce(nextOptions, runOptions).catch(toRaftError);
-    const wasRecentlyRecovered = performance.now() - lastRecoveryAtMs < RECOVERY_INTERVAL_MS_MIN;
-    if (stopReason?.code !== 'damaged' || runOptions.keepsDamagedData || wasRecentlyRecovered) return stopReason;
-    const rejoinOptions = await replaceDamagedData(options, stopReason, runOptions.signal).catch(toRaftError);
-    if (rejoinOptions === null || rejoinOptions instanceof RaftError) return rejoinOptions;
-    lastRecoveryAtMs = performance.now();
-    nextOptions = rejoinOptions;
+  try {
+    const { disk, lock } = await lockDataDirectory(options.dataDir, options.id);
+    try {
+      const tls = loadNodeTls(options.tls, options);
+      return await alternate({ ...runOptions, options, disk, lock, tls, waitReason: new WaitReason(options.logger) });
+    } finally {
+      await lock.release();
+    }
+  } catch (error) {
+    return toRaftError(error);
   }
 }
 
-async function runOnce(options: NodeOptions, { signal, onStarted }: RunNodeOptions): Promise<RaftError | null> {
-  const stopRequested = new Promise<null>((resolve) => {
-    if (signal.aborted) resolve(null);
-    signal.addEventListener('abort', () => resolve(null), { once: true });
+async function alternate(life: Life): Promise<RaftError | null> {
+  let recoveredAtMs = Number.NEGATIVE_INFINITY;
+  let start = await prepareFirstStart(life);
+  while (start !== undefined) {
+    const next = decideNext(await runOnce(life, start), life, performance.now() - recoveredAtMs);
+    if (next.type === 'exit') return next.error;
+    if (life.signal.aborted) break;
+    start = await serveWhileWaiting(life, () => (next.type === 'rejoin' ? waitToRejoin(life, next) : stayOut(life)));
+    if (start?.healed !== undefined) recoveredAtMs = performance.now();
+  }
+  return null;
+}
+
+/** A node with data starts without asking anyone, because a leader may need its vote. Undefined if it must stop. */
+async function prepareFirstStart(life: Life): Promise<Start | undefined> {
+  const { seeds } = life;
+  if (seeds === undefined) return {};
+  return await serveWhileWaiting(life, async (node) => {
+    const result = await bootstrapIfEmpty(life, seeds, node);
+    if (result === 'stopped') return undefined;
+    return result === 'has-data' ? {} : await waitToRejoin(life, { state: 'empty', wasListed: false });
   });
-  const node = await openNode(options);
-  onStarted(node);
-  const joinRejected = new Promise<RaftError>((resolve) => {
-    node.joined.catch((error: unknown) => resolve(toRaftError(error)));
+}
+
+async function runOnce(life: Life, start: Start): Promise<RunEnd> {
+  const { options, signal, seeds } = life;
+  const end = { error: null, obstacle: undefined, wasListed: false };
+  let node: RunningNode;
+  try {
+    node = await openNode({ ...options, ...start }, life);
+  } catch (error) {
+    return { ...end, error: toRaftError(error) };
+  }
+  life.onStarted(node);
+  let unsubscribe = (): void => {};
+  const cause = await new Promise<Partial<RunEnd>>((resolve) => {
+    if (signal.aborted) resolve({});
+    unsubscribe = onAbort(signal, () => resolve({}));
+    void node.stopped.then((error) => resolve({ error }));
+    node.joined.catch((error: unknown) => resolve({ error: toRaftError(error) }));
+    // This rejects only if the node stops, and `stopped` then has the reason.
+    if (seeds !== undefined) waitForObstacle(node).then((obstacle) => resolve({ obstacle }), ignoreError);
   });
-  const stopReason = await Promise.race([node.stopped, joinRejected, stopRequested]);
+  unsubscribe();
   // A node whose join was rejected is still running.
   await node.stop();
-  return stopReason;
+  return { ...end, ...cause, wasListed: node.join?.wasListed === true };
 }
+
+/** Resolves if the join loop finds that the volume cannot be a member. Rejects once the node has stopped. */
+async function waitForObstacle({ server, join, joined, stopped }: RunningNode): Promise<Obstacle> {
+  const stop = new AbortController();
+  void stopped.then(() => stop.abort());
+  let obstacle = await joined;
+  // A peer can report lost data at any time, for example one that was down when this node started.
+  while (obstacle === undefined) {
+    await sleep(OUTDATED_POLL_MS, stop.signal);
+    if (server.status().isOutdated) obstacle = await join?.run();
+  }
+  return obstacle;
+}
+
+function ignoreError(): void {}

@@ -153,6 +153,7 @@ async function launch(options: NodeOptions, leadership: Leadership, { keepDamage
   });
   const ended = runNode(options, {
     signal: stopController.signal,
+    seeds: undefined,
     keepsDamagedData: keepDamaged === true,
     onStarted: (node) => {
       current = node;

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { createServer, httpPeer, httpTransport, KvMachine } from '../../src/index.ts';
-import { openNode } from '../../src/node/open-node.ts';
 import { readStartupSettings } from '../../src/node/startup-settings.ts';
 import { INDEX_ZERO, nodeId } from '../../src/raft/model/brands.ts';
 import { DEFAULT_TIMING } from '../../src/raft/model/timing.ts';
+import { openNode } from '../support/open-node.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 it('a node that joins gets the log and takes commands, and stops when it is removed', async () => {

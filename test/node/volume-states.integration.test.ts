@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { it, type TestContext } from 'vitest';
 import { parsePeers } from '../../src/client/addresses.ts';
 import { createLightClient } from '../../src/client/http-client.ts';
-import { getExitCode, toRaftError } from '../../src/lib/errors.ts';
-import { runAutoJoin } from '../../src/node/auto-join/run-auto-join.ts';
+import { getExitCode } from '../../src/lib/errors.ts';
 import { resolveAutoJoinSettings, resolveNodeSettings } from '../../src/node/node-settings.ts';
 import { runNode } from '../../src/node/run-node.ts';
 import { readStartupSettings } from '../../src/node/startup-settings.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
+import { readLock } from '../../src/raft/storage/lock.ts';
 import { eventually } from '../support/eventually.ts';
 import { reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -127,9 +127,9 @@ async function createCluster({ onTestFinished }: TestContext) {
     } as const;
     const keepsDamagedData = mode.includes('--keep-damaged');
     const runOptions = { signal: stopController.signal, keepsDamagedData, onStarted: () => {} };
-    const running = isAuto ? runAutoJoin(options, { peers, services: [] }, runOptions) : runNode(options, runOptions);
+    const running = runNode(options, { ...runOptions, seeds: isAuto ? { peers, services: [] } : undefined });
     let exit: string | undefined;
-    const ended = running.catch(toRaftError).then((error) => {
+    const ended = running.then((error) => {
       exit = `exit ${error === null || error.code === 'removed' ? 0 : getExitCode(error.code)}`;
     });
     const stop = () => {
@@ -246,3 +246,16 @@ for (const [state, { alone, withPeers }] of Object.entries(TABLE))
     if (state.includes('another')) await checkWithPeers(() => checkAtOnce('with peers', withPeers));
     else for (const mode of MODES) await checkWithPeers(() => check('with peers', withPeers, mode, cluster.dataDir));
   });
+
+it.concurrent('a damaged node without --auto-join says why it waits, at its port and in its lock', async (test) => {
+  const cluster = await createCluster(test);
+  await prepareVolume(cluster, 'damaged');
+
+  const node = await cluster.start(3);
+
+  test.expect(await node.waitUntil(/it cannot join yet/)).toEqual(/it cannot join yet/);
+  test.expect((await readLock(cluster.dataDir))?.waits).toMatch(/its log is damaged/);
+  await cluster.startPeers();
+  test.expect(await node.waitUntil('voter')).toBe('voter');
+  test.expect(await readLock(cluster.dataDir)).not.toHaveProperty('waits');
+});

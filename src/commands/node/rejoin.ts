@@ -14,18 +14,11 @@ import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
+import type { JoinSuffrage } from '../../node/join/decide-step.ts';
 import { requireSavedMachine } from '../../node/node-settings.ts';
-import { upgradeScheme } from '../../node/own-address.ts';
-import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
-import { choosePeers, readRecordedPeers } from '../../node/recovery/recorded-peers.ts';
-import {
-  fetchLeaderStatus,
-  prepareRejoin,
-  removeStoppedMember,
-  requireCanRejoin,
-  requireNoForeignMember,
-} from '../../node/recovery/rejoin.ts';
-import { readStartupSettings, type StartupSettings } from '../../node/startup-settings.ts';
+import { findClusterToRejoin, readRecordedPeers } from '../../node/recovery/find-cluster.ts';
+import { prepareRejoin } from '../../node/recovery/rejoin.ts';
+import { readStartupSettings } from '../../node/startup-settings.ts';
 import { editCluster, readCluster, requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { getLocalCertificatePath, isTlsNode } from '../../operate/local/cluster-tls.ts';
@@ -85,11 +78,19 @@ runs in the foreground.`;
     await requireLoadableMachine(cluster);
     const targetCluster = toTargetCluster(cluster);
     const certificate = await loadCredentials(isTlsNode(node) ? [getLocalCertificatePath(cluster, node)] : undefined);
-    await requireCanRejoin(targetCluster, { id: node.id, machine: cluster.machine, certificate });
-    await stopNodes([node], { command: 'raft node rejoin' });
-    // The node rejoins as what it was before: a voter or a learner. `joins` stores this in the cluster file.
-    const memberKind = (await removeStoppedMember(targetCluster, node.id, this.withProgress)) ?? node.joins ?? 'voter';
-    this.note(`The old data is in ${await moveDataAside(node.dataDir, node.id)}.`);
+    const { oldDataDir, join } = await prepareRejoin({
+      dataDir: node.dataDir,
+      id: node.id,
+      machine: cluster.machine,
+      startup: undefined,
+      formerPart: node.joins ?? undefined,
+      targetCluster,
+      certificate,
+      stopNode: () => stopNodes([node], { command: 'raft node rejoin' }),
+      withProgress: this.withProgress,
+    });
+    this.note(`The old data is in ${oldDataDir}.`);
+    const memberKind: JoinSuffrage = join.part === 'learner' ? 'learner' : 'voter';
     // If `established` stayed true, the empty data directory would count as data loss.
     const resetNode = { ...node, joins: memberKind, established: false };
     const updatedCluster = await editCluster(cluster, async (current) => ({
@@ -121,11 +122,8 @@ runs in the foreground.`;
     const nodeCredentials = await loadCredentials(startupSettings.tls?.files);
     const clientCredentials = flags.tls === undefined ? nodeCredentials : await loadCredentials(flags.tls);
     const recorded = await readRecordedPeers(dataDir, startupSettings);
-    const initialUrls = flags.server === undefined ? await readInitialPeerUrls(dataDir, startupSettings) : [];
-    const areServersRemembered = initialUrls.length > 0;
-    const servers = areServersRemembered
-      ? await choosePeers(recorded, initialUrls, clientCredentials)
-      : await findOtherMembers(dataDir, flags);
+    const areServersRemembered = flags.server === undefined && recorded.initialUrls.length > 0;
+    const servers = areServersRemembered ? recorded.initialUrls : await findOtherMembers(dataDir, flags);
     const runningNodeLock = await readLiveLock(dataDir, createSystemProcessTable());
     if (runningNodeLock !== undefined) {
       throw new RaftError(
@@ -134,10 +132,18 @@ runs in the foreground.`;
         { suggestions: [`kill ${runningNodeLock.pid}   # then repeat this command`] },
       );
     }
-    const targetCluster = { servers, localCluster: undefined, credentials: clientCredentials };
-    const { clusterId, leaderUrl } = await fetchLeaderStatus(targetCluster);
+    const { leader, targetCluster } = await findClusterToRejoin({
+      dataDir,
+      startup: startupSettings,
+      recorded,
+      servers,
+      usesRecordedUrls: areServersRemembered,
+      areServersRemembered,
+      acceptsOtherCluster: true,
+      credentials: clientCredentials,
+    });
+    const { clusterId, leaderUrl } = leader;
     if (clusterId !== recorded.clusterId) {
-      await requireNoForeignMember(targetCluster, { dataDir, startup: startupSettings, areServersRemembered });
       const origin = recorded.clusterId === undefined ? 'an unknown cluster' : `cluster ${recorded.clusterId}`;
       this.note(`Joining cluster ${clusterId} at ${leaderUrl}. The data here is from ${origin}.`);
     }
@@ -145,6 +151,7 @@ runs in the foreground.`;
     const { oldDataDir } = await prepareRejoin({
       dataDir,
       id: startupSettings.id,
+      machine: startupSettings.machine,
       startup: startupSettings,
       targetCluster,
       certificate: nodeCredentials,
@@ -188,10 +195,4 @@ async function findOtherMembers(dataDir: string, flags: ServerFlags): Promise<re
       suggestions: [suggest('node rejoin', [{ 'data-dir': dataDir, server: 'URL' }])],
     });
   }
-}
-
-/** Returns none if the node bootstrapped alone, joined later, or has a damaged `node.json`. */
-async function readInitialPeerUrls(dataDir: string, { id, tls }: StartupSettings): Promise<readonly string[]> {
-  const { peers = [] } = (await readNodeIdentity(dataDir)) ?? {};
-  return peers.filter((peer) => peer.id !== id).map(({ url }) => upgradeScheme(url, tls));
 }

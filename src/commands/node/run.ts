@@ -30,13 +30,11 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { IdentityPeer } from '../../logfmt/identity.ts';
 import { parseAllowedHosts } from '../../net/http/host-guard.ts';
-import type { Seeds } from '../../node/auto-join/survey.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
 import { hasNoNodeFiles, readNodeIdentity } from '../../node/data-directory.ts';
 import type { JoinOptions } from '../../node/join/decide-step.ts';
 import { resolveAutoJoinSettings, resolveNodeSettings } from '../../node/node-settings.ts';
 import type { NodeOptions } from '../../node/open-node.ts';
-import type { RunNodeOptions } from '../../node/run-node.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
 import { READD_ADVICE } from '../../operate/local/names.ts';
 import { rotateOutputIfFull } from '../../operate/local/output.ts';
@@ -268,11 +266,13 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
       blankDirectory: flags.established && savedSettings?.join === undefined ? 'refuse' : 'initialize',
     };
     const seeds = flags['auto-join'] ? { peers: flags.peers ?? [], services: flags.join ?? [] } : undefined;
-    const stopError = await loadAndRunNode(options, seeds, {
+    const { runNode } = await import('../../node/run-node.ts');
+    const stopError = await runNode(options, {
+      seeds,
       signal: stopController.signal,
       keepsDamagedData: flags['keep-damaged'],
       // Otherwise `systemctl start` would hang on the first host until all the others are set up.
-      onWaiting: () => notifySystemdReady(logger),
+      onWaiting: seeds && (() => notifySystemdReady(logger)),
       onStarted: ({ url }) => {
         logger.info(`${settings.name} (${settings.id}) listens on ${url}, its data is in ${dataDir}`);
         notifySystemdReady(logger);
@@ -326,12 +326,6 @@ async function requireNodeFiles(dataDir: string): Promise<void> {
       suggestJoinCommand(undefined, dataDir),
     ],
   });
-}
-
-/** Imports the node lazily, because it is slow to load. */
-async function loadAndRunNode(options: NodeOptions, seeds: Seeds | undefined, runOptions: RunNodeOptions) {
-  if (seeds === undefined) return (await import('../../node/run-node.ts')).runNode(options, runOptions);
-  return (await import('../../node/auto-join/run-auto-join.ts')).runAutoJoin(options, seeds, runOptions);
 }
 
 async function logRemoval({ id, dataDir, join, logger }: NodeOptions, removal: RaftError): Promise<void> {

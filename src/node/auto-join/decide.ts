@@ -7,12 +7,18 @@ import { suggest } from '../../lib/text/suggestion.ts';
 import { compareNodeIds } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { digestPeers } from '../cluster-id.ts';
-import { findMember, type Wait } from '../join/decide-step.ts';
-import type { FoundLeader } from '../join/join-cluster.ts';
+import { type FoundLeader, findMember, type Wait } from '../join/decide-step.ts';
 
 /** The cluster id lists one token for each initial member, and has at most 128 characters. */
 export const INITIAL_MEMBERS_MAX = 9;
 export const TOKEN_BYTES = 6;
+
+export interface Seeds {
+  /** The initial members, sorted by id. */
+  readonly peers: readonly PeerAddress[];
+  /** Base URLs whose host names may resolve to many nodes. */
+  readonly services: readonly string[];
+}
 
 /** What an address answered. `problem` completes a sentence that starts with the address. */
 export type Answer = { readonly url: string } & (

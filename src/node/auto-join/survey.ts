@@ -9,15 +9,8 @@ import { PEER_RESPONSE_BYTES_MAX, PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import { HttpAgents } from '../../net/http/agents.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
-import type { PeerAddress } from '../../raft/model/configuration.ts';
-import { type Answer, groupByCluster, type SeenCluster } from './decide.ts';
-
-export interface Seeds {
-  /** The initial members, sorted by id. */
-  readonly peers: readonly PeerAddress[];
-  /** Base URLs whose host names may resolve to many nodes. */
-  readonly services: readonly string[];
-}
+import type { FoundLeader, Wait } from '../join/decide-step.ts';
+import { type Answer, chooseLeader, groupByCluster, type Seeds, type SeenCluster, type Volume } from './decide.ts';
 
 export async function fetchAnswers(
   seeds: Seeds,
@@ -53,17 +46,19 @@ async function fetchAnswer(agents: HttpAgents, url: string): Promise<Answer> {
   return { type: 'unknown', url, problem: 'is starting, or still has state from an earlier cluster' };
 }
 
-/** Finds the clusters that answer at the seeds or at `memberUrls`, and the leader of each. */
-export async function fetchClusters(
+/** Finds the clusters that answer at the seeds or at `memberUrls`, and the leader whose word counts for `volume`. */
+export async function findLeader(
+  volume: Volume,
   seeds: Seeds,
-  memberUrls: readonly string[],
   credentials: Credentials | undefined,
-): Promise<readonly SeenCluster[]> {
+  memberUrls: readonly string[] = [],
+): Promise<FoundLeader | Wait> {
   const addLeader = async (cluster: SeenCluster) => {
     const { clusterId, nodes } = cluster;
     const servers = [...new Set(nodes.map(({ url }) => url))];
     const { leader } = await fetchClusterView({ servers, clusterId, localCluster: undefined, credentials }, 0);
     return { ...cluster, leader };
   };
-  return await Promise.all(groupByCluster(await fetchAnswers(seeds, credentials, memberUrls)).map(addLeader));
+  const clusters = groupByCluster(await fetchAnswers(seeds, credentials, memberUrls));
+  return chooseLeader(volume, await Promise.all(clusters.map(addLeader)), seeds.peers);
 }

@@ -15,6 +15,8 @@ export interface JoinOptions {
 /** `reason` is a clause about the node, as `raft status` shows it. */
 export type Wait = { readonly type: 'wait'; readonly reason: string };
 
+export type FoundLeader = { readonly type: 'leader'; readonly status: NodeStatus };
+
 export type OwnStatus = MembershipView & Pick<NodeStatus, 'id' | 'isMember' | 'isOutdated' | 'lastApplied'>;
 
 /**

@@ -2,13 +2,15 @@ import type { RaftClient } from '../../client/client-types.ts';
 import { createLightClient } from '../../client/http-client.ts';
 import type { MembershipView } from '../../client/protocol/membership-plan.ts';
 import { buildMembershipRequest, getStableMembership, planSetMember } from '../../client/protocol/membership-plan.ts';
-import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import type { Server } from '../../raft/server.ts';
+import type { Seeds } from '../auto-join/decide.ts';
+import { findLeader } from '../auto-join/survey.ts';
+import type { WaitReason } from '../wait-reason.ts';
 import {
   decideJoinStep,
   isListedToStay,
@@ -38,8 +40,6 @@ const TRANSIENT_CODES: ReadonlySet<RaftErrorCode> = new Set([
   'unreachable',
 ]);
 
-export type FoundLeader = { readonly type: 'leader'; readonly status: NodeStatus };
-
 export interface JoinContext extends Omit<JoinState, 'own' | 'incarnation'> {
   readonly server: Pick<Server, 'id' | 'status' | 'ready' | 'isRunning' | 'stopped'>;
   readonly url: string;
@@ -48,7 +48,8 @@ export interface JoinContext extends Omit<JoinState, 'own' | 'incarnation'> {
   /** Base URLs of members. */
   readonly servers: readonly string[];
   /** Set under `--auto-join`, which has its own search for the leader, and never gives up. */
-  readonly autoJoin: { findLeader(memberUrls: readonly string[]): Promise<FoundLeader | Wait> } | undefined;
+  readonly seeds: Seeds | undefined;
+  readonly waitReason: WaitReason;
   readonly credentials: Credentials | undefined;
   readonly logger: Logger;
   onAdded(index: number): Promise<void>;
@@ -56,8 +57,6 @@ export interface JoinContext extends Omit<JoinState, 'own' | 'incarnation'> {
 
 /** The one loop that makes a running node a member, or finds out that its data directory cannot be one. */
 export class ClusterJoin {
-  /** Why the node is not ready, as a clause. Undefined once it has joined. */
-  waitReason: string | undefined = 'it is looking for the leader';
   /** Whether a leader has listed this data directory during this run. */
   wasListed = false;
   readonly #context: JoinContext;
@@ -70,6 +69,7 @@ export class ClusterJoin {
   constructor(context: JoinContext) {
     this.#context = context;
     this.#addedAt = context.addedAt;
+    context.waitReason.text = 'it is looking for the leader';
     void context.server.stopped.then(() => this.#stopController.abort());
   }
 
@@ -79,17 +79,17 @@ export class ClusterJoin {
    * member's data is lost, `already-running`, and the errors of `RaftService.changeConfiguration`.
    */
   async run(): Promise<Obstacle | undefined> {
-    const { server, autoJoin } = this.#context;
+    const { server, seeds, waitReason } = this.#context;
     for (;;) {
       try {
         const result = await this.#advance();
         if (result?.type !== 'wait') return result;
-        this.#setWaitReason(result.reason, 'info');
+        waitReason.report(result.reason);
       } catch (thrown) {
         const { code, message } = toRaftError(thrown);
-        if (!server.isRunning || (autoJoin === undefined && !TRANSIENT_CODES.has(code))) throw thrown;
+        if (!server.isRunning || (seeds === undefined && !TRANSIENT_CODES.has(code))) throw thrown;
         const isConflict = code === 'change-in-progress' || code === 'answered-no';
-        this.#setWaitReason(describeFailedAttempt(message), isConflict ? 'info' : 'warn');
+        waitReason.report(describeFailedAttempt(message), isConflict ? 'info' : 'warn');
       }
       await sleep(POLL_MS, this.#stopController.signal);
     }
@@ -97,7 +97,7 @@ export class ClusterJoin {
 
   /** Takes steps until the node has to wait. Returns undefined if it has joined. */
   async #advance(): Promise<Wait | Obstacle | undefined> {
-    const { server, identity, wanted, autoJoin, logger } = this.#context;
+    const { server, identity, wanted, seeds, waitReason, logger } = this.#context;
     const { incarnation } = identity;
     const found = await this.#findLeader();
     if (found.type === 'wait') return found;
@@ -112,17 +112,17 @@ export class ClusterJoin {
         await this.#request(leader, step.suffrage);
         return await this.#advance();
       case 'done':
-        this.waitReason = undefined;
+        waitReason.text = undefined;
         if (wanted !== undefined)
           logger.info(`this node is now a ${step.suffrage} (configuration ${leader.configuration.index})`);
         return undefined;
       default:
-        return autoJoin === undefined ? this.#leaveToOperator(step, leader) : step;
+        return seeds === undefined ? this.#leaveToOperator(step, leader) : step;
     }
   }
 
   async #findLeader(): Promise<{ readonly type: 'leader'; readonly status: MembershipView } | Wait> {
-    const { server, autoJoin } = this.#context;
+    const { server, seeds, dataDir, identity, credentials } = this.#context;
     // A ready node has applied all that the leader has committed, so it need not ask.
     const isReady = await server.ready({ timeoutMs: POLL_MS }).then(
       () => true,
@@ -130,7 +130,8 @@ export class ClusterJoin {
     );
     const own = server.status();
     if (isReady && own.lastApplied >= (this.#addedAt ?? 0)) return { type: 'leader', status: own };
-    if (autoJoin !== undefined) return await autoJoin.findLeader(listUrls(own));
+    const volume = { ...identity, id: server.id, dataDir, state: 'running' } as const;
+    if (seeds !== undefined) return await findLeader(volume, seeds, credentials, listUrls(own));
     using client = this.#connect(own);
     const { url } = await client.leader({ signal: this.#stopController.signal });
     return { type: 'leader', status: await client.status(url) };
@@ -162,7 +163,7 @@ export class ClusterJoin {
   }
 
   #leaveToOperator(obstacle: Obstacle, { configuration }: MembershipView): Wait | Obstacle {
-    const { server, dataDir, servers, wanted, logger } = this.#context;
+    const { server, dataDir, servers, wanted, waitReason, logger } = this.#context;
     const rejoin = suggest('node rejoin', [{ 'data-dir': dataDir, server: servers.join(',') }]);
     switch (obstacle.type) {
       case 'removed': {
@@ -172,9 +173,9 @@ export class ClusterJoin {
         throw createRemovalError(configuration.index, this.wasListed || this.#maybeAddedAt === undefined);
       }
       case 'outdated':
-        this.waitReason = `it cannot vote until it joins as a new member. Stop it, then: ${rejoin}`;
+        waitReason.text = `it cannot vote until it joins as a new member. Stop it, then: ${rejoin}`;
         logger.warn(
-          `Node ${server.id} has lost data, or is an initial member that was started with --join, so ${this.waitReason}`,
+          `Node ${server.id} has lost data, or is an initial member that was started with --join, so ${waitReason.text}`,
         );
         return obstacle;
       case 'replaced': {
@@ -188,11 +189,6 @@ export class ClusterJoin {
         });
       }
     }
-  }
-
-  #setWaitReason(reason: string, level: keyof Logger): void {
-    if (reason !== this.waitReason) this.#context.logger[level](`This node is not ready: ${reason}.`);
-    this.waitReason = reason;
   }
 }
 

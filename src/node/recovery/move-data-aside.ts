@@ -1,7 +1,6 @@
 import { readdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { renameWhenFree } from '../../lib/sys/platform/files.ts';
-import { createSystemProcessTable } from '../../raft/processes.ts';
 import {
   LOCK_FILE,
   LOG_DIRECTORY,
@@ -10,8 +9,8 @@ import {
   SNAPSHOT_DIRECTORY,
   STARTUP_FILE,
 } from '../../raft/storage/layout.ts';
-import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
-import { openDataDisk } from '../data-directory.ts';
+import type { HeldLock } from '../../raft/storage/lock.ts';
+import { lockDataDirectory } from '../data-directory.ts';
 import { JOINING_FILE } from '../join/join-mark.ts';
 import { type StartupSettings, saveStartupSettings } from '../startup-settings.ts';
 
@@ -33,8 +32,7 @@ export async function moveDataAside(
   id: string,
   { startup, beforeMoving, lock: heldLock }: MoveAsideOptions = {},
 ): Promise<string> {
-  const disk = await openDataDisk(directory);
-  const lock = heldLock ?? (await acquireLock(directory, createSystemProcessTable(), { id }));
+  const { disk, lock } = await lockDataDirectory(directory, id, heldLock);
   try {
     if (startup !== undefined) await saveStartupSettings(disk, startup);
     await beforeMoving?.();

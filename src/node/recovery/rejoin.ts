@@ -31,7 +31,7 @@ import type { HeldLock } from '../../raft/storage/lock.ts';
 import type { AdmissionProblem } from '../../raft/transport/admission.ts';
 import { encodeHello } from '../../raft/transport/hello-header.ts';
 import { chooseRejoinSuffrage, type JoinOptions, type JoinSuffrage } from '../join/decide-step.ts';
-import { chooseOwnUrl, isOwnUrl } from '../own-address.ts';
+import { chooseOwnUrl } from '../own-address.ts';
 import { readStartupSettings, type StartupSettings } from '../startup-settings.ts';
 import { moveDataAside } from './move-data-aside.ts';
 
@@ -40,14 +40,15 @@ const LEADER_POLL_MS = 100;
 /** Messages that were in flight when the node stopped may still arrive for this long. */
 const IN_FLIGHT_MARGIN_MS = 500;
 
-export interface RejoinOptions {
+export interface RejoinOptions extends RejoiningNode {
   readonly dataDir: string;
-  readonly id: string;
-  /** How the node was last started; undefined if that is not known. */
+  /** The settings to save for the next start. Undefined for a node of a local cluster, which gets them as flags. */
   readonly startup: StartupSettings | undefined;
+  /** The role of a node that is no longer a member, unless its settings name one. Default: voter. */
+  readonly formerPart?: JoinSuffrage | undefined;
   readonly targetCluster: ClusterEndpoints;
-  /** The node's own certificate; undefined without TLS. */
-  readonly certificate: Credentials | undefined;
+  /** Stops the node, if it may still be running. Called only once the rejoin is known to be possible. */
+  stopNode?(): Promise<unknown>;
   readonly withProgress: ProgressRunner;
   /** The directory lock, if this process already holds it. */
   readonly lock?: HeldLock;
@@ -60,12 +61,14 @@ export interface RejoinOptions {
 export async function prepareRejoin(
   options: RejoinOptions,
 ): Promise<{ readonly oldDataDir: string; readonly join: JoinOptions; readonly advertise: string | undefined }> {
-  const { dataDir, id, startup, targetCluster, certificate, withProgress, lock } = options;
-  await requireCanRejoin(targetCluster, { id, machine: startup?.machine ?? null, certificate });
+  const { dataDir, id, startup, formerPart, targetCluster, withProgress, lock } = options;
+  await requireCanRejoin(targetCluster, options);
+  await options.stopNode?.();
   const { members } = await fetchLeaderStatus(targetCluster);
   const member = members.find((each) => each.id === id);
   const saved = await readStartupSettings(dataDir).catch(() => undefined);
-  const suffrage = chooseRejoinSuffrage(member, saved?.join?.part, startup?.join?.part);
+  const requested = startup?.join?.part ?? (member === undefined ? formerPart : undefined);
+  const suffrage = chooseRejoinSuffrage(member, saved?.join?.part, requested);
   const joinOptions = { servers: targetCluster.servers, part: suffrage };
   const advertise = startup && chooseOwnUrl(startup, member?.url);
   // `moveDataAside` saves the join options first, so that the next start resumes an interrupted rejoin.
@@ -78,53 +81,16 @@ export async function prepareRejoin(
 }
 
 /**
- * For data that is not known to belong to the target cluster: throws if that cluster's member with the same ID may be
- * an unrelated node. Such data is no reason in itself to refuse, because a recovery or restore changes the cluster ID.
- * Errors: `already-running` if the member is up. `configuration` if it has another address, and the servers were
- * only remembered.
+ * Removes a stopped node from the members. Throws `already-running` if the leader still hears from the node: it then
+ * runs elsewhere, and the local data is only a copy.
  */
-export async function requireNoForeignMember(
-  targetCluster: ClusterEndpoints,
-  { dataDir, startup, areServersRemembered }: ForeignMemberOptions,
-): Promise<void> {
-  const member = await waitUntilMemberDown(targetCluster, startup.id);
-  if (member === undefined) return;
-  const problem = `The cluster at ${targetCluster.servers.join(', ')} has a node ${member.id} at ${member.url}`;
-  const doubt = 'The data here may be from another cluster, or from before a recovery or restore. Nothing was changed.';
-  if (member.isHeard === true)
-    throw new RaftError('already-running', `${problem}, which is running. ${doubt}`, {
-      suggestions: ['Check that this is the right cluster. To replace that node, stop it first.'],
-    });
-  if (!areServersRemembered || (member.url !== null && isOwnUrl(startup, member.url))) return;
-  throw new RaftError('configuration', `${problem}. ${doubt}`, {
-    suggestions: [
-      suggest(
-        'node rejoin',
-        [{ 'data-dir': dataDir, server: 'URL' }],
-        `replaces node ${member.id} in the cluster at URL`,
-      ),
-    ],
-  });
-}
-
-interface ForeignMemberOptions extends Pick<RejoinOptions, 'dataDir'> {
-  readonly startup: StartupSettings;
-  /** Whether the servers come from the node's list of peers, where another cluster may have reused an address. */
-  readonly areServersRemembered: boolean;
-}
-
-/**
- * Removes a stopped node from the members. Returns whether it was a voter or a learner, or undefined if it was not a
- * member. Throws `already-running` if the leader still hears from the node: it then runs elsewhere, and the local
- * data is only a copy.
- */
-export async function removeStoppedMember(
+async function removeStoppedMember(
   targetCluster: ClusterEndpoints,
   id: string,
   withProgress: ProgressRunner,
-): Promise<JoinSuffrage | undefined> {
+): Promise<void> {
   const member = await waitUntilMemberDown(targetCluster, id);
-  if (member === undefined) return undefined;
+  if (member === undefined) return;
   if (member.isHeard === true)
     throw new RaftError(
       'already-running',
@@ -139,7 +105,6 @@ export async function removeStoppedMember(
     plan: async (_view: unknown, status: NodeStatus) => planRemoval(getStableMembership(status), nodeId(id)),
   };
   await changeMembers(change, withProgress);
-  return toJoinSuffrage(member);
 }
 
 /**
@@ -147,7 +112,10 @@ export async function removeStoppedMember(
  * timeouts. Returns the member's status, or undefined if `id` is not a member. Its `isHeard` is still true if the
  * member is running elsewhere.
  */
-async function waitUntilMemberDown(targetCluster: ClusterEndpoints, id: string): Promise<MemberStatus | undefined> {
+export async function waitUntilMemberDown(
+  targetCluster: ClusterEndpoints,
+  id: string,
+): Promise<MemberStatus | undefined> {
   const startedAtMs = performance.now();
   const probe = new NodeProbe(targetCluster.credentials);
   try {
@@ -167,10 +135,6 @@ async function waitUntilMemberDown(targetCluster: ClusterEndpoints, id: string):
   } finally {
     probe.close();
   }
-}
-
-function toJoinSuffrage({ part }: Pick<MemberStatus, 'part'>): JoinSuffrage {
-  return part === 'learner' ? 'learner' : 'voter';
 }
 
 /**

@@ -34,7 +34,7 @@ export type NodeProcess =
       readonly identity: ProcessIdentity;
       /** The URL that the process listens on. It may differ from `cluster.json` if the node was started by hand. */
       readonly url: string;
-      /** Why the node is not listening yet, if it is waiting for a repair. */
+      /** Set while the node waits to replace damaged data. */
       readonly waitReason?: string | undefined;
     };
 

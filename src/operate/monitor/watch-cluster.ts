@@ -229,8 +229,11 @@ class NativeClusterPoller implements ClusterPoller {
     if (wasPaused || (response.type === 'silent' && (await checkPaused())))
       return { url, response: { type: 'paused', reason: 'its process is paused' } };
     // `refused` means that nothing listens at the address.
-    if (response.type !== 'refused' || node === undefined) return { url, response };
+    if ((response.type !== 'refused' && response.type !== 'starting') || node === undefined) return { url, response };
     const nodeProcess = await findNodeProcess(node).catch(toRaftError);
+    // A node that waits to replace damaged data answers that it is starting. Only its lock shows the damage.
+    const isDamaged = 'waitReason' in nodeProcess && nodeProcess.waitReason !== undefined;
+    if (response.type === 'starting' && !isDamaged) return { url, response };
     if (nodeProcess instanceof RaftError) {
       // The node's lock file could not be read, so its disk may be gone. Report the node as stopped instead of
       // failing the poll: the other nodes can still serve.

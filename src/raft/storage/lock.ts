@@ -32,8 +32,8 @@ export interface LockDetails {
   readonly id: string;
   /** The node's base URL, once it is listening. */
   readonly url?: string;
-  /** Why the node is not listening yet, if that may take a while. `raft status` shows this text. */
-  readonly waits?: string;
+  /** Set while the node waits to replace damaged data. `raft status` shows this text. */
+  readonly waits?: string | undefined;
 }
 
 /** The JSON content of a `lock` file. */

@@ -23,6 +23,8 @@ export interface StorageOptions extends DirectoryOptions {
   readonly limits?: Partial<LogLimits>;
   /** The lock on the data directory, which the store releases when it is closed. Simulated disks need none. */
   readonly lock?: HeldLock | undefined;
+  /** Whether the lock outlives the store, and the caller releases it. */
+  readonly keepsLock?: boolean | undefined;
 }
 
 export interface OpenedStorage extends Omit<OpenedStore, 'self' | 'members'> {
@@ -41,7 +43,7 @@ const SEGMENTS_ON_DISK_MIN = 16;
  * `disk-full`, `disk-failed`.
  */
 export async function openStorage(disk: Disk, options: StorageOptions): Promise<OpenedStorage> {
-  const { levelMax = LEVEL_MAX, lock } = options;
+  const { levelMax = LEVEL_MAX, lock, keepsLock } = options;
   const identity = await loadOrCreateIdentity(disk, options);
   const limits = { ...computeDefaultLimits(await disk.freeBytes()), ...options.limits };
   const commitHint = await CommitHint.load(disk);
@@ -90,7 +92,7 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
   };
   const hashes = new HashFile(disk, identity.incarnation);
   const store = new DurableStore(
-    { disk, identity, log, commitHint, peerMemory, outdatedMark, snapshots, hashes, lock },
+    { disk, identity, log, commitHint, peerMemory, outdatedMark, snapshots, hashes, lock, keepsLock },
     state,
   );
   const freeBytes = () => disk.freeBytes();

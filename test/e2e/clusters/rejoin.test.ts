@@ -58,7 +58,7 @@ describe("a node with another cluster's data and the ID of a member", () => {
     writeFileSync(join(dataDir, 'node.json'), 'damaged');
     const peers = `${member.id}=${url},${leader.id}=${leader.url}`;
     const healing = startInTest(['node', 'run', '--data-dir', dataDir, '--peers', peers]);
-    await healing.line(/waiting for the other nodes: .* has a node/);
+    await healing.line(/it cannot join yet.* has a node/);
     healing.child.kill('SIGTERM');
     await healing.ended;
     expect(readdirSync(dataDir)).not.toContain('before-rejoin-1');
@@ -101,7 +101,7 @@ it('a node with a damaged identity does not heal if its snapshot is from another
   writeFileSync(join(dataDir, 'node.json'), 'damaged');
 
   const healing = startInTest(['node', 'run', '--data-dir', dataDir, '--id', node.id, '--peers', cluster.peers]);
-  expect(await healing.line(/belong to another cluster|moved the damaged data/)).toContain('another cluster');
+  expect(await healing.line(/belong to another cluster|the old data is in/)).toContain('another cluster');
 });
 
 it('a node rejoins without --server after a recovery has changed the cluster ID', async () => {

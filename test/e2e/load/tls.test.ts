@@ -119,7 +119,7 @@ it('a cluster moves to TLS while it serves', async () => {
   cluster.damageLog(damaged);
   cluster.restart(damaged);
   await eventually('a damaged node has rejoined over TLS', async () => {
-    if (!cluster.outputOf(damaged).includes('moved the damaged data')) return undefined;
+    if (!cluster.outputOf(damaged).includes('the old data is in')) return undefined;
     const { members } = await client.status(requirePresent(servers[0], 'its address'));
     return members.some(({ id, part }) => id === damaged.id && part === 'voter') || undefined;
   });

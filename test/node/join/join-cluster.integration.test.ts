@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { parsePeers } from '../../../src/client/addresses.ts';
 import { createLightClient } from '../../../src/client/http-client.ts';
-import { runAutoJoin } from '../../../src/node/auto-join/run-auto-join.ts';
 import { resolveAutoJoinSettings, resolveNodeSettings } from '../../../src/node/node-settings.ts';
 import { moveDataAside } from '../../../src/node/recovery/move-data-aside.ts';
 import { runNode } from '../../../src/node/run-node.ts';
@@ -43,7 +42,7 @@ async function startCluster(mode: Mode) {
     );
     const options = { ...settings, dataDir, clusterId: undefined, logger: { info: log, warn: log } };
     const runOptions = { signal: stopController.signal, keepsDamagedData, onStarted: () => log('started') };
-    const ended = isAuto ? runAutoJoin(options, { peers, services: [] }, runOptions) : runNode(options, runOptions);
+    const ended = runNode(options, { ...runOptions, seeds: isAuto ? { peers, services: [] } : undefined });
     const stop = async () => {
       stopController.abort();
       await ended;

@@ -9,7 +9,7 @@ import { Replay } from '../../../src/inspect/log/replay/replay.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { toRaftError } from '../../../src/lib/errors.ts';
 import { PATHS } from '../../../src/net/http/paths.ts';
-import { openNode, type RunningNode } from '../../../src/node/open-node.ts';
+import type { RunningNode } from '../../../src/node/open-node.ts';
 import { listBackup } from '../../../src/operate/backup/directory.ts';
 import type { BackupEvent } from '../../../src/operate/backup/events.ts';
 import { readEntriesFile, writeEntriesFile } from '../../../src/operate/backup/files.ts';
@@ -17,6 +17,7 @@ import { type BackupOptions, runBackup } from '../../../src/operate/backup/runne
 import { verifyBackup } from '../../../src/operate/backup/verify.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { eventually } from '../../support/eventually.ts';
+import { openNode } from '../../support/open-node.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { RaftError, type RaftErrorCode } from '../../src/lib/errors.ts';
-import { createReplacementError } from '../../src/node/recovery/replace-damaged-data.ts';
+import { createReplacementError } from '../../src/node/recovery/wait-to-rejoin.ts';
 
 const REPAIR = 'raft log repair data';
 const START_PEERS = 'Start the other nodes first, and then this one.';

@@ -1,0 +1,163 @@
+// Waits until a node that cannot run on its volume can become a member again.
+
+import type { ProgressRunner } from '../../client/admin/change-members.ts';
+import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
+import { sleep } from '../../lib/sys/sleep.ts';
+import { hasRepairSuggestion } from '../../lib/text/legacy-messages.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
+import { decideRejoin, type Seeds, type Volume } from '../auto-join/decide.ts';
+import { findLeader } from '../auto-join/survey.ts';
+import { hasNoNodeFiles, readNodeIdentity } from '../data-directory.ts';
+import type { RejoinCause } from '../decide-next.ts';
+import { findMember, type Wait } from '../join/decide-step.ts';
+import { describeFailedAttempt } from '../join/join-cluster.ts';
+import { type Life, type NodeOptions, toStartupSettings } from '../open-node.ts';
+import { upgradeScheme } from '../own-address.ts';
+import { stayOut } from '../waiting-node.ts';
+import {
+  type FoundCluster,
+  findClusterToRejoin,
+  listOtherUrls,
+  type RecordedPeers,
+  readRecordedPeers,
+} from './find-cluster.ts';
+import { prepareRejoin } from './rejoin.ts';
+
+const POLL_MS = 250;
+
+/** How long a node without `--auto-join` waits for the other nodes to elect a leader: they may be starting too. */
+const LEADER_WAIT_MS = 30_000;
+
+/** A rejoin fails with these codes if too few peers are running. With any other, starting more would not help. */
+const PEERS_DOWN_CODES: readonly RaftErrorCode[] = ['unreachable', 'no-leader', 'outcome-unknown', 'stopping'];
+
+/** `raft status` reads this text from the lock file (`waits`), and shows it until the node can copy its data. */
+const DAMAGE_REASON = 'its log is damaged, so it is waiting to copy it from a leader';
+
+/** The options that differ in the next run. */
+export type Start = Partial<NodeOptions>;
+
+/** `start` and `rejoin` are as in `decideRejoin`. */
+type Plan = Wait | (FoundCluster & { readonly type: 'start' | 'rejoin' });
+
+/**
+ * Returns the options with which the node joins, after moving its data aside if it must. Undefined if it is asked to
+ * stop. Without `--auto-join`, throws `damaged` if the peers cannot replace the data.
+ */
+export async function waitToRejoin(life: Life, cause: RejoinCause): Promise<Start | undefined> {
+  const { options, seeds, lock, signal, waitReason } = life;
+  const { id, dataDir, logger } = options;
+  const damage = cause.state === 'damaged' ? cause.error : undefined;
+  const recorded = await readRecordedPeers(dataDir, options);
+  const { incarnation } = (await readNodeIdentity(dataDir)) ?? {};
+  const volume = { id, dataDir, state: cause.state, clusterId: recorded.clusterId, incarnation };
+  if (damage !== undefined) {
+    if (seeds === undefined && !(await canCopyFromPeers(options, recorded))) throw damage;
+    waitReason.text = DAMAGE_REASON;
+    await lock.update({ waits: DAMAGE_REASON });
+    logger.warn(`${damage.message} This node will copy the data from the other nodes again.`);
+  }
+  life.onWaiting?.(waitReason);
+  let mayHaveLeft = false;
+  const removeSelf: ProgressRunner = (_client, _view, change) => {
+    mayHaveLeft = true;
+    return change();
+  };
+  const deadlineAtMs = performance.now() + LEADER_WAIT_MS;
+  for (; !signal.aborted; await sleep(POLL_MS, signal)) {
+    await lock.requireHeld();
+    try {
+      const plan = await (seeds === undefined ? planFromData(life, recorded) : planFromSeeds(life, seeds, volume));
+      if (plan.type === 'wait') {
+        waitReason.report(plan.reason);
+        continue;
+      }
+      const isRemovedByAdmin = cause.wasListed && !mayHaveLeft && findMember(plan.leader, id) === undefined;
+      if (seeds !== undefined && isRemovedByAdmin) return await stayOut(life);
+      if (plan.type === 'rejoin') return await resetVolume(life, volume, plan, removeSelf);
+      return { clusterId: plan.leader.clusterId, join: { servers: plan.targetCluster.servers, part: 'voter' } };
+    } catch (thrown) {
+      const error = toRaftError(thrown);
+      // `unsupported` means that the leader refuses this node for good, so a retry cannot help.
+      const isHopeless = performance.now() > deadlineAtMs || error.code === 'unsupported';
+      if (seeds === undefined && damage !== undefined && isHopeless) throw createReplacementError(damage, error);
+      waitReason.report(`${damage ? 'its data is damaged, and ' : ''}${describeFailedAttempt(error.message)}`);
+    }
+  }
+  return undefined;
+}
+
+async function canCopyFromPeers(options: NodeOptions, recorded: RecordedPeers): Promise<boolean> {
+  // An empty directory may be a disk that is not mounted, so leave it to the operator.
+  if (await hasNoNodeFiles(options.dataDir)) return false;
+  return listPeerUrls(options, recorded).length + recorded.snapshotUrls.length > 0;
+}
+
+function listPeerUrls(options: NodeOptions, { logUrls, initialUrls }: RecordedPeers): readonly string[] {
+  const { peers = [], moved = [], join, tls } = options;
+  const joinUrls = join?.servers.map((url) => upgradeScheme(url, tls)) ?? [];
+  return [...new Set([...listOtherUrls([...moved, ...peers], options), ...logUrls, ...initialUrls, ...joinUrls])];
+}
+
+/** Throws `removed` if this node is neither a member nor about to join. */
+async function planFromData({ options, tls }: Life, recorded: RecordedPeers): Promise<Plan> {
+  const found = await findClusterToRejoin({
+    dataDir: options.dataDir,
+    startup: options,
+    recorded,
+    servers: listPeerUrls(options, recorded),
+    usesRecordedUrls: true,
+    areServersRemembered: options.join === undefined,
+    acceptsOtherCluster: false,
+    credentials: tls?.credentials,
+  });
+  if (options.join !== undefined || findMember(found.leader, options.id) !== undefined)
+    return { ...found, type: 'rejoin' };
+  throw new RaftError('removed', 'This node was removed from the cluster.');
+}
+
+async function planFromSeeds({ tls }: Life, seeds: Seeds, volume: Volume): Promise<Plan> {
+  const credentials = tls?.credentials;
+  const found = await findLeader(volume, seeds, credentials);
+  if (found.type === 'wait') return found;
+  const decision = decideRejoin(volume, found.status);
+  if (decision.type === 'wait') return decision;
+  const { clusterId, members } = found.status;
+  const servers = members.flatMap(({ id, url }) => (id === volume.id ? [] : (url ?? [])));
+  const targetCluster = { servers, localCluster: undefined, credentials, clusterId };
+  return { ...decision, leader: found.status, targetCluster };
+}
+
+/** Removes the node from the members, and moves its data aside. */
+async function resetVolume(
+  { options, tls, lock }: Life,
+  { id, dataDir, state }: Volume,
+  { leader: { clusterId }, targetCluster }: FoundCluster,
+  withProgress: ProgressRunner,
+): Promise<Start> {
+  const { machine, logger } = options;
+  const startup = toStartupSettings(options);
+  const node = { dataDir, id, machine, startup, certificate: tls?.credentials };
+  const { oldDataDir, ...rejoin } = await prepareRejoin({ ...node, targetCluster, lock, withProgress });
+  logger.info(`joining as a new member${state === 'empty' ? '' : `; the old data is in ${oldDataDir}`}`);
+  if (rejoin.join.part === 'learner' && options.join?.part === 'voter')
+    logger.warn(`Node ${id} was a learner, and stays one. To let it vote: ${suggest('config promote', [id])}`);
+  const healed = state === 'damaged' && { healed: { atMs: Date.now(), oldDataDir } };
+  return { ...rejoin, ...healed, clusterId, peers: undefined, blankDirectory: 'initialize' };
+}
+
+/** Creates the error with which a damaged node exits when `rejoinError` has kept it from copying its peers' data. */
+export function createReplacementError(damageError: RaftError, rejoinError: RaftError): RaftError {
+  const { code, message, suggestions } = rejoinError;
+  const firstSteps = PEERS_DOWN_CODES.includes(code)
+    ? ['Start the other nodes first, and then this one.']
+    : suggestions;
+  return new RaftError(
+    damageError.code,
+    `${damageError.message} The data cannot be copied from the other nodes: ${message}`,
+    {
+      suggestions: hasRepairSuggestion(suggestions) ? suggestions : [...firstSteps, ...damageError.suggestions],
+      cause: damageError,
+    },
+  );
+}

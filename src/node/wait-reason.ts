@@ -1,0 +1,18 @@
+import type { Logger } from '../lib/logger.ts';
+
+/** Why a node is not ready, for `/readyz`, `raft status`, `node.ready()` and the log. */
+export class WaitReason {
+  /** A clause about the node. Undefined once it has joined. Assigning to it logs nothing. */
+  text: string | undefined;
+  readonly #logger: Logger;
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  /** Sets the reason, and logs it if it has changed. */
+  report(text: string, level: keyof Logger = 'info'): void {
+    if (text !== this.text) this.#logger[level](`This node is not ready: ${text}.`);
+    this.text = text;
+  }
+}

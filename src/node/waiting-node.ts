@@ -1,0 +1,54 @@
+import { once } from 'node:events';
+import { RaftError } from '../lib/errors.ts';
+import { HttpServer } from '../net/http/http-server.ts';
+import { HEADERS, PATHS } from '../net/http/paths.ts';
+import { buildJsonResponse, createGetRoute, toErrorBody } from '../net/http/route.ts';
+import { createIdRoute } from '../raft/transport/http-wire.ts';
+import type { Life } from './open-node.ts';
+import { createLivenessRoute } from './routes/routes.ts';
+
+export interface WaitingNode {
+  /** Sets what the node offers for a bootstrap; undefined for nothing. */
+  setOffer(offer: string | undefined): void;
+}
+
+/** Serves the probes while `work` runs. The node takes no part in any cluster meanwhile. */
+export async function serveWhileWaiting<T>(
+  { options, tls, waitReason }: Life,
+  work: (node: WaitingNode) => Promise<T>,
+): Promise<T> {
+  const { id, listen, advertise, allowedHosts, logger } = options;
+  waitReason.text = 'it is looking for its cluster';
+  const headers: Record<string, string> = {};
+  // Clients try another node after `stopping`. `raft status` shows `waits`.
+  const refuse = () => {
+    const error = new RaftError('stopping', `This node is not ready: ${waitReason.text}.`);
+    return buildJsonResponse(503, { ...toErrorBody(error), waits: waitReason.text });
+  };
+  const routes = [
+    createIdRoute(id),
+    createLivenessRoute(),
+    createGetRoute(PATHS.ready, null, refuse),
+    ...[PATHS.status, PATHS.stats].map((path) => createGetRoute(path, 'read', refuse)),
+  ];
+  const listOwnAddresses = () => [listen.host, advertise];
+  const server = new HttpServer({ routes, headers, logger, tls, allowedHosts, listOwnAddresses });
+  try {
+    await server.listen(listen);
+    return await work({
+      setOffer: (offer) => {
+        if (offer === undefined) delete headers[HEADERS.bootstrapOffer];
+        else headers[HEADERS.bootstrapOffer] = offer;
+      },
+    });
+  } finally {
+    await server.close(0);
+  }
+}
+
+/** An exit would undo the removal: the supervisor would restart the node, and it would join again. */
+export async function stayOut({ signal, waitReason }: Life): Promise<undefined> {
+  waitReason.report('it was removed from the cluster (stop it permanently; if it restarts, it joins again)');
+  if (!signal.aborted) await once(signal, 'abort');
+  return undefined;
+}
