@@ -64,6 +64,7 @@ import {
   findReportedMemberUrls,
   getFirstContactGraceMs,
   getHighestAppliedIndex,
+  isDown,
   isOneCluster,
   isRejection,
   listNodesBelowLevel,
@@ -123,10 +124,16 @@ export function getClusterMachineName(client: RaftClient): string | undefined {
   return client instanceof HttpClient ? client.machineName : undefined;
 }
 
+export interface HttpClientOptions extends ClientOptions {
+  /** Retries even if no server listens. For the client inside a node, which reopens its port when it stops waiting. */
+  readonly waitsWhileDown?: boolean;
+}
+
 export class HttpClient extends Coordinator implements RaftClient {
   readonly #servers: readonly string[];
   readonly #cluster: ClusterChoice;
   readonly #ownsCluster: boolean;
+  readonly #waitsWhileDown: boolean;
   /** The member URLs from the last survey: a fallback in case the configured servers leave the cluster. */
   #memberUrls: readonly string[] = [];
   /** The server that was last chosen for a request, if it had rejected the status request. */
@@ -156,7 +163,11 @@ export class HttpClient extends Coordinator implements RaftClient {
   /** The server that last completed a command, admin request or linearizable read. It gets the next command or read. */
   #cachedWriteServer: string | undefined;
 
-  constructor(options: ClientOptions, openUndici?: (agents: HttpAgents) => UndiciConnections, choice?: ClusterChoice) {
+  constructor(
+    options: HttpClientOptions,
+    openUndici?: (agents: HttpAgents) => UndiciConnections,
+    choice?: ClusterChoice,
+  ) {
     const bootMs = hasPreciseUptime() ? () => uptime() * 1_000 : undefined;
     super({ ...systemClock, bootMs }, `${hostname()}:${process.pid}`);
     this.#servers = parseBaseUrls(options?.servers, getDefaultScheme(options?.credentials));
@@ -166,6 +177,7 @@ export class HttpClient extends Coordinator implements RaftClient {
     this.#cluster =
       choice ?? new ClusterChoice({ servers: this.#servers, clusterId, credentials, serverTimeoutMs }, warn);
     this.#ownsCluster = choice === undefined;
+    this.#waitsWhileDown = options.waitsWhileDown === true;
     this.#isClusterSettled = options.clusterId !== undefined;
     const poolOptions = {
       keepAlive: true,
@@ -497,6 +509,7 @@ export class HttpClient extends Coordinator implements RaftClient {
     if (survey === undefined) return [];
     const { reports, counts, isFirstContact } = survey;
     deadline.recordResponseCounts(counts);
+    if (this.#waitsWhileDown && reports.every(isDown)) return [];
     throwIfNotRetryable(reports, { nodeCount: counts.asked, isFirstContact });
     return reports;
   }

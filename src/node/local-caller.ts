@@ -1,20 +1,24 @@
 import { ClientSession, CommandAttempts } from '../client/client-session.ts';
 import type { CallOptions, QueryOptions } from '../client/client-types.ts';
-import { Deadline, retryUntilDone } from '../client/deadline.ts';
+import { createCancelledCallError, Deadline, retryUntilDone } from '../client/deadline.ts';
 import type { CallTransport } from '../client/machine-client.ts';
 import { type CommandOutcome, classifyCommandError, classifyReadError } from '../client/transport/response-outcome.ts';
 import { linkSignals } from '../lib/abort.ts';
 import { toBytes } from '../lib/bytes.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS, SESSION_ATTEMPT_TIMEOUT_MS } from '../lib/limits.ts';
+import { readTimeoutMs } from '../lib/number-option.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import type { Server } from '../raft/server.ts';
 import { type CommandResult, LOCAL, type QueryWatch, type RequestOptions } from '../raft/service.ts';
+import { requireReady } from './routes/routes.ts';
+
+const READY_POLL_MS = 50;
 
 /** Sends calls to the node in this process, with the session and the retries of a client, but without HTTP. */
 export class LocalCaller implements CallTransport {
-  /** Returns the node's current server. A node that replaces damaged data starts a new one. */
-  readonly #getServer: () => Server;
+  /** Returns the node's server, or why there is none. A node that replaces its data waits, and starts a new one. */
+  readonly #getServer: () => Server | RaftError;
   #session: ClientSession | undefined;
   #pendingCount = 0;
   /** Set by `drain`; new calls are then refused. Aborted when the last pending call finishes, to wake `drain`. */
@@ -23,7 +27,7 @@ export class LocalCaller implements CallTransport {
   /** Why the node stopped by itself. Null while it runs, and after a requested stop. */
   #stopReason: RaftError | null = null;
 
-  constructor(getServer: () => Server) {
+  constructor(getServer: () => Server | RaftError) {
     this.#getServer = getServer;
   }
 
@@ -81,7 +85,7 @@ export class LocalCaller implements CallTransport {
           continue;
         }
         const next = await watch.next(response).catch(ignoreStopping);
-        // If the server has stopped to replace damaged data, the watch continues on the next one.
+        // If the server has stopped to replace its data, the watch continues on the next one.
         if (next === undefined) watch = undefined;
         else {
           response = next;
@@ -94,6 +98,22 @@ export class LocalCaller implements CallTransport {
     } finally {
       unlink();
       close();
+    }
+  }
+
+  /** Repeats the check of `/readyz` until it passes. After the timeout, throws the last reason why it did not. */
+  async waitUntilReady(getWaitReason: () => string | undefined, options: CallOptions = {}): Promise<void> {
+    const deadline = new Deadline(readTimeoutMs('timeoutMs', options.timeoutMs) ?? CLIENT_TIMEOUT_MS, options.signal);
+    for (;;) {
+      if (this.#drainController !== undefined) throw createStoppedError(this.#stopReason);
+      if (deadline.isCancelled) throw createCancelledCallError('read');
+      const server = this.#findServer();
+      const limits = toRequestOptions(deadline, deadline.getRemainingMs());
+      const error =
+        server instanceof RaftError ? server : await requireReady(server, getWaitReason, limits).catch(toRaftError);
+      if (error === undefined) return;
+      if (deadline.getRemainingMs() <= READY_POLL_MS) throw addWaitReason(error, getWaitReason());
+      await deadline.sleep(READY_POLL_MS);
     }
   }
 
@@ -115,9 +135,12 @@ export class LocalCaller implements CallTransport {
     return new Deadline(timeoutMs, signal);
   }
 
-  #requireServer(): Server {
-    if (this.#isClosed) throw createStoppedError(this.#stopReason);
-    return this.#getServer();
+  /** Returns an error if the call should wait for a server, and throws if none will come. */
+  #findServer(): Server | RaftError {
+    const server = this.#getServer();
+    if (this.#isClosed || (server instanceof RaftError && this.#drainController !== undefined))
+      throw createStoppedError(this.#stopReason);
+    return server;
   }
 
   #finishCall(): void {
@@ -126,7 +149,8 @@ export class LocalCaller implements CallTransport {
 
   #retryRead<T>(deadline: Deadline, read: (server: Server, limits: RequestOptions) => Promise<T>): Promise<T> {
     return retryUntilDone<T>('read', deadline, async () => {
-      const server = this.#requireServer();
+      const server = this.#findServer();
+      if (server instanceof RaftError) return { type: 'again', error: server };
       try {
         return { type: 'done', value: await read(server, toRequestOptions(deadline, deadline.getRemainingMs())) };
       } catch (error) {
@@ -140,7 +164,8 @@ export class LocalCaller implements CallTransport {
     attempts: CommandAttempts,
     deadline: Deadline,
   ): Promise<CommandOutcome<CommandResult>> {
-    const server = this.#requireServer();
+    const server = this.#findServer();
+    if (server instanceof RaftError) return { type: 'again', error: server };
     let session = attempts.session ?? this.#session;
     if (session === undefined) {
       try {
@@ -162,6 +187,15 @@ export class LocalCaller implements CallTransport {
       return outcome;
     }
   }
+}
+
+/** The server reports a symptom, such as a missing leader. The join loop may know the cause. */
+function addWaitReason(error: RaftError, reason: string | undefined): RaftError {
+  if (reason === undefined) return error;
+  return new RaftError(error.code, `This node is not ready: ${reason}.`, {
+    suggestions: error.suggestions,
+    cause: error,
+  });
 }
 
 function ignoreStopping(error: unknown): undefined {

@@ -93,18 +93,20 @@ export function resolveAutoJoinSettings(
   flags: NodeFlags,
   savedSettings: StartupSettings | undefined,
   dataDir: string,
+  format = formatFlag,
 ): NodeSettings {
   const { peers = [] } = flags;
   if (peers.length > INITIAL_MEMBERS_MAX)
-    throw createUsageError(`With --auto-join, --peers can list at most ${INITIAL_MEMBERS_MAX} initial members.`, [
-      'List three. The others join automatically.',
-    ]);
+    throw createUsageError(
+      `With ${format('auto-join')}, ${format('peers')} can list at most ${INITIAL_MEMBERS_MAX} initial members.`,
+      ['List three. The others join automatically.'],
+    );
   const self = peers.find(({ id }) => id === (flags.id ?? savedSettings?.id));
-  const advertise = self ? findSelfUrlInPeers(peers, self.id, flags.advertise, formatFlag) : flags.advertise;
+  const advertise = self ? findSelfUrlInPeers(peers, self.id, flags.advertise, format) : flags.advertise;
   // Resolve as for a joining node, which never defaults to a cluster of its own.
   const servers = [...peers.flatMap(({ url }) => url ?? []), ...(flags.join?.servers ?? [])];
   const joinFlags = { ...flags, advertise, peers: undefined, join: { servers, part: 'voter' } } as const;
-  return resolveNodeSettings(joinFlags, savedSettings, dataDir);
+  return resolveNodeSettings(joinFlags, savedSettings, dataDir, format);
 }
 
 /** Reuses the saved machine only if it is built in: a data directory must never decide which code is loaded. */

@@ -1,5 +1,6 @@
 import { createClient } from '../client/client.ts';
 import type { CallOptions, RaftClient } from '../client/client-types.ts';
+import type { HttpClientOptions } from '../client/http-client.ts';
 import { createMachineCaller, type MachineCaller } from '../client/machine-client.ts';
 import { linkSignals } from '../lib/abort.ts';
 import { requirePresent } from '../lib/assert.ts';
@@ -14,8 +15,10 @@ import type { MachineDefinition } from '../raft/defined/definition.ts';
 import { KvMachine } from '../raft/kv/kv-machine.ts';
 import { CUSTOM_MACHINE } from '../raft/machine/machine-name.ts';
 import { INDEX_ZERO } from '../raft/model/brands.ts';
+import type { Server } from '../raft/server.ts';
 import type { ServiceStatus, UpgradeResult } from '../raft/service.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
+import type { Policy } from './decide-next.ts';
 import { Leadership, type LeaderTask } from './leadership.ts';
 import { LocalCaller } from './local-caller.ts';
 import { createMachineWatches, type MachineWatches } from './machine-watches.ts';
@@ -23,6 +26,8 @@ import type { NodeOptions, RunningNode } from './open-node.ts';
 import { chooseOwnUrl, upgradeScheme } from './own-address.ts';
 import { runNode } from './run-node.ts';
 import { resolveStartOptions, type StartNodeOptions } from './start-options.ts';
+import type { StartupSettings } from './startup-settings.ts';
+import type { WaitReason } from './wait-reason.ts';
 
 /** A node that runs in this process. */
 export interface RaftNode {
@@ -53,6 +58,25 @@ export interface RaftNode {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
+/**
+ * What `startNode` returns. The node does not run while it waits for its cluster (with `autoJoin`), replaces its data,
+ * or stays out after a removal (with `autoJoin`). Meanwhile:
+ *
+ * - Calls wait as they do for a leader, and fail with `no-leader` after their timeout. `stop` ends the wait.
+ * - A watch continues when the node runs again, or fails with `no-leader` after its `timeoutMs`.
+ * - Tasks of `whileLeader` are aborted, and run again if the node becomes the leader.
+ * - `isLeader` is false, `status` throws `stopping`, and `stopped` stays pending.
+ *
+ * Until the node has copied the data again, stale queries can return older results than before.
+ */
+export interface StartedNode extends RaftNode {
+  /**
+   * Resolves once `/readyz` would succeed: the node has joined, follows a leader and has caught up. After `timeoutMs`
+   * (default: 5 s), rejects with the reason why it is not ready. Rejects with `stopping` at once after `stop`.
+   */
+  ready(options?: CallOptions): Promise<void>;
+}
+
 /** A node that runs a machine from `defineMachine`. */
 export interface MachineNode<Commands, Queries> extends RaftNode, MachineCaller<Commands, Queries> {
   /**
@@ -64,29 +88,29 @@ export interface MachineNode<Commands, Queries> extends RaftNode, MachineCaller<
 
 /**
  * Starts a node as `raft node run` does: it bootstraps or joins a cluster, and replaces damaged data by itself.
- * Resolves once the node listens or, with `join`, once it is a member. Errors: `usage`, `configuration`,
- * `already-running`, `address-in-use`, `damaged`, `unreachable`, `unsupported`.
+ * Resolves once the node listens or, with `join` and without `autoJoin`, once it is a member. Errors: `usage`,
+ * `configuration`, `already-running`, `address-in-use`, `damaged`, `unreachable`, `unsupported`.
  *
  * @example
  * ```ts
  * const peers = ['127.0.0.1:7600', '127.0.0.1:7601', '127.0.0.1:7602'];
- * await using node = await startNode({ machine: queue, dataDir: './data', listen: '127.0.0.1:7600', peers });
+ * await using node = await startNode({ machine: queue, dataDir: './data', listen: peers[0], peers, autoJoin: true });
  * const id = await node.commands.add('mail');
  * ```
  */
 export function startNode<State, Commands, Queries>(
   options: StartNodeOptions & { readonly machine: MachineDefinition<State, Commands, Queries> },
-): Promise<MachineNode<Commands, Queries>>;
+): Promise<MachineNode<Commands, Queries> & StartedNode>;
 /**
- * Starts a node with a plain state machine, or by default with the key-value store. A node that replaces damaged data
+ * Starts a node with a plain state machine, or by default with the key-value store. A node that replaces its data
  * needs a fresh machine, so pass a function that creates one, unless the machine has `snapshot` and `restore`.
  */
 export function startNode(
   options: StartNodeOptions & { readonly machine?: StateMachine | (() => StateMachine) | undefined },
-): Promise<RaftNode>;
-export async function startNode(options: StartNodeOptions & { readonly machine?: unknown }): Promise<RaftNode> {
+): Promise<StartedNode>;
+export async function startNode(options: StartNodeOptions & { readonly machine?: unknown }): Promise<StartedNode> {
   const machineType = toMachineType(options?.machine);
-  const settings = await resolveStartOptions(options ?? {}, machineType.name);
+  const { seeds, ...settings } = await resolveStartOptions(options ?? {}, machineType.name);
   const logger = createSafeLogger(options.logger ?? STDERR_LOGGER);
   const leadership = new Leadership(logger);
   const nodeOptions: NodeOptions = {
@@ -95,12 +119,13 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
     createMachine: machineType.create,
     onRoleChange: (role, term) => leadership.setTerm(role === 'leader' ? term : undefined),
   };
-  const { getCurrent, ended, requestStop } = await launch(nodeOptions, leadership, options);
-  const { server, url: listenUrl } = getCurrent();
-  const member = server.isRunning ? server.status().members.find(({ id }) => id === settings.id) : undefined;
-  const url = upgradeScheme(chooseOwnUrl(settings, member?.url) ?? listenUrl, settings.tls);
-  const caller = new LocalCaller(() => getCurrent().server);
-  const client = createClient({ servers: url, credentials: settings.tls && new Credentials(settings.tls.files) });
+  const policy = { seeds, keepsDamagedData: options.keepDamaged === true };
+  const { current, ended, requestStop } = await launch(nodeOptions, policy, leadership, options.signal);
+  const url = findOwnUrl(settings, current);
+  const caller = new LocalCaller(() => findServer(current));
+  const credentials = settings.tls && new Credentials(settings.tls.files);
+  const clientOptions: HttpClientOptions = { servers: url, credentials, waitsWhileDown: seeds !== undefined };
+  const client = createClient(clientOptions);
   let wasStoppedRead = false;
   let drained: Promise<void> | undefined;
   const drain = () => (drained ??= leadership.close().then(() => caller.drain()));
@@ -130,7 +155,12 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
       wasStoppedRead = true;
       return stopped;
     },
-    status: () => getCurrent().server.status(),
+    status: () => {
+      const server = findServer(current);
+      if (server instanceof RaftError) throw server;
+      return server.status();
+    },
+    ready: (callOptions) => caller.waitUntilReady(() => current.waitReason?.text, callOptions),
     finishUpgrade: (callOptions) => client.finishUpgrade({ timeoutMs: UPGRADE_TIMEOUT_MS, ...callOptions }),
     whileLeader: (task) => leadership.add(task),
     stop,
@@ -139,32 +169,57 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
 }
 
 /**
- * Runs the node in the background, and waits until it has started and joined. The node is reopened after it replaces
- * damaged data, so `getCurrent` returns the latest instance. `ended` resolves when the node has stopped for good.
+ * Runs the node in the background, and waits until it listens or, without `autoJoin`, has joined. `ended` resolves when
+ * the node has stopped for good.
  */
-async function launch(options: NodeOptions, leadership: Leadership, { keepDamaged, signal }: StartNodeOptions) {
+async function launch(options: NodeOptions, policy: Policy, leadership: Leadership, signal: AbortSignal | undefined) {
   const stopController = new AbortController();
   const requestStop = () => stopController.abort();
   const unlink = linkSignals(stopController, signal);
-  let current: RunningNode | undefined;
-  let onReady = (): void => {};
-  const ready = new Promise<undefined>((resolve) => {
-    onReady = () => resolve(undefined);
+  const current: Current = { node: undefined, waitReason: undefined };
+  let onLaunched = (): void => {};
+  const launched = new Promise<undefined>((resolve) => {
+    onLaunched = () => resolve(undefined);
   });
+  const onListening = (waitReason: WaitReason) => {
+    current.waitReason = waitReason;
+    if (policy.seeds !== undefined) onLaunched();
+  };
   const ended = runNode(options, {
+    ...policy,
     signal: stopController.signal,
-    seeds: undefined,
-    keepsDamagedData: keepDamaged === true,
+    onWaiting: onListening,
     onStarted: (node) => {
-      current = node;
-      node.joined.then(onReady, () => {});
+      current.node = node;
+      onListening(node.waitReason);
+      node.joined.then(onLaunched, () => {});
       void node.stopped.then(() => leadership.setTerm(undefined));
     },
   });
-  const failure = await Promise.race([ready, ended]).finally(unlink);
+  const failure = await Promise.race([launched, ended]).finally(unlink);
   if (failure !== undefined || stopController.signal.aborted)
     throw (await ended) ?? new RaftError('stopping', 'Node startup was cancelled.');
-  return { getCurrent: () => requirePresent(current, 'a node'), ended, requestStop };
+  return { current, ended, requestStop };
+}
+
+function findOwnUrl(settings: StartupSettings, { node }: Current): string {
+  const member = node?.server.isRunning ? node.server.status().members.find(({ id }) => id === settings.id) : undefined;
+  // Only a node with `autoJoin` has not run yet, and it always has an address to advertise.
+  const url = requirePresent(chooseOwnUrl(settings, member?.url) ?? node?.url, 'the address of a node');
+  return upgradeScheme(url, settings.tls);
+}
+
+interface Current {
+  /** The latest run. There is a new one each time the node has replaced its data. */
+  node: RunningNode | undefined;
+  waitReason: WaitReason | undefined;
+}
+
+/** Returns the running server, or an error with the reason why there is none. */
+function findServer({ node, waitReason }: Current): Server | RaftError {
+  if (node?.server.isRunning) return node.server;
+  const reason = waitReason?.text;
+  return new RaftError('stopping', `This node is not ${reason === undefined ? 'running' : `ready: ${reason}`}.`);
 }
 
 const STDERR_LOGGER: Logger = {
@@ -204,7 +259,7 @@ function createResetter(machine: StateMachine): () => StateMachine {
   const initialState = chunks && concatBytes(isBytes(chunks) ? [chunks] : [...chunks]);
   return () => {
     if (initialState === undefined)
-      throw new RaftError('configuration', 'The damaged data was moved aside, but the machine cannot be reset.', {
+      throw new RaftError('configuration', 'The old data was moved aside, but the machine cannot be reset.', {
         suggestions: ['Restart the process: the node then copies the data from the other nodes.'],
       });
     machine.restore?.(initialState, INDEX_ZERO);

@@ -20,10 +20,17 @@ import { parseAllowedHosts } from '../net/http/host-guard.ts';
 import { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
+import type { Seeds } from './auto-join/decide.ts';
 import { checkClusterId } from './cluster-id.ts';
 import { readNodeIdentity } from './data-directory.ts';
+import type { Policy } from './decide-next.ts';
 import { fetchClusterStatus } from './join/cluster-status.ts';
-import { type NodeFlags, resolveNodeSettings, type SettingFormatter } from './node-settings.ts';
+import {
+  type NodeFlags,
+  resolveAutoJoinSettings,
+  resolveNodeSettings,
+  type SettingFormatter,
+} from './node-settings.ts';
 import type { NodeOptions } from './open-node.ts';
 import { readStartupSettings } from './startup-settings.ts';
 
@@ -43,7 +50,16 @@ export interface StartNodeOptions {
    * from 1, unless they are given as `ID=ADDRESS`. A string may list several with commas. Default: this node alone.
    */
   readonly peers?: string | readonly string[] | undefined;
-  /** Addresses of members of a running cluster, to join it. The node votes once it has copied the log. */
+  /**
+   * Like `--auto-join`: bootstraps a cluster only if all of `peers` answer and none has data. Otherwise the node joins
+   * or rejoins by itself, also after it has lost its data. Needs `peers` at every start, which need not include this
+   * node. Excludes `learner` and `clusterId`.
+   */
+  readonly autoJoin?: boolean | undefined;
+  /**
+   * Addresses of members of a running cluster, to join it. The node votes once it has copied the log. With `autoJoin`:
+   * further addresses at which to look for the cluster. A host name may resolve to many nodes.
+   */
   readonly join?: string | readonly string[] | undefined;
   /** With `join`: copy the log, but do not vote. */
   readonly learner?: boolean | undefined;
@@ -90,7 +106,7 @@ const DERIVED_ID_MIN = 100_000_000;
 export async function resolveStartOptions(
   options: StartNodeOptions,
   machine: string,
-): Promise<Omit<NodeOptions, 'logger'>> {
+): Promise<Omit<NodeOptions, 'logger'> & Pick<Policy, 'seeds'>> {
   if (typeof options.dataDir !== 'string' || options.dataDir === '')
     throw createUsageError('startNode needs a dataDir.');
   const dataDir = resolve(options.dataDir);
@@ -113,14 +129,24 @@ export async function resolveStartOptions(
     electionTimeoutMs: readInteger('electionTimeoutMs', options.electionTimeoutMs, 1),
     heartbeatMs: readInteger('heartbeatMs', options.heartbeatMs, 1),
   };
+  const seeds = options.autoJoin === true ? toSeeds(options, flags) : undefined;
   const id =
     mapPresent(options.id, (given) => requireNodeId(String(given))) ??
     saved?.id ??
     // A directory that was restored from a backup has an id, but no settings yet.
     (await readNodeIdentity(dataDir))?.id ??
-    (await findId(flags, machine));
-  const settings = resolveNodeSettings({ ...flags, id }, saved, dataDir, formatOption);
-  return { ...settings, dataDir, clusterId: mapPresent(options.clusterId, checkClusterId) };
+    (await findId(flags, machine, seeds));
+  const resolveSettings = seeds === undefined ? resolveNodeSettings : resolveAutoJoinSettings;
+  const settings = resolveSettings({ ...flags, id }, saved, dataDir, formatOption);
+  return { ...settings, dataDir, seeds, clusterId: mapPresent(options.clusterId, checkClusterId) };
+}
+
+function toSeeds({ learner, clusterId }: StartNodeOptions, { peers, join }: NodeFlags): Seeds {
+  if (peers === undefined)
+    throw createUsageError('The option autoJoin needs the option peers.', ['List the three initial members there.']);
+  if (learner === true || clusterId !== undefined)
+    throw createUsageError(`The option autoJoin cannot be used with ${learner === true ? 'learner' : 'clusterId'}.`);
+  return { peers, services: join?.servers ?? [] };
 }
 
 /** An empty string or list counts as absent, because it usually comes from an unset environment variable. */
@@ -142,19 +168,26 @@ function parsePeerList(list: readonly string[], scheme: Scheme): readonly PeerAd
 }
 
 /** Finds the id of a node that has no saved settings. A node that has lost its disk gets its former id again. */
-async function findId({ listen, advertise, peers, join, tls }: NodeFlags, machine: string): Promise<NodeId> {
+async function findId(
+  { listen, advertise, peers, join, tls }: NodeFlags,
+  machine: string,
+  seeds: Seeds | undefined,
+): Promise<NodeId> {
   const credentials = tls && new Credentials(tls.files);
   const { caller } = credentials?.identity ?? {};
   if (caller?.role === 'peer') return requireNodeId(caller.name);
   const address = advertise === undefined ? listen : toHostPort(advertise);
   if (address === undefined || (peers === undefined && join === undefined)) return requireNodeId('1');
+  // With `autoJoin`, the cluster may not exist yet.
   const members =
-    join === undefined ? peers : (await fetchClusterStatus(join.servers, machine, { credentials })).members;
+    join === undefined || seeds !== undefined
+      ? peers
+      : (await fetchClusterStatus(join.servers, machine, { credentials })).members;
   const { host, port } = address;
   const self = members?.find(({ url }) => url && toHostPort(url).host === host && toHostPort(url).port === port);
   if (self !== undefined) return requireNodeId(self.id);
   // Hash the address instead of taking the next free id, which two nodes that join at once would both choose.
-  if (join !== undefined)
+  if (join !== undefined || seeds !== undefined)
     return requireNodeId(String(DERIVED_ID_MIN + (hashText(INITIAL_HASH, `${host}:${port}`) % (9 * DERIVED_ID_MIN))));
   throw createUsageError(`The option peers does not include this node (${host}:${port}).`, [
     'Add it there, or set advertise to its address in peers. To add a node to a running cluster, use join instead.',

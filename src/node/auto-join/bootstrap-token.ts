@@ -25,7 +25,7 @@ export async function requireBlankVolume(directory: string): Promise<void> {
   const stranger = names.find((name) => !BLANK_VOLUME_PATTERN.test(name));
   if (stranger === undefined || names.includes(STARTUP_FILE) || names.includes(TOKEN_FILE)) return;
   throw new RaftError('configuration', `${directory} has no node data, but is not empty: it contains ${stranger}.`, {
-    suggestions: ['Check --data-dir. With --auto-join, a new node needs an empty directory.'],
+    suggestions: ['Check the path of the data directory. A new node that joins automatically needs an empty one.'],
   });
 }
 

@@ -39,7 +39,10 @@ export async function readRecordedPeers(dataDir: string, startup: StartupSetting
   };
 }
 
-export function listOtherUrls(members: readonly { readonly id: string; readonly url?: string | null | undefined }[], { id, tls }: StartupSettings): readonly string[] {
+export function listOtherUrls(
+  members: readonly { readonly id: string; readonly url?: string | null | undefined }[],
+  { id, tls }: StartupSettings,
+): readonly string[] {
   return members.flatMap((member) => (member.id !== id && member.url ? upgradeScheme(member.url, tls) : []));
 }
 

@@ -36,6 +36,7 @@ import {
   type QueryOptions,
   type RaftService,
   READ_TYPED,
+  type RequestOptions,
 } from '../../raft/service.ts';
 import { createAdministrationRoutes } from './administration-routes.ts';
 import { handleLog, handleSnapshot } from './backup-routes.ts';
@@ -263,15 +264,24 @@ function parseConsistency(request: FastPathRequest): Consistency {
   });
 }
 
+/** Throws the reason why the node is not ready, for `/readyz` and `node.ready()`. */
+export async function requireReady(
+  service: Pick<RaftService, 'ready'>,
+  getWaitReason: ClientRoutesOptions['getWaitReason'],
+  options: RequestOptions,
+): Promise<void> {
+  await service.ready(options);
+  const waits = getWaitReason?.();
+  if (waits !== undefined) throw createNotReadyError(waits);
+}
+
 async function handleReadiness({
   service,
   readyTimeoutMs,
   getWaitReason,
 }: ClientRoutesOptions): Promise<RouteResponse> {
   try {
-    await service.ready({ timeoutMs: readyTimeoutMs ?? READY_TIMEOUT_MS });
-    const waits = getWaitReason?.();
-    if (waits !== undefined) throw createNotReadyError(waits);
+    await requireReady(service, getWaitReason, { timeoutMs: readyTimeoutMs ?? READY_TIMEOUT_MS });
     return { status: 200, contentType: TEXT_CONTENT_TYPE, body: 'ready\n' };
   } catch (error) {
     return buildJsonResponse(503, { ...toErrorBody(toRaftError(error)), waits: getWaitReason?.() });
