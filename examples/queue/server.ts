@@ -1,8 +1,8 @@
 import { startNode } from '../../src/index.ts';
 import queue from './queue.ts';
 
-const { DATA = 'data', LISTEN, PEERS, JOIN, TLS } = process.env;
-const node = await startNode({ machine: queue, dataDir: DATA, listen: LISTEN, peers: PEERS, join: JOIN, tls: TLS });
+const { DATA = 'data', LISTEN, PEERS, TLS } = process.env;
+const node = await startNode({ machine: queue, dataDir: DATA, listen: LISTEN, peers: PEERS, autoJoin: true, tls: TLS });
 for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => void node.stop());
 
 node.whileLeader(async (signal) => {
