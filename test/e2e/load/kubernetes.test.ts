@@ -15,7 +15,12 @@ const NAMESPACES = ['--user', '--map-root-user', '--net', '--mount-proc', '--pid
 const CHECK = 'ip link add type bridge && ip link add type veth && nsenter -V && unshare --uts hostname raft-0';
 
 /** Runs a program that starts pods, and returns the steps that have passed. */
-async function runPods(test: TestContext, program: string, ...args: readonly string[]): Promise<readonly string[]> {
+async function runPods(
+  test: TestContext,
+  program: string,
+  args: readonly string[] = [],
+  nodes = 'raft node run',
+): Promise<readonly string[]> {
   const { status, stderr, error } = spawnSync('unshare', [...NAMESPACES, 'sh', '-c', CHECK], { encoding: 'utf8' });
   if (status !== 0) test.skip(`namespaces are not permitted here: ${error?.message ?? stderr.trim()}`);
   const directory = temporaryDirectory();
@@ -24,15 +29,11 @@ async function runPods(test: TestContext, program: string, ...args: readonly str
   const owners = [['admin', '--role', 'admin'], ...['1', '2', '3', '4', '5'].map((id) => ['--node', id])];
   await Promise.all(owners.map((owner) => raft(['tls', 'issue', ...owner, '--ca', tls], { cwd: tls })));
 
-  const scenario = promisify(execFile)('unshare', [
-    ...NAMESPACES,
-    process.execPath,
-    '--import',
-    'tsx',
-    join(PROGRAMS, program),
-    directory,
-    ...args,
-  ]);
+  const scenario = promisify(execFile)(
+    'unshare',
+    [...NAMESPACES, process.execPath, '--import', 'tsx', join(PROGRAMS, program), directory, ...args],
+    { env: { ...process.env, POD_NODES: nodes } },
+  );
   onTestFinished(() => void scenario.child.kill('SIGKILL'));
   return (await scenario).stdout.trim().split('\n');
 }
@@ -54,14 +55,14 @@ it('the pods of the StatefulSet keep one cluster and all writes, and wait if two
 
 // The host's timing decides where a join is interrupted, so only the long run searches. The fixed interruptions are in
 // test/node/join/join-cluster.integration.test.ts.
-const SEEDS = seeds(0, 120).map(String);
+const SEARCHES = { 'raft node run': seeds(0, 120).map(String), startNode: seeds(0, 30).map(String) };
 
-if (SEEDS.length > 0)
-  it('any pod can be stopped once all are ready, wherever a join was interrupted', {
-    timeout: 60_000 * (2 + SEEDS.length),
+for (const [nodes, wanted] of Object.entries(SEARCHES).filter(([, { length }]) => length > 0))
+  it(`with ${nodes}, any pod can be stopped once all are ready, wherever a join was interrupted`, {
+    timeout: 60_000 * (2 + wanted.length),
   }, async (test) => {
-    expect(await runPods(test, 'interrupted-joins.ts', ...SEEDS)).toEqual([
+    expect(await runPods(test, 'interrupted-joins.ts', wanted, nodes)).toEqual([
       'first start',
-      ...SEEDS.map((seed) => `seed ${seed}`),
+      ...wanted.map((seed) => `seed ${seed}`),
     ]);
   });

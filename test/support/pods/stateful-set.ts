@@ -11,6 +11,7 @@ import { parse } from 'yaml';
 import { requirePresent } from '../../../src/lib/assert.ts';
 
 const RUN = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));
+const EMBEDDED_NODE = fileURLToPath(new URL('embedded-node.mjs', import.meta.url));
 const MANIFEST = parse(readFileSync(new URL('../../../deploy/kubernetes/statefulset.yaml', import.meta.url), 'utf8'));
 
 interface Container {
@@ -103,9 +104,10 @@ export class StatefulSet {
   /** Each container is process 1 of its own pid namespace, so a stale lock has the pid of the next container. */
   #startContainer(ordinal: number, pod: Pod): void {
     const [, ...args] = [...CONTAINER.command, ...(CONTAINER.args ?? [])];
+    const program = process.env.POD_NODES === 'startNode' ? [EMBEDDED_NODE] : [RUN, ...args];
     const isolation = ['-t', String(pod.sandbox.pid), '-n', '-u', 'unshare', '--pid', '--fork', '--mount-proc'];
     const options = { env: this.getEnv(ordinal), detached: true };
-    const container = spawn('nsenter', [...isolation, process.execPath, RUN, ...args], options);
+    const container = spawn('nsenter', [...isolation, process.execPath, ...program], options);
     pod.container = container;
     for (const output of [container.stdout, container.stderr]) output.on('data', (text) => (pod.log += text));
     container.once('close', () => {
