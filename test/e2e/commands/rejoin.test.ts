@@ -1,6 +1,9 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { requirePresent } from '../../../src/lib/assert.ts';
+import { openDataDisk } from '../../../src/node/data-directory.ts';
+import { readStartupSettings, saveStartupSettings } from '../../../src/node/startup-settings.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { eventually, TestCluster } from './cluster-runner.ts';
 import { raft, startRaft, temporaryDirectory } from './runner.ts';
@@ -29,6 +32,23 @@ it('a node of a local cluster that has lost its data rejoins with one command', 
     async () => (await cluster.status('node3'))?.lastApplied === (await cluster.leader()).lastApplied,
   );
   expect((await cluster.run('kv', 'get', 'color')).stdout).toBe('blue');
+});
+
+it('a learner of a local cluster rejoins as a learner, unless it was on its way to a vote', async () => {
+  await using cluster = await TestCluster.up(1);
+  const listParts = async () => (await cluster.leader()).members.map(({ part }) => part).toSorted();
+  await cluster.do('cluster add --learner', 'node rejoin node2');
+  expect(await listParts()).toEqual(['learner', 'voter']);
+
+  // An interrupted join leaves a learner whose saved settings ask for a vote.
+  await cluster.do('cluster stop node2');
+  const { dataDir } = await cluster.node('node2');
+  const saved = requirePresent(await readStartupSettings(dataDir), 'the settings');
+  const servers = [(await cluster.node('node1')).url];
+  await saveStartupSettings(await openDataDisk(dataDir), { ...saved, join: { servers, part: 'voter' } });
+  await cluster.do('node rejoin node2');
+
+  expect(await listParts()).toEqual(['voter', 'voter']);
 });
 
 it('a removed node prints the command that adds it again', async () => {
