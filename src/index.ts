@@ -31,7 +31,13 @@ export { type HttpTransportOptions, httpPeer, httpTransport, localPeer } from '.
 export type { LeaderTask } from './node/leadership.ts';
 export { LocalHub } from './node/local-hub.ts';
 export type { MachineWatches } from './node/machine-watches.ts';
-export { type MachineNode, type RaftNode, type StartedNode, startNode } from './node/start-node.ts';
+export {
+  type MachineNode,
+  type RaftNode,
+  type StartedMachineNode,
+  type StartedNode,
+  startNode,
+} from './node/start-node.ts';
 export type { StartNodeOptions } from './node/start-options.ts';
 export { type TestMachine, type TestMachineOptions, testMachine } from './node/test-machine/test-machine.ts';
 export type { CoreEvent, Role } from './raft/core/effects.ts';

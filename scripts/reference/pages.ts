@@ -16,7 +16,7 @@ const LIBRARY_SECTIONS = {
   'The client': 'ClientOptions RaftClient CallOptions ReadOptions WatchOptions WatchTarget WatchEvent',
   'Transactions, leases and locks':
     'Coordination Transaction Condition Write TransactionResult LeaseOptions Lease ElectOptions LockOptions Lock',
-  Nodes: 'StartNodeOptions RaftNode StartedNode MachineNode MachineWatches LeaderTask',
+  Nodes: 'StartNodeOptions RaftNode StartedNode MachineNode StartedMachineNode MachineWatches LeaderTask',
   'State machines':
     'MachineDefinition MachineUpgrade CommandContext MachineClient TestMachineOptions TestMachine StateMachine',
   'Errors and TLS': 'RaftError RaftErrorCode Credentials',

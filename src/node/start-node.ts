@@ -86,6 +86,9 @@ export interface MachineNode<Commands, Queries> extends RaftNode, MachineCaller<
   readonly watch: MachineWatches<Queries>;
 }
 
+/** What `startNode` returns for a machine from `defineMachine`. */
+export interface StartedMachineNode<Commands, Queries> extends MachineNode<Commands, Queries>, StartedNode {}
+
 /**
  * Starts a node as `raft node run` does: it bootstraps or joins a cluster, and replaces damaged data by itself.
  * Resolves once the node listens or, with `join` and without `autoJoin`, once it is a member. Errors: `usage`,
@@ -100,7 +103,7 @@ export interface MachineNode<Commands, Queries> extends RaftNode, MachineCaller<
  */
 export function startNode<State, Commands, Queries>(
   options: StartNodeOptions & { readonly machine: MachineDefinition<State, Commands, Queries> },
-): Promise<MachineNode<Commands, Queries> & StartedNode>;
+): Promise<StartedMachineNode<Commands, Queries>>;
 /**
  * Starts a node with a plain state machine, or by default with the key-value store. A node that replaces its data
  * needs a fresh machine, so pass a function that creates one, unless the machine has `snapshot` and `restore`.
