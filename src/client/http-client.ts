@@ -509,7 +509,7 @@ export class HttpClient extends Coordinator implements RaftClient {
     if (survey === undefined) return [];
     const { reports, counts, isFirstContact } = survey;
     deadline.recordResponseCounts(counts);
-    if (this.#waitsWhileDown && reports.every(isDown)) return [];
+    if (this.#waitsWhileDown && !this.closed.aborted && reports.every(isDown)) return [];
     throwIfNotRetryable(reports, { nodeCount: counts.asked, isFirstContact });
     return reports;
   }

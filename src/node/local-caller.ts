@@ -109,8 +109,11 @@ export class LocalCaller implements CallTransport {
       if (deadline.isCancelled) throw createCancelledCallError('read');
       const server = this.#findServer();
       const limits = toRequestOptions(deadline, deadline.getRemainingMs());
+      // `stopping` would tell the caller to give up on a node that is only waiting.
       const error =
-        server instanceof RaftError ? server : await requireReady(server, getWaitReason, limits).catch(toRaftError);
+        server instanceof RaftError
+          ? new RaftError('no-leader', server.message)
+          : await requireReady(server, getWaitReason, limits).catch(toRaftError);
       if (error === undefined) return;
       if (deadline.getRemainingMs() <= READY_POLL_MS) throw addWaitReason(error, getWaitReason());
       await deadline.sleep(READY_POLL_MS);

@@ -37,9 +37,11 @@ async function alternate(life: Life): Promise<RaftError | null> {
   let recoveredAtMs = Number.NEGATIVE_INFINITY;
   let start = await prepareFirstStart(life);
   while (start !== undefined) {
-    const next = decideNext(await runOnce(life, start), life, performance.now() - recoveredAtMs);
+    const end = await runOnce(life, start);
+    // Under `--auto-join`, a requested stop is clean even if the start has failed meanwhile.
+    if (life.seeds !== undefined && life.signal.aborted) break;
+    const next = decideNext(end, life, performance.now() - recoveredAtMs);
     if (next.type === 'exit') return next.error;
-    if (life.signal.aborted) break;
     start = await serveWhileWaiting(life, () => (next.type === 'rejoin' ? waitToRejoin(life, next) : stayOut(life)));
     if (start?.healed !== undefined) recoveredAtMs = performance.now();
   }

@@ -72,7 +72,7 @@ export interface RaftNode {
 export interface StartedNode extends RaftNode {
   /**
    * Resolves once `/readyz` would succeed: the node has joined, follows a leader and has caught up. After `timeoutMs`
-   * (default: 5 s), rejects with the reason why it is not ready. Rejects with `stopping` at once after `stop`.
+   * (default: 5 s), rejects with the reason why it is not ready, such as `no-leader`. Rejects with `stopping` at once after `stop`.
    */
   ready(options?: CallOptions): Promise<void>;
 }
@@ -163,7 +163,11 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
       if (server instanceof RaftError) throw server;
       return server.status();
     },
-    ready: (callOptions) => caller.waitUntilReady(() => current.waitReason?.text, callOptions),
+    async ready(callOptions) {
+      // The caller still accepts the calls of tasks that are ending.
+      if (drained !== undefined) throw new RaftError('stopping', 'This node is stopping.');
+      await caller.waitUntilReady(() => current.waitReason?.text, callOptions);
+    },
     finishUpgrade: (callOptions) => client.finishUpgrade({ timeoutMs: UPGRADE_TIMEOUT_MS, ...callOptions }),
     whileLeader: (task) => leadership.add(task),
     stop,

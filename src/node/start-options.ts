@@ -34,7 +34,7 @@ import {
 import type { NodeOptions } from './open-node.ts';
 import { readStartupSettings } from './startup-settings.ts';
 
-/** The data directory stores most options, so a restart needs only `dataDir` and the machine. */
+/** The data directory stores most options, so a restart needs only `dataDir`, the machine and any `autoJoin` with its `peers`. */
 export interface StartNodeOptions {
   /** The directory for the node's log and snapshots. It is created if it is missing. */
   readonly dataDir: string;
@@ -63,7 +63,7 @@ export interface StartNodeOptions {
   readonly join?: string | readonly string[] | undefined;
   /** With `join`: copy the log, but do not vote. */
   readonly learner?: boolean | undefined;
-  /** Default: the id in the certificate, else the id of this address in `peers` or the cluster, else a new id. */
+  /** Default: the id in the certificate, else the id of this address in `peers` or the cluster, else a new id. With `autoJoin`, a node that has moved needs it. */
   readonly id?: number | string | undefined;
   /** A display name. Default: `node-ID`. */
   readonly name?: string | undefined;

@@ -2,7 +2,7 @@
 
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { it, type TestContext } from 'vitest';
+import { expect, it, type TestContext } from 'vitest';
 import { parsePeers } from '../../src/client/addresses.ts';
 import { createLightClient } from '../../src/client/http-client.ts';
 import { getExitCode } from '../../src/lib/errors.ts';
@@ -163,7 +163,7 @@ async function createCluster({ onTestFinished }: TestContext) {
 
   async function startPeers(options?: Start) {
     const nodes = await Promise.all([start(1, options), start(2, options)]);
-    await Promise.all(nodes.map((node) => node.waitUntil('voter')));
+    expect(await Promise.all(nodes.map((node) => node.waitUntil('voter')))).toEqual(['voter', 'voter']);
     return () => Promise.all(nodes.map((node) => node.stop()));
   }
 
@@ -184,7 +184,7 @@ async function prepareVolume(cluster: Awaited<ReturnType<typeof createCluster>>,
   const { directory, dataDir, start } = cluster;
   const runAsVoter = async (options?: Start) => {
     const node = await start(3, options);
-    await node.waitUntil('voter');
+    expect(await node.waitUntil('voter')).toBe('voter');
     await node.stop();
   };
   const isForeign = state.includes('another');
@@ -247,7 +247,8 @@ for (const [state, { alone, withPeers }] of Object.entries(TABLE))
     else for (const mode of MODES) await checkWithPeers(() => check('with peers', withPeers, mode, cluster.dataDir));
   });
 
-it.concurrent('a damaged node without --auto-join says why it waits, at its port and in its lock', async (test) => {
+// Not concurrent, because the peers must elect a leader before the node gives up.
+it('a damaged node without --auto-join says why it waits, at its port and in its lock', async (test) => {
   const cluster = await createCluster(test);
   await prepareVolume(cluster, 'damaged');
 

@@ -84,7 +84,8 @@ export class ClusterJoin {
       try {
         const result = await this.#advance();
         if (result?.type !== 'wait') return result;
-        waitReason.report(result.reason);
+        // After the run has ended, the reason belongs to whatever the node does next.
+        if (server.isRunning) waitReason.report(result.reason);
       } catch (thrown) {
         const { code, message } = toRaftError(thrown);
         if (!server.isRunning || (seeds === undefined && !TRANSIENT_CODES.has(code))) throw thrown;

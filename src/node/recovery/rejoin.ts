@@ -71,12 +71,12 @@ export async function prepareRejoin(
   const suffrage = chooseRejoinSuffrage(member, saved?.join?.part, requested);
   const joinOptions = { servers: targetCluster.servers, part: suffrage };
   const advertise = startup && chooseOwnUrl(startup, member?.url);
-  // `moveDataAside` saves the join options first, so that the next start resumes an interrupted rejoin.
-  const oldDataDir = await moveDataAside(dataDir, id, {
-    startup: startup && { ...startup, join: joinOptions, advertise },
-    beforeMoving: () => removeStoppedMember(targetCluster, id, withProgress),
-    lock,
-  });
+  const leave = () => removeStoppedMember(targetCluster, id, withProgress);
+  // A local cluster takes the holder of a node's lock for that node, so it must leave before it takes the lock.
+  if (startup === undefined) await leave();
+  // `moveDataAside` saves the join options before the node leaves, so that the next start resumes an interrupted rejoin.
+  const settings = startup && { startup: { ...startup, join: joinOptions, advertise }, beforeMoving: leave };
+  const oldDataDir = await moveDataAside(dataDir, id, { ...settings, lock });
   return { oldDataDir, join: joinOptions, advertise };
 }
 

@@ -83,7 +83,7 @@ async function restartNodes(cluster: Cluster, nodes: readonly ClusterNode[]): Pr
   }
 }
 
-/** A removed node with damaged data neither responds nor exits: it waits for a repair. */
+/** A removed node with damaged data neither runs nor exits: it waits for a repair. */
 async function rejectDamagedNodes(nodes: readonly ClusterNode[]): Promise<void> {
   for (const node of nodes) {
     const nodeProcess = await findNodeProcess(node);

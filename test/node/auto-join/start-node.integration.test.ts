@@ -53,6 +53,7 @@ it('nodes start one after another, and calls, watches and tasks wait for the las
       .catch(({ message }: Error) => /needs a leader or all initial members/.test(message) || undefined),
   );
   await expect(second.commands.add(1, BRIEF)).rejects.toMatchObject({ code: 'no-leader' });
+  await expect(second.ready(BRIEF)).rejects.toMatchObject({ code: 'no-leader' });
   expect(() => first.status()).toThrow(/not ready/);
   expect(existsSync(join(getDataDir(0), 'node.json'))).toBe(false);
   for (const node of [first, second]) node.whileLeader(() => leaders.push(node.id));
@@ -74,9 +75,11 @@ it('stop ends the wait of a node and of its calls', async () => {
     node.ready(PATIENT),
   ]);
   const watched = node.watch.total(undefined, PATIENT).next();
+  const leader = node.client.leader(PATIENT).catch(({ code }) => code);
 
   await node.stop();
 
+  expect(await leader).toBe('unreachable');
   expect(await calls).toMatchObject(Array(3).fill({ reason: { code: 'stopping' } }));
   expect(await watched).toMatchObject({ done: true });
   expect(await node.stopped).toBeNull();
