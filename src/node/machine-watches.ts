@@ -4,7 +4,7 @@ import type { HandlerInput, UntypedDefinition } from '../raft/defined/definition
 import { decodeResponse, encodeCall } from '../raft/defined/protocol.ts';
 import type { LocalCaller } from './local-caller.ts';
 
-/** The queries of a machine as streams of results. `timeoutMs` limits the wait for the first result. */
+/** The queries of a machine as streams of results. `timeoutMs` limits the wait for the first result, and for a waiting node. */
 export type MachineWatches<Queries> = {
   readonly [Name in keyof Queries]-?: NonNullable<Queries[Name]> extends (...parameters: never) => infer Result
     ? undefined extends HandlerInput<Queries[Name]>

@@ -48,7 +48,7 @@ export async function serveWhileWaiting<T>(
 
 /** An exit would undo the removal: the supervisor would restart the node, and it would join again. */
 export async function stayOut({ signal, waitReason }: Life): Promise<undefined> {
-  waitReason.report('it was removed from the cluster (stop it permanently; if it restarts, it joins again)');
+  waitReason.report('it was removed from the cluster (stop it permanently; if it restarts, it joins again)', 'warn');
   if (!signal.aborted) await once(signal, 'abort');
   return undefined;
 }

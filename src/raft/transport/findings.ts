@@ -98,6 +98,6 @@ export function describeDeferredFinding(peerId: NodeId, dataDir = 'DIR'): string
 export function describeSecondBootstrap({ id, url, clusterId }: Hello, dataDir = 'DIR'): string {
   return (
     `This node has bootstrapped a second cluster, and accepts no more writes: node ${id} still runs cluster ${clusterId}. ` +
-    `To return to that cluster, stop this node and run: ${suggest('node rejoin', [{ 'data-dir': dataDir, server: url ?? 'URL' }])}`
+    `To return to that cluster, stop this node, name that cluster's members in its --join (or the option join), and run: ${suggest('node rejoin', [{ 'data-dir': dataDir, server: url ?? 'URL' }])}`
   );
 }
