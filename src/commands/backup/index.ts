@@ -5,6 +5,7 @@ import { backupArgument, parseRetentionMs } from '../../cli/backup/arguments.ts'
 import { describeBackupEvent } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
+import { parseLongDurationMs } from '../../cli/flags/duration.ts';
 import { serverFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag, loadOptionalMachine } from '../../cli/flags/machine-flag.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
@@ -32,6 +33,12 @@ docs/guides/backup.md explains retention, exit codes, and how to copy a backup w
       parse: async (text) => parseRetentionMs(text),
     })(),
     once: Flags.boolean({ description: 'Exit when the backup has caught up.' }),
+    'max-outage': Flags.custom<number>({
+      description: 'Exit with 69 if the cluster is unavailable for this long. Default: keep waiting.',
+      helpValue: 'TIME',
+      exclusive: ['once'],
+      parse: async (text) => parseLongDurationMs(text, 1_000),
+    })(),
     machine: createMachineFlag('Your state machine file, used to check that the latest state can be restored.'),
     ...serverFlags,
   };
@@ -62,6 +69,7 @@ docs/guides/backup.md explains retention, exit codes, and how to copy a backup w
       dir: args.backup,
       keepMs: flags.keep,
       isOnce: flags.once,
+      outageMsMax: flags['max-outage'],
       machine: await loadOptionalMachine(flags.machine),
       stopSignal: stopController.signal,
       report: (event) =>

@@ -4,6 +4,7 @@ import { createWriteError } from '../../lib/fs-errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
+import { formatDuration } from '../../lib/text/format.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import { WrongMachineError } from '../../raft/machine/machine-name.ts';
@@ -42,6 +43,8 @@ export interface BackupOptions {
   readonly keepMs?: number | undefined;
   /** Whether to return once everything that was committed at the start is saved. */
   readonly isOnce?: boolean;
+  /** How long an outage may last before the backup fails. Default: forever. */
+  readonly outageMsMax?: number | undefined;
   /** The state machine that replays entries in test restores. Not needed for the key-value store. */
   readonly machine?: MachineType | undefined;
   readonly stopSignal: AbortSignal;
@@ -51,7 +54,8 @@ export interface BackupOptions {
 /**
  * Saves a snapshot of a cluster and then every committed entry, until `stopSignal` is aborted. Retries during
  * outages. Before it returns, checks that the latest state can be restored. Throws `no-leader` if no node responds at
- * the start, `damaged`, `configuration` for a wrong machine, and the errors of `BackupWriter`.
+ * the start, `unreachable` after `outageMsMax`, `damaged`, `configuration` for a wrong machine, and the errors of
+ * `BackupWriter`.
  */
 export async function runBackup(targetCluster: TargetCluster, options: BackupOptions): Promise<void> {
   const { dir, keepMs, isOnce, machine, report } = options;
@@ -123,17 +127,21 @@ class BackupRunner {
   }
 
   async #runFetchLoop(stopSignal: AbortSignal): Promise<void> {
-    const { report } = this.#options;
+    const { report, outageMsMax = Number.POSITIVE_INFINITY } = this.#options;
     // Fetch one last time after `stopSignal` is aborted.
     for (let isFinalFetch = false; !isFinalFetch; ) {
       isFinalFetch = stopSignal.aborted;
       const startedAtMs = performance.now();
       const result = await this.#enqueueFetch();
       if (result === 'more') continue;
+      const outageMs = performance.now() - this.#lastSuccessAtMs;
       if (result === 'current') {
         if (this.#state !== 'following') report({ type: 'following', index: this.#writer.lastSavedIndex });
         this.#state = 'following';
-      } else if (this.#state !== 'waiting' && performance.now() - this.#lastSuccessAtMs >= OUTAGE_GRACE_MS) {
+      } else if (outageMs >= outageMsMax && !stopSignal.aborted) {
+        const message = `The backup has saved nothing for ${formatDuration(outageMsMax)}. ${result.message}`;
+        throw new RaftError('unreachable', message, { suggestions: [suggest('status', [])] });
+      } else if (this.#state !== 'waiting' && outageMs >= OUTAGE_GRACE_MS) {
         report({ type: 'waiting', reason: result.message });
         this.#state = 'waiting';
       }

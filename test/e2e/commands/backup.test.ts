@@ -42,6 +42,24 @@ it('a backup survives its own death and that of nodes, and restores keys and a c
   expect((await restored.run('backup', dir, '--once')).code).toBe(78);
 });
 
+it('a backup exits after an outage only with --max-outage, and keeps what it has saved', async () => {
+  await using cluster = await TestCluster.up(1);
+  await cluster.put({ a: '1' });
+  const dir = `${cluster.dir}-backup`;
+  const patient = cluster.start('backup', `${cluster.dir}-patient`);
+  await patient.line(/Copying new entries/);
+  const limited = cluster.start('backup', dir, '--max-outage', '15s');
+  await limited.line(/Copying new entries/);
+
+  await cluster.kill('node1');
+
+  expect(await limited.ended).toMatchObject({ code: 69, stderr: expect.stringContaining('has saved nothing for 15') });
+  expect(patient.child.exitCode).toBeNull();
+  expect((await raft(['backup', 'verify', dir])).code).toBe(0);
+  for (const flags of [['0'], ['soon'], ['5m', '--once']])
+    expect((await cluster.run('backup', dir, '--max-outage', ...flags)).code).toBe(2);
+});
+
 it('a backup continues only with nodes that it has seen, and replaces a damaged snapshot', async () => {
   await using cluster = await TestCluster.up(1);
   const dir = `${cluster.dir}-backup`;
