@@ -81,6 +81,79 @@ tests:
               summary: Half of the writes to the disk of a take longer than 40 ms.
               action: If this node leads, hand over with `raft leader transfer`. Then look at its disk.
 
+  - name: stores are below, near and at their limit
+    interval: 1m
+    input_series:
+      - { series: 'raft_is_leader{job="kv", instance="a"}', values: 1x120 }
+      - { series: 'raft_state_bytes{job="roomy", instance="a"}', values: 790x10 }
+      - { series: 'raft_state_max_bytes{job="roomy", instance="a"}', values: 1000x10 }
+      - { series: 'raft_state_bytes{job="near", instance="a"}', values: 850x10 }
+      - { series: 'raft_state_max_bytes{job="near", instance="a"}', values: 1000x10 }
+      - { series: 'raft_state_bytes{job="full", instance="a"}', values: 1001x10 }
+      - { series: 'raft_state_max_bytes{job="full", instance="a"}', values: 1000x10 }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: RaftStoreAlmostFull
+        exp_alerts:
+          - exp_labels: { job: near, severity: warning }
+            exp_annotations:
+              summary: The store of near uses 85% of its memory limit.
+              action: Delete keys, or give all nodes a larger heap.
+      - eval_time: 5m
+        alertname: RaftStoreFull
+        exp_alerts:
+          - exp_labels: { job: full, severity: critical }
+            exp_annotations:
+              summary: The store of full uses 100.1% of its memory limit. At 100%, writes fail.
+              action: Delete keys, or give all nodes a larger heap.
+
+  - name: the free space that a node needs depends on its state or, if that has no size, on its log
+    interval: 1m
+    input_series:
+      - { series: 'raft_is_leader{job="kv", instance="a"}', values: 1x120 }
+      - { series: 'raft_disk_free_bytes{job="small", instance="a"}', values: 1e9x10 }
+      - { series: 'raft_state_bytes{job="small", instance="a"}', values: 1e6x10 }
+      - { series: 'raft_disk_free_bytes{job="large", instance="a"}', values: 1e9x10 }
+      - { series: 'raft_state_bytes{job="large", instance="a"}', values: 5e8x10 }
+      - { series: 'raft_disk_free_bytes{job="own", instance="a"}', values: 1e9x10 }
+      - { series: 'raft_log_bytes{job="own", instance="a"}', values: 5e8x10 }
+      - { series: 'raft_disk_free_bytes{job="empty", instance="a"}', values: 2e8x10 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="RaftDiskAlmostFull", job="large"}', value: 1 }
+          - { labels: '{alertname="RaftDiskAlmostFull", job="own"}', value: 1 }
+          - { labels: '{alertname="RaftDiskAlmostFull", job="empty"}', value: 1 }
+
+  - name: one disk fills, one fills slowly, and on one the log grows and is compacted
+    interval: 1m
+    input_series:
+      - { series: 'raft_is_leader{job="kv", instance="a"}', values: 1x120 }
+      - { series: 'raft_disk_free_bytes{job="fast", instance="a"}', values: 20000000000-100000000x60 }
+      - { series: 'raft_disk_free_bytes{job="slow", instance="a"}', values: 20000000000-1000000x60 }
+      - { series: 'raft_disk_free_bytes{job="compacted", instance="a"}', values: 3000000000-25000000x10 3000000000-25000000x10 3000000000-25000000x10 3000000000-25000000x10 3000000000-25000000x10 3000000000-25000000x10 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - { labels: '{alertname="RaftDiskFilling", job="fast"}', value: 1 }
+
+  - name: backups that keep failing raise an alert, and those that restart once do not
+    interval: 1m
+    input_series:
+      - { series: 'raft_is_leader{job="kv", instance="a"}', values: 1x120 }
+      - { series: 'node_systemd_unit_state{job="unit-failing", name="raft-backup.service", state="active"}', values: 1x10 0x4 1 0x4 1 0x4 1 0x4 }
+      - { series: 'node_systemd_unit_state{job="unit-restarted", name="raft-backup.service", state="active"}', values: 1x22 0x1 1x10 }
+      - { series: 'kube_deployment_status_replicas_available{job="pod-failing", deployment="raft-backup"}', values: 1x10 0x4 1 0x4 1 0x4 1 0x4 }
+      - { series: 'kube_deployment_status_replicas_available{job="pod-restarted", deployment="raft-backup"}', values: 1x22 0x1 1x10 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="RaftBackupDown", job="unit-failing"}', value: 1 }
+          - { labels: '{alertname="RaftBackupDown", job="pod-failing"}', value: 1 }
+
   - name: the leader changes again and again
     interval: 5s
     input_series:

@@ -43,6 +43,59 @@ groups:
           summary: Data files of {{ $labels.instance }} were deleted or replaced in the last hour.
           action: Find the cause, such as a cleanup job for *.log, and exclude the data directory from it.
 
+      - alert: RaftStoreAlmostFull
+        expr: max by (job) (raft_state_bytes / raft_state_max_bytes) > 0.8 < 0.95
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The store of {{ $labels.job }} uses {{ $value | humanizePercentage }} of its memory limit.
+          action: Delete keys, or give all nodes a larger heap.
+
+      # Pages shortly before the limit, while writes still succeed.
+      - alert: RaftStoreFull
+        expr: max by (job) (raft_state_bytes / raft_state_max_bytes) >= 0.95
+        labels:
+          severity: critical
+        annotations:
+          summary: The store of {{ $labels.job }} uses {{ $value | humanizePercentage }} of its memory limit. At 100%, writes fail.
+          action: Delete keys, or give all nodes a larger heap.
+
+      # A node rejects writes once its next snapshot and a reserve no longer fit. If a state machine does not report
+      # its size, the size of the log stands in for it.
+      - alert: RaftDiskAlmostFull
+        expr: >-
+          min by (job, instance) (raft_disk_free_bytes)
+          < 256 * 2^20 + 2 * max by (job, instance) (raft_state_bytes or raft_log_bytes or 0 * raft_disk_free_bytes)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B free.
+          action: Free disk space, or enlarge the volume.
+
+      - alert: RaftDiskFilling
+        expr: min by (job, instance) (predict_linear(raft_disk_free_bytes[1h], 4 * 3600)) < 0
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: At this rate, the disk of {{ $labels.instance }} will be full within four hours.
+          action: Free disk space, or enlarge the volume.
+
+      # The backup has no metrics. This needs node_exporter with --collector.systemd, or kube-state-metrics.
+      # A failing backup is restarted again and again, so it is up for a part of the time.
+      - alert: RaftBackupDown
+        expr: >-
+          avg_over_time(node_systemd_unit_state{name="raft-backup.service", state="active"}[10m]) < 0.5
+          or avg_over_time(kube_deployment_status_replicas_available{deployment="raft-backup"}[10m]) < 0.5
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: The backup is down, so new writes are not saved.
+          action: Read `journalctl -u raft-backup` or `kubectl logs deployment/raft-backup`.
+
       - alert: RaftSlowDisk
         expr: histogram_quantile(0.5, sum by (job, instance, le) (rate(raft_disk_write_seconds_bucket[1m]))) > 0.04
         for: 1m
@@ -76,6 +129,7 @@ groups:
           action: raft top
 
       # One alert for all nodes, because `raft tls renew` renews all certificates.
+      # Lower the 14 days if your certificates are issued for less than a month.
       - alert: RaftCertificateExpires
         expr: floor(min by (job) (raft_certificate_expires_seconds) / 86400) < 14
         labels:
