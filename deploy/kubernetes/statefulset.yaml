@@ -10,6 +10,13 @@ spec:
   serviceName: raft
   # The default waits for the first pod to be ready, and that needs the second.
   podManagementPolicy: Parallel
+  # A rollout ignores the disruption budget, and would delete a ready pod while another is down. A partition above
+  # every ordinal prevents that and, unlike OnDelete, works with `kubectl rollout status`.
+  # To apply a change to the template, see docs/guides/upgrade.md.
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate:
+      partition: 1000
   selector:
     matchLabels:
       app.kubernetes.io/name: raft

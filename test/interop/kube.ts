@@ -46,12 +46,18 @@ export async function startApiServer(
 }
 
 /** Starts an API server, and the controllers that delete objects and bind claims. */
-export async function startControlPlane(etcd: Etcd, context: TestContext, apiServerFlags: string): Promise<Shell> {
+export async function startControlPlane(
+  etcd: Etcd,
+  context: TestContext,
+  apiServerFlags: string,
+  extraControllers: readonly string[] = [],
+): Promise<Shell> {
   requireProgram('kube-controller-manager', context);
   const shell = await startApiServer(etcd, context, apiServerFlags);
   const flags = [
     '--kubeconfig=kubeconfig --secure-port=0 --leader-elect=false --flex-volume-plugin-dir=plugins',
     '--controllers=garbagecollector,namespace,serviceaccount,persistentvolume-binder,pvc-protection,pv-protection',
+    ...extraControllers.map((name) => `--controllers=${name}`),
     // With one worker, the garbage collector handles objects in order.
     '--concurrent-gc-syncs=1 --pvclaimbinder-sync-period=1s',
   ];

@@ -8,4 +8,4 @@ images:
   # The same image as in ../kustomization.yaml.
   - name: raft
     newName: localhost/raft
-    newTag: latest
+    newTag: 0.5.0
