@@ -49,6 +49,15 @@ jobs:
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
 
+  image:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+      - run: docker build --file deploy/Dockerfile --tag localhost/raft .
+      - run: docker run --rm --read-only localhost/raft --version
+
   # Random searches can fail on any commit, so they gate none.
   long:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
