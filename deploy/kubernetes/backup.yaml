@@ -4,6 +4,8 @@ metadata:
   name: raft-backup
   labels:
     app.kubernetes.io/name: raft-backup
+    # Lets a restore create this claim without starting any pod.
+    app.kubernetes.io/component: backup-volume
 spec:
   accessModes: [ReadWriteOnce]
   resources:
@@ -18,6 +20,8 @@ metadata:
     app.kubernetes.io/name: raft-backup
 spec:
   replicas: 1
+  # A backup that cannot reach the cluster exits sooner than this, so it never counts as available.
+  minReadySeconds: 30
   # Only one process may write to the directory.
   strategy:
     type: Recreate
@@ -46,7 +50,7 @@ spec:
           image: raft
           imagePullPolicy: IfNotPresent
           # A restored cluster is a new one, and needs a new directory, such as /backup/2.
-          command: [raft, backup, /backup/1, --keep, 7d]
+          command: [raft, backup, /backup/1, --keep, 7d, --max-outage, 5m]
           env:
             - name: RAFT_SERVER
               value: https://raft-0.raft:7600,https://raft-1.raft:7600,https://raft-2.raft:7600

@@ -19,9 +19,12 @@ function readKustomization(directory: string) {
 
 const base = readKustomization('kubernetes');
 const restore = readKustomization('kubernetes/restore');
+const verify = readKustomization('kubernetes/verify');
 
 function getObject(kind: string, name: string) {
-  const found = [...base.objects, ...restore.objects].find((each) => each.kind === kind && each.metadata.name === name);
+  const found = [base, restore, verify]
+    .flatMap(({ objects }) => objects)
+    .find((each) => each.kind === kind && each.metadata.name === name);
   if (found === undefined) throw new Error(`The manifests have no ${kind} ${name}.`);
   return found;
 }
@@ -45,6 +48,7 @@ describe('the Kubernetes manifests', () => {
   const statefulSet = getObject('StatefulSet', 'raft').spec;
   const backup = getObject('Deployment', 'raft-backup').spec;
   const job = getObject('Job', 'raft-restore').spec;
+  const verifyJob = getObject('Job', 'raft-verify').spec;
   const [node] = statefulSet.template.spec.containers;
   const variables = getVariables(node);
 
@@ -83,7 +87,7 @@ describe('the Kubernetes manifests', () => {
     expect(getObject('Service', 'raft').spec.selector).toEqual(labels);
     expect(getObject('Service', 'raft-client').spec.selector).toEqual(labels);
     expect(getObject('PodDisruptionBudget', 'raft').spec.selector.matchLabels).toEqual(labels);
-    for (const other of [backup, job]) expect(other.template.metadata.labels).not.toMatchObject(labels);
+    for (const other of [backup, job, verifyJob]) expect(other.template.metadata.labels).not.toMatchObject(labels);
   });
 
   it('restore from where the backup writes, to where the first node reads', () => {
@@ -99,35 +103,49 @@ describe('the Kubernetes manifests', () => {
     expect(restore).toMatchObject({ namespace: base.namespace, images: base.images });
   });
 
-  describe.each(Object.entries({ node: statefulSet, backup, restore: job }))('the pod of the %s', (_, workload) => {
-    const pod = workload.template.spec;
-    const [container] = pod.containers;
-
-    it('runs a command that exists', () => {
-      expect(container.command[0]).toBe('raft');
-      expect(problemOf(container.command.slice(1).join(' '), 'mentioned')).toBeUndefined();
-    });
-
-    it('is restricted, with a read-only root', () => {
-      expect(pod).toMatchObject({
-        enableServiceLinks: false,
-        securityContext: { runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' } },
-      });
-      expect(container.securityContext).toEqual({
-        allowPrivilegeEscalation: false,
-        readOnlyRootFilesystem: true,
-        capabilities: { drop: ['ALL'] },
-      });
-      expect(readDeployFile('Dockerfile')).toContain(`USER ${pod.securityContext.runAsUser}:`);
-    });
-
-    it("has a node's heap, and as much memory again for buffers", () => {
-      const options = getVariables(container).NODE_OPTIONS;
-      expect(options).toBe(variables.NODE_OPTIONS);
-      const heapGibibytes = Number(options?.split('=')[1]) / 1024;
-      expect(container.resources.limits.memory).toBe(`${2 * heapGibibytes}Gi`);
-    });
+  it('verify the directory that the backup writes, with the same image', () => {
+    expect(verifyJob.template.spec.containers[0].command[3]).toBe(backup.template.spec.containers[0].command[2]);
+    expect(verify).toMatchObject({ namespace: base.namespace, images: base.images });
   });
+
+  it("pin the image to the package's version, which the guide builds", () => {
+    const { version } = JSON.parse(readDeployFile('../package.json'));
+    expect(base.images).toEqual([{ name: 'raft', newName: 'localhost/raft', newTag: version }]);
+    expect(readDeployFile('../docs/guides/deploy.md')).toContain(`--tag localhost/raft:${version} `);
+  });
+
+  describe.each(Object.entries({ node: statefulSet, backup, restore: job, verification: verifyJob }))(
+    'the pod of the %s',
+    (_, workload) => {
+      const pod = workload.template.spec;
+      const [container] = pod.containers;
+
+      it('runs a command that exists', () => {
+        expect(container.command[0]).toBe('raft');
+        expect(problemOf(container.command.slice(1).join(' '), 'mentioned')).toBeUndefined();
+      });
+
+      it('is restricted, with a read-only root', () => {
+        expect(pod).toMatchObject({
+          enableServiceLinks: false,
+          securityContext: { runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' } },
+        });
+        expect(container.securityContext).toEqual({
+          allowPrivilegeEscalation: false,
+          readOnlyRootFilesystem: true,
+          capabilities: { drop: ['ALL'] },
+        });
+        expect(readDeployFile('Dockerfile')).toContain(`USER ${pod.securityContext.runAsUser}:`);
+      });
+
+      it("has a node's heap, and as much memory again for buffers", () => {
+        const options = getVariables(container).NODE_OPTIONS;
+        expect(options).toBe(variables.NODE_OPTIONS);
+        const heapGibibytes = Number(options?.split('=')[1]) / 1024;
+        expect(container.resources.limits.memory).toBe(`${2 * heapGibibytes}Gi`);
+      });
+    },
+  );
 });
 
 it("the backup reader mounts the backup's volume, as its user and on its host", () => {
@@ -137,6 +155,23 @@ it("the backup reader mounts the backup's volume, as its user and on its host", 
   expect(labelSelector.matchLabels).toEqual(backup.metadata.labels);
   expect(backup.spec.securityContext).toMatchObject(spec.securityContext);
   expect(backup.spec.volumes).toContainEqual(spec.volumes[0]);
+});
+
+it("the backup writer can write to a new volume as the backup's user, without a backup pod", () => {
+  const { spec } = parse(readDeployFile('kubernetes/backup-writer.yaml'));
+  const backup = getObject('Deployment', 'raft-backup').spec.template.spec;
+  expect(spec.affinity).toBeUndefined();
+  expect(spec.securityContext).toEqual(backup.securityContext);
+  expect(spec.containers[0].volumeMounts).toEqual([backup.containers[0].volumeMounts[0]]);
+  expect(spec.volumes).toEqual([backup.volumes[0]]);
+});
+
+it('both shipped backups exit after an outage', () => {
+  const [{ command }] = getObject('Deployment', 'raft-backup').spec.template.spec.containers;
+  const unitCommand = /^ExecStart=\S+ raft (.*)/m.exec(readDeployFile('systemd/raft-backup.service'))?.[1] ?? '';
+  expect(command).toContain('--max-outage');
+  expect(unitCommand).toContain('--max-outage');
+  expect(problemOf(unitCommand, 'complete')).toBeUndefined();
 });
 
 it('the image is built from sources alone', () => {

@@ -74,6 +74,13 @@ describe('the unit for systemd', () => {
   });
 });
 
+it("systemd knows every setting of the backup's unit", (context) => {
+  const unit = join(UNIT, '../raft-backup.service');
+  const { stderr } = spawnSync(requireProgram('systemd-analyze', context), ['verify', unit], { encoding: 'utf8' });
+
+  expect(stderr).not.toContain('raft-backup.service');
+});
+
 it('systemd does not restart a node whose configuration is wrong', () => {
   const codes = valuesOf('RestartPreventExitStatus').map(Number);
 

@@ -1,0 +1,35 @@
+# A temporary pod for unpacking a copy of the backup. Stop the backup first: see docs/guides/deploy.md.
+apiVersion: v1
+kind: Pod
+metadata:
+  name: raft-backup-writer
+spec:
+  automountServiceAccountToken: false
+  restartPolicy: Never
+  # As process 1, sleep ignores SIGTERM.
+  terminationGracePeriodSeconds: 1
+  securityContext:
+    runAsNonRoot: true
+    runAsUser: 65532
+    runAsGroup: 65532
+    # A new volume belongs to root.
+    fsGroup: 65532
+    fsGroupChangePolicy: OnRootMismatch
+    seccompProfile:
+      type: RuntimeDefault
+  containers:
+    - name: writer
+      image: docker.io/library/busybox:stable
+      command: [sleep, '86400']
+      securityContext:
+        allowPrivilegeEscalation: false
+        readOnlyRootFilesystem: true
+        capabilities:
+          drop: [ALL]
+      volumeMounts:
+        - name: backup
+          mountPath: /backup
+  volumes:
+    - name: backup
+      persistentVolumeClaim:
+        claimName: raft-backup

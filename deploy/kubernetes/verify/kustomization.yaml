@@ -1,0 +1,11 @@
+# Verifies the backup without a cluster. Stop the backup first: see docs/guides/deploy.md.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: raft
+resources:
+  - verify.yaml
+images:
+  # The same image as in ../kustomization.yaml.
+  - name: raft
+    newName: localhost/raft
+    newTag: 0.5.0
