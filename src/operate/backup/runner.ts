@@ -43,7 +43,7 @@ export interface BackupOptions {
   readonly keepMs?: number | undefined;
   /** Whether to return once everything that was committed at the start is saved. */
   readonly isOnce?: boolean;
-  /** How long an outage may last before the backup fails. Default: forever. */
+  /** How long an outage may last before the backup fails. If set, the start needs a leader. Default: forever. */
   readonly outageMsMax?: number | undefined;
   /** The state machine that replays entries in test restores. Not needed for the key-value store. */
   readonly machine?: MachineType | undefined;
@@ -58,10 +58,12 @@ export interface BackupOptions {
  * `BackupWriter`.
  */
 export async function runBackup(targetCluster: TargetCluster, options: BackupOptions): Promise<void> {
-  const { dir, keepMs, isOnce, machine, report } = options;
+  const { dir, keepMs, isOnce, outageMsMax, machine, report } = options;
   const view = await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS);
-  // `isOnce` needs the leader's commit index. Otherwise the status of any responding node will do.
-  const status = (isOnce === true ? undefined : view.membersSource) ?? requireLeader(view);
+  // `isOnce` needs the leader's commit index. With `outageMsMax`, a backup that is restarted during an outage must not
+  // look healthy for that long again. Otherwise the status of any responding node will do.
+  const needsLeader = isOnce === true || outageMsMax !== undefined;
+  const status = (needsLeader ? undefined : view.membersSource) ?? requireLeader(view);
   if (machine !== undefined) requireClusterMachine(status.machine, machine);
   await makeDirectories(dir).catch((cause: unknown) => {
     throw createWriteError(dir, cause);

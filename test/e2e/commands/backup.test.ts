@@ -60,6 +60,19 @@ it('a backup exits after an outage only with --max-outage, and keeps what it has
     expect((await cluster.run('backup', dir, '--max-outage', ...flags)).code).toBe(2);
 });
 
+it('a backup starts without a leader only without --max-outage', async () => {
+  await using cluster = await TestCluster.up(2);
+  await cluster.kill('node1');
+  await eventually('no node leads', async () => !/ leader +voter/.test((await cluster.run('status')).stdout));
+  const patient = cluster.start('backup', `${cluster.dir}-patient`);
+
+  const limited = await cluster.run('backup', `${cluster.dir}-backup`, '--max-outage', '10s');
+
+  expect(limited).toMatchObject({ code: 69, stderr: expect.not.stringContaining('has saved nothing') });
+  await patient.line(/Waiting for the cluster/);
+  expect(patient.child.exitCode).toBeNull();
+});
+
 it('a backup continues only with nodes that it has seen, and replaces a damaged snapshot', async () => {
   await using cluster = await TestCluster.up(1);
   const dir = `${cluster.dir}-backup`;
