@@ -139,6 +139,30 @@ tests:
         exp_samples:
           - { labels: '{alertname="RaftDiskFilling", job="fast"}', value: 1 }
 
+  - name: a disk loses a gigabyte once
+    interval: 1m
+    input_series:
+      - { series: 'raft_disk_free_bytes{job="kv", instance="a"}', values: 4e9x60 3e9x60 }
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="RaftDiskFilling", alertstate="firing"}[2h])
+        eval_time: 2h
+        exp_samples: []
+
+  - name: backups that vanish raise an alert, and a replaced kube-state-metrics pod does not
+    interval: 1m
+    input_series:
+      - { series: 'raft_is_leader{job="kv", instance="a"}', values: 1x120 }
+      - { series: 'node_systemd_unit_state{job="host-dead", name="raft-backup.service", state="active"}', values: 1x10 stale }
+      - { series: 'kube_deployment_status_replicas_available{job="deleted", deployment="raft-backup"}', values: 1x10 stale }
+      - { series: 'kube_deployment_status_replicas_available{job="moved", instance="a", deployment="raft-backup"}', values: 1x10 stale }
+      - { series: 'kube_deployment_status_replicas_available{job="moved", instance="b", deployment="raft-backup"}', values: _x12 1x60 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - { labels: '{alertname="RaftBackupDown", job="host-dead"}', value: 1 }
+          - { labels: '{alertname="RaftBackupDown", job="deleted"}', value: 1 }
+
   - name: backups that keep failing raise an alert, and those that restart once do not
     interval: 1m
     input_series:

@@ -74,8 +74,11 @@ groups:
           summary: The disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B free.
           action: Free disk space, or enlarge the volume.
 
+      # A single large file tilts the hour's trend too, but leaves the shorter window before the alert fires.
       - alert: RaftDiskFilling
-        expr: min by (job, instance) (predict_linear(raft_disk_free_bytes[1h], 4 * 3600)) < 0
+        expr: >-
+          min by (job, instance) (predict_linear(raft_disk_free_bytes[1h], 4 * 3600)) < 0
+          and min by (job, instance) (predict_linear(raft_disk_free_bytes[10m], 4 * 3600)) < 0
         for: 15m
         labels:
           severity: critical
@@ -85,10 +88,15 @@ groups:
 
       # The backup has no metrics. This needs node_exporter with --collector.systemd, or kube-state-metrics.
       # A failing backup is restarted again and again, so it is up for a part of the time.
+      # A dead host or a deleted Deployment has no series, and raises the alert for a day.
       - alert: RaftBackupDown
         expr: >-
           avg_over_time(node_systemd_unit_state{name="raft-backup.service", state="active"}[10m]) < 0.5
           or avg_over_time(kube_deployment_status_replicas_available{deployment="raft-backup"}[10m]) < 0.5
+          or (last_over_time(node_systemd_unit_state{name="raft-backup.service", state="active"}[1d])
+          unless node_systemd_unit_state{name="raft-backup.service", state="active"})
+          or (last_over_time(kube_deployment_status_replicas_available{deployment="raft-backup"}[1d])
+          unless ignoring (instance, pod) kube_deployment_status_replicas_available{deployment="raft-backup"})
         for: 5m
         labels:
           severity: critical
