@@ -107,7 +107,9 @@ function parseNodeReport(json: unknown): NodeReport | undefined {
 
 function parseCertificateValidity(value: unknown): Validity | undefined {
   const [startsMs, endsMs] = [getField(value, 'startsMs'), getField(value, 'endsMs')];
-  return typeof startsMs === 'number' && typeof endsMs === 'number' ? { startsMs, endsMs } : undefined;
+  if (typeof startsMs !== 'number' || typeof endsMs !== 'number') return undefined;
+  const authority = getField(value, 'authority');
+  return typeof authority === 'string' ? { startsMs, endsMs, authority } : { startsMs, endsMs };
 }
 
 function isServiceStats(value: unknown): value is ServiceStats {

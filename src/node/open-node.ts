@@ -297,7 +297,9 @@ function readFileOrEmpty(file: string): string {
 function scheduleTransferBeforeExpiry(server: Server, credentials: Credentials, logger: Logger): void {
   let handledExpiryAtMs: number | undefined;
   const timer = setInterval(() => {
-    const { endsMs } = credentials;
+    // A CA's expiry closes no connection, so only the leaf counts.
+    const [leaf] = credentials.identity.chain;
+    const endsMs = leaf && Date.parse(leaf.validTo);
     const expiresSoon =
       endsMs !== undefined && endsMs < Date.now() + CERTIFICATE_EXPIRY_MARGIN_MS && endsMs !== handledExpiryAtMs;
     if (!expiresSoon || !server.isRunning || server.status().role !== 'leader') return;

@@ -12,6 +12,9 @@ import { requireCluster } from '../../operate/local/cluster-file.ts';
 import { type TargetCluster, toTargetCluster } from '../../operate/target-cluster.ts';
 import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster-flags.ts';
 
+/** A command may load the same files several times. */
+const printedTrustWarnings = new Set<string>();
+
 /** Finds the cluster by `--server`, `--dir`, `RAFT_SERVER` or the default directory. Errors: `no-such-file`. */
 export async function findCluster(flags: ServerFlags): Promise<TargetCluster> {
   const cluster = await resolveCluster(flags);
@@ -46,8 +49,14 @@ async function resolveCluster(flags: ServerFlags): Promise<TargetCluster> {
 export async function loadCredentials(files: readonly string[] | undefined): Promise<Credentials | undefined> {
   if (files === undefined) return undefined;
   // Imported lazily, because most runs do not use TLS.
-  const { Credentials } = await import('../../net/tls/credentials.ts');
-  return new Credentials(files);
+  const { Credentials, describeWideTrust } = await import('../../net/tls/credentials.ts');
+  const credentials = new Credentials(files);
+  const warning = describeWideTrust(files, credentials.identity);
+  if (warning !== undefined && !printedTrustWarnings.has(warning)) {
+    printedTrustWarnings.add(warning);
+    printWarning(warning);
+  }
+  return credentials;
 }
 
 /** Parses the addresses in `RAFT_SERVER`. Errors: `usage`. */

@@ -156,8 +156,8 @@ async function loadEtcdTls(flags: EtcdFlags): Promise<MemberTlsOptions> {
 /** Loads the certificates from `--tls` or `RAFT_TLS`. */
 async function loadNativeTls(flags: EtcdFlags): Promise<MemberTlsOptions> {
   const credentials = await loadCredentials(flags.tls ?? getTlsFilesFromEnv());
-  const { ca, cert, key } = credentials?.identity.pem ?? {};
-  return { ca, cert, key };
+  const { ca, cert, key, allowPartialTrustChain } = credentials?.identity.pem ?? {};
+  return { ca, cert, key, allowPartialTrustChain };
 }
 
 /** Parses `NAME[:PASSWORD]` as `etcdctl` does. The password defaults to `ETCDCTL_PASSWORD`. */

@@ -5,7 +5,7 @@ import { concatBytes } from '../../lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
 import type { HttpAgents } from '../../net/http/agents.ts';
 import type { ExchangeRequest, ExchangeResult, FailureCause } from '../../net/http/exchange.ts';
-import { describeTlsError } from '../../net/http/tls-problem.ts';
+import { describeTlsError, getErrorCode } from '../../net/http/tls-problem.ts';
 import { verifyResponse } from './verify-response.ts';
 
 type Agents = Pick<HttpAgents, 'findAgent' | 'expectedCluster'>;
@@ -138,7 +138,7 @@ function toFailureCode(error: NodeJS.ErrnoException & { readonly rawPacket?: Uin
   // An HTTP/2 server first sends a SETTINGS frame: three bytes of length, then frame type 4. Node's HTTP/1 parser
   // rejects it with an `HPE_` code.
   const isSettingsFrame = error.rawPacket?.[0] === 0 && error.rawPacket[3] === 4;
-  return error.code?.startsWith('HPE_') && isSettingsFrame ? HTTP2_ONLY_CODE : error.code;
+  return error.code?.startsWith('HPE_') && isSettingsFrame ? HTTP2_ONLY_CODE : getErrorCode(error);
 }
 
 /** Falls back to the code, because Node.js leaves the message empty if all addresses of a host refuse to connect. */

@@ -3,7 +3,7 @@ import { TextDecoder } from 'node:util';
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
 import type { HttpAgents } from '../../net/http/agents.ts';
-import { describeTlsError } from '../../net/http/tls-problem.ts';
+import { describeTlsError, getErrorCode } from '../../net/http/tls-problem.ts';
 import { sendUnverified } from './http-request.ts';
 import { createExchangeError, createTlsConnectError, parseNodeError } from './response-outcome.ts';
 import { verifyResponse } from './verify-response.ts';
@@ -68,7 +68,9 @@ function requestHeaders(agents: HttpAgents, options: StreamOptions): Promise<Inc
       clearTimeout(timer);
       const tlsProblem = describeTlsError(error);
       reject(
-        tlsProblem === undefined ? error : createTlsConnectError(server, { reason: tlsProblem, code: error.code }),
+        tlsProblem === undefined
+          ? error
+          : createTlsConnectError(server, { reason: tlsProblem, code: getErrorCode(error) }),
       );
     });
     request.once('response', (response) => {

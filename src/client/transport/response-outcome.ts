@@ -6,7 +6,8 @@ import { stripScheme } from '../../lib/node-url.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { parseErrorBody } from '../../net/http/error-body.ts';
 import type { ExchangeResult } from '../../net/http/exchange.ts';
-import { classifyTlsError } from '../../net/http/tls-problem.ts';
+import { AUTHORITY_EXPIRED_CODE, classifyTlsError } from '../../net/http/tls-problem.ts';
+import { RENEW_AUTHORITY_SUGGESTION } from '../../net/tls/validity.ts';
 import type { CommandResult, SeriesResult } from '../../raft/service.ts';
 import { createOutcomeUnknownError, parseCommandResponse, toCommandOutcomeError } from '../protocol/command-headers.ts';
 import { parseCommandsResponse } from '../protocol/command-lines.ts';
@@ -241,7 +242,9 @@ function explainCertificateProblem({ reason, code }: TlsFailure) {
     why: `${reason}, according to this host's clock (${today})`,
     suggestions: [
       'If that date is wrong, set the clock. Otherwise:',
-      suggest('tls renew', [], "then copy the node's new file to its host"),
+      code === AUTHORITY_EXPIRED_CODE
+        ? RENEW_AUTHORITY_SUGGESTION
+        : suggest('tls renew', [], "then copy the node's new file to its host"),
     ],
   };
 }

@@ -4,11 +4,12 @@ import { TLSSocket } from 'node:tls';
 import type { Denial } from '../../lib/denial.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { findExpired } from '../tls/chain.ts';
 import { closeAtExpiry } from '../tls/close-at-expiry.ts';
 import type { Identity } from '../tls/credentials.ts';
 import { type Caller, includesRole, parseCertificateSubject, type Role } from '../tls/roles.ts';
 import { type TokenCaller, verifyBearerToken } from '../tls/token.ts';
-import { getCertificateValidity } from '../tls/validity.ts';
+import { getCertificateValidity, RENEW_AUTHORITY_SUGGESTION, type Validity } from '../tls/validity.ts';
 import { DeniedError } from './error-body.ts';
 import type { AnyRoute, Route } from './route.ts';
 import type { TlsOptions } from './tls-acceptor.ts';
@@ -30,6 +31,8 @@ export class Authorizer {
   readonly #tls: TlsOptions | undefined;
   /** The caller named by each TLS connection's client certificate; null if it has no valid one. */
   readonly #callersByTlsSocket = new WeakMap<Socket, Caller | null>();
+  /** The expired certificate in the chain of each refused client. Found only once, because a chain may be long. */
+  readonly #expiredByTlsSocket = new WeakMap<Socket, Validity | undefined>();
   /** Cached, because verifying a signature takes as long as processing a command. */
   readonly #verifiedTokens = new Map<string, TokenCaller>();
   /** This node's TLS identity, whose CAs verified the cached tokens. The cache is cleared when it changes. */
@@ -50,6 +53,11 @@ export class Authorizer {
     const certificate = socket.authorized ? socket.getPeerCertificate() : undefined;
     this.#callersByTlsSocket.set(socket, parseCertificateSubject({ ...certificate?.subject }) ?? null);
     if (certificate !== undefined) closeAtExpiry(socket, Date.parse(certificate.valid_to));
+    const { roots: anchors = [], pem } = this.#tls?.credentials.identity ?? {};
+    // The server does not know an expired intermediate anchor, and reports only that the issuer is missing.
+    const isUnderPartialChain = pem?.allowPartialTrustChain === true && socket.getPeerX509Certificate() !== undefined;
+    if (socket.authorized || !(isUnderPartialChain || String(socket.authorizationError) === 'CERT_HAS_EXPIRED')) return;
+    this.#expiredByTlsSocket.set(socket, findExpired(socket.getPeerCertificate(true), anchors, Date.now()));
   }
 
   /** Closes a streamed response when its token expires, because no further request comes to check it. */
@@ -82,7 +90,7 @@ export class Authorizer {
         ? { description: `${caller.name} has the role ${caller.role}`, suggestion: suggestIssueCommand(requiredRole) }
         : token !== undefined
           ? diagnoseToken(tokenClaims, requiredRole)
-          : diagnoseCertificate(socket, requiredRole);
+          : diagnoseCertificate(socket, requiredRole, this.#expiredByTlsSocket.get(socket));
     const message = `${description}, and ${method} ${path} needs the role ${requiredRole}.`;
     if (caller === undefined && asksForToken === true) throw new TokenMissingError(message, denial, [suggestion]);
     throw new DeniedError(message, denial, [suggestion]);
@@ -137,7 +145,7 @@ function diagnoseToken(tokenClaims: TokenCaller | undefined, requiredRole: Role)
 }
 
 /** Explains why a connection's client certificate identifies no caller, or that there is none. */
-function diagnoseCertificate(socket: Socket, requiredRole: Role): CallerProblem {
+function diagnoseCertificate(socket: Socket, requiredRole: Role, expired: Validity | undefined): CallerProblem {
   const suggestion = suggestIssueCommand(requiredRole);
   const tlsSocket = socket instanceof TLSSocket ? socket : undefined;
   const certificate = tlsSocket?.getPeerX509Certificate();
@@ -146,6 +154,11 @@ function diagnoseCertificate(socket: Socket, requiredRole: Role): CallerProblem 
   const label = `The certificate of ${parseCertificateSubject({ ...subject })?.name ?? 'the client'}`;
   const { startsMs, endsMs } = getCertificateValidity(certificate);
   const nowMs = Date.now();
+  if (expired?.authority !== undefined)
+    return {
+      ...describeExpiry(`The certificate of the CA ${expired.authority}`, expired.endsMs),
+      suggestion: RENEW_AUTHORITY_SUGGESTION,
+    };
   if (endsMs < nowMs)
     return {
       ...describeExpiry(label, endsMs),

@@ -1,7 +1,9 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
-import type { Credentials, Identity } from '../tls/credentials.ts';
+import type { Credentials } from '../tls/credentials.ts';
+import { formatClientAnchor } from '../tls/pem.ts';
+import { isValidAt } from '../tls/validity.ts';
 import { refuseConnection } from './client-error.ts';
 import { DeniedError } from './error-body.ts';
 
@@ -34,19 +36,18 @@ export class TlsAcceptor {
   readonly #server: Server;
   /** Connections whose protocol detection or TLS handshake is unfinished, by remote address. */
   readonly #pendingSockets = new Map<string, Socket>();
-  #installedIdentity: Identity;
+  /** What the server's current context was made from. */
+  #installed: readonly object[] = [];
 
   constructor(options: TlsAcceptorOptions) {
     this.#options = options;
-    this.#installedIdentity = options.credentials.identity;
     this.#server = createServer({
-      ...this.#installedIdentity.pem,
-      secureOptions,
       handshakeTimeout: options.handshakeTimeoutMs,
       // A client certificate is optional: clients may send a token instead, and health probes need neither.
       requestCert: true,
       rejectUnauthorized: false,
     });
+    this.#installIfChanged();
     this.#server.on('tlsClientError', (_, socket) => socket.destroy());
     this.#server.on('secureConnection', (socket) => {
       const clientAddress = formatRemoteAddress(socket);
@@ -87,13 +88,24 @@ export class TlsAcceptor {
   }
 
   #startHandshake(tcpSocket: Socket): void {
-    const { identity } = this.#options.credentials;
-    // `identity` (the key and certificates) is a new object whenever its files have changed.
-    if (identity !== this.#installedIdentity) {
-      this.#installedIdentity = identity;
-      this.#server.setSecureContext({ ...identity.pem, secureOptions });
-    }
+    this.#installIfChanged();
     this.#server.emit('connection', tcpSocket);
+  }
+
+  /**
+   * Node's server drops `allowPartialTrustChain`, so intermediates become anchors by explicit trust instead. OpenSSL
+   * does not check the dates of those, so each is installed only while it is valid.
+   */
+  #installIfChanged(): void {
+    const { identity } = this.#options.credentials;
+    const isPartial = identity.pem.allowPartialTrustChain === true;
+    const anchors = isPartial ? identity.roots.filter((anchor) => isValidAt(anchor, Date.now())) : [];
+    // `identity` (the key and certificates) is a new object whenever its files have changed.
+    const inputs = [identity, ...anchors];
+    if (inputs.length === this.#installed.length && inputs.every((each, i) => each === this.#installed[i])) return;
+    this.#installed = inputs;
+    const ca = isPartial ? anchors.map(formatClientAnchor) : identity.pem.ca;
+    this.#server.setSecureContext({ ...identity.pem, ca, secureOptions });
   }
 
   #servePlain(clientAddress: string, socket: Socket): void {

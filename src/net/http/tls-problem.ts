@@ -1,9 +1,14 @@
 import type { DenialCause } from '../../lib/denial.ts';
+import type { TlsError } from '../tls/validity.ts';
 
 /** Why a client aborted a TLS handshake with a server. */
 export type TlsFailureCause = Extract<DenialCause, `server-${string}`>;
 
+/** Replaces `CERT_HAS_EXPIRED` in a failure if the expired certificate is that of a CA. */
+export const AUTHORITY_EXPIRED_CODE = 'CA_HAS_EXPIRED';
+
 const CAUSES_BY_ERROR_CODE: Readonly<Record<string, TlsFailureCause>> = {
+  [AUTHORITY_EXPIRED_CODE]: 'server-expired',
   CERT_HAS_EXPIRED: 'server-expired',
   CERT_NOT_YET_VALID: 'server-not-yet-valid',
   DEPTH_ZERO_SELF_SIGNED_CERT: 'server-untrusted',
@@ -31,9 +36,14 @@ export function classifyTlsError(code: string | undefined): TlsFailureCause | un
 }
 
 /** Describes a TLS failure as a clause about the server. Returns undefined for any other error. */
-export function describeTlsError(error: NodeJS.ErrnoException): string | undefined {
+export function describeTlsError(error: TlsError): string | undefined {
+  if (error.expiredAuthority !== undefined) return `the certificate of its CA ${error.expiredAuthority} has expired`;
   const cause = classifyTlsError(error.code);
   return cause && DESCRIPTIONS_BY_CAUSE[cause];
+}
+
+export function getErrorCode({ code, expiredAuthority }: TlsError): string | undefined {
+  return expiredAuthority === undefined ? code : AUTHORITY_EXPIRED_CODE;
 }
 
 /** Whether `cause` means that the server uses TLS, but the client rejected its certificate. */

@@ -5,17 +5,20 @@ import {
   checkServerIdentity,
   createSecureContext,
   DEFAULT_CIPHERS,
+  type DetailedPeerCertificate,
   type PeerCertificate,
   type SecureContext,
   type SecureContextOptions,
+  type TLSSocket,
 } from 'node:tls';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { DAY_MS } from '../../lib/time.ts';
+import { findExpired, findFirstExpiry, findShortestPath, getAuthorityName, selectTrustAnchors } from './chain.ts';
 import { findPemPrivateKey, isRootCertificate, parsePemCertificates, readPem } from './pem.ts';
 import { findPemMistake } from './pem-mistake.ts';
 import { type Caller, parseCertificateSubject } from './roles.ts';
-import { getCertificateValidity, isDueForRenewal, type Validity } from './validity.ts';
+import { isDueForRenewal, type TlsError, type Validity } from './validity.ts';
 
 const RELOAD_CHECK_INTERVAL_MS = 1_000;
 
@@ -32,7 +35,7 @@ const FAST_TLS_OPTIONS = {
 export interface CredentialsOptions {
   /** Validates the files, and throws if they cannot be used. Called again whenever they change. */
   check?(identity: Identity): void;
-  /** Called if changed files are invalid, or if the certificate expires soon. */
+  /** Called if changed files are invalid, if the certificate expires soon, or if a root admits other intermediates. */
   warn?(message: string): void;
 }
 
@@ -42,10 +45,12 @@ export interface Identity {
   readonly caller: Caller | undefined;
   /** The certificate and its intermediate issuers, without the roots. */
   readonly chain: readonly X509Certificate[];
-  /** The trusted CA certificates. */
+  /** The trust anchors: the root certificates or, in files without one, the lowest intermediates. */
   readonly roots: readonly X509Certificate[];
   /** The key, chain and roots as PEM, with the curve and cipher preferences: the options that create `context`. */
-  readonly pem: Pick<SecureContextOptions, 'ca' | 'cert' | 'key' | 'ecdhCurve' | 'ciphers'>;
+  readonly pem: Pick<SecureContextOptions, 'ca' | 'cert' | 'key' | 'ecdhCurve' | 'ciphers'> & {
+    readonly allowPartialTrustChain?: boolean;
+  };
   readonly context: SecureContext;
 }
 
@@ -69,6 +74,7 @@ export class Credentials {
   readonly files: readonly string[];
   readonly #options: CredentialsOptions;
   #identity: Identity;
+  #validity: Validity | undefined;
   #filesFingerprint: string;
   #checkedAtMs = performance.now();
   #warnedAtMs = 0;
@@ -98,13 +104,13 @@ export class Credentials {
     return this.#identity;
   }
 
-  /** The certificate's validity period; undefined without a certificate. */
+  /** The validity period of the certificate, or of its CA if that expires first; undefined without a certificate. */
   get validity(): Validity | undefined {
-    const [leaf] = this.identity.chain;
-    return leaf && getCertificateValidity(leaf);
+    // Reading `identity` reloads changed files.
+    return this.identity.chain.length === 0 ? undefined : this.#validity;
   }
 
-  /** When the certificate expires, in milliseconds since the Unix epoch; undefined without a certificate. */
+  /** When the certificate or its CA expires, in milliseconds since the Unix epoch; undefined without a certificate. */
   get endsMs(): number | undefined {
     return this.validity?.endsMs;
   }
@@ -117,19 +123,24 @@ export class Credentials {
   #loadIdentity(): Identity {
     const identity = readIdentity(this.files);
     this.#options.check?.(identity);
+    this.#validity = findFirstExpiry(findShortestPath(identity.chain, identity.roots));
+    const warning = describeWideTrust(this.files, identity);
+    if (warning !== undefined) this.#options.warn?.(warning);
     return identity;
   }
 
   /** Warns at most once a day if the certificate expires soon or has expired. */
   #warnIfExpiring(): void {
-    const [leaf] = this.#identity.chain;
+    const validity = this.#validity;
     const nowMs = Date.now();
-    if (leaf === undefined || nowMs - this.#warnedAtMs < DAY_MS) return;
-    const validity = getCertificateValidity(leaf);
+    if (validity === undefined || nowMs - this.#warnedAtMs < DAY_MS) return;
     if (!isDueForRenewal(validity, nowMs)) return;
     this.#warnedAtMs = nowMs;
     const verb = validity.endsMs < nowMs ? 'expired' : 'expires';
-    this.#options.warn?.(`The certificate in ${this.files.join(', ')} ${verb} on ${leaf.validTo}.`);
+    const owner = validity.authority === undefined ? '' : ` of the CA ${validity.authority}`;
+    this.#options.warn?.(
+      `The certificate${owner} in ${this.files.join(', ')} ${verb} on ${new Date(validity.endsMs).toUTCString()}.`,
+    );
   }
 
   /** Creates an HTTPS agent that uses these credentials. */
@@ -148,8 +159,23 @@ class ReloadingAgent extends Agent {
   }
 
   override createConnection(...[options, callback]: Parameters<Agent['createConnection']>) {
-    return super.createConnection({ ...options, ...this.#credentials.client }, callback);
+    const socket = super.createConnection({ ...options, ...this.#credentials.client }, callback) as TLSSocket;
+    // Node's error does not say which certificate has expired, and it discards the chain before it emits the error.
+    let leaf: DetailedPeerCertificate | undefined;
+    socket.prependOnceListener('secure', () => (leaf = socket.getPeerCertificate(true)));
+    return socket.prependOnceListener('error', (error: TlsError) => {
+      if (error.code === 'CERT_HAS_EXPIRED' && leaf !== undefined)
+        error.expiredAuthority = findExpired(leaf, this.#credentials.identity.roots, Date.now())?.authority;
+    });
   }
+}
+
+/** Returns a warning if an intermediate signed the certificate, but a root extends the trust to its siblings. */
+export function describeWideTrust(files: readonly string[], { chain, roots }: Identity): string | undefined {
+  const [, issuer, ...above] = findShortestPath(chain, roots);
+  const root = above.at(-1);
+  if (issuer === undefined || root === undefined) return undefined;
+  return `${files.join(', ')} trusts every CA under the root ${getAuthorityName(root)}. To trust only ${getAuthorityName(issuer)}, remove the root once all nodes and clients are upgraded.`;
 }
 
 /** Accepts a node's certificate (role `peer`) at any address. Any other certificate must match `host`. */
@@ -187,13 +213,15 @@ function readIdentity(files: readonly string[]): Identity {
     });
   try {
     const certificates = parsePemCertificates(text);
-    const roots = certificates.filter(isRootCertificate);
+    const roots = selectTrustAnchors(certificates);
+    const hasRoot = roots.some(isRootCertificate);
     const leaf = certificates.find((each) => !each.ca);
     // After a CA rotation, a file can have a cross-signed intermediate but no leaf. The chain is then empty.
     const intermediates = certificates.filter((each) => each !== leaf && !isRootCertificate(each));
     const chain = leaf === undefined ? [] : [leaf, ...intermediates];
     const key = findPemPrivateKey(text);
-    const isComplete = roots.length > 0 && leaf !== undefined && key !== undefined;
+    // Without a root, always look for mistakes: a file that is cut short or empty must not change the anchors.
+    const isComplete = hasRoot && leaf !== undefined && key !== undefined;
     const mistake = isComplete ? undefined : pems.map(findPemMistake).find((each) => each !== undefined);
     if (mistake !== undefined) throw mistake;
     if (roots.length === 0) throw createInvalidError('has no CA certificate');
@@ -203,6 +231,7 @@ function readIdentity(files: readonly string[]): Identity {
     const pem = {
       ...FAST_TLS_OPTIONS,
       ca: roots.map(String),
+      ...(hasRoot ? {} : { allowPartialTrustChain: true }),
       ...(leaf === undefined ? {} : { cert: chain.map(String).join(''), key }),
     };
     const caller = parseCertificateSubject({ ...leaf?.toLegacyObject().subject });

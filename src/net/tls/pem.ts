@@ -58,3 +58,14 @@ function extractPemBlocks(text: string, labelPattern: string): readonly string[]
     return [begin, ...lines, end, ''].join('\n');
   });
 }
+
+/** OpenSSL's trust settings (`X509_CERT_AUX`) with the one use `clientAuth`, in DER. */
+const CLIENT_AUTH_TRUST = Buffer.from('300c300a06082b06010505070302', 'hex');
+
+/** Formats a CA as `openssl x509 -addtrust clientAuth` does. A chain may then end at it, even if it is not a root. */
+export function formatClientAnchor({ raw }: X509Certificate): string {
+  const base64 = Buffer.concat([raw, CLIENT_AUTH_TRUST])
+    .toString('base64')
+    .replace(/.{1,64}/g, '$&\n');
+  return `-----BEGIN TRUSTED CERTIFICATE-----\n${base64}-----END TRUSTED CERTIFICATE-----\n`;
+}

@@ -79,7 +79,7 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
         .map(({ id }) => [differences.find((each) => each.id === id)?.through ?? 0, getPeerLabels(id)]),
     ),
     ...renderMachineMetrics(stats),
-    renderGauge('raft_certificate_expires_seconds', "Time until this node's certificate expires.", [
+    renderGauge('raft_certificate_expires_seconds', "Time until this node's certificate or its CA expires.", [
       [certificate === undefined ? null : Math.round((certificate.endsMs - stats.atMs) / 1000)],
     ]),
     ...renderProcessMetrics(stats),

@@ -10,7 +10,10 @@ import { getCertificateValidity, type Validity } from '../../net/tls/validity.ts
 import type { MemberRequest } from './requests.ts';
 
 /** TLS options, with certificates in PEM. Without `ca`, the system's certificate authorities are trusted. */
-export type MemberTlsOptions = Pick<AgentOptions, 'ca' | 'cert' | 'key' | 'rejectUnauthorized'>;
+export type MemberTlsOptions = Pick<
+  AgentOptions,
+  'ca' | 'cert' | 'key' | 'rejectUnauthorized' | 'allowPartialTrustChain'
+>;
 
 /** How often TLS connections are reopened: only a handshake shows that a certificate was renewed or expired. */
 export const HANDSHAKE_INTERVAL_MS = 60_000;

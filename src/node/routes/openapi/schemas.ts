@@ -202,7 +202,7 @@ export const nodeReport = object<NodeReport>({
   stats: serviceStats,
   waits: optional(annotate('Why the node has not finished joining.', string)),
   healed: optional(object({ atMs: number, oldDataDir: string })),
-  certificate: optional(object({ startsMs: integer, endsMs: integer })),
+  certificate: optional(object({ startsMs: integer, endsMs: integer, authority: optional(string) })),
 });
 
 /** The response to `GET /raft/peer`: another member's report, or why this node could not fetch it. */

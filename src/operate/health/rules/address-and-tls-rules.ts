@@ -9,7 +9,7 @@ import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
 import { DAY_MS } from '../../../lib/time.ts';
-import { isDueForRenewal } from '../../../net/tls/validity.ts';
+import { isDueForRenewal, RENEW_AUTHORITY_SUGGESTION } from '../../../net/tls/validity.ts';
 import { isUserMachine } from '../../../raft/machine/machine-name.ts';
 import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../finding.ts';
 import { hasProbeFailure, isRunning, type Observation, type ObservedNode } from '../observation.ts';
@@ -269,23 +269,29 @@ export function findNodesOutOfReach({ nodes }: Observation, diagnosed: ReadonlyS
   return [{ code: 'out-of-reach', nodes: outOfReach, message, suggestions: [] }];
 }
 
-/** Reports node certificates that expire soon, as one problem, because one command renews them all. */
+/** Reports node certificates that expire soon, as one problem, because one command renews them all, and each such CA. */
 export function findExpiringCertificates({ nodes }: Observation): readonly Finding[] {
   const expiring = nodes.filter(isRunning).flatMap((node) => {
     // Nodes without TLS and nodes of earlier releases report no certificate.
     const { certificate, stats } = node.report;
     if (certificate === undefined || !isDueForRenewal(certificate, stats.atMs)) return [];
-    return [{ node, leftMs: certificate.endsMs - stats.atMs }];
+    return [{ node, leftMs: certificate.endsMs - stats.atMs, authority: certificate.authority }];
   });
-  if (expiring.length === 0) return [];
-  const affected = expiring.map(({ node }) => node);
-  const subject = `The ${affected.length === 1 ? 'certificate' : 'certificates'} of ${formatNodeNames(affected)}`;
   const suggestion: Suggestion = {
     authorityCommand: 'tls renew',
     fallbackText: suggest('tls renew', [], 'then copy the new files over the old ones on each host'),
   };
-  const message = `${subject} ${describeExpiry(expiring.map(({ leftMs }) => leftMs))}.`;
-  return [{ code: 'certificate-expires', nodes: affected, message, suggestions: [suggestion] }];
+  return [...new Set(expiring.map(({ authority }) => authority))].map((authority) => {
+    const group = expiring.filter((each) => each.authority === authority);
+    const [affected, remainingMs] = [group.map(({ node }) => node), group.map(({ leftMs }) => leftMs)];
+    const names = formatNodeNames(affected);
+    const message =
+      authority === undefined
+        ? `The ${affected.length === 1 ? 'certificate' : 'certificates'} of ${names} ${describeExpiry(remainingMs)}.`
+        : `The certificate of the CA ${authority}, used by ${names}, ${describeExpiry([Math.min(...remainingMs)])}.`;
+    const suggestions = [authority === undefined ? suggestion : RENEW_AUTHORITY_SUGGESTION];
+    return { code: 'certificate-expires', nodes: affected, message, suggestions };
+  });
 }
 
 function describeExpiry(remainingMs: readonly number[]): string {

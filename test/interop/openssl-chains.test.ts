@@ -1,0 +1,240 @@
+// A company's root signs one intermediate CA per cluster. OpenSSL makes every certificate.
+
+import { execFile, execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { get } from 'node:https';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { createClient } from '../../src/client/client.ts';
+import { DAY_MS } from '../../src/lib/time.ts';
+import { openPool } from '../../src/net/http/open-pool.ts';
+import { CertificateAuthority } from '../../src/net/tls/authority.ts';
+import { Credentials } from '../../src/net/tls/credentials.ts';
+import { startNode } from '../../src/node/start-node.ts';
+import { createSocketDialer } from '../../src/raft/transport/socket-stream.ts';
+import { eventually } from '../support/eventually.ts';
+import { requireProgram } from '../support/programs.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+
+const CA = 'basicConstraints=critical,CA:TRUE\nkeyUsage=keyCertSign';
+const LEAF = 'extendedKeyUsage=serverAuth,clientAuth';
+
+let directory: string;
+let serial = 0;
+
+const openssl = (command: string) => execFileSync('openssl', command.split(' '), { cwd: directory, stdio: 'pipe' });
+const read = (name: string) => readFileSync(join(directory, name), 'utf8');
+
+function sign(name: string, issuer: string, extensions: string, days: number, request = name): void {
+  writeFileSync(join(directory, 'extensions'), extensions);
+  const signer = name === issuer ? `-signkey ${name}.key` : `-CA ${issuer}.crt -CAkey ${issuer}.key`;
+  openssl(
+    `x509 -req -in ${request}.csr ${signer} -days ${days} -set_serial ${++serial} -extfile extensions -out ${name}.crt`,
+  );
+}
+
+function create(name: string, issuer: string, subject: string, extensions: string, days: number): void {
+  openssl(
+    `req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj ${subject} -keyout ${name}.key -out ${name}.csr`,
+  );
+  sign(name, issuer, extensions, days);
+}
+
+beforeEach(async (context) => {
+  requireProgram('openssl', context);
+  if (serial > 0) return;
+  directory = mkdtempSync(join(tmpdir(), 'raft-test-'));
+  create('root', 'root', '/CN=root', CA, 900);
+  create('policy', 'root', '/CN=policy', CA, 800);
+  // The forged CA has the name of production's, and another key.
+  for (const [ca, name] of [
+    ['prod', 'prod'],
+    ['staging', 'staging'],
+    ['forged', 'prod'],
+  ] as const) {
+    create(ca, 'policy', `/CN=${name}`, CA, 700);
+    create(`${ca}-admin`, ca, '/OU=raft-admin/CN=admin', LEAF, 300);
+    create(`${ca}-node`, ca, '/OU=raft-peer/CN=1', LEAF, 300);
+  }
+  // Other certificates for the key of production's CA.
+  sign('prod-short', 'policy', CA, 2, 'prod');
+  sign('prod-expired', 'policy', CA, 0, 'prod');
+  const expiredAtMs = Date.now() + 1_000;
+  await eventually('the CA has expired', () => Date.now() > expiredAtMs || undefined);
+});
+
+afterAll(() => serial > 0 && rmSync(directory, { recursive: true }));
+
+/** Returns the key and certificate of the first name, and the certificates of the others. */
+function toPem(names: string): string {
+  const all = names.split(' ');
+  return [read(`${all[0]}.key`), ...all.map((name) => read(`${name}.crt`))].join('');
+}
+
+function write(names: string, file = join(temporaryDirectory(), 'tls.pem')): string {
+  writeFileSync(`${file}.new`, toPem(names));
+  renameSync(`${file}.new`, file);
+  return file;
+}
+
+async function start(names: string) {
+  const file = write(names);
+  const warnings: string[] = [];
+  const logger = { info: () => {}, warn: (message: string) => void warnings.push(message) };
+  const node = await startNode({ dataDir: temporaryDirectory(), listen: '127.0.0.1:0', tls: file, logger });
+  onTestFinished(() => node.stop());
+  return { url: node.url, file, warnings };
+}
+
+/** Presents exactly this chain. Accepts any node, to show what the node decides. */
+function request(url: string, names: string, path = '/raft/status'): Promise<string> {
+  const pem = toPem(names);
+  return new Promise((resolve, reject) => {
+    get(`${url}${path}`, { key: pem, cert: pem, rejectUnauthorized: false, agent: false }, (response) =>
+      resolve(text(response).then((body) => `${response.statusCode} ${body}`)),
+    ).on('error', reject);
+  });
+}
+
+function run(url: string, names: string, ...args: readonly string[]): Promise<{ stdout: string; stderr: string }> {
+  const argv = [join(import.meta.dirname, '../../bin/run.js'), ...args, '--server', url, '--tls', write(names)];
+  return new Promise((resolve) => execFile(process.execPath, argv, (_, stdout, stderr) => resolve({ stdout, stderr })));
+}
+
+describe('a node', () => {
+  it.each(['prod', 'prod policy', 'policy prod'])('with the CAs "%s" trusts only production', async (cas) => {
+    const { url, warnings } = await start(`prod-node ${cas}`);
+
+    for (const chain of ['prod-admin', 'prod-admin prod policy root', 'prod-admin staging policy root'])
+      expect(await request(url, chain), chain).toMatch(/^200/);
+    for (const chain of [
+      'staging-admin staging policy root',
+      'staging-admin prod',
+      'staging-admin staging prod policy',
+      'staging-node staging policy',
+      'forged-admin forged policy root',
+      'forged-admin prod',
+    ])
+      expect(await request(url, chain), chain).toMatch(/^403.*not from an authority/);
+    expect(warnings.join()).not.toContain('trusts every CA');
+  });
+
+  it('with a root trusts its other CAs and warns, until a reload removes the root', async () => {
+    const { url, file, warnings } = await start('prod-node prod policy root');
+    const sibling = 'staging-admin staging policy';
+    expect(await request(url, sibling)).toMatch(/^200/);
+    expect(warnings.join()).toContain('trusts every CA under the root root. To trust only prod,');
+
+    write('prod-node prod policy', file);
+    await eventually('staging is refused', async () => (await request(url, sibling)).startsWith('403') || undefined);
+    expect(await request(url, 'prod-admin')).toMatch(/^200/);
+  });
+
+  it.each([
+    ['prod-expired', 'prod-admin'],
+    ['prod-expired', 'prod-admin prod'],
+    ['prod policy root', 'prod-admin prod-expired policy'],
+  ])('with the CAs "%s" names the expired CA of "%s"', async (cas, chain) => {
+    const { url } = await start(`prod-node ${cas}`);
+    const response = await request(url, chain);
+    expect(response).toMatch(/^403.*The certificate of the CA prod expired on/);
+    expect(response).not.toContain('tls renew');
+  });
+
+  it('reports a CA that expires before its certificate', async () => {
+    const { url, warnings } = await start('prod-node prod-short');
+    const metrics = await request(url, 'prod-admin', '/metrics');
+    const seconds = Number(/^raft_certificate_expires_seconds\S* (\d+)/m.exec(metrics)?.[1]);
+    expect(Math.round((seconds * 1000) / DAY_MS)).toBe(2);
+
+    const { now } = Date;
+    vi.spyOn(Date, 'now').mockImplementation(() => now() + 1.5 * DAY_MS);
+    onTestFinished(() => void vi.restoreAllMocks());
+    expect(await eventually('it warns', () => warnings.find((each) => each.includes('expires on')))).toContain(
+      'CA prod',
+    );
+    expect((await run(url, 'prod-admin prod', 'status')).stdout).toMatch(/The certificate of the CA prod, used by/);
+  });
+});
+
+describe('a client without a root', () => {
+  it.each([
+    ['prod-node prod', true],
+    ['prod-node prod policy root', true],
+    ['staging-node staging prod policy root', false],
+    ['forged-node forged prod policy root', false],
+    ['prod-node prod', false, 'prod-expired'],
+  ])('meets "%s", and connects: %s', async (names, isTrusted, cas = 'prod policy') => {
+    const { url } = await start(names);
+    const credentials = new Credentials([write(`prod-node ${cas}`)]);
+    const client = createClient({ servers: [url], credentials });
+    const pool = openPool(url, 1, credentials, { connectMs: 60_000 });
+    onTestFinished(() => void [client.close(), pool.destroy()]);
+    const connects = (attempt: Promise<unknown>) =>
+      attempt.then(
+        () => true,
+        () => false,
+      );
+
+    expect(await connects(client.command('put color blue', { timeoutMs: 60_000 }))).toBe(isTrusted);
+    expect(await connects(pool.request({ method: 'GET', path: '/livez' }).then(({ body }) => body.dump()))).toBe(
+      isTrusted,
+    );
+    const onClose = vi.fn();
+    const stream = createSocketDialer({ credentials, acceptsPlain: false }, 60_000)(url, { onData: () => {}, onClose });
+    await eventually('the stream opens or closes', () => stream.certifiedId ?? onClose.mock.calls[0]);
+    expect(stream.certifiedId !== undefined).toBe(isTrusted);
+  });
+});
+
+describe('a command', () => {
+  it('warns once of a root, and not without one', async () => {
+    const { url } = await start('prod-node prod policy');
+    const { stderr } = await run(url, 'prod-admin prod policy root', 'kv', 'put', 'color', 'blue');
+    expect(stderr).toMatch(/^Warning: \S+ trusts every CA under the root .*\n$/);
+    expect(await run(url, 'prod-admin prod', 'kv', 'get', 'color')).toEqual({ stdout: 'blue', stderr: '' });
+  });
+
+  it.each(['prod-expired', 'prod policy root'])('with the CAs "%s" names the expired CA of a node', async (cas) => {
+    const { url } = await start('prod-node prod-expired policy');
+    for (const args of [['kv', 'get', 'color'], ['status']]) {
+      const { stdout, stderr } = await run(url, `prod-admin ${cas}`, ...args);
+      expect(stdout + stderr).toContain('the certificate of its CA prod has expired');
+      expect(stdout + stderr).not.toContain('tls renew');
+    }
+  });
+});
+
+describe('credentials', () => {
+  it.each([
+    ['prod', undefined],
+    ['prod-short policy root', 'prod'],
+    ['prod-expired prod', undefined],
+    ['prod-short prod policy root', undefined],
+    ['staging prod-short', 'prod'],
+  ])('with the CAs "%s" expire with the CA %s', (cas, authority) => {
+    expect(new Credentials([write(`prod-node ${cas}`)]).validity?.authority).toBe(authority);
+  });
+
+  it('do not trust a higher CA because the file is cut short', () => {
+    const file = write('prod-node policy prod');
+    writeFileSync(file, readFileSync(file, 'utf8').slice(0, -100));
+    expect(() => new Credentials([file])).toThrow('ends in the middle');
+  });
+
+  it('ignore the cross-signed certificate of a new CA, which expires with the old one', async () => {
+    const caDirectory = temporaryDirectory();
+    create('old', 'old', '/CN=old', CA, 2);
+    writeFileSync(join(caDirectory, 'ca.key'), toPem('old'));
+    const authority = await CertificateAuthority.open(caDirectory).rotate();
+    const file = await authority.issueFile('ann', { name: 'ann', role: 'read', hosts: [], days: 90 });
+    const warn = vi.fn();
+    const { endsMs = 0, identity } = new Credentials([file], { warn });
+
+    expect([identity.chain.length, identity.roots.length]).toEqual([2, 2]);
+    expect(Math.round((endsMs - Date.now()) / DAY_MS)).toBe(90);
+    expect(warn).not.toHaveBeenCalled();
+  });
+});
