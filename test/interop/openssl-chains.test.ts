@@ -1,6 +1,7 @@
 // A company's root signs one intermediate CA per cluster. OpenSSL makes every certificate.
 
 import { execFile, execFileSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { tmpdir } from 'node:os';
@@ -61,6 +62,11 @@ beforeEach(async (context) => {
   // Other certificates for the key of production's CA.
   sign('prod-short', 'policy', CA, 2, 'prod');
   sign('prod-expired', 'policy', CA, 0, 'prod');
+  // The CN of this certificate has the tag RELATIVE-OID in place of UTF8String.
+  create('odd', 'staging', '/OU=raft-peer/CN=odd-name', LEAF, 300);
+  const der = Buffer.from(new X509Certificate(read('odd.crt')).raw);
+  der[der.indexOf('odd-name') - 2] = 0x0d;
+  writeFileSync(join(directory, 'odd.crt'), new X509Certificate(der).toString());
   const expiredAtMs = Date.now() + 1_000;
   await eventually('the CA has expired', () => Date.now() > expiredAtMs || undefined);
 });
@@ -141,6 +147,20 @@ describe('a node', () => {
     const response = await request(url, chain);
     expect(response).toMatch(/^403.*The certificate of the CA prod expired on/);
     expect(response).not.toContain('tls renew');
+  });
+
+  it.each(['prod policy root'])('with the CAs "%s" refuses a name that is not a string', async (cas) => {
+    const { url } = await start(`prod-node ${cas}`);
+    for (const chain of ['odd', 'odd staging', 'staging-admin odd'])
+      expect(await request(url, chain), chain).toMatch(/^403.*not from an authority/);
+  });
+
+  it('names a refused client whose subject needs escapes', async () => {
+    create('escaped', 'staging', '/OU=sales/OU=raft-read+CN=Zo,e\\+\\\\41=', LEAF, 300);
+    const { url } = await start('prod-node prod');
+    expect(await request(url, 'escaped')).toContain(
+      JSON.stringify('The certificate of Zo,e+\\41= is not').slice(1, -1),
+    );
   });
 
   it('reports a CA that expires before its certificate', async () => {

@@ -7,6 +7,7 @@ import { suggest } from '../../lib/text/suggestion.ts';
 import { findExpired } from '../tls/chain.ts';
 import { closeAtExpiry } from '../tls/close-at-expiry.ts';
 import type { Identity } from '../tls/credentials.ts';
+import { parseSubject } from '../tls/pem.ts';
 import { type Caller, includesRole, parseCertificateSubject, type Role } from '../tls/roles.ts';
 import { type TokenCaller, verifyBearerToken } from '../tls/token.ts';
 import { getCertificateValidity, RENEW_AUTHORITY_SUGGESTION, type Validity } from '../tls/validity.ts';
@@ -150,8 +151,7 @@ function diagnoseCertificate(socket: Socket, requiredRole: Role, expired: Validi
   const tlsSocket = socket instanceof TLSSocket ? socket : undefined;
   const certificate = tlsSocket?.getPeerX509Certificate();
   if (certificate === undefined) return { description: 'The request has no certificate or token', suggestion };
-  const { subject } = certificate.toLegacyObject();
-  const label = `The certificate of ${parseCertificateSubject({ ...subject })?.name ?? 'the client'}`;
+  const label = `The certificate of ${parseCertificateSubject(parseSubject(certificate))?.name ?? 'the client'}`;
   const { startsMs, endsMs } = getCertificateValidity(certificate);
   const nowMs = Date.now();
   if (expired?.authority !== undefined)

@@ -38,6 +38,25 @@ export function isRootCertificate(certificate: X509Certificate): boolean {
   return certificate.ca && certificate.checkIssued(certificate);
 }
 
+/**
+ * Returns the attributes of a certificate's subject; a repeated one as an array. `toLegacyObject()` and
+ * `getPeerCertificate()` do so too, but abort the process on Node 24 if an attribute is not an ASN.1 string.
+ */
+export function parseSubject(certificate: X509Certificate | undefined): Readonly<Record<string, string | string[]>> {
+  const attributes: Record<string, string | string[]> = {};
+  // Despite its declared type, `subject` is undefined if OpenSSL cannot print it.
+  for (const attribute of certificate?.subject?.split(/\n| \+ /) ?? []) {
+    const [, name = '', escaped = ''] = /^(.*?)=(.*)$/s.exec(attribute) ?? [];
+    const value = escaped.replace(
+      /\\(?:([\dA-F]{2})|(.))/g,
+      (_, hex, character) => character ?? String.fromCharCode(Number.parseInt(hex, 16)),
+    );
+    const earlier = attributes[name];
+    attributes[name] = earlier === undefined ? value : [earlier, value].flat();
+  }
+  return attributes;
+}
+
 /** Returns a certificate's subject alternative names: host names and IP addresses. */
 export function listCertificateHosts({ subjectAltName }: X509Certificate): readonly string[] {
   const hosts = subjectAltName?.split(', ').map((each) => each.slice(each.indexOf(':') + 1)) ?? [];
