@@ -2,8 +2,10 @@
 
 import { execFile, execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { get } from 'node:https';
+import { createServer, get } from 'node:https';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -62,6 +64,7 @@ beforeEach(async (context) => {
   // Other certificates for the key of production's CA.
   sign('prod-short', 'policy', CA, 2, 'prod');
   sign('prod-expired', 'policy', CA, 0, 'prod');
+  create('late-node', 'prod', '/OU=raft-peer/CN=1', LEAF, 0);
   // The CN of this certificate has the tag RELATIVE-OID in place of UTF8String.
   create('odd', 'staging', '/OU=raft-peer/CN=odd-name', LEAF, 300);
   const der = Buffer.from(new X509Certificate(read('odd.crt')).raw);
@@ -109,6 +112,13 @@ function run(url: string, names: string, ...args: readonly string[]): Promise<{ 
   return new Promise((resolve) => execFile(process.execPath, argv, (_, stdout, stderr) => resolve({ stdout, stderr })));
 }
 
+/** Moves the clock of this process, but not that of OpenSSL. */
+function advanceClock(days: number): void {
+  const { now } = Date;
+  vi.spyOn(Date, 'now').mockImplementation(() => now() + days * DAY_MS);
+  onTestFinished(() => void vi.restoreAllMocks());
+}
+
 describe('a node', () => {
   it.each(['prod', 'prod policy', 'policy prod'])('with the CAs "%s" trusts only production', async (cas) => {
     const { url, warnings } = await start(`prod-node ${cas}`);
@@ -149,7 +159,7 @@ describe('a node', () => {
     expect(response).not.toContain('tls renew');
   });
 
-  it.each(['prod policy root'])('with the CAs "%s" refuses a name that is not a string', async (cas) => {
+  it.each(['prod policy root', 'prod'])('with the CAs "%s" refuses a name that is not a string', async (cas) => {
     const { url } = await start(`prod-node ${cas}`);
     for (const chain of ['odd', 'odd staging', 'staging-admin odd'])
       expect(await request(url, chain), chain).toMatch(/^403.*not from an authority/);
@@ -163,15 +173,25 @@ describe('a node', () => {
     );
   });
 
+  it.each([
+    ['prod-short', 'prod-admin', 400, /The certificate of the CA prod expired on/],
+    ['prod', 'prod-admin', 750, /The certificate of admin expired on/],
+    ['prod-expired prod', 'server-only prod-expired', 0, /is not for clients/],
+    ['staging prod', 'forged-admin prod-expired', 0, /not from an authority/],
+  ])('with the CAs "%s" blames the right certificate of "%s" after %i days', async (cas, chain, days, message) => {
+    create('server-only', 'prod', '/OU=raft-admin/CN=admin', 'extendedKeyUsage=serverAuth', 300);
+    const { url } = await start(`prod-node ${cas}`);
+    advanceClock(days);
+    expect(await request(url, chain)).toMatch(message);
+  });
+
   it('reports a CA that expires before its certificate', async () => {
     const { url, warnings } = await start('prod-node prod-short');
     const metrics = await request(url, 'prod-admin', '/metrics');
     const seconds = Number(/^raft_certificate_expires_seconds\S* (\d+)/m.exec(metrics)?.[1]);
     expect(Math.round((seconds * 1000) / DAY_MS)).toBe(2);
 
-    const { now } = Date;
-    vi.spyOn(Date, 'now').mockImplementation(() => now() + 1.5 * DAY_MS);
-    onTestFinished(() => void vi.restoreAllMocks());
+    advanceClock(1.5);
     expect(await eventually('it warns', () => warnings.find((each) => each.includes('expires on')))).toContain(
       'CA prod',
     );
@@ -217,13 +237,26 @@ describe('a command', () => {
     expect(await run(url, 'prod-admin prod', 'kv', 'get', 'color')).toEqual({ stdout: 'blue', stderr: '' });
   });
 
-  it.each(['prod-expired', 'prod policy root'])('with the CAs "%s" names the expired CA of a node', async (cas) => {
-    const { url } = await start('prod-node prod-expired policy');
+  it.each([
+    ['prod-expired', 'prod-node prod', 'the certificate of its CA prod has expired'],
+    ['prod policy root', 'prod-node prod-expired policy', 'its certificate or that of its CA has expired'],
+    ['prod-expired prod', 'late-node prod', 'its certificate or that of its CA has expired'],
+  ])('with the CAs "%s" says of the node "%s" that %s', async (cas, names, reason) => {
+    const { url } = await start(names);
     for (const args of [['kv', 'get', 'color'], ['status']]) {
       const { stdout, stderr } = await run(url, `prod-admin ${cas}`, ...args);
-      expect(stdout + stderr).toContain('the certificate of its CA prod has expired');
-      expect(stdout + stderr).not.toContain('tls renew');
+      expect(stdout + stderr).toContain(reason);
+      if (cas === 'prod-expired') expect(stdout + stderr).not.toContain('tls renew');
     }
+  });
+
+  it('refuses a server whose name is not a string', async () => {
+    const pem = toPem('odd staging');
+    const server = createServer({ key: pem, cert: pem }).listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    expect((await run(url, 'prod-admin prod', 'kv', 'get', 'color')).stderr).toContain('signature failure');
   });
 });
 
@@ -242,6 +275,10 @@ describe('credentials', () => {
     const file = write('prod-node policy prod');
     writeFileSync(file, readFileSync(file, 'utf8').slice(0, -100));
     expect(() => new Credentials([file])).toThrow('ends in the middle');
+  });
+
+  it('load a certificate whose name is not a string', () => {
+    expect(new Credentials([write('odd root')]).identity.chain).toHaveLength(1);
   });
 
   it('ignore the cross-signed certificate of a new CA, which expires with the old one', async () => {

@@ -9,6 +9,7 @@ import {
   listCertificateHosts,
   type PemFile,
   parsePemCertificates,
+  parseSubject,
   readPem,
 } from '../../net/tls/pem.ts';
 import { findPemMistake } from '../../net/tls/pem-mistake.ts';
@@ -64,14 +65,12 @@ function requireCertificates(pem: PemFile): readonly X509Certificate[] {
 }
 
 function toCertificateRow(file: string, certificate: X509Certificate): CertificateRow {
-  const { subject } = certificate.toLegacyObject();
+  const subject = parseSubject(certificate);
   return {
     file,
     name: String(subject.CN),
     role:
-      isRootCertificate(certificate) || certificate.ca
-        ? 'authority'
-        : (parseCertificateSubject({ ...subject })?.role ?? null),
+      isRootCertificate(certificate) || certificate.ca ? 'authority' : (parseCertificateSubject(subject)?.role ?? null),
     hosts: listCertificateHosts(certificate),
     validUntil: new Date(certificate.validTo).toISOString(),
   };

@@ -1,16 +1,17 @@
+import type { X509Certificate } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Denial } from '../../lib/denial.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { findExpired } from '../tls/chain.ts';
+import { findFirstExpiry, findShortestPath, takePresentedChain } from '../tls/chain.ts';
 import { closeAtExpiry } from '../tls/close-at-expiry.ts';
 import type { Identity } from '../tls/credentials.ts';
 import { parseSubject } from '../tls/pem.ts';
 import { type Caller, includesRole, parseCertificateSubject, type Role } from '../tls/roles.ts';
 import { type TokenCaller, verifyBearerToken } from '../tls/token.ts';
-import { getCertificateValidity, RENEW_AUTHORITY_SUGGESTION, type Validity } from '../tls/validity.ts';
+import { getCertificateValidity, RENEW_AUTHORITY_SUGGESTION } from '../tls/validity.ts';
 import { DeniedError } from './error-body.ts';
 import type { AnyRoute, Route } from './route.ts';
 import type { TlsOptions } from './tls-acceptor.ts';
@@ -32,8 +33,8 @@ export class Authorizer {
   readonly #tls: TlsOptions | undefined;
   /** The caller named by each TLS connection's client certificate; null if it has no valid one. */
   readonly #callersByTlsSocket = new WeakMap<Socket, Caller | null>();
-  /** The expired certificate in the chain of each refused client. Found only once, because a chain may be long. */
-  readonly #expiredByTlsSocket = new WeakMap<Socket, Validity | undefined>();
+  /** For each client certificate that names no caller: its path to an anchor, or only itself if there is none. */
+  readonly #pathsByTlsSocket = new WeakMap<Socket, readonly X509Certificate[]>();
   /** Cached, because verifying a signature takes as long as processing a command. */
   readonly #verifiedTokens = new Map<string, TokenCaller>();
   /** This node's TLS identity, whose CAs verified the cached tokens. The cache is cleared when it changes. */
@@ -51,14 +52,15 @@ export class Authorizer {
    * expires. Refusing its requests instead would lock out a client that has a renewed certificate to reconnect with.
    */
   registerConnection(socket: TLSSocket): void {
+    // Only a verified certificate is safe to read in this way: see `parseSubject`.
     const certificate = socket.authorized ? socket.getPeerCertificate() : undefined;
-    this.#callersByTlsSocket.set(socket, parseCertificateSubject({ ...certificate?.subject }) ?? null);
+    const caller = parseCertificateSubject({ ...certificate?.subject });
+    this.#callersByTlsSocket.set(socket, caller ?? null);
     if (certificate !== undefined) closeAtExpiry(socket, Date.parse(certificate.valid_to));
-    const { roots: anchors = [], pem } = this.#tls?.credentials.identity ?? {};
-    // The server does not know an expired intermediate anchor, and reports only that the issuer is missing.
-    const isUnderPartialChain = pem?.allowPartialTrustChain === true && socket.getPeerX509Certificate() !== undefined;
-    if (socket.authorized || !(isUnderPartialChain || String(socket.authorizationError) === 'CERT_HAS_EXPIRED')) return;
-    this.#expiredByTlsSocket.set(socket, findExpired(socket.getPeerCertificate(true), anchors, Date.now()));
+    if (caller !== undefined) return;
+    // The CAs of an accepted certificate do not matter, even once they expire.
+    const anchors = socket.authorized ? [] : (this.#tls?.credentials.identity.roots ?? []);
+    this.#pathsByTlsSocket.set(socket, findShortestPath(takePresentedChain(socket), anchors));
   }
 
   /** Closes a streamed response when its token expires, because no further request comes to check it. */
@@ -91,7 +93,7 @@ export class Authorizer {
         ? { description: `${caller.name} has the role ${caller.role}`, suggestion: suggestIssueCommand(requiredRole) }
         : token !== undefined
           ? diagnoseToken(tokenClaims, requiredRole)
-          : diagnoseCertificate(socket, requiredRole, this.#expiredByTlsSocket.get(socket));
+          : diagnoseCertificate(socket, requiredRole, this.#pathsByTlsSocket.get(socket) ?? []);
     const message = `${description}, and ${method} ${path} needs the role ${requiredRole}.`;
     if (caller === undefined && asksForToken === true) throw new TokenMissingError(message, denial, [suggestion]);
     throw new DeniedError(message, denial, [suggestion]);
@@ -146,17 +148,18 @@ function diagnoseToken(tokenClaims: TokenCaller | undefined, requiredRole: Role)
 }
 
 /** Explains why a connection's client certificate identifies no caller, or that there is none. */
-function diagnoseCertificate(socket: Socket, requiredRole: Role, expired: Validity | undefined): CallerProblem {
+function diagnoseCertificate(socket: Socket, requiredRole: Role, path: readonly X509Certificate[]): CallerProblem {
   const suggestion = suggestIssueCommand(requiredRole);
   const tlsSocket = socket instanceof TLSSocket ? socket : undefined;
-  const certificate = tlsSocket?.getPeerX509Certificate();
+  const [certificate] = path;
   if (certificate === undefined) return { description: 'The request has no certificate or token', suggestion };
   const label = `The certificate of ${parseCertificateSubject(parseSubject(certificate))?.name ?? 'the client'}`;
   const { startsMs, endsMs } = getCertificateValidity(certificate);
   const nowMs = Date.now();
-  if (expired?.authority !== undefined)
+  const first = path.length > 1 ? findFirstExpiry(path) : undefined;
+  if (first?.authority !== undefined && first.endsMs < nowMs)
     return {
-      ...describeExpiry(`The certificate of the CA ${expired.authority}`, expired.endsMs),
+      ...describeExpiry(`The certificate of the CA ${first.authority}`, first.endsMs),
       suggestion: RENEW_AUTHORITY_SUGGESTION,
     };
   if (endsMs < nowMs)

@@ -23,7 +23,7 @@ const CAUSES_BY_ERROR_CODE: Readonly<Record<string, TlsFailureCause>> = {
 
 /** Each description is a clause for an error message, in which "it" is the server. */
 const DESCRIPTIONS_BY_CAUSE: Readonly<Record<TlsFailureCause, string>> = {
-  'server-expired': 'its certificate has expired',
+  'server-expired': 'its certificate or that of its CA has expired',
   'server-not-yet-valid': 'its certificate is not valid yet: check the clocks',
   'server-untrusted': 'its certificate is from an authority that is not trusted here',
   'server-without-tls': 'it does not use TLS: use http://',

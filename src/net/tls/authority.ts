@@ -10,7 +10,14 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import type { CertificateContent, Issuer } from './certificate.ts';
-import { findPemPrivateKey, isRootCertificate, listCertificateHosts, parsePemCertificates, toPemFile } from './pem.ts';
+import {
+  findPemPrivateKey,
+  isRootCertificate,
+  listCertificateHosts,
+  parsePemCertificates,
+  parseSubject,
+  toPemFile,
+} from './pem.ts';
 import { hasEncryptedKey } from './pem-mistake.ts';
 import { type Caller, parseCertificateSubject, toOrganizationalUnit } from './roles.ts';
 import { signToken } from './token.ts';
@@ -112,7 +119,7 @@ export class CertificateAuthority {
   readIssuedSubject(fileName: string): Omit<CertificateRequest, 'days'> | undefined {
     const path = join(this.#directory, `${fileName}.pem`);
     const [leaf] = existsSync(path) ? parsePemCertificates(readFileSync(path, 'utf8')) : [];
-    const caller = parseCertificateSubject({ ...leaf?.toLegacyObject().subject });
+    const caller = parseCertificateSubject(parseSubject(leaf));
     return leaf && caller && { ...caller, hosts: listCertificateHosts(leaf) };
   }
 
@@ -127,7 +134,7 @@ export class CertificateAuthority {
     const renewed: string[] = [];
     for (const file of files) {
       const [leaf] = parsePemCertificates(readFileSync(join(this.#directory, file), 'utf8'));
-      const caller = parseCertificateSubject({ ...leaf?.toLegacyObject().subject });
+      const caller = parseCertificateSubject(parseSubject(leaf));
       if (leaf === undefined || caller === undefined) continue;
       const { startsMs, endsMs } = getCertificateValidity(leaf);
       // A certificate never outlives its CA, so the old lifetime may be under a day. Renew for at least one.

@@ -1,9 +1,12 @@
 // Selects trust anchors, and explains certificate chains. Only OpenSSL decides whether a chain is trusted.
 
-import { X509Certificate } from 'node:crypto';
-import type { DetailedPeerCertificate } from 'node:tls';
-import { isRootCertificate } from './pem.ts';
+import type { X509Certificate } from 'node:crypto';
+import type { TLSSocket } from 'node:tls';
+import { isRootCertificate, parseSubject } from './pem.ts';
 import { getCertificateValidity, type Validity } from './validity.ts';
+
+/** Anyone can present a chain, and the search for a path may verify a signature for each pair in it. */
+const PRESENTED_CERTIFICATES_MAX = 6;
 
 type Certificates = readonly X509Certificate[];
 
@@ -43,21 +46,20 @@ export function findFirstExpiry(path: Certificates): Validity | undefined {
   return path.map(getNamedValidity).sort((a, b) => a.endsMs - b.endsMs)[0];
 }
 
-/**
- * Explains the error `CERT_HAS_EXPIRED`: returns the validity of the expired certificate nearest to the leaf that a
- * peer presented. The anchors are searched too, because the peer may present a renewed copy of an expired one.
- */
-export function findExpired(leaf: DetailedPeerCertificate, anchors: Certificates, nowMs: number): Validity | undefined {
-  const presented = new Set([leaf]);
-  // A root is its own issuer, which the set does not visit again.
-  for (const { issuerCertificate } of presented) if (issuerCertificate !== undefined) presented.add(issuerCertificate);
-  const chain = [...presented].map(({ raw }) => new X509Certificate(raw));
-  const issuers = anchors.filter((anchor) => chain.some((each) => each.checkIssued(anchor)));
-  return [...chain, ...issuers].map(getNamedValidity).find(({ endsMs }) => endsMs < nowMs);
+/** Returns the start of the chain that a client presented. Call it once per socket: Node hands the issuers out once. */
+export function takePresentedChain(socket: TLSSocket): Certificates {
+  const chain: X509Certificate[] = [];
+  for (
+    let next = socket.getPeerX509Certificate();
+    next && chain.length < PRESENTED_CERTIFICATES_MAX;
+    next = next.issuerCertificate
+  )
+    chain.push(next);
+  return chain;
 }
 
 export function getAuthorityName(certificate: X509Certificate): string {
-  const { CN, O } = { ...certificate.toLegacyObject().subject };
+  const { CN, O } = parseSubject(certificate);
   return String(CN ?? O ?? certificate.serialNumber);
 }
 

@@ -5,17 +5,15 @@ import {
   checkServerIdentity,
   createSecureContext,
   DEFAULT_CIPHERS,
-  type DetailedPeerCertificate,
   type PeerCertificate,
   type SecureContext,
   type SecureContextOptions,
-  type TLSSocket,
 } from 'node:tls';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { DAY_MS } from '../../lib/time.ts';
-import { findExpired, findFirstExpiry, findShortestPath, getAuthorityName, selectTrustAnchors } from './chain.ts';
-import { findPemPrivateKey, isRootCertificate, parsePemCertificates, readPem } from './pem.ts';
+import { findFirstExpiry, findShortestPath, getAuthorityName, selectTrustAnchors } from './chain.ts';
+import { findPemPrivateKey, isRootCertificate, parsePemCertificates, parseSubject, readPem } from './pem.ts';
 import { findPemMistake } from './pem-mistake.ts';
 import { type Caller, parseCertificateSubject } from './roles.ts';
 import { isDueForRenewal, type TlsError, type Validity } from './validity.ts';
@@ -159,13 +157,12 @@ class ReloadingAgent extends Agent {
   }
 
   override createConnection(...[options, callback]: Parameters<Agent['createConnection']>) {
-    const socket = super.createConnection({ ...options, ...this.#credentials.client }, callback) as TLSSocket;
-    // Node's error does not say which certificate has expired, and it discards the chain before it emits the error.
-    let leaf: DetailedPeerCertificate | undefined;
-    socket.prependOnceListener('secure', () => (leaf = socket.getPeerCertificate(true)));
-    return socket.prependOnceListener('error', (error: TlsError) => {
-      if (error.code === 'CERT_HAS_EXPIRED' && leaf !== undefined)
-        error.expiredAuthority = findExpired(leaf, this.#credentials.identity.roots, Date.now())?.authority;
+    const socket = super.createConnection({ ...options, ...this.#credentials.client }, callback);
+    const { roots } = this.#credentials.identity;
+    return socket?.prependOnceListener('error', (error: TlsError) => {
+      // Node's error does not say which certificate has expired. It is certain only if no anchor is left.
+      if (error.code === 'CERT_HAS_EXPIRED' && roots.every(({ validTo }) => Date.parse(validTo) < Date.now()))
+        error.expiredAuthority = [...new Set(roots.map(getAuthorityName))].join(' or ');
     });
   }
 }
@@ -234,7 +231,7 @@ function readIdentity(files: readonly string[]): Identity {
       ...(hasRoot ? {} : { allowPartialTrustChain: true }),
       ...(leaf === undefined ? {} : { cert: chain.map(String).join(''), key }),
     };
-    const caller = parseCertificateSubject({ ...leaf?.toLegacyObject().subject });
+    const caller = parseCertificateSubject(parseSubject(leaf));
     return { caller, chain, roots, pem, context: createSecureContext(pem) };
   } catch (error) {
     throw error instanceof RaftError ? error : createInvalidError('has a damaged certificate or key');

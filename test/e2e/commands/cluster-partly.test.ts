@@ -18,7 +18,7 @@ it('a cluster starts without the node whose certificate has expired, and says wh
   };
   await expire('node3');
   const why =
-    /node3 is running, but cannot join the cluster\. .*: its certificate has expired, according to this host's clock \(\S+\)\.\n.*\n {2}raft tls renew \S+tls\n/;
+    /node3 is running, but cannot join the cluster\. .*: its certificate or that of its CA has expired, according to this host's clock \(\S+\)\.\n.*\n {2}raft tls renew \S+tls\n/;
 
   expect(await cluster.run('cluster', 'up', '--detach')).toMatchObject({
     code: 0,
@@ -32,7 +32,7 @@ it('a cluster starts without the node whose certificate has expired, and says wh
   });
 
   const { stdout } = await cluster.run('status');
-  expect(stdout).toContain(`its certificate has expired.\n  raft tls renew ${tls}\n`);
+  expect(stdout).toContain(`its certificate or that of its CA has expired.\n  raft tls renew ${tls}\n`);
   expect(stdout).not.toContain('config add');
 
   await cluster.do('cluster down');
