@@ -273,8 +273,17 @@ describe('credentials', () => {
 
   it('do not trust a higher CA because the file is cut short', () => {
     const file = write('prod-node policy prod');
-    writeFileSync(file, readFileSync(file, 'utf8').slice(0, -100));
-    expect(() => new Credentials([file])).toThrow('ends in the middle');
+    const whole = readFileSync(file, 'utf8');
+    for (let lost = 2; lost <= read('prod.crt').length + 1; lost++) {
+      writeFileSync(file, whole.slice(0, -lost));
+      expect(() => new Credentials([file]), `${lost}`).toThrow(/ends in the middle|incomplete|neither a root/);
+    }
+  });
+
+  it.each([1, 4, 5, 8, 20, -5, -20])('without a certificate refuse a last CA that is cut at byte %i', (end) => {
+    const file = join(temporaryDirectory(), 'ca.crt');
+    writeFileSync(file, read('policy.crt') + read('prod.crt').slice(0, end));
+    expect(() => new Credentials([file])).toThrow('incomplete');
   });
 
   it('load a certificate whose name is not a string', () => {

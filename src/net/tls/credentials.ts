@@ -13,7 +13,14 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { findFirstExpiry, findShortestPath, getAuthorityName, selectTrustAnchors } from './chain.ts';
-import { findPemPrivateKey, isRootCertificate, parsePemCertificates, parseSubject, readPem } from './pem.ts';
+import {
+  findPemPrivateKey,
+  hasPartialPemBlock,
+  isRootCertificate,
+  parsePemCertificates,
+  parseSubject,
+  readPem,
+} from './pem.ts';
 import { findPemMistake } from './pem-mistake.ts';
 import { type Caller, parseCertificateSubject } from './roles.ts';
 import { isDueForRenewal, type TlsError, type Validity } from './validity.ts';
@@ -225,6 +232,10 @@ function readIdentity(files: readonly string[]): Identity {
     if (leaf !== undefined && key === undefined) throw createInvalidError('has a certificate, but not its private key');
     if (leaf !== undefined && !leaf.checkPrivateKey(createPrivateKey(key ?? '')))
       throw createInvalidError('has a private key that does not match its certificate');
+    if (!hasRoot && hasPartialPemBlock(text)) throw createInvalidError('has an incomplete certificate or key');
+    // A cut between two blocks may leave only a higher CA, which would admit the siblings of the lost one.
+    if (!hasRoot && findShortestPath(chain, roots).length === 1)
+      throw createInvalidError('has neither a root nor, as a trusted intermediate, the CA that issued its certificate');
     const pem = {
       ...FAST_TLS_OPTIONS,
       ca: roots.map(String),

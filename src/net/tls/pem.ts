@@ -30,6 +30,12 @@ export function parsePemCertificates(text: string): readonly X509Certificate[] {
   return extractPemBlocks(text, 'CERTIFICATE').map((pem) => new X509Certificate(pem));
 }
 
+/** Whether the text has a part of a PEM block, even if only the first dash. */
+export function hasPartialPemBlock(text: string): boolean {
+  const rest = text.replace(/-----BEGIN ([A-Z\d ]+)-----[^-]+-----END \1-----/g, '\n');
+  return /-----(BEGIN|END)|(^|\\n)[ \t]*-+[A-Z]*$/m.test(rest);
+}
+
 export function findPemPrivateKey(text: string): string | undefined {
   return extractPemBlocks(text, '(?:EC |RSA )?PRIVATE KEY')[0];
 }
