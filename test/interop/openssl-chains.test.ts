@@ -1,7 +1,7 @@
 // A company's root signs one intermediate CA per cluster. OpenSSL makes every certificate.
 
 import { execFile, execFileSync } from 'node:child_process';
-import { X509Certificate } from 'node:crypto';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, get } from 'node:https';
@@ -15,6 +15,7 @@ import { DAY_MS } from '../../src/lib/time.ts';
 import { openPool } from '../../src/net/http/open-pool.ts';
 import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
+import { signToken } from '../../src/net/tls/token.ts';
 import { startNode } from '../../src/node/start-node.ts';
 import { createSocketDialer } from '../../src/raft/transport/socket-stream.ts';
 import { eventually } from '../support/eventually.ts';
@@ -98,10 +99,10 @@ async function start(names: string) {
 }
 
 /** Presents exactly this chain. Accepts any node, to show what the node decides. */
-function request(url: string, names: string, path = '/raft/status'): Promise<string> {
+function request(url: string, names: string, path = '/raft/status', headers = {}): Promise<string> {
   const pem = toPem(names);
   return new Promise((resolve, reject) => {
-    get(`${url}${path}`, { key: pem, cert: pem, rejectUnauthorized: false, agent: false }, (response) =>
+    get(`${url}${path}`, { key: pem, cert: pem, headers, rejectUnauthorized: false, agent: false }, (response) =>
       resolve(text(response).then((body) => `${response.statusCode} ${body}`)),
     ).on('error', reject);
   });
@@ -183,6 +184,29 @@ describe('a node', () => {
     const { url } = await start(`prod-node ${cas}`);
     advanceClock(days);
     expect(await request(url, chain)).toMatch(message);
+  });
+
+  it.each([
+    ['prod-short', 'prod', /^403/],
+    ['prod-short prod', 'prod', /^200/],
+    ['prod policy root', 'root', /^200/],
+  ])('with the CAs "%s" answers a cached token of %s with %s once a CA has expired', async (cas, signer, status) => {
+    const { url } = await start(`prod-node ${cas}`);
+    const key = createPrivateKey(read(`${signer}.key`));
+    const token = signToken({ name: 'ann', role: 'read' }, Date.now() + 2_000 * DAY_MS, key);
+    const send = () => request(url, 'staging-admin', '/raft/status', { authorization: `Bearer ${token}` });
+    expect(await send()).toMatch(/^200/);
+    advanceClock(signer === 'root' ? 1_000 : 3);
+    expect(await send()).toMatch(status);
+  });
+
+  it.each([
+    ['serverAuth', /^403/],
+    ['serverAuth,clientAuth', /^200/],
+  ])('with a CA for %s answers its clients with %s', async (usage, status) => {
+    sign('prod-limited', 'policy', `${CA}\nextendedKeyUsage=${usage}`, 700, 'prod');
+    const { url } = await start('prod-node prod-limited');
+    expect(await request(url, 'prod-admin')).toMatch(status);
   });
 
   it('reports a CA that expires before its certificate', async () => {

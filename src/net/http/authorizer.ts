@@ -7,7 +7,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { findFirstExpiry, findShortestPath, takePresentedChain } from '../tls/chain.ts';
 import { closeAtExpiry } from '../tls/close-at-expiry.ts';
-import type { Identity } from '../tls/credentials.ts';
+import { selectClientAnchors } from '../tls/credentials.ts';
 import { parseSubject } from '../tls/pem.ts';
 import { type Caller, includesRole, parseCertificateSubject, type Role } from '../tls/roles.ts';
 import { type TokenCaller, verifyBearerToken } from '../tls/token.ts';
@@ -37,8 +37,8 @@ export class Authorizer {
   readonly #pathsByTlsSocket = new WeakMap<Socket, readonly X509Certificate[]>();
   /** Cached, because verifying a signature takes as long as processing a command. */
   readonly #verifiedTokens = new Map<string, TokenCaller>();
-  /** This node's TLS identity, whose CAs verified the cached tokens. The cache is cleared when it changes. */
-  #tokenCacheIdentity: Identity | undefined;
+  /** The CAs that verified the cached tokens. The cache is cleared when they change or one expires. */
+  #tokenCacheAnchors: readonly X509Certificate[] = [];
   readonly #logger: Logger | undefined;
   #hasWarnedOfPlaintextToken = false;
 
@@ -108,11 +108,11 @@ export class Authorizer {
 
   /** Returns a token's claims, or undefined if no trusted CA signed it. Does not check expiry. */
   #verifyToken(token: string): TokenCaller | undefined {
-    const identity = this.#tls?.credentials.identity;
-    if (identity !== this.#tokenCacheIdentity || this.#verifiedTokens.size >= CACHED_TOKENS_MAX)
-      this.#verifiedTokens.clear();
-    this.#tokenCacheIdentity = identity;
-    const claims = this.#verifiedTokens.get(token) ?? verifyBearerToken(token, identity?.roots ?? []);
+    const anchors = this.#tls === undefined ? [] : selectClientAnchors(this.#tls.credentials.identity, Date.now());
+    const hasLostAnchor = this.#tokenCacheAnchors.some((anchor) => !anchors.includes(anchor));
+    if (hasLostAnchor || this.#verifiedTokens.size >= CACHED_TOKENS_MAX) this.#verifiedTokens.clear();
+    this.#tokenCacheAnchors = anchors;
+    const claims = this.#verifiedTokens.get(token) ?? verifyBearerToken(token, anchors);
     if (claims !== undefined) this.#verifiedTokens.set(token, claims);
     return claims;
   }

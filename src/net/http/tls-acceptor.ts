@@ -1,9 +1,8 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
-import type { Credentials } from '../tls/credentials.ts';
+import { type Credentials, selectClientAnchors } from '../tls/credentials.ts';
 import { formatClientAnchor } from '../tls/pem.ts';
-import { isValidAt } from '../tls/validity.ts';
 import { refuseConnection } from './client-error.ts';
 import { DeniedError } from './error-body.ts';
 
@@ -94,12 +93,12 @@ export class TlsAcceptor {
 
   /**
    * Node's server drops `allowPartialTrustChain`, so intermediates become anchors by explicit trust instead. OpenSSL
-   * does not check the dates of those, so each is installed only while it is valid.
+   * does not check the dates or purpose of those, so each is installed only while it is valid for clients.
    */
   #installIfChanged(): void {
     const { identity } = this.#options.credentials;
     const isPartial = identity.pem.allowPartialTrustChain === true;
-    const anchors = isPartial ? identity.roots.filter((anchor) => isValidAt(anchor, Date.now())) : [];
+    const anchors = selectClientAnchors(identity, Date.now());
     // `identity` (the key and certificates) is a new object whenever its files have changed.
     const inputs = [identity, ...anchors];
     if (inputs.length === this.#installed.length && inputs.every((each, i) => each === this.#installed[i])) return;

@@ -23,8 +23,9 @@ import {
 } from './pem.ts';
 import { findPemMistake } from './pem-mistake.ts';
 import { type Caller, parseCertificateSubject } from './roles.ts';
-import { isDueForRenewal, type TlsError, type Validity } from './validity.ts';
+import { isDueForRenewal, isValidAt, type TlsError, type Validity } from './validity.ts';
 
+const CLIENT_AUTH_OID = '1.3.6.1.5.5.7.3.2';
 const RELOAD_CHECK_INTERVAL_MS = 1_000;
 
 /**
@@ -172,6 +173,13 @@ class ReloadingAgent extends Agent {
         error.expiredAuthority = [...new Set(roots.map(getAuthorityName))].join(' or ');
     });
   }
+}
+
+/** Returns the anchors that may authenticate a client. OpenSSL checks the dates and purpose only of a root. */
+export function selectClientAnchors({ roots, pem }: Identity, nowMs: number): readonly X509Certificate[] {
+  if (pem.allowPartialTrustChain !== true) return roots;
+  // `keyUsage` is the extended key usage, and is undefined if that is not restricted.
+  return roots.filter((anchor) => isValidAt(anchor, nowMs) && (anchor.keyUsage?.includes(CLIENT_AUTH_OID) ?? true));
 }
 
 /** Returns a warning if an intermediate signed the certificate, but a root extends the trust to its siblings. */
