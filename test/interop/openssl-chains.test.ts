@@ -216,9 +216,9 @@ describe('a node', () => {
     expect(Math.round((seconds * 1000) / DAY_MS)).toBe(2);
 
     advanceClock(1.5);
-    expect(await eventually('it warns', () => warnings.find((each) => each.includes('expires on')))).toContain(
-      'CA prod',
-    );
+    const warning = await eventually('it warns', () => warnings.find((each) => each.includes('expires on')));
+    expect(warning).toContain('CA prod');
+    expect(warning).toContain(`expires on ${new X509Certificate(read('prod-short.crt')).validTo}.`);
     expect((await run(url, 'prod-admin prod', 'status')).stdout).toMatch(/The certificate of the CA prod, used by/);
   });
 });

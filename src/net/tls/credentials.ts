@@ -80,7 +80,8 @@ export class Credentials {
   readonly files: readonly string[];
   readonly #options: CredentialsOptions;
   #identity: Identity;
-  #validity: Validity | undefined;
+  /** From the certificate to its anchor. */
+  #path: readonly X509Certificate[] = [];
   #filesFingerprint: string;
   #checkedAtMs = performance.now();
   #warnedAtMs = 0;
@@ -113,7 +114,7 @@ export class Credentials {
   /** The validity period of the certificate, or of its CA if that expires first; undefined without a certificate. */
   get validity(): Validity | undefined {
     // Reading `identity` reloads changed files.
-    return this.identity.chain.length === 0 ? undefined : this.#validity;
+    return this.identity.chain.length === 0 ? undefined : findFirstExpiry(this.#path);
   }
 
   /** When the certificate or its CA expires, in milliseconds since the Unix epoch; undefined without a certificate. */
@@ -129,7 +130,7 @@ export class Credentials {
   #loadIdentity(): Identity {
     const identity = readIdentity(this.files);
     this.#options.check?.(identity);
-    this.#validity = findFirstExpiry(findShortestPath(identity.chain, identity.roots));
+    this.#path = findShortestPath(identity.chain, identity.roots);
     const warning = describeWideTrust(this.files, identity);
     if (warning !== undefined) this.#options.warn?.(warning);
     return identity;
@@ -137,16 +138,15 @@ export class Credentials {
 
   /** Warns at most once a day if the certificate expires soon or has expired. */
   #warnIfExpiring(): void {
-    const validity = this.#validity;
+    const validity = findFirstExpiry(this.#path);
     const nowMs = Date.now();
     if (validity === undefined || nowMs - this.#warnedAtMs < DAY_MS) return;
     if (!isDueForRenewal(validity, nowMs)) return;
     this.#warnedAtMs = nowMs;
     const verb = validity.endsMs < nowMs ? 'expired' : 'expires';
+    const date = this.#path.map(({ validTo }) => validTo).find((each) => Date.parse(each) === validity.endsMs);
     const owner = validity.authority === undefined ? '' : ` of the CA ${validity.authority}`;
-    this.#options.warn?.(
-      `The certificate${owner} in ${this.files.join(', ')} ${verb} on ${new Date(validity.endsMs).toUTCString()}.`,
-    );
+    this.#options.warn?.(`The certificate${owner} in ${this.files.join(', ')} ${verb} on ${date}.`);
   }
 
   /** Creates an HTTPS agent that uses these credentials. */
