@@ -206,11 +206,11 @@ tests:
           - exp_labels: { job: kv, severity: warning }
             exp_annotations:
               summary: A certificate of a node of kv expires in 10 days.
-              action: raft tls renew
+              action: Run `raft status`, which names the certificate and the remedy.
           - exp_labels: { job: late, severity: warning }
             exp_annotations:
               summary: A certificate of a node of late has expired.
-              action: raft tls renew
+              action: Run `raft status`, which names the certificate and the remedy.
 
   - name: the state of one node differs from that of the others
     interval: 5s

@@ -146,7 +146,7 @@ groups:
           summary: >-
             A certificate of a node of {{ $labels.job }}
             {{ if lt $value 0.0 }}has expired{{ else }}expires in {{ printf "%.0f" $value }} days{{ end }}.
-          action: raft tls renew
+          action: Run `raft status`, which names the certificate and the remedy.
 
       - alert: RaftReplayDiffers
         expr: max by (job) (raft_replay_differs_index) > 0
