@@ -57,10 +57,6 @@ export class Authorizer {
     const caller = parseCertificateSubject({ ...certificate?.subject });
     this.#callersByTlsSocket.set(socket, caller ?? null);
     if (certificate !== undefined) closeAtExpiry(socket, Date.parse(certificate.valid_to));
-    if (caller !== undefined) return;
-    // The CAs of an accepted certificate do not matter, even once they expire.
-    const anchors = socket.authorized ? [] : (this.#tls?.credentials.identity.roots ?? []);
-    this.#pathsByTlsSocket.set(socket, findShortestPath(takePresentedChain(socket), anchors));
   }
 
   /** Closes a streamed response when its token expires, because no further request comes to check it. */
@@ -93,10 +89,20 @@ export class Authorizer {
         ? { description: `${caller.name} has the role ${caller.role}`, suggestion: suggestIssueCommand(requiredRole) }
         : token !== undefined
           ? diagnoseToken(tokenClaims, requiredRole)
-          : diagnoseCertificate(socket, requiredRole, this.#pathsByTlsSocket.get(socket) ?? []);
+          : diagnoseCertificate(socket, requiredRole, this.#findPath(socket));
     const message = `${description}, and ${method} ${path} needs the role ${requiredRole}.`;
     if (caller === undefined && asksForToken === true) throw new TokenMissingError(message, denial, [suggestion]);
     throw new DeniedError(message, denial, [suggestion]);
+  }
+
+  /** Reads the chain only to explain a refusal, because Node never frees the issuers that it hands out. */
+  #findPath(socket: Socket): readonly X509Certificate[] {
+    if (!(socket instanceof TLSSocket)) return [];
+    // The CAs of an accepted certificate do not matter, even once they expire.
+    const anchors = socket.authorized ? [] : (this.#tls?.credentials.identity.roots ?? []);
+    const path = this.#pathsByTlsSocket.get(socket) ?? findShortestPath(takePresentedChain(socket), anchors);
+    this.#pathsByTlsSocket.set(socket, path);
+    return path;
   }
 
   /** Only other programs send tokens, so the warning cannot come from the client. */
