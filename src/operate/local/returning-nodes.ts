@@ -73,6 +73,7 @@ async function restartNodes(cluster: Cluster, nodes: readonly ClusterNode[]): Pr
   for (const node of nodes) {
     if (!(await isPortFree(getNodePort(node))))
       throw createPortInUseError(getNodePort(node), `${node.name} was not started`);
+    if (await hasDamagedLog(node)) throw createDamagedError(node);
   }
   const children = await launchNodes(cluster, nodes, 'detached');
   try {
@@ -83,13 +84,24 @@ async function restartNodes(cluster: Cluster, nodes: readonly ClusterNode[]): Pr
   }
 }
 
+/** Once it runs, a node that has `--join` can replace its data and join before `rejectDamagedNodes` sees it wait. */
+async function hasDamagedLog({ name, dataDir }: ClusterNode): Promise<boolean> {
+  const { readSurvivor } = await import('../recovery/read-survivor.ts');
+  // If the directory cannot be read, the node's own error says why.
+  const survivor = await readSurvivor(name, dataDir).catch(() => undefined);
+  return survivor?.damage !== undefined;
+}
+
 /** A removed node with damaged data neither runs nor exits: it waits for a repair. */
 async function rejectDamagedNodes(nodes: readonly ClusterNode[]): Promise<void> {
   for (const node of nodes) {
     const nodeProcess = await findNodeProcess(node);
-    if (nodeProcess.state !== 'stopped' && nodeProcess.waitReason !== undefined)
-      throw new RaftError('damaged', `The data of ${node.name} is damaged. The membership is unchanged.`);
+    if (nodeProcess.state !== 'stopped' && nodeProcess.waitReason !== undefined) throw createDamagedError(node);
   }
+}
+
+function createDamagedError({ name }: ClusterNode): RaftError {
+  return new RaftError('damaged', `The data of ${name} is damaged. The membership is unchanged.`);
 }
 
 function suggestRejoin(error: RaftError, nodes: readonly ClusterNode[]): RaftError {
