@@ -52,7 +52,7 @@ export function getTypedCommandName(id: string, args: readonly string[] = proces
 /** Without a further argument, `raft backup restore` backs up into ./restore. Scripts may rely on that. */
 function isBackupCommand(args: readonly string[]): boolean {
   if (args[0] !== 'backup' || args.includes('--help') || args.includes('-h')) return false;
-  const withValue = { type: 'string' } as const;
-  const options = { keep: withValue, machine: withValue, dir: withValue, server: withValue, tls: withValue };
+  const flagsWithValue = ['keep', 'max-outage', 'machine', 'dir', 'server', 'tls'];
+  const options = Object.fromEntries(flagsWithValue.map((name) => [name, { type: 'string' } as const]));
   return parseArgs({ args: [...args], options, strict: false }).positionals.length <= 2;
 }
