@@ -156,7 +156,7 @@ async function loadEtcdTls(flags: EtcdFlags): Promise<MemberTlsOptions> {
 /** Loads the certificates from `--tls` or `RAFT_TLS`. */
 async function loadNativeTls(flags: EtcdFlags): Promise<MemberTlsOptions> {
   const credentials = await loadCredentials(flags.tls ?? getTlsFilesFromEnv());
-  const { ca, cert, key, allowPartialTrustChain } = credentials?.identity.pem ?? {};
+  const { ca, cert, key, allowPartialTrustChain }: MemberTlsOptions = credentials?.identity.pem ?? {};
   return { ca, cert, key, allowPartialTrustChain };
 }
 

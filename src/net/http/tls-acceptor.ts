@@ -2,7 +2,7 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { type Credentials, selectClientAnchors } from '../tls/credentials.ts';
-import { formatClientAnchor } from '../tls/pem.ts';
+import { formatClientAnchor, isRootCertificate } from '../tls/pem.ts';
 import { refuseConnection } from './client-error.ts';
 import { DeniedError } from './error-body.ts';
 
@@ -97,7 +97,7 @@ export class TlsAcceptor {
    */
   #installIfChanged(): void {
     const { identity } = this.#options.credentials;
-    const isPartial = identity.pem.allowPartialTrustChain === true;
+    const isPartial = !identity.roots.some(isRootCertificate);
     const anchors = selectClientAnchors(identity, Date.now());
     // `identity` (the key and certificates) is a new object whenever its files have changed.
     const inputs = [identity, ...anchors];

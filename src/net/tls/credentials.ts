@@ -54,9 +54,7 @@ export interface Identity {
   /** The trust anchors: the root certificates or, in files without one, the lowest intermediates. */
   readonly roots: readonly X509Certificate[];
   /** The key, chain and roots as PEM, with the curve and cipher preferences: the options that create `context`. */
-  readonly pem: Pick<SecureContextOptions, 'ca' | 'cert' | 'key' | 'ecdhCurve' | 'ciphers'> & {
-    readonly allowPartialTrustChain?: boolean;
-  };
+  readonly pem: Pick<SecureContextOptions, 'ca' | 'cert' | 'key' | 'ecdhCurve' | 'ciphers'>;
   readonly context: SecureContext;
 }
 
@@ -176,8 +174,8 @@ class ReloadingAgent extends Agent {
 }
 
 /** Returns the anchors that may authenticate a client. OpenSSL checks the dates and purpose only of a root. */
-export function selectClientAnchors({ roots, pem }: Identity, nowMs: number): readonly X509Certificate[] {
-  if (pem.allowPartialTrustChain !== true) return roots;
+export function selectClientAnchors({ roots }: Identity, nowMs: number): readonly X509Certificate[] {
+  if (roots.some(isRootCertificate)) return roots;
   // `keyUsage` is the extended key usage, and is undefined if that is not restricted.
   return roots.filter((anchor) => isValidAt(anchor, nowMs) && (anchor.keyUsage?.includes(CLIENT_AUTH_OID) ?? true));
 }
