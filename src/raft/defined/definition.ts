@@ -50,6 +50,7 @@ export interface InputSchema<Input = unknown> {
 }
 
 export interface SchemaResult {
+  readonly value?: unknown;
   readonly issues?:
     | readonly {
         readonly message: string;
@@ -66,6 +67,16 @@ export interface MachineDefinition<State, Commands, Queries> {
   readonly state: () => State;
   readonly commands: Commands;
   readonly queries?: Queries;
+  /**
+   * Returns when the command of that name is next due, in milliseconds since the Unix epoch; `undefined` or `Infinity`
+   * for never. It must not change the state. The leader then sends the command without input. That can happen late,
+   * again or early, so the command must compare `now` itself.
+   */
+  readonly timers?: NoInfer<{
+    readonly [Name in keyof Commands]?: undefined extends (string extends Name ? unknown : HandlerInput<Commands[Name]>)
+      ? (state: State) => number | undefined
+      : 'must name a command without input';
+  }>;
   /** Checks the input of a command before it enters the log. The command gets the input as it was sent. */
   readonly schemas?: NoInfer<{
     // `Name` is `string` in TypeScript's first pass, before it has inferred `Commands`. Any schema must pass then.
@@ -105,6 +116,7 @@ export interface UntypedDefinition {
   readonly state: () => unknown;
   readonly commands: Readonly<Record<string, (state: unknown, input: unknown, context: CommandContext) => unknown>>;
   readonly queries?: Readonly<Record<string, (state: unknown, input: unknown) => unknown>>;
+  readonly timers?: Readonly<Record<string, (state: unknown) => unknown>>;
   readonly schemas?: Readonly<Record<string, InputSchema>>;
   readonly samples?: Readonly<Record<string, (random: () => number) => unknown>>;
   readonly querySamples?: UntypedDefinition['samples'];
@@ -194,7 +206,17 @@ function findProblem(definition: unknown): string | undefined {
     if (!Object.hasOwn(commands, key)) return `it has a schema or sample for ${key}, which is not a command`;
   for (const [key, schema] of Object.entries(Object(schemas)))
     if (typeof Object(schema)['~standard']?.validate !== 'function') return `schemas.${key} is not a Standard Schema`;
-  return findVersionProblem(definition);
+  return findTimerProblem(commands, definition.timers) ?? findVersionProblem(definition);
+}
+
+function findTimerProblem(commands: object, timers: unknown = {}): string | undefined {
+  if (!isRecord(timers)) return 'timers must be an object with a function for each timed command';
+  for (const [key, timer] of Object.entries(timers)) {
+    if (!Object.hasOwn(commands, key)) return `it has a timer for ${key}, which is not a command`;
+    if (typeof timer !== 'function' || timer.constructor.name === 'AsyncFunction')
+      return `timers.${key} must be a synchronous function`;
+  }
+  return undefined;
 }
 
 function findVersionProblem(definition: Record<string, unknown>): string | undefined {
