@@ -54,6 +54,10 @@ export interface CommandSet {
   readonly preparedIndex: number;
   /** The lowest `now` that the next command can get. */
   readonly nowMs: number;
+  /** The commands that have a timer in the version in effect. */
+  readonly timerNames: readonly string[];
+  /** Returns when such a command is next due, or `Infinity`. Throws `machine-error` if the timer fails. */
+  readTimer(name: string): number;
   /** Whether a command is the one that sets `nowMs` back. It needs a feature level instead of an enablement. */
   isNowReset(command: Uint8Array): boolean;
   /** Hashes the current state: see `hashValues` in `value-hash.ts`. */

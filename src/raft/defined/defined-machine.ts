@@ -46,6 +46,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
   /** The version in effect. */
   #definition: UntypedDefinition;
   #names: readonly string[];
+  #timerNames: readonly string[];
   #enabledCommands = new Set<string>();
   /** `load` is not replicated: it only saves the enablement from migrating again. */
   #upgrade: { readonly prepared: VersionedCommands; readonly index: number; load?: LoadMigrated } | undefined;
@@ -57,6 +58,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     this.#nowReset = encodeUtf8(formatNowReset(definition.name));
     this.#definition = definition;
     this.#names = Object.keys(definition.commands);
+    this.#timerNames = Object.keys(definition.timers ?? {});
     this.#state = copyState(definition.state());
     this[MACHINE_NAME] = definition.name;
     this.code = summarizeCode(definition);
@@ -69,6 +71,10 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
 
   get names(): readonly string[] {
     return this.#names;
+  }
+
+  get timerNames(): readonly string[] {
+    return this.#timerNames;
   }
 
   get enabled(): ReadonlySet<string> {
@@ -190,6 +196,20 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     }
   }
 
+  readTimer(name: string): number {
+    let dueMs: unknown;
+    try {
+      dueMs = this.#definition.timers?.[name]?.(this.#state) ?? Number.POSITIVE_INFINITY;
+    } catch (cause) {
+      throw new RaftError('machine-error', `The timer ${name} threw: ${getErrorMessage(cause)}`, { cause });
+    }
+    if (typeof dueMs === 'number' && !Number.isNaN(dueMs)) return dueMs;
+    // If a promise later rejects, it must not crash the process.
+    if (types.isPromise(dueMs)) dueMs.catch(() => {});
+    const found = typeof dueMs === 'number' ? 'NaN' : `a value of type ${typeof dueMs}`;
+    throw new RaftError('machine-error', `The timer ${name} returned ${found}, not milliseconds or undefined.`);
+  }
+
   /** The chunks are read lazily from the mutable state, so applying must pause until the last one is read. */
   snapshot(): Iterable<Uint8Array> {
     return encodeDefinedSnapshot({
@@ -264,6 +284,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     if (missingNames.length > 0) throw this.#createMissingCommandsError(missingNames);
     this.#definition = definition;
     this.#names = Object.keys(definition.commands);
+    this.#timerNames = Object.keys(definition.timers ?? {});
     this.#enabledCommands = new Set(enabledNames);
     this.#upgrade = undefined;
     this.#state = state;

@@ -2,7 +2,7 @@ import { getVersion, type UntypedDefinition } from './definition.ts';
 
 /** One of the user's functions in a definition. */
 export interface Handler {
-  readonly kind: 'command' | 'query' | 'state' | 'migrate';
+  readonly kind: 'command' | 'query' | 'timer' | 'state' | 'migrate';
   /** The subject of a message, such as `The command seats.buy`. */
   readonly label: string;
   readonly run: (...args: unknown[]) => unknown;
@@ -13,7 +13,7 @@ export type HandlerWrapper = (handler: Handler) => Handler['run'];
 
 /** Returns a copy of a definition in which `wrap` has replaced the handlers of every version. */
 export function wrapHandlers(definition: UntypedDefinition, wrap: HandlerWrapper): UntypedDefinition {
-  const { name, schemas = {}, commands, queries = {}, state, migrate, previous } = definition;
+  const { name, schemas = {}, commands, queries = {}, timers = {}, state, migrate, previous } = definition;
   const version = getVersion(definition);
   const wrapAll = (kind: Handler['kind'], handlers: object) =>
     Object.fromEntries(
@@ -27,6 +27,7 @@ export function wrapHandlers(definition: UntypedDefinition, wrap: HandlerWrapper
     state: wrap({ kind: 'state', label: `state() of ${name}`, run: state }).bind(definition),
     commands: wrapAll('command', commands),
     queries: wrapAll('query', queries),
+    timers: wrapAll('timer', timers),
     ...(migrate && { migrate: wrap({ kind: 'migrate', label: migrationLabel, run: migrate }) }),
     ...(previous && { previous: wrapHandlers(previous, wrap) }),
   };

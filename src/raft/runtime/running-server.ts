@@ -1,4 +1,5 @@
 import { assertNever } from '../../lib/assert.ts';
+import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import {
   APPEND_BYTES_MAX,
@@ -13,6 +14,7 @@ import { getFrameBytes } from '../../logfmt/frame.ts';
 import { ATTACH, type MachineHost, type MachineService } from '../built-in-machine.ts';
 import type { CommittedRange, CoreEvent, Outcome, OutgoingMessage } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
+import { decodeResponse } from '../defined/protocol.ts';
 import { ApplyError } from '../machine/apply-error.ts';
 import type { ApplyResult, SessionMachine } from '../machine/session-machine.ts';
 import { type LogIndex, logIndex } from '../model/brands.ts';
@@ -42,6 +44,7 @@ import { SharedReads } from './shared-reads.ts';
 import { buildServerStatus, describeCoreEvent, describeOutdatedData } from './telemetry/server-status.ts';
 import type { StateHashes } from './telemetry/state-hashes.ts';
 import type { StatsRecorder } from './telemetry/stats-recorder.ts';
+import { Timers } from './timers.ts';
 import { toWaitLimits } from './waiting.ts';
 import { Watches } from './watches.ts';
 
@@ -83,6 +86,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly #scrubber: Scrubber;
   readonly #stateBytesMax: number;
   readonly #queries: TurnQueue;
+  #timers: Timers | undefined;
   #machineVersion: number | undefined;
   #cancelPeriodicTasks: readonly (() => void)[] = [];
 
@@ -160,6 +164,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   start(): void {
     const { connection, options, determinism } = this.#deps;
     if (this.core.snapshot !== null) this.#warnOfMissingFields();
+    this.#timers = this.#createTimers();
     connection.transport.start(this.#peerRequests);
     this.#driver.start();
     const periodicTasks = [
@@ -182,6 +187,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   async stop(reason: RaftError | null): Promise<void> {
     const { connection, options } = this.#deps;
     for (const cancel of this.#cancelPeriodicTasks) cancel();
+    this.#timers?.stop();
     this.#scrubber.stop();
     this.#pending.stop();
     this.#applier.stop();
@@ -350,6 +356,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.watches.wake();
     this.localCalls.onBatchApplied();
     this.machineService.progressed();
+    this.#timers?.onStateChanged();
     this.#snapshotter.takeIfDue();
     this.clusterLevel.migration?.concludeIfPrepared();
     if (this.#applier.lastApplied === this.core.termStartIndex) void this.clusterLevel.raiseIfNewCluster();
@@ -387,6 +394,19 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     options.logger.warn(
       `The stored state lacks the ${pluralizeNoun(fields.length, 'field')} ${names} of state(), so commands will read undefined. To add a field, write a new version whose migrate sets it. In development, you can delete the data directory instead.`,
     );
+  }
+
+  #createTimers(): Timers | undefined {
+    const { commandSet } = this.#deps.machine;
+    if (commandSet === undefined) return undefined;
+    const { clock, logger } = this.#deps.options;
+    const holdsCommands = () => this.clusterLevel.migration?.holdsCommands === true;
+    const send = async (name: string) => {
+      // `forwarded` keeps a deposed leader from passing the command on: its successor reads the timers itself.
+      const { response } = await this.requests.submitCommand(encodeUtf8(name), { forwarded: true });
+      decodeResponse(response);
+    };
+    return new Timers({ core: this.core, applier: this.#applier, clock, logger, commandSet, holdsCommands, send });
   }
 
   /**

@@ -49,12 +49,14 @@ export interface SimClusterOptions {
   onApplied?(applied: AppliedCommand): void;
   /** Called if hashing or capturing the state throws after a command. */
   onUnsavableState?(detail: string): void;
-  /** If given, the state is hashed around each query, and this is called if it has changed. */
-  readonly onMutatingQuery?: ((detail: string) => void) | undefined;
+  /** If given, the state is hashed around each query and timer, and this is called if it has changed. */
+  readonly onMutatingRead?: ReportMutation | undefined;
   /** Returns the state machine's content, to show in the report if two nodes diverge. */
   captureState?(machine: BuiltInMachine): Uint8Array | undefined;
   createMachine(release: number, node: SimNode): BuiltInMachine;
 }
+
+type ReportMutation = (kind: 'queries' | 'timers', detail: string) => void;
 
 type MessageHandler = (wireMessage: WireMessage, reply: (reply: WireReply) => void) => void;
 
@@ -392,25 +394,31 @@ export class SimCluster {
         });
       return response;
     };
-    if (this.#options.onMutatingQuery !== undefined) reportMutatingQueries(machine, this.#options.onMutatingQuery);
+    if (this.#options.onMutatingRead !== undefined) reportMutatingReads(machine, this.#options.onMutatingRead);
     return machine;
   }
 }
 
-function reportMutatingQueries(machine: BuiltInMachine, report: (detail: string) => void): void {
-  const runQuery = machine.query.bind(machine);
+function reportMutatingReads(machine: BuiltInMachine, report: ReportMutation): void {
   const sessionMachine = new SessionMachine(machine);
-  machine.query = (query) => {
+  const checkRead = <Result>(kind: 'queries' | 'timers', subject: string, read: () => Result): Result => {
     const hashBefore = sessionMachine.hash();
-    const response = runQuery(query);
-    const detail = `the query ${decodeUtf8(query)} changes the state`;
     try {
-      if (sessionMachine.hash() !== hashBefore) report(detail);
-    } catch (error) {
-      report(`${detail}: ${getErrorMessage(error)}`);
+      return read();
+    } finally {
+      try {
+        if (sessionMachine.hash() !== hashBefore) report(kind, `${subject} changes the state`);
+      } catch (error) {
+        report(kind, `${subject} changes the state: ${getErrorMessage(error)}`);
+      }
     }
-    return response;
   };
+  const runQuery = machine.query.bind(machine);
+  machine.query = (query) => checkRead('queries', `the query ${decodeUtf8(query)}`, () => runQuery(query));
+  const { commandSet } = sessionMachine;
+  if (commandSet === undefined) return;
+  const readTimer = commandSet.readTimer.bind(commandSet);
+  commandSet.readTimer = (name) => checkRead('timers', `the timer ${name}`, () => readTimer(name));
 }
 
 /** Returns the path of a file whose content differs between `before` and `after`. A missing file counts as empty. */

@@ -95,6 +95,7 @@ export function createUserMachine(
         throw error;
       }
     }
+    machine.readTimer = withSimulatedGlobals(machine.readTimer.bind(machine));
     const [tryMigration, migrateAhead] = [machine.tryMigration.bind(machine), machine.migrateAhead.bind(machine)];
     machine.tryMigration = () => {
       onTrial(machine.preparedIndex);

@@ -3,6 +3,7 @@ import { toDefinedType } from '../../../src/raft/create-machine.ts';
 import { defineMachine } from '../../../src/raft/defined/definition.ts';
 import { CommandSampler } from '../../../src/testing/check/command-sampler.ts';
 import { simulate } from '../../../src/testing/sim/simulation.ts';
+import { createExpire, defineHolds, findFirstDeadline, type HoldsState } from '../../support/holds.ts';
 import { queue } from '../../support/queue-machine.ts';
 
 function simulateDefinition(changes: object, seed = 1) {
@@ -51,4 +52,30 @@ it.each([
   const { violation } = await simulateDefinition(hasSample ? line : { ...line, querySamples: {} });
 
   expect(violation?.detail).toBe(`the query line.list "${wantedDesk}" changes the state`);
+});
+
+it.each([1, 2])('runs timers with seed %i, and the nodes agree', async (seed) => {
+  // No client can send `expire`, because its schema refuses the sample.
+  const validate = (input: unknown) => (input === undefined ? {} : { issues: [{ message: 'no input' }] });
+  const holds = defineHolds();
+  const samples = { ...holds.samples, expire: () => 1 };
+
+  const { violation, commands } = await simulateDefinition(
+    { ...holds, samples, schemas: { expire: { '~standard': { validate } } } },
+    seed,
+  );
+
+  expect(violation).toBeUndefined();
+  expect(commands?.expire?.succeeded).toBeGreaterThan(0);
+});
+
+it('reports a timer that changes the state', async () => {
+  const timer = (state: HoldsState) => {
+    state.expired.clear();
+    return findFirstDeadline(state);
+  };
+
+  const { violation } = await simulateDefinition(defineHolds(createExpire(), timer));
+
+  expect(violation).toMatchObject({ property: 'timers', detail: 'the timer expire changes the state' });
 });

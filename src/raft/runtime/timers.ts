@@ -1,0 +1,190 @@
+// Sends the commands of a defined machine's timers when they are due. The deadlines are part of the replicated state,
+// and the entries are ordinary commands, so a new leader needs no hand-over.
+
+import { getErrorMessage } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { CommandSet } from '../built-in-machine.ts';
+import type { CoreState } from '../core/state.ts';
+import type { Clock } from '../ports.ts';
+import type { Applier } from './applier.ts';
+
+/** A delay does not follow the wall clock, which jumps when it is set or the host wakes up. */
+const CLOCK_CHECK_INTERVAL_MS = 1_000;
+
+/** The leader's share of time for the timers' functions, which may scan the whole state. */
+const READ_TIME_SHARE = 0.05;
+
+/**
+ * The pause between two commands of a timer. It grows while they leave its time unchanged, but slowly, because that is
+ * also how a command looks that does part of the work.
+ */
+const PAUSE_MS_MIN = 10;
+const PAUSE_MS_MAX = 1_000;
+const PAUSE_GROWTH = 1.01;
+
+const OVERDUE_WARNING_MS = 10_000;
+const WARNING_INTERVAL_MS = 60_000;
+
+export interface TimersDeps {
+  readonly core: Pick<CoreState, 'role' | 'termStartIndex'>;
+  readonly applier: Pick<Applier, 'lastApplied'>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly commandSet: Pick<CommandSet, 'enabled' | 'nowMs' | 'timerNames' | 'readTimer'>;
+  holdsCommands(): boolean;
+  /** Resolves when the command is applied. Rejects if it is refused, or throws. */
+  send(name: string): Promise<void>;
+}
+
+/** `dueMs` is a time of the machine. The others are of the monotonic clock. */
+interface Timer {
+  readonly name: string;
+  dueMs: number;
+  isInFlight: boolean;
+  /** The earliest time for the next command. */
+  readyAtMs: number;
+  warnedAtMs: number;
+  /** The commands that have left the timer due so far. */
+  streak?: Streak | undefined;
+}
+
+interface Streak {
+  readonly startedAtMs: number;
+  /** The timer's time and the machine's when the last command was sent. */
+  readonly dueMs: number;
+  readonly sentMs: number;
+  readonly pauseMs: number;
+  failure?: string;
+}
+
+export class Timers {
+  readonly #deps: TimersDeps;
+  readonly #timers = new Map<string, Timer>();
+  /** Whether the state has changed since the timers were read. */
+  #isStale = false;
+  #nextReadAtMs = 0;
+  #lastReadMs = 0;
+  #cancelCheck = (): void => {};
+  #isStopped = false;
+
+  constructor(deps: TimersDeps) {
+    this.#deps = deps;
+  }
+
+  /** Call this after entries are applied. That includes a new leader's first entry. */
+  onStateChanged(): void {
+    const { core, commandSet } = this.#deps;
+    // After a migration, there may only be timers to forget.
+    const hasTimers = commandSet.timerNames.length > 0 || this.#timers.size > 0;
+    if (!hasTimers || this.#isStale || core.role !== 'leader') return;
+    this.#isStale = true;
+    this.#scheduleCheck(0);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelCheck();
+  }
+
+  /** The `now` that a command would get. */
+  get #machineMs(): number {
+    return Math.max(this.#deps.clock.wallMs(), this.#deps.commandSet.nowMs);
+  }
+
+  #scheduleCheck(delayMs: number): void {
+    const { clock } = this.#deps;
+    this.#cancelCheck();
+    if (this.#isStopped || delayMs === Number.POSITIVE_INFINITY) return;
+    const checkInMs = Math.max(delayMs, this.#isStale ? this.#nextReadAtMs - clock.nowMs() : 0);
+    this.#cancelCheck = clock.after(Math.ceil(checkInMs), () => this.#check());
+  }
+
+  #check(): void {
+    const { core, applier, commandSet, holdsCommands } = this.#deps;
+    const wasStale = this.#isStale;
+    this.#isStale = false;
+    // Until a new leader has applied the entries of earlier terms, it knows neither the deadlines nor the version.
+    if (core.role !== 'leader' || applier.lastApplied < core.termStartIndex || commandSet.enabled.size === 0) {
+      for (const timer of this.#timers.values()) timer.streak = undefined;
+      return;
+    }
+    if (wasStale) this.#readTimers();
+    const delays = [...this.#timers.values()].map((timer) =>
+      holdsCommands() ? CLOCK_CHECK_INTERVAL_MS : this.#sendIfDue(timer),
+    );
+    this.#scheduleCheck(Math.min(...delays));
+  }
+
+  #readTimers(): void {
+    const { clock, commandSet } = this.#deps;
+    const startedAtMs = clock.nowMs();
+    for (const name of this.#timers.keys()) if (!commandSet.timerNames.includes(name)) this.#timers.delete(name);
+    for (const name of commandSet.timerNames) {
+      const timer = this.#timers.get(name) ?? createTimer(name);
+      this.#timers.set(name, timer);
+      try {
+        timer.dueMs = commandSet.readTimer(name);
+      } catch (error) {
+        timer.dueMs = Number.POSITIVE_INFINITY;
+        this.#warn(timer, `${getErrorMessage(error)}\nIts command is not sent until it returns a time again.`);
+      }
+    }
+    const readMs = clock.nowMs() - startedAtMs;
+    // One slow read may be a pause of the process, which must not delay the timers twenty times as long.
+    this.#nextReadAtMs = startedAtMs + Math.min(readMs, this.#lastReadMs) / READ_TIME_SHARE;
+    this.#lastReadMs = readMs;
+  }
+
+  /** Returns how long the timer needs no further check. */
+  #sendIfDue(timer: Timer): number {
+    const { clock } = this.#deps;
+    if (timer.isInFlight) return Number.POSITIVE_INFINITY;
+    // A deadline after the last command is new work, even if it is due by now.
+    if (timer.dueMs > (timer.streak?.sentMs ?? 0)) timer.streak = undefined;
+    if (timer.dueMs === Number.POSITIVE_INFINITY) return timer.dueMs;
+    const waitMs = timer.dueMs > this.#machineMs ? timer.dueMs - clock.wallMs() : timer.readyAtMs - clock.nowMs();
+    if (waitMs > 0) return Math.min(waitMs, CLOCK_CHECK_INTERVAL_MS);
+    void this.#send(timer);
+    return Number.POSITIVE_INFINITY;
+  }
+
+  async #send(timer: Timer): Promise<void> {
+    const { clock, send } = this.#deps;
+    const { name, dueMs, streak: last } = timer;
+    const startedAtMs = last?.startedAtMs ?? clock.nowMs();
+    if (clock.nowMs() - startedAtMs >= OVERDUE_WARNING_MS) this.#warn(timer, describeOverdue(name, last?.failure));
+    const pauseMs = dueMs === last?.dueMs ? Math.min(last.pauseMs * PAUSE_GROWTH, PAUSE_MS_MAX) : PAUSE_MS_MIN;
+    timer.readyAtMs = clock.nowMs() + pauseMs;
+    timer.isInFlight = true;
+    const applied = send(name);
+    const streak: Streak = { startedAtMs, dueMs, sentMs: this.#machineMs, pauseMs };
+    timer.streak = streak;
+    try {
+      await applied;
+    } catch (error) {
+      streak.failure = getErrorMessage(error);
+      timer.readyAtMs = clock.nowMs() + PAUSE_MS_MAX;
+    }
+    timer.isInFlight = false;
+    this.#scheduleCheck(0);
+  }
+
+  #warn(timer: Timer, message: string): void {
+    const { clock, logger } = this.#deps;
+    if (clock.nowMs() - timer.warnedAtMs < WARNING_INTERVAL_MS) return;
+    timer.warnedAtMs = clock.nowMs();
+    logger.warn(message);
+  }
+}
+
+function createTimer(name: string): Timer {
+  return { name, dueMs: 0, isInFlight: false, readyAtMs: 0, warnedAtMs: Number.NEGATIVE_INFINITY };
+}
+
+function describeOverdue(name: string, failure: string | undefined): string {
+  const reason =
+    failure === undefined
+      ? 'Its command must remove or postpone what is due, and keep up with new deadlines.'
+      : `Its command failed: ${failure}`;
+  return `The timer ${name} has stayed due for more than ${OVERDUE_WARNING_MS / 1_000} s. ${reason}`;
+}

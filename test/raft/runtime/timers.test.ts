@@ -1,0 +1,301 @@
+import { describe, expect, it } from 'vitest';
+import { decodeUtf8 } from '../../../src/lib/bytes.ts';
+import { DAY_MS } from '../../../src/lib/time.ts';
+import { toDefinedType } from '../../../src/raft/create-machine.ts';
+import { defineMachine } from '../../../src/raft/defined/definition.ts';
+import { decodeResponse, encodeCall } from '../../../src/raft/defined/protocol.ts';
+import { INDEX_ZERO } from '../../../src/raft/model/brands.ts';
+import { Timers } from '../../../src/raft/runtime/timers.ts';
+import { SimCluster } from '../../../src/testing/sim/cluster.ts';
+import { getNodeStatus } from '../../../src/testing/sim/node.ts';
+import { createExpire, defineHolds, findFirstDeadline } from '../../support/holds.ts';
+import { nextLeader, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
+
+/** The time for a check of the timers, a round of replication and a disk write. */
+const PROMPT_MS = 30;
+
+/** A change of the wall clock is noticed within this time. */
+const CLOCK_CHECK_MS = 1_000;
+
+async function startHolds(definition: unknown = defineHolds()) {
+  const running = { definition };
+  const lines: string[] = [];
+  const cluster = new SimCluster({
+    seed: 1,
+    size: 3,
+    network: { delayMsMin: 0, delayMsMax: 2, lossProbability: 0 },
+    diskMsMax: 1,
+    limits: {},
+    createMachine: () => toDefinedType(running.definition).create(),
+    log: (_, text) => lines.push(text),
+  });
+  for (const node of cluster.nodes) cluster.start(Object.assign(node, { wallOffsetMs: 100 * DAY_MS }));
+  const getServer = async () => serverOf(await nextLeader(cluster));
+  const call = async (name: string, input: unknown) => {
+    const result = await outcomeOf(cluster, (await getServer()).command(encodeCall('holds', name, input)));
+    return decodeResponse(Object(result).response);
+  };
+  const run = (ms: number) => cluster.clock.run(cluster.clock.nowMs() + ms);
+  return {
+    cluster,
+    leader: await nextLeader(cluster),
+    call,
+    run,
+    hold: async (ms: number, ...ids: string[]) => Number(await call('hold', { ids, ms })),
+    readExpired: async () => {
+      const query = encodeCall('holds', 'expired', undefined);
+      const response = await outcomeOf(cluster, (await getServer()).query(query, 'linearizable'));
+      return decodeResponse(Object(response)) as Map<string, number>;
+    },
+    countEntries: (name = 'expire') =>
+      new Set(
+        cluster.applied.filter(({ command }) => decodeUtf8(command) === `holds.${name}`).map(({ index }) => index),
+      ).size,
+    listWarnings: () => lines.filter((line) => line.includes('The timer')),
+    stepClocks: (ms: number) => {
+      for (const node of cluster.nodes) node.wallOffsetMs += ms;
+    },
+    deploy: async (next: unknown, nodes = cluster.nodes) => {
+      running.definition = next;
+      for (const node of nodes) {
+        cluster.kill(node);
+        cluster.start(node);
+        await run(2_000);
+      }
+    },
+    finishUpgrade: async () => await outcomeOf(cluster, (await getServer()).finishUpgrade()),
+  };
+}
+
+function expectBetween(value: number | undefined, min: number, max: number): void {
+  expect(value).toBeGreaterThanOrEqual(min);
+  expect(value).toBeLessThanOrEqual(max);
+}
+
+describe('the leader', () => {
+  it('meets an earlier deadline that arrives later, with one entry for each deadline', async () => {
+    const { hold, run, readExpired, countEntries } = await startHolds();
+    const late = await hold(5_000, 'late');
+    await run(300);
+    const early = await hold(200, 'early');
+    await run(10_000);
+    const expired = await readExpired();
+    expectBetween(expired.get('early'), early, early + PROMPT_MS);
+    expectBetween(expired.get('late'), late, late + PROMPT_MS);
+    expect(countEntries()).toBe(2);
+  });
+
+  it('writes nothing for a deadline that was removed', async () => {
+    const { hold, call, run, countEntries } = await startHolds();
+    await hold(500, 'a');
+    await call('release', 'a');
+    await run(5_000);
+    expect(countEntries()).toBe(0);
+  });
+
+  it('waits for a deadline that is 40 days away', async () => {
+    const { hold, run, readExpired, countEntries, stepClocks } = await startHolds();
+    const deadline = await hold(40 * DAY_MS, 'a');
+    await run(5_000);
+    stepClocks(40 * DAY_MS - 10_000);
+    await run(4_000);
+    expect(countEntries()).toBe(0);
+    await run(2_000);
+    expectBetween((await readExpired()).get('a'), deadline, deadline + PROMPT_MS);
+  });
+
+  it.for([-20, -2, 0, 1, 2, 3, 5])('is killed %i ms after the deadline, and its successor meets it', async (ms) => {
+    const { cluster, leader, hold, run, readExpired, countEntries } = await startHolds();
+    const deadline = await hold(1_000, 'a');
+    await run(deadline + ms - cluster.clock.wallMs() - leader.wallOffsetMs);
+    cluster.kill(leader);
+    await run(3_000);
+    expectBetween((await readExpired()).get('a'), deadline, deadline + 3_000);
+    expect(countEntries()).toBe(1);
+  });
+
+  it('follows a clock that steps forward', async () => {
+    const { hold, run, readExpired, stepClocks } = await startHolds();
+    await hold(DAY_MS, 'a');
+    await run(100);
+    stepClocks(DAY_MS);
+    await run(CLOCK_CHECK_MS + PROMPT_MS);
+    expect([...(await readExpired()).keys()]).toEqual(['a']);
+  });
+
+  it('follows a clock that steps back', async () => {
+    const { hold, run, readExpired, countEntries, stepClocks } = await startHolds();
+    const deadline = await hold(500, 'a');
+    stepClocks(-5_000);
+    await run(5_000);
+    expect(countEntries()).toBe(0);
+    await run(1_000);
+    expectBetween((await readExpired()).get('a'), deadline, deadline + PROMPT_MS);
+  });
+
+  it('meets a deadline that the now of the machine has reached, although its clock is behind', async () => {
+    const { hold, run, readExpired, stepClocks } = await startHolds();
+    await hold(DAY_MS, 'later');
+    stepClocks(-DAY_MS);
+    await hold(0, 'due');
+    await run(PROMPT_MS);
+    expect([...(await readExpired()).keys()]).toEqual(['due']);
+  });
+
+  it('does not forward the command once it is deposed', async () => {
+    const { cluster, leader, hold, run, countEntries } = await startHolds();
+    await hold(1_000, 'a');
+    await outcomeOf(cluster, serverOf(leader).transferLeadership(null));
+    await run(5_000);
+    expect([getNodeStatus(leader)?.role, countEntries()]).toEqual(['follower', 1]);
+  });
+});
+
+describe('a timer that stays due', () => {
+  it('gets its command again until the work is done', async () => {
+    const { hold, run, readExpired, countEntries, listWarnings } = await startHolds(defineHolds(createExpire(10)));
+    await hold(100, ...Array.from({ length: 500 }, (_, i) => `${i}`));
+    await run(1_000);
+    expect((await readExpired()).size).toBe(500);
+    await run(20_000);
+    expect([countEntries(), listWarnings()]).toEqual([50, []]);
+  });
+
+  it('is slowed down to one command a second, with a warning each minute', async () => {
+    const { hold, call, run, countEntries, listWarnings } = await startHolds(defineHolds(() => {}));
+    await hold(0, 'a');
+    await run(1_000);
+    expectBetween(countEntries(), 20, 100);
+    expect(listWarnings()).toEqual([]);
+    await run(119_000);
+    const count = countEntries();
+    await run(5_000);
+    expectBetween(countEntries() - count, 4, 5);
+    expect(listWarnings()).toEqual(Array(2).fill(expect.stringContaining('expire has stayed due for more than 10 s')));
+    await call('release', 'a');
+    const finalCount = countEntries();
+    await run(5_000);
+    expect(countEntries()).toBe(finalCount);
+  });
+
+  it('is retried once a second if its command throws, and the warning has the error', async () => {
+    const { hold, run, countEntries, listWarnings } = await startHolds(defineHolds(() => expect.unreachable('broken')));
+    await hold(0, 'a');
+    await run(12_000);
+    expect(countEntries()).toBe(12);
+    expect(listWarnings()).toEqual([expect.stringMatching(/stayed due.*command failed: .*broken/)]);
+  });
+
+  it('is not confused with one that has a new deadline after each command', async () => {
+    const { call, run, countEntries, listWarnings } = await startHolds(
+      defineHolds((state, _, { now }) => void state.holds.set('a', now + 1)),
+    );
+    await call('expire', undefined);
+    await run(12_000);
+    expectBetween(countEntries(), 1_000, 1_201);
+    expect(listWarnings()).toEqual([]);
+  });
+});
+
+it.for<[string, () => unknown]>([
+  ['threw: ', () => expect.unreachable('broken')],
+  ['returned NaN', () => Number.NaN],
+  ['returned a value of type object', () => new Date(0)],
+  ['returned a value of type object', () => Promise.reject(new Error('broken'))],
+])('warns once that a timer %s, and meets its deadlines when it works again', async ([problem, fail]) => {
+  const { hold, call, run, readExpired, countEntries, listWarnings } = await startHolds(
+    defineHolds(createExpire(), (state) => (state.holds.has('bad') ? (fail() as number) : findFirstDeadline(state))),
+  );
+  await hold(100, 'bad');
+  await hold(100, 'good');
+  await run(3_000);
+  expect([countEntries(), listWarnings()]).toEqual([0, [expect.stringContaining(`The timer expire ${problem}`)]]);
+  await call('release', 'bad');
+  await run(PROMPT_MS);
+  expect([...(await readExpired()).keys()]).toEqual(['good']);
+});
+
+describe('during an upgrade', () => {
+  const v1 = defineHolds();
+  const v2 = {
+    name: 'holds',
+    version: 2,
+    previous: v1,
+    state: v1.state,
+    commands: { hold: v1.commands.hold, sweep: v1.commands.expire },
+    queries: v1.queries,
+  };
+
+  it('the timers of the version in effect apply, and a pending deadline survives the migration', async () => {
+    const { hold, run, deploy, finishUpgrade, readExpired, countEntries } = await startHolds(v1);
+    await hold(8_000, 'before');
+    const deadline = await hold(20_000, 'after');
+    await deploy(defineMachine({ ...v2, timers: { sweep: findFirstDeadline } }));
+    await run(4_000);
+    expect([countEntries(), countEntries('sweep')]).toEqual([1, 0]);
+    expect(await finishUpgrade()).toMatchObject({ machineVersion: 2 });
+    await run(15_000);
+    expectBetween((await readExpired()).get('after'), deadline, deadline + PROMPT_MS);
+    expect([countEntries(), countEntries('sweep')]).toEqual([1, 1]);
+  });
+
+  it('a timer ends with its version', async () => {
+    const { hold, run, deploy, finishUpgrade, countEntries } = await startHolds(v1);
+    await hold(20_000, 'a');
+    await deploy(defineMachine({ ...v2, commands: v1.commands }));
+    await finishUpgrade();
+    await run(20_000);
+    expect(countEntries()).toBe(0);
+  });
+
+  it('a timer that stays due does not cancel the migration', async () => {
+    const stuck = defineHolds(() => {});
+    const { hold, run, deploy, finishUpgrade, readExpired } = await startHolds(stuck);
+    await deploy(defineMachine({ ...v2, previous: stuck, timers: { sweep: findFirstDeadline } }));
+    await hold(0, 'a');
+    expect(await finishUpgrade()).toMatchObject({ machineVersion: 2 });
+    await run(PROMPT_MS);
+    expect([...(await readExpired()).keys()]).toEqual(['a']);
+  });
+
+  it('the timer of an added command waits until all members have the command', async () => {
+    const { expire: _, ...commands } = v1.commands;
+    const { cluster, hold, run, deploy, countEntries, listWarnings } = await startHolds({
+      ...v1,
+      commands,
+      timers: {},
+    });
+    await hold(0, 'a');
+    const [first, ...others] = cluster.nodes;
+    await deploy(v1, others);
+    await outcomeOf(cluster, serverOf(await nextLeader(cluster)).transferLeadership(others[0]?.id ?? null));
+    await run(15_000);
+    expect([countEntries(), listWarnings()]).toEqual([0, [expect.stringContaining('"expire" is not enabled yet')]]);
+    await deploy(v1, first && [first]);
+    await run(3_000);
+    expect(countEntries()).toBe(1);
+  });
+});
+
+it('spends a twentieth of the time on slow timers, but is not held up by one pause', async () => {
+  const { cluster, leader, run } = await startHolds();
+  let [readCount, busyMs] = [0, 0];
+  const readTimer = () => {
+    busyMs += readCount++ === 0 ? 5_000 : 10;
+    return Number.POSITIVE_INFINITY;
+  };
+  const timers = new Timers({
+    core: { role: 'leader', termStartIndex: INDEX_ZERO },
+    applier: { lastApplied: INDEX_ZERO },
+    clock: { ...cluster.createNodeClock(leader), nowMs: () => cluster.clock.nowMs() + busyMs },
+    logger: { info: () => {}, warn: () => {} },
+    commandSet: { enabled: new Set(['expire']), nowMs: 0, timerNames: ['expire'], readTimer },
+    holdsCommands: () => false,
+    send: () => expect.unreachable(),
+  });
+  for (let idleMs = 0; idleMs < 1_900; idleMs++) {
+    timers.onStateChanged();
+    await run(1);
+  }
+  expectBetween(readCount, 10, 12);
+});
