@@ -3,10 +3,12 @@ import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { defineMachine, logIndex, nodeId, testMachine } from '../../src/index.ts';
+import { DAY_MS } from '../../src/lib/time.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import { toDefinedType } from '../../src/raft/create-machine.ts';
 import { SessionMachine } from '../../src/raft/machine/session-machine.ts';
 import { createInitialPosition } from '../../src/raft/runtime/applier.ts';
+import { createExpire, defineHolds, findFirstDeadline } from '../support/holds.ts';
 import { seatsV1, seatsV2, seatsV3 } from '../support/seats.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -166,3 +168,82 @@ function saveSnapshot(): string {
   writeFileSync(file, Buffer.concat([...encodeSnapshot(info, machine.snapshot() ?? [])]));
   return file;
 }
+
+describe('timers', () => {
+  it('run in order and each at its own time, and only once they are due', async () => {
+    const holds = testMachine(defineHolds());
+    const late = await holds.commands.hold({ ids: ['late'], ms: 40 * DAY_MS });
+    const early = await holds.commands.hold({ ids: ['early'], ms: 1_000 });
+    holds.advance(999);
+    expect(holds.state.expired.size).toBe(0);
+    holds.advance(41 * DAY_MS);
+    expect([...(await holds.queries.expired())]).toEqual([
+      ['early', early],
+      ['late', late],
+    ]);
+    expect(holds.now).toBe(early - 1 + 41 * DAY_MS);
+  });
+
+  it('take turns by their times', () => {
+    const every = (name: 'a' | 'b', ms: number) => (state: { a: number; b: number; log: string }) => {
+      state[name] += ms;
+      state.log += name;
+    };
+    const start = Date.now() + DAY_MS;
+    const ticks = testMachine(
+      defineMachine({
+        name: 'ticks',
+        state: () => ({ a: start + 3, b: start, log: '' }),
+        commands: { a: every('a', 4), b: every('b', 10) },
+        timers: { a: (state) => state.a, b: (state) => state.b },
+      }),
+    );
+    ticks.advance(start + 15 - ticks.now);
+    expect(ticks.state.log).toBe('baabaa');
+  });
+
+  it('repeat a command that does part of the work', async () => {
+    const holds = testMachine(defineHolds(createExpire(1)));
+    const deadline = await holds.commands.hold({ ids: ['a', 'b', 'c'], ms: 5 });
+    holds.advance(5);
+    expect([...holds.state.expired.values()]).toEqual([deadline, deadline, deadline]);
+  });
+
+  it.for<[string, Parameters<typeof defineHolds>, string, string?]>([
+    ['stays due', [() => {}], 'The timer expire stays due'],
+    [
+      'changes the state',
+      [createExpire(), (state) => void state.holds.clear()],
+      'The timer holds.expire changed state.holds',
+    ],
+    ['reads the clock', [createExpire(), () => Date.now()], 'The timer holds.expire calls Date.now()'],
+    ['throws', [createExpire(), () => expect.unreachable('broken')], 'The timer expire threw', 'machine-error'],
+    ['has a command that throws', [() => expect.unreachable('broken')], 'broken', 'machine-error'],
+  ])('make advance throw if one %s', async ([, handlers, message, code]) => {
+    const holds = testMachine(defineHolds(...handlers));
+    await holds.commands.hold({ ids: ['a'], ms: 5 });
+    expect(() => holds.advance(DAY_MS)).toThrow(failure(message, code));
+    expect(holds.state.holds.size).toBe(1);
+  });
+
+  it('make advance throw if one stays due although its command changes the state', () => {
+    const busy = testMachine(
+      defineMachine({
+        name: 'm',
+        state: () => ({ n: 0 }),
+        commands: { run: (state) => state.n++ },
+        timers: { run: () => 0 },
+      }),
+    );
+    expect(() => busy.advance(0)).toThrow(failure('The timer run stays due'));
+  });
+
+  it.for<[unknown, string]>([
+    [{ exprie: findFirstDeadline }, 'it has a timer for exprie, which is not a command'],
+    [{ expire: 5 }, 'timers.expire must be a synchronous function'],
+    [{ expire: async () => 5 }, 'timers.expire must be a synchronous function'],
+    [findFirstDeadline, 'timers must be an object'],
+  ])('are checked in the definition: %o', ([timers, message]) => {
+    expect(() => defineMachine({ ...defineHolds(), timers: timers as never })).toThrow(failure(message));
+  });
+});

@@ -51,6 +51,10 @@ export class MachinePair {
     this.#saved = this.#checkStates();
   }
 
+  get hasLastCommandChangedState(): boolean {
+    return this.#lastCommand !== undefined && !areBytesEqual(this.#lastCommand.before, this.#saved);
+  }
+
   copyState(): unknown {
     return decodeDefinedSnapshot(this.#saved).state;
   }
@@ -134,8 +138,10 @@ export class MachinePair {
     if ((handler.kind === 'command' && thrown === undefined) || areBytesEqual(saved, this.#saved)) return;
     const path = findDifference('state', this.copyState(), this.#restarted.state);
     if (path === undefined) return;
-    if (handler.kind === 'query')
-      throw this.#createMistake(`changed ${path}. A query runs on one node, so it must sort or change only copies.`);
+    if (handler.kind !== 'command')
+      throw this.#createMistake(
+        `changed ${path}. A ${handler.kind} runs on one node, so it must sort or change only copies.`,
+      );
     // The thrown message stays out of this one, so that a test that expects it does not pass.
     const frames = formatFrames(String(Object(thrown?.error).stack));
     const problem = `changed ${path} and then threw. A node keeps the change, so validate first.${frames}`;

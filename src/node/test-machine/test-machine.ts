@@ -7,13 +7,16 @@ import { decodeSnapshot } from '../../logfmt/snapshot.ts';
 import { DefinedMachine } from '../../raft/defined/defined-machine.ts';
 import { decodeDefinedSnapshot } from '../../raft/defined/defined-snapshot.ts';
 import { assertDefinition, listVersions, type MachineDefinition } from '../../raft/defined/definition.ts';
-import { decodeResponse, encodeCall } from '../../raft/defined/protocol.ts';
+import { decodeResponse, encodeCall, encodeResult } from '../../raft/defined/protocol.ts';
 import { describeMismatch, findSnapshotMachine, UNNAMED_MACHINE } from '../../raft/machine/machine-name.ts';
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import { INDEX_ZERO, logIndex } from '../../raft/model/brands.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import { validateClientCommand } from '../../raft/runtime/validation.ts';
 import { MachinePair, type Send } from './machine-pair.ts';
+
+/** How often timers may run at one time. A command may do only part of the work, but must finish it eventually. */
+const TIMER_RUNS_MAX = 10_000;
 
 export interface TestMachineOptions {
   /** A file from `raft snapshot save` to start from. The state of an earlier version is migrated. */
@@ -25,11 +28,12 @@ export interface TestMachine<State, Commands, Queries> extends MachineCaller<Com
   readonly state: State;
   /** The `now` of the next command. It starts at the snapshot's or at `Date.now()`, and only `advance` changes it. */
   readonly now: number;
+  /** Runs the timers that become due, in order and each at its own time. Throws what a call would reject with. */
   advance(ms: number): void;
 }
 
 /**
- * Runs a machine in memory, without ports or timers. Calls answer as on a node, but reject with `usage` if they reveal
+ * Runs a machine in memory, without ports or a real clock. Calls answer as on a node, but reject with `usage` if they reveal
  * a mistake that would harm a cluster. Throws `usage` for such a mistake in `state()` or `migrate`, and
  * `machine-error` if a migration fails. With a snapshot, also throws `no-such-file`, `damaged` or `configuration`.
  *
@@ -60,13 +64,14 @@ export function testMachine(machine: unknown, options?: TestMachineOptions): Tes
         async (input: unknown) => send(encodeCall(machine.name, name, input)),
       ]),
     );
+  const runCommand = (command: Uint8Array) => {
+    validateClientCommand(command, undefined);
+    index = logIndex(index + 1);
+    const entry = { index, nowMs };
+    return callPair(pair, (copy) => copy.apply(entry.index, copy.correctCommand(command), LEVEL_MAX, entry.nowMs));
+  };
   return {
-    commands: createCalls(machine.commands, (command) => {
-      validateClientCommand(command, undefined);
-      index = logIndex(index + 1);
-      const entry = { index, nowMs };
-      return callPair(pair, (copy) => copy.apply(entry.index, copy.correctCommand(command), LEVEL_MAX, entry.nowMs));
-    }),
+    commands: createCalls(machine.commands, runCommand),
     queries: createCalls(machine.queries ?? {}, (query) => callPair(pair, (copy) => copy.query(query))),
     get state() {
       return pair.copyState();
@@ -77,9 +82,29 @@ export function testMachine(machine: unknown, options?: TestMachineOptions): Tes
     advance(ms) {
       if (!Number.isSafeInteger(ms) || ms < 0)
         throw createUsageError('advance needs a whole number of milliseconds, 0 or more.');
-      nowMs += ms;
+      const endMs = nowMs + ms;
+      for (let runs = 0; ; ) {
+        const timer = findFirstTimer(pair, Object.keys(machine.timers ?? {}));
+        if (timer === undefined || timer.dueMs > endMs) break;
+        runs = timer.dueMs > nowMs ? 1 : runs + 1;
+        if (runs > TIMER_RUNS_MAX || (runs > 1 && !pair.hasLastCommandChangedState)) throw createStuckError(timer.name);
+        nowMs = Math.max(nowMs, Math.ceil(timer.dueMs));
+        runCommand(encodeCall(machine.name, timer.name, undefined));
+      }
+      nowMs = endMs;
     },
   };
+}
+
+function findFirstTimer(pair: MachinePair, names: readonly string[]) {
+  const readTimer = (name: string) => Number(callPair(pair, (copy) => encodeResult(copy.readTimer(name))));
+  return names.map((name) => ({ name, dueMs: readTimer(name) })).sort((a, b) => a.dueMs - b.dueMs)[0];
+}
+
+function createStuckError(name: string): RaftError {
+  return createUsageError(
+    `The timer ${name} stays due, so a leader would send its command for ever. The command must remove or postpone every deadline <= now.`,
+  );
 }
 
 function callPair(pair: MachinePair, send: Send): unknown {
