@@ -58,6 +58,8 @@ export interface CommandSet {
   readonly timerNames: readonly string[];
   /** Returns when such a command is next due, or `Infinity`. Throws `machine-error` if the timer fails. */
   readTimer(name: string): number;
+  /** Receives the warning that a schema changes its input, once for each command. */
+  warn: ((message: string) => void) | undefined;
   /** Whether a command is the one that sets `nowMs` back. It needs a feature level instead of an enablement. */
   isNowReset(command: Uint8Array): boolean;
   /** Hashes the current state: see `hashValues` in `value-hash.ts`. */

@@ -247,3 +247,37 @@ describe('timers', () => {
     expect(() => defineMachine({ ...defineHolds(), timers: timers as never })).toThrow(failure(message));
   });
 });
+
+describe('a schema', () => {
+  const createTestSubject = (convert: (input: { name: string }) => unknown) => {
+    const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    onTestFinished(() => emitWarning.mockRestore());
+    const schema = { '~standard': { validate: (input: unknown) => ({ value: convert(Object(input)) }) } };
+    const echo = (_: object, input: { name: string }) => input;
+    const machine = { name: 'm', state: () => ({}), commands: { a: echo, b: echo }, schemas: { a: schema, b: schema } };
+    return { ...testMachine(machine), listWarnings: () => emitWarning.mock.calls.map(([message]) => message) };
+  };
+
+  it.for<[string, (input: { name: string }) => unknown]>([
+    ['trims', (input) => ({ ...input, name: input.name.trim() })],
+    ['drops a field', ({ name }) => ({ name })],
+    ['adds a default', (input) => ({ ...input, plan: 'free' })],
+  ])('that %s causes one warning for each command, which gets the input as it was sent', async ([, convert]) => {
+    const { commands, listWarnings } = createTestSubject(convert);
+    const input = { name: ' ann ', isAdmin: true };
+    expect([await commands.a(input), await commands.a(input), await commands.b(input)]).toEqual([input, input, input]);
+    expect(listWarnings()).toEqual([
+      expect.stringMatching(/^The schema of m\.a changed an input.*z\.strictObject/),
+      expect.stringContaining('The schema of m.b'),
+    ]);
+  });
+
+  it('that returns an equal copy causes no warning', async () => {
+    const { commands, listWarnings } = createTestSubject((input) =>
+      Object.fromEntries(Object.entries(input).reverse()),
+    );
+    const input = { name: 'ann', at: new Date(5), tags: new Set(['a']), bytes: Buffer.from('x'), n: Number.NaN };
+    await commands.a(input);
+    expect(listWarnings()).toEqual([]);
+  });
+});

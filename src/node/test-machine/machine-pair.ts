@@ -40,6 +40,7 @@ export class MachinePair {
     toDefinedType(definition);
     const observed = wrapHandlers(definition, (handler) => observe(handler, (run) => this.#runs.push(run)));
     this.#running = new DefinedMachine(observed);
+    this.#running.warn = (message) => process.emitWarning(message, 'RaftWarning');
     this.#restarted = new DefinedMachine(observed);
     this.#saved = this.#checkStates();
     if (snapshot === undefined) return;

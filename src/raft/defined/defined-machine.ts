@@ -1,4 +1,4 @@
-import { types } from 'node:util';
+import { isDeepStrictEqual, types } from 'node:util';
 import { areBytesEqual, decodeUtf8, encodeUtf8, isBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { findOwnValue, isRecord } from '../../lib/json.ts';
@@ -41,6 +41,8 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
   readonly code: CommandSet['code'];
   readonly statesVersion: boolean;
   readonly getName = getCallName;
+  warn: CommandSet['warn'];
+  readonly #warnedCommands = new Set<string>();
   readonly #newest: UntypedDefinition;
   readonly #nowReset: Uint8Array;
   /** The version in effect. */
@@ -108,11 +110,11 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     const { name: machineName } = this.#definition;
     const call = this.#parseRequest(command, 'command');
     try {
-      validateCall(call, this.#definition);
+      this.#validateCall(call, this.#definition);
     } catch (error) {
       // The cluster may have finished the upgrade before this node has. `requireInEffect` decides once it has caught up.
       if (this.#definition === this.#newest) throw error;
-      validateCall(call, this.#newest);
+      this.#validateCall(call, this.#newest);
     }
     const qualifiedName = `${machineName}.${call.name}`;
     return encodeUtf8(call.inputText === undefined ? qualifiedName : `${qualifiedName} ${call.inputText.trimEnd()}`);
@@ -141,7 +143,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     const call = this.#parseRequest(command, 'command');
     // A removed command passes: it may be a retry, which must get the response that its session has kept.
     if (!hasHadCommand(this.#definition, call.name)) throw this.#createTooEarlyError('command', call.name);
-    validateCall(call, this.#definition);
+    this.#validateCall(call, this.#definition);
   }
 
   *tryMigration(): Steps<void> {
@@ -320,6 +322,18 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     });
   }
 
+  #validateCall(call: Call, { name, schemas = {} }: UntypedDefinition): void {
+    const input = parseInput(call);
+    const schema = findOwnValue(schemas, call.name);
+    if (schema === undefined) return;
+    const output = validateInput(call.name, input, schema);
+    if (this.warn === undefined || this.#warnedCommands.has(call.name) || isDeepStrictEqual(input, output)) return;
+    this.#warnedCommands.add(call.name);
+    this.warn(
+      `The schema of ${name}.${call.name} changed an input, but the command gets the input as it was sent, so the schema may not protect it. Use a schema that refuses unknown fields and has no transforms or defaults, such as z.strictObject, and transform before the call.`,
+    );
+  }
+
   #createTooEarlyError(kind: 'command' | 'query', name: string): RaftError {
     return new RaftError(
       'unsupported',
@@ -353,13 +367,8 @@ function hasHadCommand(definition: UntypedDefinition, name: string): boolean {
   return listVersions(definition).some(({ commands }) => Object.hasOwn(commands, name));
 }
 
-function validateCall(call: Call, { schemas = {} }: UntypedDefinition): void {
-  const input = parseInput(call);
-  const schema = findOwnValue(schemas, call.name);
-  if (schema !== undefined) validateInput(call.name, input, schema);
-}
-
-function validateInput(commandName: string, input: unknown, schema: InputSchema): void {
+/** Returns the schema's output. Throws `bad-request` if the schema refuses the input. */
+function validateInput(commandName: string, input: unknown, schema: InputSchema): unknown {
   const reject = (problem: string) => new RaftError('bad-request', `The input of ${commandName} ${problem}.`);
   let result: ReturnType<InputSchema['~standard']['validate']>;
   try {
@@ -377,4 +386,5 @@ function validateInput(commandName: string, input: unknown, schema: InputSchema)
     return keys.length === 0 ? message : `${keys.join('.')}: ${message}`;
   });
   if (problems !== undefined) throw reject(`is invalid: ${problems.join('; ')}`);
+  return 'value' in result ? result.value : input;
 }

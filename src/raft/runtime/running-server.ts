@@ -11,7 +11,7 @@ import {
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { TurnQueue } from '../../lib/turn-queue.ts';
 import { getFrameBytes } from '../../logfmt/frame.ts';
-import { ATTACH, type MachineHost, type MachineService } from '../built-in-machine.ts';
+import { ATTACH, type CommandSet, type MachineHost, type MachineService } from '../built-in-machine.ts';
 import type { CommittedRange, CoreEvent, Outcome, OutgoingMessage } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
 import { decodeResponse } from '../defined/protocol.ts';
@@ -164,7 +164,11 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   start(): void {
     const { connection, options, determinism } = this.#deps;
     if (this.core.snapshot !== null) this.#warnOfMissingFields();
-    this.#timers = this.#createTimers();
+    const { commandSet } = this.#deps.machine;
+    if (commandSet !== undefined) {
+      commandSet.warn = (message) => options.logger.warn(message);
+      this.#timers = this.#createTimers(commandSet);
+    }
     connection.transport.start(this.#peerRequests);
     this.#driver.start();
     const periodicTasks = [
@@ -396,9 +400,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     );
   }
 
-  #createTimers(): Timers | undefined {
-    const { commandSet } = this.#deps.machine;
-    if (commandSet === undefined) return undefined;
+  #createTimers(commandSet: CommandSet): Timers {
     const { clock, logger } = this.#deps.options;
     const holdsCommands = () => this.clusterLevel.migration?.holdsCommands === true;
     const send = async (name: string) => {
