@@ -1,5 +1,6 @@
-import type { NodeReport } from '../../client/protocol/schema.ts';
+import type { NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
 import { stripScheme } from '../../lib/node-url.ts';
+import { getNewestVersion, toMachineCode } from '../../raft/model/machine-versions.ts';
 import { LATENCY_BOUNDS_MS, type Latency, type ServiceStats } from '../../raft/stats.ts';
 
 export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
@@ -78,7 +79,7 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
         // `through` is the index at which the two state hashes were first seen to differ.
         .map(({ id }) => [differences.find((each) => each.id === id)?.through ?? 0, getPeerLabels(id)]),
     ),
-    ...renderMachineMetrics(stats),
+    ...renderMachineMetrics(status, stats),
     renderGauge('raft_certificate_expires_seconds', "Time until this node's certificate or its CA expires.", [
       [certificate === undefined ? null : Math.round((certificate.endsMs - stats.atMs) / 1000)],
     ]),
@@ -86,8 +87,14 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
   ].join('');
 }
 
-function renderMachineMetrics(stats: ServiceStats): readonly string[] {
+function renderMachineMetrics(status: NodeStatus, stats: ServiceStats): readonly string[] {
   return [
+    renderGauge('raft_machine_version', 'Version of the defined machine that is in effect.', [
+      [status.machineVersion ?? null],
+    ]),
+    renderGauge('raft_machine_newest_version', 'Newest version of the defined machine that this node has.', [
+      [status.commands === undefined ? null : getNewestVersion(toMachineCode(status))],
+    ]),
     renderGauge('raft_replay_differs_index', 'Index by which a replay gave other results than the first run, or 0.', [
       [stats.replayMismatch?.through ?? 0],
     ]),

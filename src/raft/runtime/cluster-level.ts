@@ -37,7 +37,7 @@ export interface ClusterLevelDeps extends Pick<Hello, 'bootstrapLevel'> {
   readonly core: CoreState;
   readonly driver: Pick<CoreDriver, 'propose'>;
   readonly pending: Pick<PendingRequests, 'trackCommand'>;
-  readonly applier: Pick<Applier, 'level' | 'lastApplied' | 'waitUntilApplied' | 'readInSteps'>;
+  readonly applier: Pick<Applier, 'level' | 'position' | 'lastApplied' | 'waitUntilApplied' | 'readInSteps'>;
   readonly machine: Pick<SessionMachine, 'neededLevel' | 'commandSet'>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -68,6 +68,7 @@ export class ClusterLevel {
   #hasSeenOlderVersion = false;
   #isRaising = false;
   #isEnabling = false;
+  #hasWarnedOfUpgrade = false;
 
   constructor(deps: ClusterLevelDeps) {
     this.#deps = deps;
@@ -187,6 +188,20 @@ export class ClusterLevel {
     if (commandSet === undefined || this.#levelMax < MACHINE_VERSION_LEVEL) return undefined;
     const version = getNewestVersion(commandSet.code);
     return version > commandSet.version ? { version, names: findCommands(commandSet.code, version) ?? [] } : undefined;
+  }
+
+  /** Warns once if this node has a version of a defined machine that is not in effect. */
+  warnOfUnfinishedUpgrade(): void {
+    const { core, applier, machine, logger } = this.#deps;
+    const [current, next] = [this.enabledCommands, this.#findNextVersion()];
+    if (this.#hasWarnedOfUpgrade || current === undefined || next === undefined) return;
+    // An entry that is yet to be applied may finish the upgrade.
+    const isCaughtUp = applier.position.term === core.currentTerm && applier.lastApplied >= core.leaderCommit;
+    if (!isCaughtUp || machine.commandSet?.prepared !== undefined) return;
+    this.#hasWarnedOfUpgrade = true;
+    logger.warn(
+      `This node has version ${next.version} of its machine, but the cluster still runs version ${current.version}. Once all members have the new code, call finishUpgrade(), or run: ${suggest('upgrade finish')}`,
+    );
   }
 
   /** On a new cluster's leader, raises the feature level once all members are running. */

@@ -177,6 +177,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       () => {
         this.clusterLevel.migration?.concludeIfPrepared();
         this.clusterLevel.enableCommands();
+        this.clusterLevel.warnOfUnfinishedUpgrade();
         return this.clusterLevel.raiseIfNewCluster();
       },
       () => this.#fileCheck.run(),

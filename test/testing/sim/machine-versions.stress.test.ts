@@ -14,12 +14,14 @@ import { outcomeOf, serverOf } from '../../support/sim-scenario.ts';
 /** Starts as many of three nodes as there are definitions. */
 async function startCluster(...definitions: object[]) {
   const codes = new Map<SimNode, object | undefined>();
+  const lines: string[] = [];
   const cluster = new SimCluster({
     seed: 1,
     size: 3,
     network: { delayMsMin: 1, delayMsMax: 2, lossProbability: 0 },
     diskMsMax: 1,
     limits: {},
+    log: (_, text) => lines.push(text),
     createMachine: (_, node) => toDefinedType(codes.get(node)).create(),
   });
   const settle = () => cluster.clock.run(cluster.clock.nowMs() + 4_000);
@@ -41,6 +43,7 @@ async function startCluster(...definitions: object[]) {
       .then(({ response }) => decodeResponse(response));
   return {
     cluster,
+    lines,
     settle,
     deploy,
     getLeader,
@@ -263,4 +266,18 @@ describe('a simulation', () => {
   ])('reports %s', async (detail, migrate) => {
     expect((await run({ ...seatsV2, migrate })).violation?.detail).toMatch(detail);
   });
+});
+
+it('each node warns once of an unfinished upgrade, and none does while it replays a finished one', async () => {
+  const { lines, call, deploy, settle, finish } = await startCluster(seatsV1, seatsV1, seatsV1);
+  const listWarnings = () => lines.filter((line) => line.includes('finishUpgrade()'));
+  await call('buy 1');
+  expect(listWarnings()).toEqual([]);
+  await deploy(seatsV2);
+  await settle();
+  const warning = expect.stringContaining('has version 2 of its machine, but the cluster still runs version 1');
+  expect(listWarnings()).toEqual([warning, warning, warning]);
+  await finish();
+  await deploy(seatsV2);
+  expect(listWarnings()).toHaveLength(3);
 });

@@ -1,0 +1,53 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { defineMachine, startNode } from '../../src/index.ts';
+import { eventually } from '../support/eventually.ts';
+import { defineHolds } from '../support/holds.ts';
+import { seatsV1, seatsV2 } from '../support/seats.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+
+const PATIENT = { timeoutMs: 60_000 };
+
+function createOptions() {
+  const warnings: string[] = [];
+  const logger = { info: () => {}, warn: (message: string) => void warnings.push(message) };
+  return { warnings, options: { dataDir: temporaryDirectory(), listen: '127.0.0.1:0', logger } };
+}
+
+it('the gauges show the version in effect beside the newest', async () => {
+  const { options } = createOptions();
+  const old = await startNode({ ...options, machine: seatsV1 });
+  await old.commands.buy(1, PATIENT).finally(() => old.stop());
+  const node = await startNode({ ...options, machine: seatsV2 });
+  onTestFinished(() => node.stop());
+  const readGauges = async () => (await (await fetch(`${node.url}/metrics`)).text()).match(/^raft_machine_.*/gm);
+
+  await node.queries.count(undefined, PATIENT);
+  expect(await readGauges()).toEqual(['raft_machine_version 1', 'raft_machine_newest_version 2']);
+  await node.finishUpgrade(PATIENT);
+  expect(await readGauges()).toEqual(['raft_machine_version 2', 'raft_machine_newest_version 2']);
+});
+
+it('a node warns once of a schema that changes its input', async () => {
+  const { options, warnings } = createOptions();
+  const round = { '~standard': { validate: (input: unknown) => ({ value: Math.round(Number(input)) }) } };
+  const node = await startNode({ ...options, machine: defineMachine({ ...seatsV1, schemas: { buy: round } }) });
+  onTestFinished(() => node.stop());
+  const listWarnings = () => warnings.filter((message) => message.includes('schema'));
+
+  await node.commands.buy(1, PATIENT);
+  expect(listWarnings()).toEqual([]);
+  await node.commands.buy(1.5, PATIENT);
+  await node.commands.buy(2.5, PATIENT);
+  expect(listWarnings()).toEqual([expect.stringContaining('The schema of seats.buy changed an input')]);
+});
+
+it('a restarted node meets the deadline of its previous run', async () => {
+  const { options } = createOptions();
+  const first = await startNode({ ...options, machine: defineHolds() });
+  const deadline = await first.commands.hold({ ids: ['a'], ms: 500 }, PATIENT).finally(() => first.stop());
+  const node = await startNode({ ...options, machine: defineHolds() });
+  onTestFinished(() => node.stop());
+
+  const expiredAt = await eventually('it expires', async () => (await node.queries.expired()).get('a'));
+  expect(expiredAt).toBeGreaterThanOrEqual(deadline);
+});
