@@ -73,9 +73,10 @@ export interface MachineDefinition<State, Commands, Queries> {
    * again or early, so the command must compare `now` itself.
    */
   readonly timers?: NoInfer<{
-    readonly [Name in keyof Commands]?: undefined extends (string extends Name ? unknown : HandlerInput<Commands[Name]>)
-      ? (state: State) => number | undefined
-      : 'must name a command without input';
+    readonly [Name in keyof Commands]?: ((state: State) => number | undefined) &
+      (undefined extends (string extends Name ? unknown : HandlerInput<Commands[Name]>)
+        ? unknown
+        : 'must name a command without input');
   }>;
   /** Checks the input of a command before it enters the log. The command gets the input as it was sent. */
   readonly schemas?: NoInfer<{
@@ -160,6 +161,17 @@ export function defineMachine<
 >(
   definition: MachineDefinition<State, Commands, Queries> &
     NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> }>,
+): MachineDefinition<State, Commands, Queries>;
+/** Covers both forms, because TypeScript 7 reports only the errors of the last overload. */
+export function defineMachine<
+  State,
+  Commands extends CommandHandlers<State>,
+  Queries extends Partial<QueryHandlers<State>> = QueryHandlers<State>,
+  PreviousState = never,
+>(
+  definition: AllowUndefined<MachineDefinition<State, Commands, Queries>> &
+    (MachineUpgrade<PreviousState, State> | { readonly version?: number; readonly previous?: undefined }) &
+    NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> | undefined }>,
 ): MachineDefinition<State, Commands, Queries>;
 export function defineMachine(definition: unknown): unknown {
   assertDefinition(definition);
