@@ -3,13 +3,17 @@ import queue from './queue.ts';
 
 const { DATA = 'data', LISTEN, PEERS, TLS } = process.env;
 const node = await startNode({ machine: queue, dataDir: DATA, listen: LISTEN, peers: PEERS, autoJoin: true, tls: TLS });
-for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => void node.stop());
+const shutdown = new AbortController();
+const { signal } = shutdown;
+for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => shutdown.abort());
 
-node.whileLeader(async (signal) => {
-  for await (const job of node.watch.first(undefined, { signal })) {
-    if (job === undefined) continue;
-    const [id, payload] = job;
-    console.log(`job ${id}: ${payload}`);
-    await node.commands.finish(id);
-  }
-});
+async function runNextJob() {
+  for await (const count of node.watch.waiting(undefined, { signal })) if (count > 0) break;
+  const job = signal.aborted ? undefined : await node.commands.take();
+  if (job === undefined) return;
+  console.log(`job ${job.id}: ${job.payload}`);
+  await node.commands.finish(job.id);
+}
+
+while (!signal.aborted) await runNextJob().catch((error: Error) => console.error(error.message));
+await node.stop();

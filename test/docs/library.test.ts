@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest';
+import queue from '../../examples/queue/queue.ts';
+import { testMachine } from '../../src/index.ts';
 import { blocksOf, exampleIn, readDocument } from './markdown.ts';
 
 const LIBRARY = readDocument('docs/guides/library.md');
@@ -7,6 +9,17 @@ it.each(['queue.ts', 'server.ts'])('the manual shows examples/queue/%s', (file) 
   const source = readDocument(`examples/queue/${file}`);
   const forUsers = source.replace('../../src/index.ts', 'raft-toolkit').replace(/\/\/ biome-ignore.*\n/, '');
   expect(exampleIn(LIBRARY, file)).toBe(forUsers);
+});
+
+it('the queue gives a job to another worker if it is not finished in ten seconds', async () => {
+  const { commands, queries, advance } = testMachine(queue);
+  for (const payload of ['mail', 'report']) await commands.add(payload);
+  expect([await commands.take(), await commands.take()].map((job) => job?.id)).toEqual([1, 2]);
+  await commands.finish(2);
+  advance(9_999);
+  expect(await commands.take()).toBeUndefined();
+  advance(1);
+  expect([await queries.waiting(), await commands.take()]).toEqual([1, { id: 1, payload: 'mail' }]);
 });
 
 it('the program with createServer says what a machine without snapshots costs', () => {

@@ -9,7 +9,7 @@ import { eventually } from '../../support/eventually.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-it('examples/queue: the leader of three processes runs the jobs, and the next one takes over', async () => {
+it('examples/queue: three processes run the jobs, and the others go on when one stops', async () => {
   const directory = temporaryDirectory();
   const servers = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);
   const workers = new Map<string, number>();
@@ -28,9 +28,9 @@ it('examples/queue: the leader of three processes runs the jobs, and the next on
 
   await eventually('a node listens', () => queries.size());
   expect(await commands.add('mail')).toBe(1);
-  const leader = await eventually('the job runs', () => children[workers.get('job 1: mail') ?? -1]);
-  leader.kill('SIGTERM');
-  expect(await once(leader, 'exit')).toEqual([0, null]);
+  const worker = await eventually('the job runs', () => children[workers.get('job 1: mail') ?? -1]);
+  worker.kill('SIGTERM');
+  expect(await once(worker, 'exit')).toEqual([0, null]);
 
   expect(await commands.add('report')).toBe(2);
   await eventually('another process runs the next job', () => children[workers.get('job 2: report') ?? -1]);
