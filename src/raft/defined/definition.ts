@@ -162,16 +162,16 @@ export function defineMachine<
   definition: MachineDefinition<State, Commands, Queries> &
     NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> }>,
 ): MachineDefinition<State, Commands, Queries>;
-/** Covers both forms, because TypeScript 7 reports only the errors of the last overload. */
+/** Covers both forms, because TypeScript 7 reports only the errors of the last overload. `Parameters` reads it too. */
 export function defineMachine<
   State,
   Commands extends CommandHandlers<State>,
   Queries extends Partial<QueryHandlers<State>> = QueryHandlers<State>,
   PreviousState = never,
 >(
-  definition: AllowUndefined<MachineDefinition<State, Commands, Queries>> &
-    (MachineUpgrade<PreviousState, State> | { readonly version?: number; readonly previous?: undefined }) &
-    NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> | undefined }>,
+  definition: (MachineUpgrade<PreviousState, State> | { readonly version?: unknown; readonly previous?: undefined }) &
+    MachineDefinition<State, Commands, Queries> &
+    NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> }>,
 ): MachineDefinition<State, Commands, Queries>;
 export function defineMachine(definition: unknown): unknown {
   assertDefinition(definition);

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import ts from 'typescript';
 import { describe, expect, expectTypeOf, it } from 'vitest';
 import { defineMachine, testMachine } from '../../../src/index.ts';
-import type { CommandHandlers } from '../../../src/raft/defined/definition.ts';
+import type { CommandHandlers, MachineDefinition } from '../../../src/raft/defined/definition.ts';
 
 const PRELUDE = `
 import { defineMachine, type InputSchema } from '../../../src/raft/defined/definition.ts';
@@ -57,7 +57,7 @@ describe('timers', () => {
     state: () => ({ due: 0 }),
     commands: {
       set: (state, due: number) => (state.due = due),
-      // biome-ignore lint/suspicious/noConfusingVoidType: the guide recommends it for a command without input.
+      // biome-ignore lint/suspicious/noConfusingVoidType: it is a usual way to write a command without input.
       ring: (state, _: void, { now }) => (state.due = now + 1),
       clear: (state) => (state.due = Infinity),
       snooze: (state, ms?: number) => (state.due += ms ?? 1),
@@ -149,6 +149,8 @@ it('accepts the calls that compiled with earlier releases', () => {
   defineMachine(labelled);
   defineMachine(plain satisfies Parameters<typeof defineMachine<State, Commands>>[0]);
   defineAny({ name: 'counter', state: () => ({}), commands: { wait() {} } });
+  defineAny(labelled);
+  expectTypeOf<Parameters<typeof defineMachine>[0]>().toExtend<MachineDefinition<unknown, unknown, unknown>>();
   defineGeneric(plain.state, plain.commands);
   defineVersion({ version: 2, previous: plain });
 });
