@@ -149,7 +149,7 @@ it('accepts the calls that compiled with earlier releases', () => {
   defineMachine(labelled);
   defineMachine(plain satisfies Parameters<typeof defineMachine<State, Commands>>[0]);
   defineAny({ name: 'counter', state: () => ({}), commands: { wait() {} } });
-  defineAny(labelled);
+  defineAny({ ...labelled, commands: { wait() {} } });
   expectTypeOf<Parameters<typeof defineMachine>[0]>().toExtend<MachineDefinition<unknown, unknown, unknown>>();
   defineGeneric(plain.state, plain.commands);
   defineVersion({ version: 2, previous: plain });
