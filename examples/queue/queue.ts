@@ -30,7 +30,6 @@ export default defineMachine({
     size: (state) => state.jobs.size,
     waiting: (state) => state.jobs.size - state.deadlines.size,
   },
-  // A Map keeps its order, so the first deadline is the earliest.
-  timers: { retry: (state) => state.deadlines.values().next().value },
+  timers: { retry: (state) => [...state.deadlines.values()].reduce((a, b) => Math.min(a, b), Infinity) },
   samples: { add: (random) => `job ${random()}`, finish: (random) => Math.ceil(random() * 100) },
 });

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { startNode } from '../../src/index.ts';
 import queue from './queue.ts';
 
@@ -15,5 +16,9 @@ async function runNextJob() {
   await node.commands.finish(job.id);
 }
 
-while (!signal.aborted) await runNextJob().catch((error: Error) => console.error(error.message));
+while (!signal.aborted)
+  await runNextJob().catch(async (error: Error) => {
+    console.error(error.message);
+    await sleep(1_000);
+  });
 await node.stop();
