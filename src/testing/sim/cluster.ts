@@ -49,14 +49,14 @@ export interface SimClusterOptions {
   onApplied?(applied: AppliedCommand): void;
   /** Called if hashing or capturing the state throws after a command. */
   onUnsavableState?(detail: string): void;
-  /** If given, the state is hashed around each query and timer, and this is called if it has changed. */
-  readonly onMutatingRead?: ReportMutation | undefined;
+  /** If given, the state is hashed around each query and timer, and this is called if it has changed, or if a timer fails. */
+  readonly onFaultyRead?: ReportFaultyRead | undefined;
   /** Returns the state machine's content, to show in the report if two nodes diverge. */
   captureState?(machine: BuiltInMachine): Uint8Array | undefined;
   createMachine(release: number, node: SimNode): BuiltInMachine;
 }
 
-type ReportMutation = (kind: 'queries' | 'timers', detail: string) => void;
+type ReportFaultyRead = (kind: 'queries' | 'timers', detail: string) => void;
 
 type MessageHandler = (wireMessage: WireMessage, reply: (reply: WireReply) => void) => void;
 
@@ -394,12 +394,12 @@ export class SimCluster {
         });
       return response;
     };
-    if (this.#options.onMutatingRead !== undefined) reportMutatingReads(machine, this.#options.onMutatingRead);
+    if (this.#options.onFaultyRead !== undefined) reportFaultyReads(machine, this.#options.onFaultyRead);
     return machine;
   }
 }
 
-function reportMutatingReads(machine: BuiltInMachine, report: ReportMutation): void {
+function reportFaultyReads(machine: BuiltInMachine, report: ReportFaultyRead): void {
   const sessionMachine = new SessionMachine(machine);
   const checkRead = <Result>(kind: 'queries' | 'timers', subject: string, read: () => Result): Result => {
     const hashBefore = sessionMachine.hash();
@@ -418,7 +418,14 @@ function reportMutatingReads(machine: BuiltInMachine, report: ReportMutation): v
   const { commandSet } = sessionMachine;
   if (commandSet === undefined) return;
   const readTimer = commandSet.readTimer.bind(commandSet);
-  commandSet.readTimer = (name) => checkRead('timers', `the timer ${name}`, () => readTimer(name));
+  commandSet.readTimer = (name) => {
+    try {
+      return checkRead('timers', `the timer ${name}`, () => readTimer(name));
+    } catch (error) {
+      report('timers', getErrorMessage(error));
+      throw error;
+    }
+  };
 }
 
 /** Returns the path of a file whose content differs between `before` and `after`. A missing file counts as empty. */

@@ -174,7 +174,7 @@ class Simulation implements LivenessContext {
       ],
       log: (node, text) => this.#log(`node${node.id}: ${text}`),
       onUnsavableState: (detail) => this.#failSafety('snapshots', detail),
-      onMutatingRead: machine?.sampler && this.#failSafety,
+      onFaultyRead: machine?.sampler && this.#failSafety,
       onApplied: (applied) => {
         if (applied.index > this.#checks.lastApplied) {
           this.#hash.update(applied.command);

@@ -79,3 +79,9 @@ it('reports a timer that changes the state', async () => {
 
   expect(violation).toMatchObject({ property: 'timers', detail: 'the timer expire changes the state' });
 });
+
+it('reports a timer that throws', async () => {
+  const { violation } = await simulateDefinition(defineHolds(createExpire(), () => expect.unreachable('broken')));
+
+  expect(violation).toMatchObject({ property: 'timers', detail: expect.stringMatching(/expire threw: .*broken/) });
+});
