@@ -4,10 +4,11 @@ import { DAY_MS } from '../../../src/lib/time.ts';
 import { toDefinedType } from '../../../src/raft/create-machine.ts';
 import { defineMachine } from '../../../src/raft/defined/definition.ts';
 import { decodeResponse, encodeCall } from '../../../src/raft/defined/protocol.ts';
-import { INDEX_ZERO } from '../../../src/raft/model/brands.ts';
+import { logIndex } from '../../../src/raft/model/brands.ts';
 import { Timers } from '../../../src/raft/runtime/timers.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { getNodeStatus } from '../../../src/testing/sim/node.ts';
+import { SimClock } from '../../../src/testing/sim/world/clock.ts';
 import { createExpire, defineHolds, findFirstDeadline } from '../../support/holds.ts';
 import { nextLeader, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
 
@@ -142,9 +143,10 @@ describe('the leader', () => {
     expect([...(await readExpired()).keys()]).toEqual(['due']);
   });
 
-  it('does not forward the command once it is deposed', async () => {
+  it.for([0, 1, 2, 3, 4])('hands over %i ms before the deadline, and does not forward the command', async (ms) => {
     const { cluster, leader, hold, run, countEntries } = await startHolds();
-    await hold(1_000, 'a');
+    const deadline = await hold(1_000, 'a');
+    await run(deadline - ms - cluster.clock.wallMs() - leader.wallOffsetMs);
     await outcomeOf(cluster, serverOf(leader).transferLeadership(null));
     await run(5_000);
     expect([getNodeStatus(leader)?.role, countEntries()]).toEqual(['follower', 1]);
@@ -277,25 +279,82 @@ describe('during an upgrade', () => {
   });
 });
 
-it('spends a twentieth of the time on slow timers, but is not held up by one pause', async () => {
-  const { cluster, leader, run } = await startHolds();
-  let [readCount, busyMs] = [0, 0];
-  const readTimer = () => {
-    busyMs += readCount++ === 0 ? 5_000 : 10;
-    return Number.POSITIVE_INFINITY;
-  };
-  const timers = new Timers({
-    core: { role: 'leader', termStartIndex: INDEX_ZERO },
-    applier: { lastApplied: INDEX_ZERO },
-    clock: { ...cluster.createNodeClock(leader), nowMs: () => cluster.clock.nowMs() + busyMs },
-    logger: { info: () => {}, warn: () => {} },
-    commandSet: { enabled: new Set(['expire']), nowMs: 0, timerNames: ['expire'], readTimer },
-    holdsCommands: () => false,
-    send: () => expect.unreachable(),
-  });
-  for (let idleMs = 0; idleMs < 1_900; idleMs++) {
-    timers.onStateChanged();
-    await run(1);
+describe('Timers', () => {
+  /** Starts timers on a leader whose commands are applied only when the test says so. */
+  function startTimers(dueTimes: Record<string, number>, onRead = () => {}) {
+    const clock = new SimClock();
+    const sent: string[] = [];
+    const node = { busyMs: 0, holdsCommands: false, lastApplied: logIndex(1), finishCommand: () => {} };
+    const enabled = new Set(Object.keys(dueTimes));
+    const timers = new Timers({
+      core: { role: 'leader', termStartIndex: logIndex(1) },
+      applier: node,
+      clock: {
+        nowMs: () => clock.nowMs() + node.busyMs,
+        wallMs: () => clock.nowMs(),
+        after: (ms, callback) => clock.after(ms, callback),
+        soon: (callback) => clock.soon(callback),
+      },
+      logger: { info: () => {}, warn: () => {} },
+      commandSet: {
+        enabled,
+        nowMs: 0,
+        timerNames: [...enabled],
+        readTimer: (name) => {
+          onRead();
+          return dueTimes[name] ?? Number.POSITIVE_INFINITY;
+        },
+      },
+      holdsCommands: () => node.holdsCommands,
+      send: (name) => {
+        sent.push(`${name} at ${clock.nowMs()}`);
+        return new Promise((resolve) => Object.assign(node, { finishCommand: resolve }));
+      },
+    });
+    const changeState = async (thenWaitMs: number) => {
+      timers.onStateChanged();
+      await clock.run(clock.nowMs() + thenWaitMs);
+    };
+    return { timers, node, enabled, sent, changeState };
   }
-  expectBetween(readCount, 10, 12);
+
+  it('wakes for the earliest of several, and has one command of each in flight', async () => {
+    const { node, sent, changeState } = startTimers({ late: 700, early: 300 });
+    await changeState(1_000);
+    await changeState(1_000);
+    expect(sent).toEqual(['early at 300', 'late at 700']);
+    node.finishCommand();
+    await changeState(1_000);
+    expect(sent.slice(2)).toEqual(['late at 2000']);
+  });
+
+  it.for<[string, (subject: ReturnType<typeof startTimers>, isBlocked: boolean) => unknown]>([
+    ['commands are held', ({ node }, isBlocked) => (node.holdsCommands = isBlocked)],
+    ['earlier terms are not applied', ({ node }, isBlocked) => (node.lastApplied = logIndex(isBlocked ? 0 : 1))],
+    ['no version is in effect', ({ enabled }, isBlocked) => (isBlocked ? enabled.clear() : enabled.add('a'))],
+  ])('sends nothing while %s', async ([, setBlocked]) => {
+    const subject = startTimers({ a: 0 });
+    setBlocked(subject, true);
+    await subject.changeState(2_500);
+    setBlocked(subject, false);
+    await subject.changeState(1_000);
+    expect(subject.sent).toEqual(['a at 2500']);
+  });
+
+  it('sends nothing once it is stopped', async () => {
+    const { timers, sent, changeState } = startTimers({ a: 500 });
+    await changeState(100);
+    timers.stop();
+    await changeState(2_000);
+    expect(sent).toEqual([]);
+  });
+
+  it('spends a twentieth of the time on slow timers, but is not held up by one pause', async () => {
+    let readCount = 0;
+    const { node, changeState } = startTimers({ a: Number.POSITIVE_INFINITY }, () => {
+      node.busyMs += readCount++ === 0 ? 5_000 : 10;
+    });
+    for (let idleMs = 0; idleMs < 1_900; idleMs++) await changeState(1);
+    expectBetween(readCount, 10, 12);
+  });
 });
