@@ -49,6 +49,7 @@ export {
   type HandlerInput,
   type InputSchema,
   type MachineDefinition,
+  type MachineTimers,
   type MachineUpgrade,
   type QueryHandlers,
   type SchemaResult,

@@ -202,6 +202,29 @@ describe('timers', () => {
     expect(ticks.state.log).toBe('baabaa');
   });
 
+  it('let one wait for another that is due at the same time', () => {
+    const pool = testMachine(
+      defineMachine({
+        name: 'pool',
+        state: () => ({ tokens: 0, waiting: 1 }),
+        commands: { start: (state) => (state.waiting -= state.tokens), refill: (state) => (state.tokens = 1) },
+        timers: {
+          start: (state) => (state.waiting > 0 ? 0 : undefined),
+          refill: (state) => (state.tokens ? undefined : 0),
+        },
+      }),
+    );
+    pool.advance(0);
+    expect(pool.state).toEqual({ tokens: 1, waiting: 0 });
+  });
+
+  it("are not confused with a definition's own settings", async () => {
+    const machine = { ...seatsV1, timers: { ttlMs: 5 } };
+    const seats = testMachine(machine);
+    seats.advance(10);
+    expect(await seats.commands.buy(1)).toBe(1);
+  });
+
   it('repeat a command that does part of the work', async () => {
     const holds = testMachine(defineHolds(createExpire(1)));
     const deadline = await holds.commands.hold({ ids: ['a', 'b', 'c'], ms: 5 });
@@ -240,9 +263,8 @@ describe('timers', () => {
 
   it.for<[unknown, string]>([
     [{ exprie: findFirstDeadline }, 'it has a timer for exprie, which is not a command'],
-    [{ expire: 5 }, 'timers.expire must be a synchronous function'],
+    [{ expire: findFirstDeadline, release: 5 }, 'timers.release must be a synchronous function'],
     [{ expire: async () => 5 }, 'timers.expire must be a synchronous function'],
-    [findFirstDeadline, 'timers must be an object'],
   ])('are checked in the definition: %o', ([timers, message]) => {
     expect(() => defineMachine({ ...defineHolds(), timers: timers as never })).toThrow(failure(message));
   });
@@ -260,6 +282,7 @@ describe('a schema', () => {
 
   it.for<[string, (input: { name: string }) => unknown]>([
     ['trims', (input) => ({ ...input, name: input.name.trim() })],
+    ['trims in place', (input) => Object.assign(input, { name: input.name.trim() })],
     ['drops a field', ({ name }) => ({ name })],
     ['adds a default', (input) => ({ ...input, plan: 'free' })],
   ])('that %s causes one warning for each command, which gets the input as it was sent', async ([, convert]) => {
@@ -270,6 +293,11 @@ describe('a schema', () => {
       expect.stringMatching(/^The schema of m\.a changed an input.*z\.strictObject/),
       expect.stringContaining('The schema of m.b'),
     ]);
+  });
+
+  it('may accept an input with any result that has no issues', async () => {
+    const machine = { ...seatsV1, schemas: { buy: { '~standard': { validate: () => true as never } } } };
+    expect(await testMachine(machine).commands.buy(1)).toBe(1);
   });
 
   it('that returns an equal copy causes no warning', async () => {

@@ -6,7 +6,7 @@ import { createReadError } from '../../lib/fs-errors.ts';
 import { decodeSnapshot } from '../../logfmt/snapshot.ts';
 import { DefinedMachine } from '../../raft/defined/defined-machine.ts';
 import { decodeDefinedSnapshot } from '../../raft/defined/defined-snapshot.ts';
-import { assertDefinition, listVersions, type MachineDefinition } from '../../raft/defined/definition.ts';
+import { assertDefinition, getTimers, listVersions, type MachineDefinition } from '../../raft/defined/definition.ts';
 import { decodeResponse, encodeCall, encodeResult } from '../../raft/defined/protocol.ts';
 import { describeMismatch, findSnapshotMachine, UNNAMED_MACHINE } from '../../raft/machine/machine-name.ts';
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
@@ -83,22 +83,28 @@ export function testMachine(machine: unknown, options?: TestMachineOptions): Tes
       if (!Number.isSafeInteger(ms) || ms < 0)
         throw createUsageError('advance needs a whole number of milliseconds, 0 or more.');
       const endMs = nowMs + ms;
+      // A timer whose command changed nothing waits for the others, which may be what it needs.
+      const idleNames = new Set<string>();
       for (let runs = 0; ; ) {
-        const timer = findFirstTimer(pair, Object.keys(machine.timers ?? {}));
-        if (timer === undefined || timer.dueMs > endMs) break;
-        runs = timer.dueMs > nowMs ? 1 : runs + 1;
-        if (runs > TIMER_RUNS_MAX || (runs > 1 && !pair.hasLastCommandChangedState)) throw createStuckError(timer.name);
-        nowMs = Math.max(nowMs, Math.ceil(timer.dueMs));
+        const timers = listDueTimers(pair, Object.keys(getTimers(machine)), endMs);
+        if (timers[0] === undefined) break;
+        if (timers[0].dueMs > nowMs) [nowMs, runs] = [Math.ceil(timers[0].dueMs), 0];
+        const timer = timers.find(({ name, dueMs }) => dueMs <= nowMs && !idleNames.has(name));
+        if (timer === undefined || ++runs > TIMER_RUNS_MAX) throw createStuckError(timers[0].name);
         runCommand(encodeCall(machine.name, timer.name, undefined));
+        if (pair.hasLastCommandChangedState) idleNames.clear();
+        else idleNames.add(timer.name);
       }
       nowMs = endMs;
     },
   };
 }
 
-function findFirstTimer(pair: MachinePair, names: readonly string[]) {
+/** Lists the timers that are due by `endMs`, earliest first. */
+function listDueTimers(pair: MachinePair, names: readonly string[], endMs: number) {
   const readTimer = (name: string) => Number(callPair(pair, (copy) => encodeResult(copy.readTimer(name))));
-  return names.map((name) => ({ name, dueMs: readTimer(name) })).sort((a, b) => a.dueMs - b.dueMs)[0];
+  const timers = names.map((name) => ({ name, dueMs: readTimer(name) }));
+  return timers.filter(({ dueMs }) => dueMs <= endMs).sort((a, b) => a.dueMs - b.dueMs);
 }
 
 function createStuckError(name: string): RaftError {

@@ -17,7 +17,14 @@ import { describeMachine, WrongMachineError } from '../machine/machine-name.ts';
 import type { LogIndex } from '../model/brands.ts';
 import { MACHINE_VERSION_LEVEL } from '../model/level.ts';
 import { decodeDefinedSnapshot, encodeDefinedSnapshot } from './defined-snapshot.ts';
-import { getVersion, type InputSchema, listVersions, summarizeCode, type UntypedDefinition } from './definition.ts';
+import {
+  getTimers,
+  getVersion,
+  type InputSchema,
+  listVersions,
+  summarizeCode,
+  type UntypedDefinition,
+} from './definition.ts';
 import { copyState, type LoadMigrated, migrateState } from './migrate-state.ts';
 import {
   type Call,
@@ -60,7 +67,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     this.#nowReset = encodeUtf8(formatNowReset(definition.name));
     this.#definition = definition;
     this.#names = Object.keys(definition.commands);
-    this.#timerNames = Object.keys(definition.timers ?? {});
+    this.#timerNames = Object.keys(getTimers(definition));
     this.#state = copyState(definition.state());
     this[MACHINE_NAME] = definition.name;
     this.code = summarizeCode(definition);
@@ -201,7 +208,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
   readTimer(name: string): number {
     let dueMs: unknown;
     try {
-      dueMs = this.#definition.timers?.[name]?.(this.#state) ?? Number.POSITIVE_INFINITY;
+      dueMs = getTimers(this.#definition)[name]?.(this.#state) ?? Number.POSITIVE_INFINITY;
     } catch (cause) {
       throw new RaftError('machine-error', `The timer ${name} threw: ${getErrorMessage(cause)}`, { cause });
     }
@@ -286,7 +293,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     if (missingNames.length > 0) throw this.#createMissingCommandsError(missingNames);
     this.#definition = definition;
     this.#names = Object.keys(definition.commands);
-    this.#timerNames = Object.keys(definition.timers ?? {});
+    this.#timerNames = Object.keys(getTimers(definition));
     this.#enabledCommands = new Set(enabledNames);
     this.#upgrade = undefined;
     this.#state = state;
@@ -327,7 +334,9 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     const schema = findOwnValue(schemas, call.name);
     if (schema === undefined) return;
     const output = validateInput(call.name, input, schema);
-    if (this.warn === undefined || this.#warnedCommands.has(call.name) || isDeepStrictEqual(input, output)) return;
+    if (this.warn === undefined || this.#warnedCommands.has(call.name)) return;
+    // The schema may have changed its argument in place.
+    if (isDeepStrictEqual(output, typeof input === 'object' ? parseInput(call) : input)) return;
     this.#warnedCommands.add(call.name);
     this.warn(
       `The schema of ${name}.${call.name} changed an input, but the command gets the input as it was sent, so the schema may not protect it. Use a schema that refuses unknown fields and has no transforms or defaults, such as z.strictObject, and transform before the call.`,
@@ -386,5 +395,5 @@ function validateInput(commandName: string, input: unknown, schema: InputSchema)
     return keys.length === 0 ? message : `${keys.join('.')}: ${message}`;
   });
   if (problems !== undefined) throw reject(`is invalid: ${problems.join('; ')}`);
-  return 'value' in result ? result.value : input;
+  return 'value' in Object(result) ? result.value : input;
 }

@@ -67,17 +67,6 @@ export interface MachineDefinition<State, Commands, Queries> {
   readonly state: () => State;
   readonly commands: Commands;
   readonly queries?: Queries;
-  /**
-   * Returns when the command of that name is next due, in milliseconds since the Unix epoch; `undefined` or `Infinity`
-   * for never. It must not change the state. The leader then sends the command without input. That can happen late,
-   * again or early, so the command must compare `now` itself.
-   */
-  readonly timers?: NoInfer<{
-    readonly [Name in keyof Commands]?: ((state: State) => number | undefined) &
-      (undefined extends (string extends Name ? unknown : HandlerInput<Commands[Name]>)
-        ? unknown
-        : 'must name a command without input');
-  }>;
   /** Checks the input of a command before it enters the log. The command gets the input as it was sent. */
   readonly schemas?: NoInfer<{
     // `Name` is `string` in TypeScript's first pass, before it has inferred `Commands`. Any schema must pass then.
@@ -91,6 +80,21 @@ export interface MachineDefinition<State, Commands, Queries> {
   }>;
   /** Like `samples`, for the queries that `raft simulate` sends. */
   readonly querySamples?: Readonly<Record<string, (random: () => number) => unknown>>;
+}
+
+/** The `timers` of a definition. They are apart, so that one without them fits a type with a wider state. */
+export interface MachineTimers<State, Commands> {
+  /**
+   * Returns when the command of that name is next due, in milliseconds since the Unix epoch; `undefined` or `Infinity`
+   * for never. It must not change the state. The leader then sends the command without input. That can happen late,
+   * again or early, so the command must compare `now` itself.
+   */
+  readonly timers: NoInfer<{
+    readonly [Name in keyof Commands]?: ((state: State) => number | undefined) &
+      (undefined extends (string extends Name ? unknown : HandlerInput<Commands[Name]>)
+        ? unknown
+        : 'must name a command without input');
+  }>;
 }
 
 /** Lets `queries: v1.queries` compile with `exactOptionalPropertyTypes`. */
@@ -108,6 +112,8 @@ export type MachineUpgrade<PreviousState, State> = {
   readonly migrate?: NoInfer<(old: PreviousState) => State> | undefined;
 } & NoInfer<[PreviousState] extends [State] ? unknown : { readonly migrate: unknown }>;
 
+type Timer = (state: unknown) => unknown;
+
 /** A definition as the runtime sees it, without the user's types. */
 export interface UntypedDefinition {
   readonly name: string;
@@ -117,12 +123,25 @@ export interface UntypedDefinition {
   readonly state: () => unknown;
   readonly commands: Readonly<Record<string, (state: unknown, input: unknown, context: CommandContext) => unknown>>;
   readonly queries?: Readonly<Record<string, (state: unknown, input: unknown) => unknown>>;
-  readonly timers?: Readonly<Record<string, (state: unknown) => unknown>>;
+  /** Read it with `getTimers`. */
+  readonly timers?: unknown;
   readonly schemas?: Readonly<Record<string, InputSchema>>;
   readonly samples?: Readonly<Record<string, (random: () => number) => unknown>>;
   readonly querySamples?: UntypedDefinition['samples'];
 }
 
+/** Defines a state machine with timers, in its first version or a later one. */
+export function defineMachine<
+  State,
+  Commands extends CommandHandlers<State>,
+  Queries extends Partial<QueryHandlers<State>> = QueryHandlers<State>,
+  PreviousState = never,
+>(
+  definition: AllowUndefined<MachineDefinition<State, Commands, Queries>> &
+    MachineTimers<State, Commands> &
+    (MachineUpgrade<PreviousState, State> | { readonly version?: number; readonly previous?: undefined }) &
+    NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> | undefined }>,
+): MachineDefinition<State, Commands, Queries> & MachineTimers<State, Commands>;
 /** Defines a later version of a state machine. `node.finishUpgrade` puts it into effect. */
 export function defineMachine<
   State,
@@ -162,7 +181,7 @@ export function defineMachine<
   definition: MachineDefinition<State, Commands, Queries> &
     NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> }>,
 ): MachineDefinition<State, Commands, Queries>;
-/** Covers both forms, because TypeScript 7 reports only the errors of the last overload. `Parameters` reads it too. */
+/** Covers all forms, because TypeScript 7 reports only the errors of the last overload. `Parameters` reads it too. */
 export function defineMachine<
   State,
   Commands extends CommandHandlers<State>,
@@ -171,6 +190,7 @@ export function defineMachine<
 >(
   definition: (MachineUpgrade<PreviousState, State> | { readonly version?: unknown; readonly previous?: undefined }) &
     MachineDefinition<State, Commands, Queries> &
+    Partial<MachineTimers<State, Commands>> &
     NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> }>,
 ): MachineDefinition<State, Commands, Queries>;
 export function defineMachine(definition: unknown): unknown {
@@ -181,6 +201,12 @@ export function defineMachine(definition: unknown): unknown {
 /** Release 0.3.0 ignored `version`, so its definitions may have a label there, such as "1.2.0". */
 export function getVersion({ version }: { readonly version?: unknown }): number {
   return typeof version === 'number' ? version : 1;
+}
+
+/** Release 0.4.0 ignored `timers`, so its definitions may have settings there, such as `{ ttlMs: 5 }`. */
+export function getTimers({ timers }: { readonly timers?: unknown }): Readonly<Record<string, Timer>> {
+  const hasFunction = isRecord(timers) && Object.values(timers).some((timer) => typeof timer === 'function');
+  return hasFunction ? (timers as Record<string, Timer>) : {};
 }
 
 /** Lists a definition and all its `previous` ones, oldest first. */
@@ -218,11 +244,10 @@ function findProblem(definition: unknown): string | undefined {
     if (!Object.hasOwn(commands, key)) return `it has a schema or sample for ${key}, which is not a command`;
   for (const [key, schema] of Object.entries(Object(schemas)))
     if (typeof Object(schema)['~standard']?.validate !== 'function') return `schemas.${key} is not a Standard Schema`;
-  return findTimerProblem(commands, definition.timers) ?? findVersionProblem(definition);
+  return findTimerProblem(commands, getTimers(definition)) ?? findVersionProblem(definition);
 }
 
-function findTimerProblem(commands: object, timers: unknown = {}): string | undefined {
-  if (!isRecord(timers)) return 'timers must be an object with a function for each timed command';
+function findTimerProblem(commands: object, timers: object): string | undefined {
   for (const [key, timer] of Object.entries(timers)) {
     if (!Object.hasOwn(commands, key)) return `it has a timer for ${key}, which is not a command`;
     if (typeof timer !== 'function' || timer.constructor.name === 'AsyncFunction')

@@ -1,4 +1,4 @@
-import { getVersion, type UntypedDefinition } from './definition.ts';
+import { getTimers, getVersion, type UntypedDefinition } from './definition.ts';
 
 /** One of the user's functions in a definition. */
 export interface Handler {
@@ -13,7 +13,7 @@ export type HandlerWrapper = (handler: Handler) => Handler['run'];
 
 /** Returns a copy of a definition in which `wrap` has replaced the handlers of every version. */
 export function wrapHandlers(definition: UntypedDefinition, wrap: HandlerWrapper): UntypedDefinition {
-  const { name, schemas = {}, commands, queries = {}, timers = {}, state, migrate, previous } = definition;
+  const { name, schemas = {}, commands, queries = {}, state, migrate, previous } = definition;
   const version = getVersion(definition);
   const wrapAll = (kind: Handler['kind'], handlers: object) =>
     Object.fromEntries(
@@ -27,7 +27,7 @@ export function wrapHandlers(definition: UntypedDefinition, wrap: HandlerWrapper
     state: wrap({ kind: 'state', label: `state() of ${name}`, run: state }).bind(definition),
     commands: wrapAll('command', commands),
     queries: wrapAll('query', queries),
-    timers: wrapAll('timer', timers),
+    timers: wrapAll('timer', getTimers(definition)),
     ...(migrate && { migrate: wrap({ kind: 'migrate', label: migrationLabel, run: migrate }) }),
     ...(previous && { previous: wrapHandlers(previous, wrap) }),
   };

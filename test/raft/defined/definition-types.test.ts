@@ -86,8 +86,8 @@ describe('timers', () => {
       commands: { ...v1.commands, repeat: (state) => (state.due += state.repeat) },
       timers: { ...v1.timers, repeat: (state) => state.due + state.repeat },
     });
-    expect(kept.timers?.ring?.({ due: 1, repeat: 2 })).toBe(1);
-    expect(extended.timers?.repeat?.({ due: 1, repeat: 2 })).toBe(3);
+    expect(kept.timers.ring?.({ due: 1, repeat: 2 })).toBe(1);
+    expect(extended.timers.repeat?.({ due: 1, repeat: 2 })).toBe(3);
   });
 });
 
@@ -151,6 +151,19 @@ it('accepts the calls that compiled with earlier releases', () => {
   defineAny({ name: 'counter', state: () => ({}), commands: { wait() {} } });
   defineAny({ ...labelled, commands: { wait() {} } });
   expectTypeOf<Parameters<typeof defineMachine>[0]>().toExtend<MachineDefinition<unknown, unknown, unknown>>();
+  const counter = defineMachine(plain);
+  expectTypeOf(counter).toExtend<MachineDefinition<unknown, Commands, unknown>>();
+  defineMachine({
+    ...counter,
+    version: 2,
+    previous: counter,
+    migrate: (old) => ({ count: String(old.count) }),
+    state: () => ({ count: '0' }),
+    commands: { add: (state) => state.count },
+    queries: {},
+    schemas: {},
+    samples: {},
+  });
   defineGeneric(plain.state, plain.commands);
   defineVersion({ version: 2, previous: plain });
 });
