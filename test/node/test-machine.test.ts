@@ -309,3 +309,12 @@ describe('a schema', () => {
     expect(listWarnings()).toEqual([]);
   });
 });
+
+it('warns of a field that a forgotten migrate would have added', () => {
+  const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => emitWarning.mockRestore());
+  testMachine(seatsV2);
+  expect(emitWarning).not.toHaveBeenCalled();
+  testMachine(Object.assign({ ...seatsV2 }, { migrate: undefined }));
+  expect(emitWarning).toHaveBeenCalledWith(expect.stringContaining('lacks "credit" of state()'), 'RaftWarning');
+});

@@ -40,7 +40,7 @@ export class MachinePair {
     toDefinedType(definition);
     const observed = wrapHandlers(definition, (handler) => observe(handler, (run) => this.#runs.push(run)));
     this.#running = new DefinedMachine(observed);
-    this.#running.warn = (message) => process.emitWarning(message, 'RaftWarning');
+    this.#running.warn = warn;
     this.#restarted = new DefinedMachine(observed);
     this.#saved = this.#checkStates();
     if (snapshot === undefined) return;
@@ -50,6 +50,8 @@ export class MachinePair {
       machine.migrateToNewest();
     }
     this.#saved = this.#checkStates();
+    const missing = this.#running.listMissingFields().map((field) => JSON.stringify(field));
+    if (missing.length > 0) warn(`The loaded state lacks ${missing.join(', ')} of state(). Let migrate set it.`);
   }
 
   get hasLastCommandChangedState(): boolean {
@@ -161,6 +163,10 @@ export class MachinePair {
     const subjects = new Set(this.#runs.map(({ handler }) => handler.label));
     return new RaftError('usage', `${subjects.size === 1 ? [...subjects][0] : 'The machine'} ${problem}`, { cause });
   }
+}
+
+function warn(message: string): void {
+  process.emitWarning(message, 'RaftWarning');
 }
 
 function observe(handler: Handler, onRun: (run: Run) => void): Handler['run'] {
