@@ -13,6 +13,8 @@ const CLOCK_CHECK_INTERVAL_MS = 1_000;
 
 /** The leader's share of time for the timers' functions, which may scan the whole state. */
 const READ_TIME_SHARE = 0.05;
+/** One much slower read may be a pause of the process, which must not delay the timers twenty times as long. */
+const READ_GROWTH_MAX = 4;
 
 /**
  * The pause between two commands of a timer. It grows while they leave its time unchanged, but slowly, because that is
@@ -130,8 +132,7 @@ export class Timers {
       }
     }
     const readMs = clock.nowMs() - startedAtMs;
-    // One slow read may be a pause of the process, which must not delay the timers twenty times as long.
-    this.#nextReadAtMs = startedAtMs + Math.min(readMs, this.#lastReadMs) / READ_TIME_SHARE;
+    this.#nextReadAtMs = startedAtMs + Math.min(readMs, READ_GROWTH_MAX * this.#lastReadMs) / READ_TIME_SHARE;
     this.#lastReadMs = readMs;
   }
 
