@@ -49,11 +49,11 @@ export {
   type HandlerInput,
   type InputSchema,
   type MachineDefinition,
-  type MachineTimers,
   type MachineUpgrade,
   type QueryHandlers,
   type SchemaResult,
   type Synchronous,
+  type TimedMachineDefinition,
 } from './raft/defined/definition.ts';
 // Public signatures name these types, but only the library implements them. Their members may change.
 export type { KvHistory } from './raft/kv/kv-history.ts';

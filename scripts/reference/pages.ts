@@ -18,7 +18,7 @@ const LIBRARY_SECTIONS = {
     'Coordination Transaction Condition Write TransactionResult LeaseOptions Lease ElectOptions LockOptions Lock',
   Nodes: 'StartNodeOptions RaftNode StartedNode MachineNode StartedMachineNode MachineWatches LeaderTask',
   'State machines':
-    'MachineDefinition MachineTimers MachineUpgrade CommandContext MachineClient TestMachineOptions TestMachine StateMachine',
+    'MachineDefinition MachineUpgrade CommandContext MachineClient TestMachineOptions TestMachine StateMachine',
   'Errors and TLS': 'RaftError RaftErrorCode Credentials',
   'Low-level servers': 'createServer CreateServerOptions httpTransport httpPeer localPeer LocalHub Server',
 };

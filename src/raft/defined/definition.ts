@@ -82,8 +82,8 @@ export interface MachineDefinition<State, Commands, Queries> {
   readonly querySamples?: Readonly<Record<string, (random: () => number) => unknown>>;
 }
 
-/** The `timers` of a definition. They are apart, so that one without them fits a type with a wider state. */
-export interface MachineTimers<State, Commands> {
+/** A definition with timers. It is a type of its own, so that one without them fits a type with a wider state. */
+export interface TimedMachineDefinition<State, Commands, Queries> extends MachineDefinition<State, Commands, Queries> {
   /**
    * Returns when the command of that name is next due, in milliseconds since the Unix epoch; `undefined` or `Infinity`
    * for never. It must not change the state. The leader then sends the command without input. That can happen late,
@@ -138,10 +138,10 @@ export function defineMachine<
   PreviousState = never,
 >(
   definition: AllowUndefined<MachineDefinition<State, Commands, Queries>> &
-    MachineTimers<State, Commands> &
+    Pick<TimedMachineDefinition<State, Commands, Queries>, 'timers'> &
     (MachineUpgrade<PreviousState, State> | { readonly version?: number; readonly previous?: undefined }) &
     NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> | undefined }>,
-): MachineDefinition<State, Commands, Queries> & MachineTimers<State, Commands>;
+): TimedMachineDefinition<State, Commands, Queries>;
 /** Defines a later version of a state machine. `node.finishUpgrade` puts it into effect. */
 export function defineMachine<
   State,
@@ -190,7 +190,7 @@ export function defineMachine<
 >(
   definition: (MachineUpgrade<PreviousState, State> | { readonly version?: unknown; readonly previous?: undefined }) &
     MachineDefinition<State, Commands, Queries> &
-    Partial<MachineTimers<State, Commands>> &
+    Partial<Pick<TimedMachineDefinition<State, Commands, Queries>, 'timers'>> &
     NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> }>,
 ): MachineDefinition<State, Commands, Queries>;
 export function defineMachine(definition: unknown): unknown {
