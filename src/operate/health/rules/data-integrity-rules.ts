@@ -42,7 +42,10 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
   const witnesses = formatWitnessNames(outdated, nodes) || 'another node';
   const [have, them] = outdated.length === 1 ? ['has', 'it'] : ['have', 'them'];
   const message = `Writes are not possible: ${formatNodeNames(outdated)} ${have} lost data and cannot vote. The loss was detected by ${witnesses}.`;
+  // A wiped sole voter does not know the members that have joined it, and they may still have a quorum.
+  const rejoinText = `If the cluster of ${witnesses} still accepts writes, rejoin it instead: ${suggest('node rejoin', [{ help: true }])}`;
   const suggestions = [
+    ...(membershipSource.members.length === 1 ? [rejoinText] : []),
     `If the lost data still exists: stop ${formatNodeNames(outdated)}, put it back, and start ${them} again.`,
     `Otherwise stop all nodes, including ${witnesses}, and continue from the best data that is left:`,
     {
