@@ -2,12 +2,14 @@
 
 import { existsSync } from 'node:fs';
 import { extname } from 'node:path';
+import type { FoundDeletions } from '../../inspect/etcd/undelete/find-deletions.ts';
 import { isHelmRecordKey } from '../../inspect/etcd/undelete/helm.ts';
 import type { OldVersion } from '../../inspect/etcd/undelete/overwritten.ts';
 import type { UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
 import { ALTERNATIVES, type Remark } from '../../inspect/etcd/undelete/remarks.ts';
 import type { UndeleteRequest } from '../../inspect/etcd/undelete/select.ts';
 import { isStorageKey } from '../../inspect/etcd/undelete/volumes.ts';
+import { RaftError } from '../../lib/errors.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { type SuggestedFlags, suggest } from '../../lib/text/suggestion.ts';
@@ -49,7 +51,16 @@ function formatUndeleteCommand(request: UndeleteRequest, { log, flags }: Invocat
   return suggest('log undelete', [log, ...names, { ...pickFlags(flags, SOURCE_FLAGS), ...selection }]);
 }
 
-export function adviseOnNames(unmatched: readonly string[]): string {
+export function createUnmatchedError(found: FoundDeletions, request: UndeleteRequest, invocation: Invocation) {
+  const { unmatched, existing, hasLog } = found;
+  const message = `The known history of ${invocation.log} has no deletion of ${unmatched.join(', ')}.`;
+  const advice = existing.flatMap(({ key, version }) => adviseOnExistingKey(key, version, invocation));
+  return new RaftError('answered-no', message, {
+    suggestions: [...(advice.length === 0 ? [adviseOnNames(unmatched)] : advice), ...adviseOnHistory(request, hasLog)],
+  });
+}
+
+function adviseOnNames(unmatched: readonly string[]): string {
   return unmatched.some((name) => existsSync(name))
     ? 'To add the data of other members, put --member before each path.'
     : 'Name a Kubernetes object as KIND/NAME, such as deployment/api.';

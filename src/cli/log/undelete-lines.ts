@@ -127,3 +127,15 @@ export function renderPlan(
   }
   return [...summary, ...lines].map(escapeControlCharacters).join('\n').replace('\n\n\n', '\n\n');
 }
+
+export function toJsonPlan({ format, files, commands, claimReplacements, written, remarks }: UndeletePlan) {
+  return {
+    type: 'undelete',
+    format,
+    files: files.map(({ path }) => path),
+    commands,
+    claimReplacements,
+    written: written.map(({ key }) => key),
+    remarks: Object.fromEntries([...remarks].map(([code, deletions]) => [code, deletions.map(({ key }) => key)])),
+  };
+}

@@ -10,18 +10,14 @@ import { chooseInstalledLog } from '../../cli/log/choose-log.ts';
 import { encryptionFlag, loadKeyring } from '../../cli/log/encryption-flag.ts';
 import { LogCommand } from '../../cli/log/log-command.ts';
 import { locateMember, memberFlag } from '../../cli/log/member-flag.ts';
-import {
-  adviseOnExistingKey,
-  adviseOnHistory,
-  adviseOnNames,
-  formatAlternatives,
-} from '../../cli/log/undelete-advice.ts';
+import { adviseOnHistory, createUnmatchedError, formatAlternatives } from '../../cli/log/undelete-advice.ts';
+import { formatColumns, listDeletions, renderPlan, toJsonPlan } from '../../cli/log/undelete-lines.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
-import type { Deletion, DeletionHistory } from '../../inspect/etcd/undelete/deletions.ts';
-import type { UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
+import { reviewSelection } from '../../inspect/etcd/undelete/accident.ts';
+import { type FoundDeletions, findDeletions } from '../../inspect/etcd/undelete/find-deletions.ts';
+import { listNeedingKeys, planUndelete, type UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
 import { MORE_SOURCES } from '../../inspect/etcd/undelete/remarks.ts';
-import type { UndeleteRequest } from '../../inspect/etcd/undelete/select.ts';
-import { createLogSource } from '../../inspect/log/create-source.ts';
+import { hasSelector, selectListed, type UndeleteRequest } from '../../inspect/etcd/undelete/select.ts';
 import { openHistory } from '../../inspect/log/locate.ts';
 import { createLogProgress } from '../../inspect/log/progress.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
@@ -89,11 +85,8 @@ cluster is modified.`;
 
   async run(): Promise<void> {
     const { args, argv, flags } = await this.parse(LogUndelete);
-    const { prefix, since, until, output } = flags;
+    const { since, until, output } = flags;
     const request = { ...flags, names: argv.slice(1).map(String) };
-    const { hasSelector, listExistingKeys, listUnmatchedNames, readSelected } = await import(
-      '../../inspect/etcd/undelete/select.ts'
-    );
     if (output !== undefined && !hasSelector(request))
       throw createUsageError('Choose what to write: KIND/NAME, a key, --namespace, --prefix or --since.');
     if (output === '-') throw createUsageError('--output needs a file name.');
@@ -101,48 +94,21 @@ cluster is modified.`;
     const log =
       args.log ?? (await chooseInstalledLog({ command: 'log undelete', program: 'etcd', flags, note: this.note }));
     const { location } = await this.requirePast(log, flags);
-    const source = createLogSource(location);
     if (openHistory(location) === undefined)
       throw new RaftError('unsupported', `${log} is not etcd data.`, {
         suggestions: [suggest('log blame', ['KEY', log], 'shows the earlier values of a key')],
       });
     this.note(describeTimeFlags({ since, until }));
-    const { listNeedingKeys, planUndelete } = await import('../../inspect/etcd/undelete/plan.ts');
-    const { reviewSelection } = await import('../../inspect/etcd/undelete/accident.ts');
-    const { renderPlan } = await import('../../cli/log/undelete-lines.ts');
-    const { openDeletions } = await import('../../inspect/etcd/undelete/open-deletions.ts');
-    const { openMember } = await import('../../inspect/etcd/member.ts');
-    const member = openMember(location);
-    const otherMembers = (await Promise.all((flags.member ?? []).map(locateMember))).map(openMember);
-    const found = await withThroughputBar('Replaying', async ({ update }) => {
-      const progress = await createLogProgress(location, update);
-      return await readSelected(
-        await openDeletions(source, member, request, { progress, otherMembers, decrypt: keyring?.decrypt }),
-        request,
-      );
-    });
-    await this.checkSources(location);
-    const { keepOneCluster } = await import('../../inspect/etcd/undelete/one-cluster.ts');
-    const { history, selected, note } = keepOneCluster(found, request, flags['etcd-prefix']);
-    this.note(history.note);
-    this.note(note);
-    const { explainUnusedMembers } = await import('../../inspect/etcd/undelete/other-members.ts');
-    if (otherMembers.length > 0) this.note(await explainUnusedMembers(member));
-    if (history.deletions.some((each) => each.isLeaseExpiry && !each.object && each.key.startsWith(prefix ?? '')))
-      this.note('Keys that may have expired with their lease are left out, unless you name them.');
-    const historyAdvice = adviseOnHistory(request, member.log !== undefined);
-    const unmatched = listUnmatchedNames(selected, request.names);
-    if (unmatched.length > 0) {
-      const { readOldVersions } = await import('../../inspect/etcd/undelete/overwritten.ts');
-      const keys = listExistingKeys(history, { ...request, names: unmatched });
-      const versions = await readOldVersions(source, new Set(keys), keyring?.decrypt);
-      const advice = keys.flatMap((key) => adviseOnExistingKey(key, versions.get(key), { log, flags }));
-      throw new RaftError('answered-no', `The known history of ${log} has no deletion of ${unmatched.join(', ')}.`, {
-        suggestions: [...(keys.length === 0 ? [adviseOnNames(unmatched)] : advice), ...historyAdvice],
-      });
-    }
+    const members = await Promise.all((flags.member ?? []).map(locateMember));
+    const options = { members, etcdPrefix: flags['etcd-prefix'], decrypt: keyring?.decrypt };
+    const found = await withThroughputBar('Replaying', async ({ update }) =>
+      findDeletions(location, request, { ...options, progress: await createLogProgress(location, update) }),
+    ).finally(() => this.checkSources(location));
+    const { history, selected, notes, unmatched } = found;
+    for (const note of notes) this.note(note);
+    if (unmatched.length > 0) throw createUnmatchedError(found, request, { log, flags });
     if (output === undefined || selected.length === 0) {
-      await this.#printList(log, history, selected, request, historyAdvice);
+      await this.#printList(log, found, request);
       return keyring?.throwIfEncrypted(listNeedingKeys(selected, /* includesSecrets */ true));
     }
     const plan = planUndelete(history, selected, { ...request, output });
@@ -157,20 +123,15 @@ cluster is modified.`;
     if (plan.files.length === 0) throw new RaftError('answered-no', `Nothing is left to write to ${output}.`);
   }
 
-  async #printList(
-    log: string,
-    history: DeletionHistory,
-    selected: readonly Deletion[],
-    request: UndeleteRequest,
-    historyAdvice: readonly string[],
-  ) {
-    const { hasSelector, selectListed } = await import('../../inspect/etcd/undelete/select.ts');
-    const { formatColumns, listDeletions } = await import('../../cli/log/undelete-lines.ts');
+  async #printList(log: string, { history, selected, hasLog }: FoundDeletions, request: UndeleteRequest) {
     const isGrouped = !hasSelector({ ...request, since: undefined }) && !this.jsonEnabled();
     const rows = [...listDeletions(selectListed(selected, request.names), history, isGrouped)];
     if (rows.length === 0)
       throw new RaftError('answered-no', `The known history of ${log} has no such deletion.`, {
-        suggestions: [...historyAdvice, 'If something was overwritten instead, pass its KIND/NAME or its key.'],
+        suggestions: [
+          ...adviseOnHistory(request, hasLog),
+          'If something was overwritten instead, pass its KIND/NAME or its key.',
+        ],
       });
     if (!this.jsonEnabled()) this.print(formatColumns('deleted', 'what'));
     for (const { json, line } of rows) await this.writeResult(json, () => line);
@@ -192,16 +153,4 @@ async function writeFiles({ files }: UndeletePlan): Promise<void> {
       for (const written of files.slice(0, i)) await rm(written.path);
       throw createWriteError(path, cause);
     });
-}
-
-function toJsonPlan({ format, files, commands, claimReplacements, written, remarks }: UndeletePlan) {
-  return {
-    type: 'undelete',
-    format,
-    files: files.map(({ path }) => path),
-    commands,
-    claimReplacements,
-    written: written.map(({ key }) => key),
-    remarks: Object.fromEntries([...remarks].map(([code, deletions]) => [code, deletions.map(({ key }) => key)])),
-  };
 }
