@@ -34,6 +34,39 @@ it.for([
   },
 );
 
+it.for([
+  { program: 'consul', Kind: ConsulServer, command: 'consul snapshot', snapshots: 'data/raft/snapshots' },
+  { program: 'nomad', Kind: NomadServer, command: 'nomad operator snapshot', snapshots: 'data/server/raft/snapshots' },
+])(
+  '$program replays a complete log without its damaged snapshot',
+  async ({ program, Kind, command, snapshots }, context) => {
+    requireProgram(program, context);
+    const server: Server = new Kind(await reserveServerPorts());
+    const damageSnapshots = `for file in ${snapshots}/*/state.bin; do echo damage >> $file; done`;
+    await server.start(1);
+    await server.put('size', 'large');
+    await server.runShell(`${command} save backup.snap`);
+    await server.put('color', 'blue');
+    await server.kill();
+    await server.runShell(damageSnapshots);
+
+    const verify = await raft(['log', 'verify', 'data'], { cwd: server.directory });
+    expect(verify).toMatchObject({ code: 65, stdout: expect.stringContaining('move raft/snapshots aside') });
+    await server.runShell(`mv ${snapshots} snapshots.damaged`);
+    await server.start(1);
+    await expectRecovered(server);
+    expect(await server.get('size')).toBe('large');
+
+    // A restore bypasses the log, so the log no longer has all the data.
+    await server.runShell(`${command} restore backup.snap`);
+    await server.put('color', 'red');
+    await server.kill();
+    await server.runShell(damageSnapshots);
+    const afterRestore = await raft(['log', 'verify', 'data'], { cwd: server.directory });
+    expect(afterRestore).toMatchObject({ code: 65, stdout: expect.not.stringContaining('snapshots aside') });
+  },
+);
+
 async function recoverQuorum(server: Server): Promise<void> {
   await server.kill();
   const diff = await raft(['log', 'diff', '--alone', 'data'], { cwd: server.directory });

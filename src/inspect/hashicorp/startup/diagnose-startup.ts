@@ -70,7 +70,11 @@ export async function diagnoseHashicorpStartup(
     const advice =
       program === undefined
         ? ['Remove it from its cluster, move its raft directory away, and start it again as a new server.']
-        : [...suggestBackupBeforeStop(program, log, state), ...suggestServerReplacement(program, server)];
+        : [
+            ...suggestBackupBeforeStop(program, log, state),
+            ...(pending.failure === undefined && store.failure === undefined ? suggestReplay(program, log, state) : []),
+            ...suggestServerReplacement(program, server),
+          ];
     return { stateReports: state.reports, metadata, failure: `${name} ${failure}.`, advice: addNote(advice) };
   }
   const stateReports = new Map([...state.reports].filter(([, { ok }]) => ok));
@@ -114,6 +118,17 @@ function suggestBackupBeforeStop(program: Program, { first }: CheckedLog, state:
   return [
     `If ${program} is still running here, do not stop it: its data is in memory. Save a backup now, then verify again:`,
     `  ${COMMANDS_BY_PROGRAM[program].snapshotCommand} save backup-$(date +%s).snap`,
+  ];
+}
+
+/** A server that has never compacted its log does not need a snapshot. */
+function suggestReplay(program: Program, log: CheckedLog, { preventsStart, reports }: StartupState): readonly string[] {
+  const { ok, hasAllFiles, first, last, metadata } = log;
+  const isComplete = ok && hasAllFiles && BigInt(metadata.deletedBefore ?? first?.index ?? 0n) === 1n;
+  const coversSnapshots = [...reports.values()].every((each) => (each.metadata.index ?? 0n) <= (last?.index ?? 0n));
+  if (program === 'Vault' || !preventsStart || !isComplete || !coversSnapshots) return [];
+  return [
+    `Its log is complete from entry 1, so first stop ${program} and move raft/snapshots aside: it then replays the log, loses no writes, and needs none of the steps below.`,
   ];
 }
 
