@@ -1,10 +1,11 @@
 // Formats the output of `raft log state`.
 
 import { toKeyBytes } from '../../inspect/etcd/format/request.ts';
+import { UNDECODABLE_MARK } from '../../inspect/etcd/kubernetes/decodability.ts';
 import type { EtcdItem } from '../../inspect/etcd/store/effects.ts';
 import { formatCommandPreview } from '../../inspect/log/entry/preview.ts';
 import { qualifyKey } from '../../inspect/model/foreign-entry.ts';
-import type { KeyState, KeyStateItem, StateObject } from '../../inspect/model/key-state.ts';
+import { checkItem, type KeyState, type KeyStateItem, type StateObject } from '../../inspect/model/key-state.ts';
 import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 
@@ -35,6 +36,7 @@ export function toJsonItem(item: KeyStateItem, value: Uint8Array) {
     ...(text === undefined ? { base64: Buffer.from(value).toString('base64') } : {}),
     ...(revision === undefined ? { index } : { revision }),
     ...properties,
+    undecodable: checkItem(item) === 'undecodable' || undefined,
   };
 }
 
@@ -42,7 +44,8 @@ export function formatItemLine(item: KeyStateItem, value: Uint8Array): string {
   const { words, describe, isSecret, index, revision, properties } = item;
   const metadata = Object.entries({ index, revision, ...properties }).filter(([, field]) => field !== undefined);
   const metadataText = metadata.map((field) => field.join(' ')).join(', ');
-  const preview = formatPreview(isSecret === true ? value : (words ?? describe?.(value) ?? value));
+  const mark = checkItem(item) === 'undecodable' ? UNDECODABLE_MARK : undefined;
+  const preview = mark ?? formatPreview(isSecret === true ? value : (words ?? describe?.(value) ?? value));
   return `${formatPreview(findBinaryKey(item) ?? qualifyKey(item))} = ${preview}${metadataText === '' ? '' : `  (${metadataText})`}`;
 }
 

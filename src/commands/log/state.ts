@@ -16,8 +16,10 @@ import {
 } from '../../cli/log/replay-machine.ts';
 import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
 import { formatItemLine, formatStateHeading, renderObjects, toJsonItem } from '../../cli/log/state-lines.ts';
+import { findUndecodable, formatUndecodableHeading, readServedState } from '../../cli/log/state-undecodable.ts';
 import { type WalDirFlag, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import type { Keyring } from '../../inspect/etcd/encryption/keyring.ts';
+import { UNDECODABLE_MARK } from '../../inspect/etcd/kubernetes/decodability.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import { collectItems } from '../../inspect/log/foreign/bounded-memory.ts';
 import { buildCommitField, readKnownCommitIndex } from '../../inspect/log/known-commit.ts';
@@ -27,7 +29,7 @@ import type { ReplayReadOptions } from '../../inspect/log/replay/log-replay.ts';
 import { readMachineState, renderMachineState } from '../../inspect/log/replay/machine-state.ts';
 import { readKeyAt, readStateAt } from '../../inspect/log/replay/read-state.ts';
 import { hasKeyName, type NamespacedKey, qualifyKey } from '../../inspect/model/foreign-entry.ts';
-import type { KeyState, KeyStateItem } from '../../inspect/model/key-state.ts';
+import { checkItem, type KeyState, type KeyStateItem } from '../../inspect/model/key-state.ts';
 import { readStateFileKeys } from '../../inspect/open/state-file.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -54,6 +56,7 @@ defineMachine.`;
     '<%= config.bin %> <%= command.id %> node1 --prefix user/ --json',
     '<%= config.bin %> <%= command.id %> node1 --machine queue.js --at 1000',
     '<%= config.bin %> <%= command.id %> backup.db --prefix /registry/configmaps/',
+    '<%= config.bin %> <%= command.id %> backup.db --undecodable',
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --at 27 --value config/db',
     '<%= config.bin %> <%= command.id %> /var/lib/etcd --revision 1296 --backup backup.db --prefix /registry/deployments/ --format yaml',
   ];
@@ -82,6 +85,10 @@ defineMachine.`;
       options: ['yaml'] as const,
       exclusive: ['json', 'machine'],
     })(),
+    undecodable: Flags.boolean({
+      description: 'Show only the objects that Kubernetes cannot decode.',
+      exclusive: ['value', 'format', 'machine'],
+    }),
     ...replayMachineFlag,
     ...backupFlag,
     ...walDirFlag,
@@ -102,19 +109,26 @@ defineMachine.`;
     const allItems = collectItems(state.items);
     if (requestedKey !== undefined) return await this.#writeValue(findItem(requestedKey, allItems), flags, keyring);
     const masker = this.createMasker(flags);
-    const selectedItems = allItems.filter((item) => hasPrefix(item, prefix));
+    const matchingItems = allItems.filter((item) => hasPrefix(item, prefix));
+    const check = flags.undecodable ? findUndecodable(matchingItems, keyring) : undefined;
+    const selectedItems = check?.items ?? matchingItems;
     if (flags.format === 'yaml') return await this.#writeYaml(selectedItems, flags, keyring);
-    const selectedObjects = objects.filter(({ name, namespace }) => hasPrefix({ key: name, namespace }, prefix));
+    const selectedObjects = objects.filter(
+      ({ name, namespace }) => !check && hasPrefix({ key: name, namespace }, prefix),
+    );
     const headingJson = {
       type: 'state',
       index,
       term,
       revision: state.revision,
       keys: allItems.length,
+      unchecked: check?.unchecked,
       ...commitFields,
     };
     this.printResult({ ...headingJson, ...(objects.length === 0 ? {} : { objects: selectedObjects }) }, () =>
-      formatStateHeading(state, allItems.length, prefix, selectedItems.length),
+      check
+        ? formatUndecodableHeading(check)
+        : formatStateHeading(state, allItems.length, prefix, selectedItems.length),
     );
     for (const stored of selectedItems) {
       const item = keyring?.decryptItem(stored) ?? stored;
@@ -138,8 +152,9 @@ defineMachine.`;
       : undefined;
     this.markUnconfirmed(fileState?.doubts);
     if (fileState !== undefined) return { ...fileState, commitFields: { committedThrough: fileState.index } };
-    return await this.#replay(log, flags, (location, options) => {
+    return await this.#replay(log, flags, async (location, options) => {
       const query = { ...options, at, revision, needsValue };
+      if (flags.undecodable && isLastState) return await readServedState(location, query);
       return key === undefined ? readStateAt(location, query) : readKeyAt(location, key, query);
     });
   }
@@ -209,6 +224,7 @@ defineMachine.`;
     }
     if (namespace !== undefined)
       this.noteText(`This is the ciphertext of "${key}" in namespace ${namespace}. Only Nomad can decrypt it.`);
+    if (checkItem(item) === 'undecodable') this.noteText(`${UNDECODABLE_MARK}.`);
     await this.write(item.value);
   }
 }
@@ -222,6 +238,7 @@ interface StateFlags extends WalDirFlag {
   readonly dir?: string | undefined;
   readonly prefix?: string | undefined;
   readonly value?: string | undefined;
+  readonly undecodable?: boolean;
   readonly format?: 'yaml' | undefined;
 }
 

@@ -44,6 +44,8 @@ export interface ChangeDescription {
   readonly text: string;
   /** Whether the key is known not to have existed before. */
   readonly isCreation?: boolean;
+  /** Whether Kubernetes cannot decode the new value. */
+  readonly isUndecodable?: boolean;
   /** Further text that contains no stored values and so needs no masking, such as `because session 8f21c0de ended`. */
   readonly suffix?: string | undefined;
   /** The program that made the change, if this write shows it. */

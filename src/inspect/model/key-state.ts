@@ -1,4 +1,4 @@
-import { decodeUtf8 } from '../../lib/bytes.ts';
+import { decodeUtf8, toBytes } from '../../lib/bytes.ts';
 import type { LogIndex } from '../../raft/model/brands.ts';
 import type { NamespacedKey, ValueMask } from './foreign-entry.ts';
 import type { Tallies } from './tally.ts';
@@ -33,9 +33,13 @@ export interface KeyStateItem extends NamespacedKey {
   readonly isSecret?: boolean;
   /** Masks the secrets inside a value that is not a secret as a whole. */
   readonly maskParts?: ValueMask;
+  /** Predicts whether Kubernetes can read the value. Only for etcd. */
+  readonly checkDecodability?: (value: Uint8Array, key: string) => Decodability;
   /** Further metadata that a foreign system shows for the key. */
   readonly properties?: Readonly<Record<string, string>>;
 }
+
+export type Decodability = 'decodable' | 'undecodable' | 'encrypted' | 'cbor' | 'unknown-kind' | 'not-an-object';
 
 /** A part of Nomad's state that is not a key. */
 export interface StateObject {
@@ -43,6 +47,10 @@ export interface StateObject {
   readonly namespace?: string | undefined;
   readonly name: string;
   readonly properties: Readonly<Record<string, string | number | boolean>>;
+}
+
+export function checkItem({ checkDecodability, key, value }: KeyStateItem): Decodability {
+  return checkDecodability?.(toBytes(value), key) ?? 'not-an-object';
 }
 
 /** Returns a value as text. Values of native logs are already strings; those of foreign logs are bytes. */

@@ -1,5 +1,6 @@
 // What the inspector shows and copies to recover data from etcd: objects as YAML, and the command that undoes a delete.
 
+import { isUndecodable, UNDECODABLE_MARK } from '../../../inspect/etcd/kubernetes/decodability.ts';
 import { formatKubernetesValue } from '../../../inspect/etcd/kubernetes/describe-object.ts';
 import { USUAL_ROOTS } from '../../../inspect/etcd/kubernetes/key-roots.ts';
 import { formatYamlDocument, quoteYamlString, toKubectlObject } from '../../../inspect/etcd/kubernetes/to-yaml.ts';
@@ -10,7 +11,8 @@ import type { KeyChangeContext } from '../../../inspect/tools/history/key-histor
 import { type SuggestedArgs, suggest } from '../../../lib/text/suggestion.ts';
 
 /** Formats a value as `kubectl get -o yaml` does, or an unknown kind field by field. Undefined if it is no object. */
-export function formatObject(value: Uint8Array): string | undefined {
+export function formatObject(value: Uint8Array, key?: string): string | undefined {
+  if (isUndecodable(value, key)) return `# ${UNDECODABLE_MARK}.\n`;
   const result = toKubectlObject(value);
   if (result.object === undefined) return formatKubernetesValue(value);
   const metadata = { ...Object(result.object.metadata), managedFields: undefined };
@@ -18,8 +20,8 @@ export function formatObject(value: Uint8Array): string | undefined {
   return comments.join('') + formatYamlDocument({ ...result.object, metadata });
 }
 
-export function formatWrittenValue({ bytes, value }: RequestedChange): string {
-  return (bytes && formatObject(bytes)) ?? value;
+export function formatWrittenValue({ key, bytes, value }: RequestedChange): string {
+  return (bytes && formatObject(bytes, key)) ?? value;
 }
 
 /** Returns undefined if `raft log undelete` would not write the deleted key. */

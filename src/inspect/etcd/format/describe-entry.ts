@@ -5,6 +5,7 @@ import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import type { ForeignMember, ForeignPayload, RequestedChange } from '../../model/foreign-entry.ts';
+import { isUndecodable, UNDECODABLE_MARK } from '../kubernetes/decodability.ts';
 import { summarizeKubernetesValue } from '../kubernetes/describe-object.ts';
 import { findResourcePrefix } from '../kubernetes/key-roots.ts';
 import {
@@ -224,7 +225,8 @@ function summarizePut(put: ProtoMessage): RequestSummary {
   const leaseSuffix =
     put.getUint64(PutRequest.lease) === 0n ? '' : ` with lease ${formatEtcdId(put.getUint64(PutRequest.lease))}`;
   return {
-    describe: () => `put ${quote(key)} = ${formatValue(value)}${leaseSuffix}`,
+    describe: () =>
+      `put ${quote(key)} = ${isUndecodable(value, key) ? UNDECODABLE_MARK : formatValue(value)}${leaseSuffix}`,
     changes: [
       {
         op: 'put',

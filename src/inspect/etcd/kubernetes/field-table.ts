@@ -20,10 +20,45 @@ const SHAPES: Readonly<Record<string, Field['shape']>> = { '*': 'pointer', '[]':
 /** The only field that every kind has. It stands in for kinds that the table lacks, such as those of OpenShift. */
 const METADATA_FIELD = '1:metadata:meta.k8s.io/v1.ObjectMeta';
 
+/** The messages that have a JSON form of their own, and the envelope. `jsonText` and `quantityText` are strings. */
+const BUILT_IN_MESSAGES: Readonly<Record<string, string>> = {
+  envelope: '1:typeMeta:typeMeta 2:raw:bytes 3:contentEncoding:string 4:contentType:string',
+  typeMeta: '1:apiVersion:string 2:kind:string',
+  time: '1:seconds:int 2:nanos:int',
+  microTime: '1:seconds:int 2:nanos:int',
+  quantity: '1:string:quantityText',
+  intOrString: '1:type:int 2:intVal:int 3:strVal:string',
+  json: '1:raw:jsonText',
+  strings: '1:items:[]string',
+};
+
 const fieldsByType = new Map<string, ReadonlyMap<number, Field>>();
 
 export function hasType(structType: string): boolean {
   return Object.hasOwn(table.types, structType);
+}
+
+let kindTypes: readonly string[] | undefined;
+let resources: ReadonlySet<string> | undefined;
+
+function listKindTypes(): readonly string[] {
+  kindTypes ??= Object.entries(table.types).flatMap(([type, text]) => (text.startsWith(METADATA_FIELD) ? type : []));
+  return kindTypes;
+}
+
+/** Whether Kubernetes stores a built-in kind in a directory of this name, such as `pods`. */
+export function hasResource(name: string): boolean {
+  const toPlural = (type: string) =>
+    `${type.replace(/.*\./, '').toLowerCase().replace(/y$/, 'ie').replace(/ss$/, 'sse')}s`;
+  resources ??= new Set([...listKindTypes().map(toPlural), 'specs', 'endpoints', 'minions', 'ingress', 'controllers']);
+  return resources.has(name);
+}
+
+/** Whether an unknown `apiVersion.Kind` cannot be a newer one: it is invalid, or one letter off a known one. */
+export function isMisspelledType(type: string): boolean {
+  const isOneLetterOff = (known: string) =>
+    known.length === type.length && [...known].filter((each, i) => each !== type[i] && !/\d/.test(each)).length === 1;
+  return !/^(?:[a-z\d.-]+\/)?v\d\w*\.[A-Z]\w*$/.test(type) || listKindTypes().some(isOneLetterOff);
 }
 
 /** Returns the fields of a struct by number, in the order of Go's declaration. A kind's type is `apiVersion.Kind`. */
@@ -31,7 +66,7 @@ export function getFields(structType: string): ReadonlyMap<number, Field> {
   const cached = fieldsByType.get(structType);
   if (cached !== undefined) return cached;
   const apiVersion = structType.slice(0, structType.lastIndexOf('.'));
-  const text = findOwnValue(table.types, structType) ?? METADATA_FIELD;
+  const text = findOwnValue(table.types, structType) ?? findOwnValue(BUILT_IN_MESSAGES, structType) ?? METADATA_FIELD;
   const fields = new Map<number, Field>();
   for (const [, number, name = '', mark, shape = '', type = ''] of text.matchAll(
     /(\d+):([^?:]*)(\?)?:([*[\]{}]*)(\S+)/g,

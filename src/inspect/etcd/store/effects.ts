@@ -1,4 +1,5 @@
 import { areBytesEqual, decodeUtf8, encodeUtf8 } from '../../../lib/bytes.ts';
+import { pluralize } from '../../../lib/text/pluralize.ts';
 import type { ForeignMember, LogEntry, ValueMask } from '../../model/foreign-entry.ts';
 import {
   type ForeignChange,
@@ -16,6 +17,7 @@ import { type BinaryKey, decodeEtcdRequest, toBinaryKey, toKeyBytes } from '../f
 import { EtcdClock, RequestOrigins } from '../format/request-id.ts';
 import { isKubernetesSecret } from '../format/secrets.ts';
 import type { GuidedReplay } from '../history/guided-replay.ts';
+import { checkDecodability, isUndecodable, UNDECODABLE_MARK } from '../kubernetes/decodability.ts';
 import { describeObjectDiff, summarizeKubernetesValue } from '../kubernetes/describe-object.ts';
 import { decodeObjectMetadata, findWritingManager, nameProgram } from '../kubernetes/find-writer.ts';
 import { findResourcePrefix } from '../kubernetes/key-roots.ts';
@@ -105,6 +107,7 @@ class StoredItem implements EtcdItem {
   readonly etcd: NonNullable<EtcdItem['etcd']>;
   readonly describe = summarizeKubernetesValue;
   readonly maskParts = maskKubernetesObject;
+  readonly checkDecodability = checkDecodability;
 
   constructor(etcd: StoredItem['etcd']) {
     this.key = decodeKeyText(etcd.key);
@@ -123,7 +126,15 @@ class StoredItem implements EtcdItem {
 
 export function toEtcdItem(key: string, value: Uint8Array, revision?: number): KeyStateItem {
   const isSecret = isKubernetesSecret(key, value);
-  return { key, value, revision, describe: summarizeKubernetesValue, maskParts: maskKubernetesObject, isSecret };
+  return {
+    key,
+    value,
+    revision,
+    describe: summarizeKubernetesValue,
+    maskParts: maskKubernetesObject,
+    checkDecodability,
+    isSecret,
+  };
 }
 
 /** etcd's notation for the range of all keys: both ends are a single zero byte. */
@@ -167,11 +178,19 @@ function toForeignChange(
       const write = isGuarded ? findKubernetesWrite(key, oldValue, newValue) : undefined;
       const isCreation = oldValue === null && newValue !== UNKNOWN_VALUE;
       const program = nameProgram(write?.writer, write?.after ?? undefined);
+      const [wasUndecodable, isNowUndecodable] = [oldValue, newValue].map(
+        (value) => value !== UNKNOWN_VALUE && isUndecodable(value, decodeKeyText(key)),
+      );
+      const mark = isNowUndecodable ? UNDECODABLE_MARK : wasUndecodable && 'Kubernetes could not decode the old value';
       return {
         get text() {
-          return `${describeChange(oldValue, newValue, mask)}${reasonSuffix}`;
+          // The fields that are left of an undecodable value would look like a change.
+          if (isNowUndecodable)
+            return `${isCreation ? 'created' : 'written'}: ${pluralize(newValue?.length ?? 0, 'byte')}`;
+          return `${describeChange(wasUndecodable ? UNKNOWN_VALUE : oldValue, newValue, mask)}${reasonSuffix}`;
         },
-        suffix: caveat,
+        suffix: [mark, caveat].filter(Boolean).join(', ') || undefined,
+        isUndecodable: isNowUndecodable === true,
         isCreation,
         program,
         kubernetesWrite: write,

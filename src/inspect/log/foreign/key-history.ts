@@ -31,6 +31,8 @@ export interface ForeignKeyChange extends KeyChange {
   /** The exact bytes of a value that is not UTF-8. */
   readonly beforeBase64?: string | undefined;
   readonly afterBase64?: string | undefined;
+  /** Set if Kubernetes cannot decode the new value. */
+  readonly undecodable?: true | undefined;
   /** A method, so that JSON omits it. */
   getKubernetesWrite?(): ChangeDescription['kubernetesWrite'];
 }
@@ -133,6 +135,9 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
         // A caveat such as "if the key existed" marks an unconfirmed change. A known revision confirms the change.
         const caveat = change === undefined || revision !== undefined ? '' : formatAssumption(change);
         return [summary, changeDescription.suffix, caveat].filter(Boolean).join(', ');
+      },
+      get undecodable() {
+        return getDescription()?.isUndecodable || undefined;
       },
       namespace,
       get details() {

@@ -2,11 +2,12 @@
 
 import { areBytesEqual, toBytes } from '../../../lib/bytes.ts';
 import { toBinaryKey } from '../../etcd/format/request.ts';
+import { UNDECODABLE_MARK } from '../../etcd/kubernetes/decodability.ts';
 import { describeObjectDiff } from '../../etcd/kubernetes/describe-object.ts';
 import type { SecretMasker } from '../../log/entry/secrets.ts';
 import { formatStoredValue } from '../../model/foreign-replay.ts';
 import type { KeySource } from '../../model/history.ts';
-import type { KeyStateItem } from '../../model/key-state.ts';
+import { checkItem, type KeyStateItem } from '../../model/key-state.ts';
 import { KeyTable } from '../../model/key-table.ts';
 
 export interface KeyDifference {
@@ -46,6 +47,7 @@ export function describeKeyDifference({ op, before, after }: KeyDifference, mask
   const isMasked = masker.isMaskingOn && (before?.isSecret === true || after?.isSecret === true);
   const summarize = (item: KeyStateItem | undefined) => {
     if (item === undefined) return [];
+    if (checkItem(item) === 'undecodable') return UNDECODABLE_MARK;
     const value = masker.maskValue(item);
     return item.words ?? item.describe?.(value) ?? formatStoredValue(value);
   };
@@ -54,7 +56,8 @@ export function describeKeyDifference({ op, before, after }: KeyDifference, mask
   const metadata = describeMetadataDiff(before, after);
   if (op === 'rewritten') return metadata;
   const mask = (value: Uint8Array) => masker.maskParts(value, after.maskParts);
-  const objectDiff = isMasked ? undefined : describeObjectDiff(toBytes(before.value), toBytes(after.value), mask);
+  const isOpaque = isMasked || [before, after].some((item) => checkItem(item) === 'undecodable');
+  const objectDiff = isOpaque ? undefined : describeObjectDiff(toBytes(before.value), toBytes(after.value), mask);
   // A write changes the revision. If it is the same, one of the two values is corrupt, or from another cluster.
   const isSameWrite = after.revision !== undefined && before.revision === after.revision;
   return `${objectDiff ?? summarizeBoth()}${isSameWrite ? `, although both are from revision ${after.revision}` : ''}`;

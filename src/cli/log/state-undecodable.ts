@@ -1,0 +1,44 @@
+// Selects and counts the objects for `raft log state --undecodable`.
+
+import type { Keyring } from '../../inspect/etcd/encryption/keyring.ts';
+import { type LogLocation, resolveBesideLog } from '../../inspect/log/locate.ts';
+import { readStateAt, type StateQuery } from '../../inspect/log/replay/read-state.ts';
+import { checkItem, type KeyState, type KeyStateItem } from '../../inspect/model/key-state.ts';
+import { readStateFileKeys } from '../../inspect/open/state-file.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
+
+/** etcd serves the values in its database, which can be damaged although the log has intact copies. */
+export async function readServedState(location: LogLocation, query: StateQuery): Promise<KeyState> {
+  const state = await readStateAt(location, query);
+  const format = location.segments[0].format;
+  if (format?.system !== 'etcd') return state;
+  const database = await readStateFileKeys(resolveBesideLog(location, format.database.path), query.needsValue);
+  const saved = new Map(Array.from(database?.items ?? [], (item) => [`${item.revision} ${item.key}`, item]));
+  return { ...state, items: Array.from(state.items, (item) => saved.get(`${item.revision} ${item.key}`) ?? item) };
+}
+
+export function findUndecodable(allItems: readonly KeyStateItem[], keyring: Keyring | undefined) {
+  const results = allItems.map((item) => checkItem(keyring?.decryptItem(item) ?? item));
+  const count = (result: (typeof results)[number]) => results.filter((each) => each === result).length;
+  return {
+    items: allItems.filter((_, i) => results[i] === 'undecodable'),
+    checkedCount: count('decodable') + count('undecodable'),
+    unchecked: { encrypted: count('encrypted'), unknownKind: count('unknown-kind'), cbor: count('cbor') },
+  };
+}
+
+export function formatUndecodableHeading({
+  items,
+  checkedCount,
+  unchecked,
+}: ReturnType<typeof findUndecodable>): string {
+  const { encrypted, unknownKind, cbor } = unchecked;
+  const [checked, uncheckedCount] = [pluralize(checkedCount, 'object'), encrypted + unknownKind + cbor];
+  const reasons = `${encrypted} encrypted, ${unknownKind} of an unknown kind${cbor > 0 ? `, ${cbor} in CBOR` : ''}`;
+  return [
+    items.length > 0
+      ? `Kubernetes cannot decode ${items.length} of ${checked}.`
+      : `Checked ${checked}, and found none that Kubernetes cannot decode.`,
+    ...(uncheckedCount > 0 ? [`${pluralize(uncheckedCount, 'value')} could not be checked: ${reasons}.`] : []),
+  ].join(' ');
+}

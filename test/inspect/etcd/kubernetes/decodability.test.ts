@@ -1,0 +1,78 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { expect, it } from 'vitest';
+import { formatObject } from '../../../../src/cli/tui/inspector/etcd-text.ts';
+import { checkDecodability } from '../../../../src/inspect/etcd/kubernetes/decodability.ts';
+import { maskKubernetesObject } from '../../../../src/inspect/etcd/kubernetes/mask-object.ts';
+import { toEtcdItem } from '../../../../src/inspect/etcd/store/effects.ts';
+import { SecretMasker } from '../../../../src/inspect/log/entry/secrets.ts';
+import { describeKeyDifference } from '../../../../src/inspect/tools/report/key-diff.ts';
+
+const FIXTURE = join(import.meta.dirname, '../../../fixtures/kubernetes-objects/objects.json.gz');
+const { objects } = JSON.parse(gunzipSync(readFileSync(FIXTURE)).toString());
+const getValue = (kind: string) => Buffer.from(objects[kind].value, 'base64');
+
+const POD_KEY = '/registry/pods/default/a';
+const WIDGET_KEY = '/registry/example.com/widgets/default/a';
+const WIDGET = '{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"a"}}';
+const field = (number: number, text: string) => String.fromCharCode(number * 8 + 2, text.length) + text;
+const wrap = (fields: string, kind = 'Pod', apiVersion = 'v1') =>
+  `k8s\0${field(1, field(1, apiVersion) + field(2, kind))}${field(2, field(1, field(1, 'a')) + fields)}\x1a\0\x22\0`;
+const wrapContainer = (fields: string) => wrap(field(2, field(2, fields)));
+const wrapLimit = (text: string) => wrapContainer(field(8, field(1, field(1, 'cpu') + field(2, field(1, text)))));
+
+it.each([
+  ['an invalid wire type', POD_KEY, wrapContainer('\x16\x01a'), 'undecodable'],
+  ['a number in place of a string', POD_KEY, wrapContainer('\x10\x01'), 'undecodable'],
+  ['a string in place of a number', POD_KEY, wrapContainer(field(6, field(3, 'a'))), 'undecodable'],
+  ['a length beyond its message', POD_KEY, wrapContainer('\x12\x02a'), 'undecodable'],
+  ['an invalid quantity', POD_KEY, wrapLimit('10l'), 'undecodable'],
+  ['invalid managed fields', POD_KEY, wrap(field(1, `\x8a\x01\x05${field(7, field(1, 'z'))}`)), 'undecodable'],
+  ['a damaged prefix under any root', '/k/pods/a', wrap('').replace('k8s', 'j8s'), 'undecodable'],
+  ['a damaged end of the envelope', POD_KEY, `${wrap('').slice(0, -1)}\x09`, 'undecodable'],
+  ['a misspelled kind', POD_KEY, wrap('', 'Pmd'), 'undecodable'],
+  ['zeros', POD_KEY, '\0\0\0', 'undecodable'],
+  ['cut JSON', WIDGET_KEY, WIDGET.slice(0, 8), 'undecodable'],
+  ['cut JSON under another root', '/k/example.com/widgets/a', WIDGET.slice(0, -1), 'undecodable'],
+  ['JSON without its first brace', WIDGET_KEY, WIDGET.replace('{', 'z'), 'undecodable'],
+  ['JSON of another group', WIDGET_KEY, WIDGET.replace('.com', '.col'), 'undecodable'],
+  ['JSON without a kind', WIDGET_KEY, WIDGET.replace('kind', 'kine'), 'undecodable'],
+  ['a custom resource', WIDGET_KEY, WIDGET, 'decodable'],
+  ['a quantity', POD_KEY, wrapLimit('10m'), 'decodable'],
+  ['a newer field', POD_KEY, wrapContainer('\xfa\x07\x01\xff'), 'decodable'],
+  ['a newer kind', '/registry/gadgets/a', wrap(field(2, '\xff'), 'Gadget'), 'unknown-kind'],
+  ['a newer version', POD_KEY, wrap('', 'Pod', 'v3'), 'unknown-kind'],
+  ['an encrypted value', POD_KEY, 'k8s:enc:aescbc:v1:key:\0', 'encrypted'],
+  ['CBOR', WIDGET_KEY, '\xd9\xd9\xf7\0', 'cbor'],
+  ['plain text', POD_KEY, 'note', 'not-an-object'],
+  ['the compaction key', 'compact_rev_key', '17', 'not-an-object'],
+  ["a service registry's key", '/registry/services/web/1', '{10.0.0.1\0', 'not-an-object'],
+  ["another program's JSON", '/app/a', '{"kind":"a', 'not-an-object'],
+])('judges %s', (_, key, value, expected) => {
+  expect(checkDecodability(Buffer.from(value, 'latin1'), key)).toBe(expected);
+});
+
+it('marks no real object, even if it is masked', () => {
+  for (const value of Object.keys(objects).map(getValue))
+    for (const each of [value, maskKubernetesObject(value)]) expect(checkDecodability(each, POD_KEY)).toBe('decodable');
+});
+
+it('marks an object that is cut anywhere before its last, empty fields', () => {
+  const value = getValue('Pod');
+  for (let length = 0; length < value.length - 4; length++)
+    expect(checkDecodability(value.subarray(0, length), POD_KEY)).toBe('undecodable');
+});
+
+it('shows the mark in place of the fields in the inspector and in a comparison', () => {
+  const [intact, damaged] = [getValue('Pod'), Buffer.from(wrapContainer('\x16\x01a'), 'latin1')];
+  expect(formatObject(damaged)).toBe('# Kubernetes cannot decode this value.\n');
+  const difference = {
+    op: 'changed',
+    before: toEtcdItem(POD_KEY, intact),
+    after: toEtcdItem(POD_KEY, damaged),
+  } as const;
+  expect(describeKeyDifference(difference, new SecretMasker(true))).toMatch(
+    /^Pod, .* -> Kubernetes cannot decode this value$/,
+  );
+});
