@@ -15,7 +15,7 @@ import { diagnoseEtcdStartup, suggestRecoveryWithoutWal } from './startup/diagno
 import { findInstallationOfFiles, formatTlsFlags } from './startup/installation.ts';
 import { ETCD_DATABASE_PATH } from './startup/member-files.ts';
 import { planEtcdRecovery } from './startup/plan-recovery.ts';
-import { suggestFileRestore, suggestOtherBackup } from './startup/procedures.ts';
+import { suggestFileRestore, suggestObjectCheck, suggestOtherBackup } from './startup/procedures.ts';
 import { EtcdEffectReplay } from './store/effects.ts';
 import { readFileKeys } from './store/saved-keys.ts';
 import { createEtcdWritesExtractor } from './store/writes.ts';
@@ -35,7 +35,10 @@ export const ETCD_DATABASE_FORMAT: StateFormat = {
   readKeys: readFileKeys,
   locateRevisions,
   suggestRepair: (quotedPath, _, report: EtcdDatabaseReport) => suggestOtherBackup(quotedPath, report),
-  suggestUsage: suggestFileRestore,
+  suggestUsage: (quotedPath, report: EtcdDatabaseReport) => [
+    ...suggestObjectCheck(quotedPath, report),
+    ...suggestFileRestore(quotedPath, report),
+  ],
   missingLogCase: {
     file: 'member/snap/db',
     suggestRecovery: suggestRecoveryWithoutWal,

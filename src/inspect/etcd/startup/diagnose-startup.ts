@@ -12,7 +12,7 @@ import {
 } from './context.ts';
 import { formatTlsFlags } from './installation.ts';
 import { ETCD_DATABASE_PATH, isDatabaseMismatched, type MemberFiles, readMemberDatabase } from './member-files.ts';
-import { buildProcedures, formatSalvage } from './procedures.ts';
+import { buildProcedures, formatSalvage, suggestObjectCheck } from './procedures.ts';
 import { findStartupFailure, type StartupFailure } from './startup-failure.ts';
 import { listUpgradeWarnings } from './upgrade-warnings.ts';
 
@@ -84,6 +84,7 @@ export async function diagnoseEtcdStartup(
   if (failure === undefined && log.ok) {
     if (memberFiles === undefined) return { ...common, advice: [], asOnlyMember };
     const advice = [
+      ...suggestObjectCheck(context.salvageSource, database),
       ...listWarnings(memberFiles, log),
       ...(await listUpgradeWarnings(database?.members ?? [], files)),
       ...(await suggestStrayFileRecovery(files)),

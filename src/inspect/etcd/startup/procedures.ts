@@ -224,6 +224,13 @@ function formatMemberFlags(
   return `--name ${name} --initial-advertise-peer-urls ${peerUrls} --initial-cluster ${cluster} --initial-cluster-token ${token}`;
 }
 
+/** `verify` skips values to stay fast, so it names the command that checks them. */
+export function suggestObjectCheck(quotedSource: string, report: EtcdDatabaseReport | undefined): readonly string[] {
+  return report?.isKubernetes
+    ? [`To find objects that Kubernetes cannot decode: raft log state ${quotedSource} --undecodable`]
+    : [];
+}
+
 /** Returns the steps that restore an intact backup or database file, if it needs flags that are easy to miss. */
 export function suggestFileRestore(quotedPath: string, report: EtcdDatabaseReport): readonly string[] {
   const hasHash = report.metadata.hash !== undefined;

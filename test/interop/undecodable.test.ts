@@ -1,0 +1,112 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { get } from 'node:https';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { expect, it } from 'vitest';
+import { jsonLines, raft } from '../e2e/commands/runner.ts';
+import { fixturePath } from '../logfmt/logs.ts';
+import { type Etcd, startEtcd } from './etcd.ts';
+import { encodeBase64, put } from './etcd-data.ts';
+import { runScript } from './etcd-shell.ts';
+import { startApiServer } from './kube.ts';
+
+const FLIPS_PER_OBJECT = 40;
+
+const { objects } = JSON.parse(gunzipSync(readFileSync(fixturePath('kubernetes-objects/objects.json.gz'))).toString());
+const getValue = (kind: string) => Buffer.from(objects[kind].value, 'base64');
+
+const WIDGET = { apiVersion: 'example.com/v1', kind: 'Widget', metadata: { name: 'a' }, spec: { size: 3 } };
+
+const OBJECTS = [
+  [getValue('Deployment'), 'deployments', 'apis/apps/v1/namespaces/shop/deployments'],
+  [getValue('Pod'), 'pods', 'api/v1/namespaces/shop/pods'],
+  [getValue('ConfigMap'), 'configmaps', 'api/v1/namespaces/shop/configmaps'],
+  [getValue('Service'), 'services/specs', 'api/v1/namespaces/shop/services'],
+  [getValue('Role'), 'roles', 'apis/rbac.authorization.k8s.io/v1/namespaces/shop/roles'],
+  [Buffer.from(JSON.stringify(WIDGET)), 'example.com/widgets', 'apis/example.com/v1/namespaces/shop/widgets'],
+] as const;
+
+it('the command that verify prints lists the objects that the API server cannot read', async (context) => {
+  const etcd = await startEtcd(context);
+  // The cache would stop at the first undecodable object of each kind.
+  const shell = await startApiServer(etcd, context, '--watch-cache=false');
+  await runScript(
+    `kubectl apply -f ${join(import.meta.dirname, 'undelete-definitions.yaml')}
+    kubectl wait --for=condition=Established --timeout=120s crd --all`,
+    shell,
+  );
+  const unreadable: string[] = [];
+  for (const [value, directory, path] of OBJECTS)
+    for (let i = 0; i < FLIPS_PER_OBJECT; i++) {
+      const [key, flipped] = [`/registry/${directory}/shop/flip-${i}`, Buffer.from(value)];
+      const offset = Math.floor((i * value.length) / FLIPS_PER_OBJECT);
+      flipped[offset] = value.readUInt8(offset) ^ (1 << (i % 8));
+      await put(etcd, key, flipped);
+      if (!(await canRead(etcd, `${path}/flip-${i}`))) unreadable.push(key);
+    }
+  // This flip turns v1 into v5, which a later Kubernetes could have.
+  const expected = unreadable.filter((key) => key !== '/registry/roles/shop/flip-2').toSorted();
+  expect(expected.length).toBeGreaterThan(FLIPS_PER_OBJECT);
+  await etcd.runClient('etcdctl snapshot save backup.db');
+  await etcd.stop('SIGKILL');
+
+  for (const source of ['backup.db', 'data']) {
+    const verify = await raft(['log', 'verify', source], { cwd: etcd.cwd });
+    const args = /cannot decode:\s+raft (.*)/.exec(verify.stdout)?.[1]?.split(' ') ?? [];
+    const { stdout } = await raft(args, { cwd: etcd.cwd });
+    expect(stdout.match(/^\S+(?= = Kubernetes cannot decode)/gm)).toEqual(expected);
+  }
+});
+
+it('state and blame mark an object, also if only the database has the damage', async (context) => {
+  const etcd = await startEtcd(context);
+  const key = '/registry/deployments/shop/web';
+  const intact = getValue('Deployment');
+  const damaged = Buffer.from(intact);
+  const image = objects.Deployment.object.spec.template.spec.containers[0].image;
+  const imageField = Buffer.concat([Buffer.of(0x12, image.length), Buffer.from(image)]);
+  damaged[intact.indexOf(imageField)] = 0x16;
+  for (const value of [intact, damaged, intact]) await put(etcd, key, value);
+  await put(etcd, '/registry/secrets/shop/a', 'k8s:enc:aescbc:v1:key:\0');
+  await etcd.stop();
+  const run = (...args: string[]) => raft(['log', ...args], { cwd: etcd.cwd });
+
+  const blame = await run('blame', key, 'data');
+  expect(blame.stdout).toMatch(/ written: [\d,]+ bytes, Kubernetes cannot decode this value\n/);
+  expect(blame.stdout).toMatch(/ written: Deployment, .*, Kubernetes could not decode the old value\n/);
+  const changes = jsonLines((await run('blame', key, 'data', '--json')).stdout);
+  expect(changes.map((each) => Object(each).undecodable)).toEqual([undefined, true, undefined]);
+
+  const state = (...args: string[]) => run('state', 'data', '--revision', '3', ...args);
+  expect(jsonLines((await state('--json', '--secrets')).stdout)[1]).toMatchObject({
+    undecodable: true,
+    base64: encodeBase64(damaged),
+  });
+  expect(await state('--value', key)).toMatchObject({ code: 0, stderr: expect.stringContaining('cannot decode') });
+  expect(await state('--format', 'yaml', '--secrets')).toMatchObject({
+    code: 0,
+    stdout: `# "${key}": Kubernetes cannot decode this value.\n`,
+  });
+
+  expect((await run('state', 'data', '--undecodable')).stdout).toBe(
+    'Checked 1 object, and found none that Kubernetes cannot decode. 1 value could not be checked: 1 encrypted, 0 of an unknown kind.\n',
+  );
+  const database = readFileSync(etcd.getPath('snap/db'));
+  while (database.includes(imageField)) database[database.indexOf(imageField)] = 0x16;
+  writeFileSync(etcd.getPath('snap/db'), database);
+  expect((await run('state', 'data', '--undecodable')).stdout).toContain(`${key} = Kubernetes cannot decode`);
+});
+
+/** Requests JSON, as kubectl does. Starting kubectl for each object would take minutes. */
+async function canRead({ cwd }: Etcd, path: string): Promise<boolean> {
+  const { clusters, users } = JSON.parse(readFileSync(join(cwd, 'kubeconfig'), 'utf8'));
+  const headers = { authorization: `Bearer ${users[0].user.token}` };
+  const options = { headers, ca: readFileSync(join(cwd, 'pki/apiserver.crt')) };
+  return await new Promise((resolve) => {
+    const request = get(`${clusters[0].cluster.server}/${path}`, options, (response) =>
+      resolve(response.resume().statusCode === 200),
+    );
+    // The API server closes the connection if an object makes it panic.
+    request.on('error', () => resolve(false));
+  });
+}
