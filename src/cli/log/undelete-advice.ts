@@ -7,7 +7,7 @@ import { isHelmRecordKey } from '../../inspect/etcd/undelete/helm.ts';
 import type { OldVersion } from '../../inspect/etcd/undelete/overwritten.ts';
 import type { UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
 import { ALTERNATIVES, type Remark } from '../../inspect/etcd/undelete/remarks.ts';
-import type { UndeleteRequest } from '../../inspect/etcd/undelete/select.ts';
+import { selectExpired, selectRanges, type UndeleteRequest } from '../../inspect/etcd/undelete/select.ts';
 import { isStorageKey } from '../../inspect/etcd/undelete/volumes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
@@ -31,7 +31,7 @@ const REPLACE_COMMAND = `sed -E '/^metadata:/,/^[^ ]/{/^  (resourceVersion|uid):
 export function formatAlternatives(plan: UndeletePlan, invocation: Invocation): ReadonlyMap<Remark, string> {
   const commands = new Map<Remark, string>();
   for (const [remark, request] of plan.alternatives) {
-    const output = findFreePath(request.output ?? '', ALTERNATIVES[remark]?.label ?? remark);
+    const output = request.output && findFreePath(request.output, ALTERNATIVES[remark]?.label ?? remark);
     commands.set(remark, formatUndeleteCommand({ ...request, output }, invocation));
   }
   const [overwritten] = plan.remarks.get('overwrites') ?? [];
@@ -52,12 +52,36 @@ function formatUndeleteCommand(request: UndeleteRequest, { log, flags }: Invocat
 }
 
 export function createUnmatchedError(found: FoundDeletions, request: UndeleteRequest, invocation: Invocation) {
-  const { unmatched, existing, hasLog } = found;
-  const message = `The known history of ${invocation.log} has no deletion of ${unmatched.join(', ')}.`;
+  const { unmatched, existing, hasLog, history } = found;
+  const isRequested = (name: string) => selectRanges(history, { ...request, names: [name] }).length > 0;
+  const [requested, absent] = [unmatched.filter(isRequested), unmatched.filter((name) => !isRequested(name))];
+  const message = [
+    absent.length > 0 && `The known history of ${invocation.log} has no deletion of ${absent.join(', ')}.`,
+    requested.length > 0 &&
+      `A request in ${invocation.log} may have deleted ${requested.join(', ')}, but no value is known.`,
+  ]
+    .filter(Boolean)
+    .join(' ');
   const advice = existing.flatMap(({ key, version }) => adviseOnExistingKey(key, version, invocation));
+  if (absent.length === 0) return new RaftError('answered-no', message, { suggestions: advice });
   return new RaftError('answered-no', message, {
     suggestions: [...(advice.length === 0 ? [adviseOnNames(unmatched)] : advice), ...adviseOnHistory(request, hasLog)],
   });
+}
+
+export function createEmptyListError(found: FoundDeletions, request: UndeleteRequest, { log }: Invocation) {
+  const { history, selected, ranges, hasLog } = found;
+  if (ranges.length > 0)
+    return new RaftError('answered-no', `${log} has a request to delete such keys, but none of their values.`);
+  const suggestions = [
+    ...adviseOnHistory(request, hasLog),
+    'If something was overwritten instead, pass its KIND/NAME or its key.',
+  ];
+  let reason = 'has no such deletion.';
+  if (selectExpired(history, request).length > 0) reason = 'has only keys that were deleted with their lease.';
+  if (selected.length > 0)
+    reason = 'has only deleted objects that controllers recreate. To list them, pass their kind, such as pods.';
+  return new RaftError('answered-no', `The known history of ${log} ${reason}`, { suggestions });
 }
 
 function adviseOnNames(unmatched: readonly string[]): string {
@@ -67,7 +91,7 @@ function adviseOnNames(unmatched: readonly string[]): string {
 }
 
 /** Advises on where to look for a deletion that was not found. */
-export function adviseOnHistory({ since, until, earlier }: UndeleteRequest, hasLog: boolean): readonly string[] {
+function adviseOnHistory({ since, until, earlier }: UndeleteRequest, hasLog: boolean): readonly string[] {
   return [
     ...((since ?? until ?? earlier)
       ? ['It may have happened at another time. First try without --since, --until and --earlier.']

@@ -10,12 +10,27 @@ import { chooseInstalledLog } from '../../cli/log/choose-log.ts';
 import { encryptionFlag, loadKeyring } from '../../cli/log/encryption-flag.ts';
 import { LogCommand } from '../../cli/log/log-command.ts';
 import { locateMember, memberFlag } from '../../cli/log/member-flag.ts';
-import { adviseOnHistory, createUnmatchedError, formatAlternatives } from '../../cli/log/undelete-advice.ts';
-import { formatColumns, listDeletions, renderPlan, toJsonPlan } from '../../cli/log/undelete-lines.ts';
+import {
+  createEmptyListError,
+  createUnmatchedError,
+  formatAlternatives,
+  type Invocation,
+} from '../../cli/log/undelete-advice.ts';
+import {
+  formatColumns,
+  listDeletions,
+  listRanges,
+  RANGE_NOTE,
+  type Row,
+  renderPlan,
+  renderRemarks,
+  toJsonPlan,
+  toJsonRemarks,
+} from '../../cli/log/undelete-lines.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
-import { reviewSelection } from '../../inspect/etcd/undelete/accident.ts';
+import { reviewRelated, reviewSelection } from '../../inspect/etcd/undelete/accident.ts';
 import { type FoundDeletions, findDeletions } from '../../inspect/etcd/undelete/find-deletions.ts';
-import { listNeedingKeys, planUndelete, type UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
+import { createPlan, listNeedingKeys, planUndelete, type UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
 import { MORE_SOURCES } from '../../inspect/etcd/undelete/remarks.ts';
 import { hasSelector, selectListed, type UndeleteRequest } from '../../inspect/etcd/undelete/select.ts';
 import { openHistory } from '../../inspect/log/locate.ts';
@@ -83,6 +98,13 @@ cluster is modified.`;
     ...walDirFlag,
   };
 
+  /** Facts about the whole selection. They go into the first JSON object, because scripts expect no other lines. */
+  #summary = {};
+
+  protected override printJson(value: unknown): void {
+    super.printJson({ ...(value as object), ...this.#summary });
+  }
+
   async run(): Promise<void> {
     const { args, argv, flags } = await this.parse(LogUndelete);
     const { since, until, output } = flags;
@@ -106,9 +128,14 @@ cluster is modified.`;
     ).finally(() => this.checkSources(location));
     const { history, selected, notes, unmatched } = found;
     for (const note of notes) this.note(note);
-    if (unmatched.length > 0) throw createUnmatchedError(found, request, { log, flags });
+    const ranges = listRanges(found.ranges, history);
+    if (ranges.length > 0) this.#summary = { ranges: ranges.map(({ json }) => json) };
+    if (unmatched.length > 0) {
+      await this.#printRows([], ranges);
+      throw createUnmatchedError(found, request, { log, flags });
+    }
     if (output === undefined || selected.length === 0) {
-      await this.#printList(log, found, request);
+      await this.#printList(found, ranges, request, { log, flags });
       return keyring?.throwIfEncrypted(listNeedingKeys(selected, /* includesSecrets */ true));
     }
     const plan = planUndelete(history, selected, { ...request, output });
@@ -117,30 +144,45 @@ cluster is modified.`;
     await writeFiles(plan);
     reviewSelection({ plan, history, request });
     const alternatives = formatAlternatives(plan, { log, flags });
-    this.printResult({ ...toJsonPlan(plan), alternatives: Object.fromEntries(alternatives) }, () =>
-      renderPlan(plan, history, alternatives, this.renderSuggestions),
+    this.printResult(toJsonPlan(plan, alternatives), () =>
+      renderPlan(plan, history, ranges, alternatives, this.renderSuggestions),
     );
     if (plan.files.length === 0) throw new RaftError('answered-no', `Nothing is left to write to ${output}.`);
   }
 
-  async #printList(log: string, { history, selected, hasLog }: FoundDeletions, request: UndeleteRequest) {
-    const isGrouped = !hasSelector({ ...request, since: undefined }) && !this.jsonEnabled();
-    const rows = [...listDeletions(selectListed(selected, request.names), history, isGrouped)];
-    if (rows.length === 0)
-      throw new RaftError('answered-no', `The known history of ${log} has no such deletion.`, {
-        suggestions: [
-          ...adviseOnHistory(request, hasLog),
-          'If something was overwritten instead, pass its KIND/NAME or its key.',
-        ],
-      });
-    if (!this.jsonEnabled()) this.print(formatColumns('deleted', 'what'));
-    for (const { json, line } of rows) await this.writeResult(json, () => line);
-    if (this.jsonEnabled()) return;
+  async #printRows(deletions: readonly Row[], ranges: readonly Row[]) {
+    if (this.jsonEnabled()) {
+      for (const { json } of deletions) {
+        await this.writeJson({ ...json, ...this.#summary });
+        this.#summary = {};
+      }
+      return;
+    }
+    const rows = [...ranges, ...deletions].sort((a, b) => a.position - b.position);
+    if (rows.length > 0) this.print(formatColumns('deleted', 'what'));
+    for (const { line } of rows) await this.write(`${line}\n`);
     if (rows.some(({ json }) => json.timeIs === 'about' || json.timeIs === 'after'))
       this.note('~ marks an estimated time. > means at some point after that time.');
+    if (ranges.length > 0) this.noteText(`${RANGE_NOTE}\n${MORE_SOURCES}`);
+  }
+
+  async #printList(found: FoundDeletions, ranges: readonly Row[], request: UndeleteRequest, invocation: Invocation) {
+    const { history, selected } = found;
+    const isGrouped = !hasSelector({ ...request, since: undefined }) && !this.jsonEnabled();
+    const listed = selectListed(selected, request.names);
+    const plan = createPlan(listed, request);
+    if (hasSelector(request) || listed.length === 0) reviewRelated({ plan, history, request }, listed);
+    const alternatives = formatAlternatives(plan, invocation);
+    if (plan.remarks.size > 0) Object.assign(this.#summary, toJsonRemarks(plan, alternatives));
+    await this.#printRows([...listDeletions(listed, history, isGrouped)], ranges);
+    if (!this.jsonEnabled())
+      for (const line of renderRemarks(plan, alternatives, this.renderSuggestions)) this.noteText(line);
+    if (listed.length === 0) throw createEmptyListError(found, request, invocation);
+    if (this.jsonEnabled()) return;
     if (selected.some(({ object, end }) => object?.resource === 'persistentvolumeclaims' && !Number.isFinite(end)))
       this.note('Do not stop the pods of a terminating claim yet: that can erase its volume.');
-    if (selected.some(({ isValueKnown }) => !isValueKnown)) this.note(`Some values are unknown. ${MORE_SOURCES}`);
+    if (ranges.length === 0 && selected.some(({ isValueKnown }) => !isValueKnown))
+      this.noteText(`Some values are unknown.\n${MORE_SOURCES}`);
     const choice = hasSelector(request) ? '' : 'name what you need and ';
     this.note(`Nothing was restored. To get a file that you can apply, ${choice}add --output FILE.`);
   }

@@ -54,7 +54,7 @@ it('writes a namespace as it was before its deletion began, in an order that wor
   expect(readFileSync(path, 'utf8')).not.toMatch(/ (?:uid|deletionTimestamp|clusterIP|managedFields):|bind-completed/);
   expect(statSync(path).mode & 0o777).toBe(0o600);
   expect(stdout).toContain('Left out: job shop/migrate.');
-  expect(stdout).toMatch(/and \d+ more.*omit --output/s);
+  expect(stdout).toMatch(/^Wrote 21 objects .*; 0 lost, 1 left out.\nWritten: secret \(3\),.*: pod \(10\)/s);
   expect(stdout).not.toMatch(/^Left out: .*(?:pod|replicaset) /m);
   expect(stdout).toMatch(/old tokens.*\n.*contents of volumes/);
   expect(stdout).toMatch(/kubectl patch pv pv-db .*\n {2}kubectl apply /);

@@ -4,7 +4,9 @@
 import type { Deletion, DeletionHistory } from './deletions.ts';
 import { findReleaseNamespace, isHelmRecordKey } from './helm.ts';
 import { formatObjectName, isContainer, isNamespace } from './object-key.ts';
-import { addRemark, type UndeletePlan } from './plan.ts';
+import { addRemark, findOmission, type UndeletePlan } from './plan.ts';
+import { findCommonPrefix } from './ranges.ts';
+import { estimateTimeMs, getCause, isClose, listNearby, listRelated } from './related.ts';
 import type { Remark } from './remarks.ts';
 import {
   chooseLastDeletions,
@@ -13,16 +15,11 @@ import {
   isNamed,
   listUnmatchedNames,
   selectDeletions,
+  selectExpired,
   type UndeleteRequest,
 } from './select.ts';
 import { formatResource, isRecreatedByController, readObject } from './stored-object.ts';
 import { isReclaimed } from './volumes.ts';
-
-/** A longer pause separates two accidents. An estimated time can be off by ten seconds, the period of a lease. */
-const PAUSE_MS_MAX = 30_000;
-
-/** Stands in for that pause in data without times. */
-const PAUSE_ENTRIES_MAX = 100;
 
 /** Nobody can review a command with more names, and trying it would be slow. */
 const NAMES_MAX = 200;
@@ -41,9 +38,56 @@ export function reviewSelection(context: Context): void {
   const chosen = written.filter((each) => !needed.has(each));
   reviewOlderDeletions(context, chosen);
   reviewRepeatedDeletions(context, chosen);
-  if (context.plan.format === 'etcdctl') return;
-  reviewClusterWide(context, chosen);
-  reviewReplacements(context);
+  if (context.plan.format === 'kubectl') {
+    reviewClusterWide(context, chosen);
+    reviewReplacements(context);
+  }
+  const kept: readonly Remark[] = ['unknown-value', 'needs-secrets', 'encrypted', 'exists-again', 'cluster-wide'];
+  reviewRelated(context, [...written, ...kept.flatMap((code) => remarks.get(code) ?? [])]);
+}
+
+/** Names what was deleted with the seeds, but is outside the selection. */
+export function reviewRelated(context: Context, seeds: readonly Deletion[]): void {
+  const { plan, history, request } = context;
+  const selected = selectDeletions(history, request);
+  const mentioned = new Set([...selected, ...seeds].map(({ key }) => key));
+  const nearby = new Set(listNearby(history, seeds));
+  const expired = selectExpired(history, request).filter((each) => seeds.length === 0 || nearby.has(each));
+  const missing = [...listRelated(history, seeds), ...expired].filter(
+    (each) => !mentioned.has(each.key) && !history.existing.has(each.key) && !isRecreatedByController(each),
+  );
+  for (const deletion of new Map(missing.map((each) => [each.key, each])).values()) {
+    // A name overrides the reasons to skip an object, so those objects get a command of their own.
+    const isObject = deletion.object !== undefined && plan.format === 'kubectl';
+    const omission = isObject ? findOmission(deletion, { names: [], secrets: true }, false, []) : undefined;
+    const remark = omission === undefined || omission === 'encrypted' ? 'related' : 'related-skipped';
+    addRemark(plan, deletion.isValueKnown ? remark : 'related-lost', deletion);
+  }
+  for (const remark of ['related', 'related-skipped'] as const) {
+    const wanted = plan.remarks.get(remark) ?? [];
+    const hasSecrets = wanted.some(({ object, ciphertext }) => ciphertext ?? object?.resource === 'secrets');
+    const unlimited = {
+      namespace: undefined,
+      prefix: undefined,
+      since: undefined,
+      until: undefined,
+      earlier: undefined,
+    };
+    const byName = { ...unlimited, names: listNames(plan, wanted), ...(hasSecrets && { secrets: true }) };
+    const byCause = { ...byName, names: listNames(plan, [...new Set(wanted.map(getCause))]) };
+    const prefix = wanted.map(({ key }) => key).reduce(findCommonPrefix, wanted[0]?.key ?? '');
+    const shorter = [byCause, ...(plan.format === 'etcdctl' && prefix ? [{ ...byName, names: [], prefix }] : [])];
+    const changes =
+      wanted.length > NAMES_MAX
+        ? [...shorter, { ...byName, names: [], ...findTimeRange(history, wanted) }, byName]
+        : [byName];
+    const range = findTimeRange(history, wanted);
+    const retries = changes.flatMap((each) => [
+      { ...each, ...range },
+      { ...each, earlier: 1 },
+    ]);
+    offer(context, remark, [...changes, ...retries], wanted);
+  }
 }
 
 /** Takes the deletions after the last long pause for the accident. */
@@ -133,7 +177,9 @@ function offer(
 ): void {
   for (const change of wanted.length > 0 ? changes : []) {
     const changed = { ...request, ...change };
-    if (!hasSelector(changed) || changed.names.length > NAMES_MAX) continue;
+    // Only its name selects a key that went with its lease.
+    if (!hasSelector(changed) || (changed.names.length > NAMES_MAX && !wanted.some((each) => each.isLeaseExpiry)))
+      continue;
     const selected = selectDeletions(history, changed);
     const chosen = new Set(chooseLastDeletions(selected, changed).chosen);
     if (!wanted.every((each) => chosen.has(each)) || unwanted.some((each) => chosen.has(each))) continue;
@@ -148,20 +194,6 @@ function listNames({ format }: UndeletePlan, deletions: readonly Deletion[]): re
   return deletions.map(({ key, object }) =>
     object && format === 'kubectl' ? `${formatResource(object)}/${formatObjectName(object)}` : key,
   );
-}
-
-function getCause(deletion: Deletion): Deletion {
-  return deletion.container ?? deletion;
-}
-
-function estimateTimeMs({ times }: DeletionHistory, { start }: Deletion): number | undefined {
-  return start.timeMs ?? times.estimateTime(BigInt(start.earliest))?.timeMs;
-}
-
-function isClose(history: DeletionHistory, a: Deletion, b: Deletion): boolean {
-  const [aMs, bMs] = [estimateTimeMs(history, a), estimateTimeMs(history, b)];
-  if (aMs === undefined || bMs === undefined) return Math.abs(a.start.latest - b.start.latest) <= PAUSE_ENTRIES_MAX;
-  return Math.abs(aMs - bMs) <= PAUSE_MS_MAX;
 }
 
 /** The range covers whole seconds, as --since and --until do with a time that has no fraction. */

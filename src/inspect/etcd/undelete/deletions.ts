@@ -10,9 +10,13 @@ import type { Decrypt, ForeignChange, ForeignEffect } from '../../model/foreign-
 import { decodeEtcdRequest, EMPTY_KEY } from '../format/request.ts';
 import { decodeObjectMetadata, isTerminatingObject } from '../kubernetes/find-writer.ts';
 import { findRoot, RootFinder } from '../kubernetes/key-roots.ts';
-import type { EtcdItem } from '../store/effects.ts';
+import { decodeKeyText, type EtcdItem } from '../store/effects.ts';
 import { type DatabaseEnd, type GuardedWrite, GuardedWrites } from './guarded-writes.ts';
 import { isContainer, isTransientKey, type ObjectKey, parseObjectKey } from './object-key.ts';
+import { containsRange, type DeletedRange, decodeUnknownRanges, type RequestedRange } from './ranges.ts';
+
+/** How many deleted ranges a later one is compared with. */
+const EMPTIED_RANGES_MAX = 1_000;
 
 export interface Deletion {
   readonly key: string;
@@ -51,6 +55,8 @@ export interface DeletionHistory {
   readonly existing: ReadonlyMap<string, { readonly value: Uint8Array | undefined }>;
   /** The deletes of ranges that may have removed keys which the history does not name. */
   readonly ranges: readonly { readonly position: number; readonly hasKey: (key: string) => boolean }[];
+  /** The delete requests whose keys, or whose outcome, the history does not show in full. */
+  readonly unknownRanges: readonly DeletedRange[];
   /** The key prefixes of API servers. */
   readonly roots: readonly string[];
   readonly times: LogTimes;
@@ -86,6 +92,7 @@ interface HistoryStep extends Pick<ForeignEffect, 'revision' | 'time'> {
   readonly isLeaseExpiry: boolean;
   /** Set for a conditional write whose outcome the replay may have had to guess. */
   readonly write?: GuardedWrite | undefined;
+  readonly unknownRanges?: readonly RequestedRange[];
   readonly followsGap?: boolean | undefined;
   /** All keys before this step. */
   readonly restored?: readonly EtcdItem[] | undefined;
@@ -128,7 +135,8 @@ function toStep({ frame, effect, restored, followsGap }: ReplayedEntry<ForeignEf
       ? changes.every(({ hadLease }) => hadLease)
       : decodeEtcdRequest(frame.command)?.operation.type === 'other');
   const write = revision === undefined && changes.length === 1 ? decodeGuardedWrite(frame) : undefined;
-  return { changes, revision, time, isLeaseExpiry, write, restored, followsGap };
+  const unknownRanges = decodeUnknownRanges(frame.command, changes);
+  return { changes, revision, time, isLeaseExpiry, write, unknownRanges, restored, followsGap };
 }
 
 /** Returns undefined unless the request has the form that an API server sends. */
@@ -153,6 +161,9 @@ export class DeletionTracker {
   /** The last deletion of each key since the last gap. */
   readonly #recentDeletions = new Map<string, Omit<Deletion, 'object'>>();
   readonly #ranges: DeletionHistory['ranges'][number][] = [];
+  readonly #unknownRanges: DeletedRange[] = [];
+  /** The ranges that were emptied since the last gap, so that all their later keys are known. */
+  #emptiedRanges: readonly RequestedRange[] = [];
   readonly #times = new LogTimes();
   #position = 0;
   #hasSeenTerminating = false;
@@ -179,6 +190,7 @@ export class DeletionTracker {
     if (followsGap === true || restored !== undefined) {
       this.#writes.forget();
       this.#recentDeletions.clear();
+      this.#emptiedRanges = [];
     }
     this.#position++;
     if (time !== undefined) this.#times.addHint(BigInt(this.#position), time);
@@ -192,6 +204,11 @@ export class DeletionTracker {
       if (hasKey === undefined) continue;
       for (const key of this.#versions.keys()) if (hasKey(key)) this.#apply({ ...change, key }, step);
       this.#ranges.push({ position: this.#position, hasKey });
+    }
+    for (const range of step.unknownRanges ?? []) {
+      if (!range.isConditional && this.#emptiedRanges.some((each) => containsRange(each, range))) continue;
+      this.#unknownRanges.push({ ...range, position: this.#position });
+      if (!range.isConditional) this.#emptiedRanges = [...this.#emptiedRanges, range].slice(-EMPTIED_RANGES_MAX);
     }
   }
 
@@ -210,7 +227,13 @@ export class DeletionTracker {
       const candidates = deletion.object?.containerKeys.flatMap((key) => containers.get(key) ?? []);
       deletion.container = candidates?.find(({ start, end }) => start.earliest <= latest && latest <= end);
     }
-    return { deletions, existing: this.#versions, ranges: this.#ranges, roots, times: this.#times };
+    const lastDeletions = new Map(deletions.map((each) => [each.key, each]));
+    // A later state can show that a key is gone, and then it has a deletion of its own.
+    const unknownRanges = this.#unknownRanges.filter(({ key, end, position }) => {
+      const deletion = end === EMPTY_KEY ? lastDeletions.get(decodeKeyText(key)) : undefined;
+      return deletion === undefined || deletion.end < position;
+    });
+    return { deletions, existing: this.#versions, ranges: this.#ranges, unknownRanges, roots, times: this.#times };
   }
 
   #loadState(items: readonly EtcdItem[]): void {

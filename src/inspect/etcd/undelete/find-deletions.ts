@@ -9,7 +9,7 @@ import { keepOneCluster } from './one-cluster.ts';
 import { openDeletions } from './open-deletions.ts';
 import { explainUnusedMembers } from './other-members.ts';
 import { readOldVersions } from './overwritten.ts';
-import { listExistingKeys, listUnmatchedNames, readSelected, type UndeleteRequest } from './select.ts';
+import { listExistingKeys, listUnmatchedNames, readSelected, selectRanges, type UndeleteRequest } from './select.ts';
 
 interface FindOptions {
   readonly members: readonly LogLocation[];
@@ -33,5 +33,6 @@ export async function findDeletions(location: LogLocation, request: UndeleteRequ
   const keys = unmatched.length === 0 ? [] : listExistingKeys(history, { ...request, names: unmatched });
   const versions = await readOldVersions(source, new Set(keys), decrypt);
   const existing = keys.map((key) => ({ key, version: versions.get(key) }));
-  return { history, selected, notes, unmatched, existing, hasLog: member.log !== undefined };
+  const ranges = selectRanges(history, request);
+  return { history, selected, ranges, notes, unmatched, existing, hasLog: member.log !== undefined };
 }

@@ -30,6 +30,12 @@ export function findReleaseNamespace(object: JsonObject = {}): unknown {
   return findAnnotation(object, 'meta.helm.sh/release-namespace');
 }
 
+/** Identifies the release of a record, or of an object that Helm installed. */
+export function findReleaseId(object: JsonObject = {}): string | undefined {
+  if (findLabel(object, 'owner') === 'helm') return formatReleaseId(object);
+  return findReleaseNamespace(object) === undefined ? undefined : formatOwningReleaseId(object);
+}
+
 export function isHelmHook(object: JsonObject): boolean {
   return findAnnotation(object, 'helm.sh/hook') !== undefined;
 }

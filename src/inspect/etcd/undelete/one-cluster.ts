@@ -4,6 +4,7 @@ import { createUsageError } from '../../../lib/errors.ts';
 import { USUAL_ROOTS } from '../kubernetes/key-roots.ts';
 import type { Deletion, DeletionHistory } from './deletions.ts';
 import { parseObjectKey } from './object-key.ts';
+import { findRangePrefix } from './ranges.ts';
 import type { UndeleteRequest } from './select.ts';
 
 interface Selection {
@@ -45,8 +46,9 @@ function requireRoot({ deletions, existing, roots }: DeletionHistory, etcdPrefix
 function keepRoot({ history, selected }: Selection, root: string): Selection {
   const isKept = ({ key }: { key: string }) => (parseObjectKey(key, history.roots)?.root ?? root) === root;
   const existing = new Map([...history.existing].filter(([key]) => isKept({ key })));
+  const unknownRanges = history.unknownRanges.filter((range) => isKept({ key: findRangePrefix(range) }));
   return {
-    history: { ...history, deletions: history.deletions.filter(isKept), existing },
+    history: { ...history, deletions: history.deletions.filter(isKept), existing, unknownRanges },
     selected: selected.filter(isKept),
   };
 }

@@ -68,15 +68,10 @@ interface Document {
 }
 
 /** Keys and prefixes are written as they are stored. Otherwise, Kubernetes objects are written for kubectl. */
-export function planUndelete(history: DeletionHistory, selected: readonly Deletion[], request: PlanRequest) {
-  const { name, namespaces } = findAmbiguousName(selected, request.names) ?? {};
-  if (namespaces)
-    throw createUsageError(`Several namespaces had ${name}: ${namespaces.join(', ')}. Add --namespace NAME.`);
-  const { chosen, earlier } = chooseLastDeletions(selected, request);
-  const isRaw =
-    request.prefix !== undefined || chosen.every(({ key, object }) => !object || request.names.includes(key));
+export function createPlan(chosen: readonly Deletion[], { prefix, names }: UndeleteRequest): UndeletePlan {
+  const isRaw = prefix !== undefined || chosen.every(({ key, object }) => !object || names.includes(key));
   const format = isRaw ? 'etcdctl' : 'kubectl';
-  const plan: UndeletePlan = {
+  return {
     format,
     written: [],
     remarks: new Map(),
@@ -85,6 +80,15 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
     commands: [],
     claimReplacements: [],
   };
+}
+
+export function planUndelete(history: DeletionHistory, selected: readonly Deletion[], request: PlanRequest) {
+  const { name, namespaces } = findAmbiguousName(selected, request.names) ?? {};
+  if (namespaces)
+    throw createUsageError(`Several namespaces had ${name}: ${namespaces.join(', ')}. Add --namespace NAME.`);
+  const { chosen, earlier } = chooseLastDeletions(selected, request);
+  const plan = createPlan(chosen, request);
+  const isRaw = plan.format === 'etcdctl';
   for (const deletion of earlier) if (!isRecreatedByController(deletion)) addRemark(plan, 'deleted-earlier', deletion);
   const lastDeletions = new Map(history.deletions.map((each) => [each.key, each]));
   const wanted = new Map(chosen.map((each) => [each.key, each]));
@@ -147,9 +151,9 @@ function findVolumeKey({ object, value }: Deletion): string | undefined {
   return name === undefined ? undefined : `${object.root}/persistentvolumes/${name}`;
 }
 
-function findOmission(
+export function findOmission(
   deletion: Deletion,
-  { names, secrets }: PlanRequest,
+  { names, secrets }: UndeleteRequest,
   isRaw: boolean,
   helmRecords: readonly JsonObject[],
 ): Remark | undefined {

@@ -1,14 +1,16 @@
-export const MORE_SOURCES = `If there are more members, copy their data now, and add each copy: --member PATH.
-Or add a backup from before the deletion: --backup FILE. You may have one in these places:
+export const MORE_SOURCES = `Copy the data of other members now, and add each copy: --member PATH.
+Or add a backup from before the deletion: --backup FILE. Look in:
   k3s      /var/lib/rancher/k3s/server/db/snapshots
   RKE2     /var/lib/rancher/rke2/server/db/snapshots
-  kubeadm  /etc/kubernetes/tmp/kubeadm-backup-etcd-*/etcd/member/snap/db, after an upgrade`;
+  kubeadm  /etc/kubernetes/tmp/kubeadm-backup-etcd-*/etcd/member/snap/db`;
 
 /** Why a deleted key is not written, or how it differs. `%` stands for the names. The codes appear in JSON. */
 export const REMARKS = {
+  'unknown-value': 'Lost: %.\nTheir values are unknown.',
+  'related-lost': 'Lost outside the selection: %.\nThey were deleted with the selected ones. Their values are unknown.',
   needed: 'Added: %.\nThey were deleted too, and the chosen objects need them.',
   'created-by-controller':
-    'Left out: %.\nTheir controllers will recreate them. To write one anyway, pass its name.\nThe rollout history of a Deployment is not restored.',
+    'Left to controllers: %.\nThey are recreated without rollout history. To write one, pass its name.',
   'owned-by-operator':
     'Left out: %.\nAn operator controlled them, and may not recreate them. If one stays missing, pass its name.',
   finished: 'Left out: %.\nThey had finished. To rerun one, pass its name.',
@@ -23,12 +25,10 @@ export const REMARKS = {
   'still-encrypted':
     'Still encrypted: %.\nPut them into etcd last. Kubernetes deletes them again if their owner or service account has a new UID.\nIf the API server no longer has the key, listing their kind fails until you remove them with etcdctl del.\nUnless the key is in a KMS, select them by name or --namespace instead, with --encryption-config FILE.',
   undecodable: 'Left out: %.\nraft cannot write them for kubectl. To write them for etcdctl, use --prefix.',
-  'unknown-value': `Left out: %.\nTheir values are unknown. ${MORE_SOURCES}`,
   'binary-key': 'Left out: %.\nTheir keys are not UTF-8. Read them with etcdctl from a restored backup.',
   'storage-deleted':
     'Left out: %.\nTheir reclaim policy was Delete. If a volume still has its storage, pass its name.\nApply it before its claim.',
-  'free-page':
-    'From free pages: %.\nA compaction had removed them. Their values have no checksums, so review them first.',
+  'free-page': 'From free pages: %.\nThey have no checksums, so review them first. The listing marks them.',
   'older-version':
     'Older versions: %.\nThey changed again before they were deleted. Another --member or a --backup may have the last version.',
   'unconfirmed-version': 'Unconfirmed: %.\nThey may be damaged or outdated, or may have been deleted earlier.',
@@ -39,7 +39,7 @@ export const REMARKS = {
   'unknown-fields': 'Incomplete: %.\nThey had fields that raft does not know. Comments in the file list them.',
   'owner-removed': 'Without owner references: %.\nDeleting the owner will no longer delete them.',
   'status-removed':
-    'Without status: %.\nTheir operator may run them again, even if they had finished. To prevent that, remove them from the file.\nComments in the file have the old status.',
+    'Without status: %.\nTheir operator may rerun them, even if they had finished. To prevent that,\nremove them from the file. Its comments have the old status.',
   'managers-lost':
     'Without their field managers: %.\nThe next server-side apply needs --force-conflicts, and does not remove fields.',
   'release-uninstalled':
@@ -53,7 +53,7 @@ export const REMARKS = {
   'duplicate-entries':
     'Repeated list items: %.\nIf kubectl rejects them for "duplicate entries", run kubectl create -f on the same file.',
   'new-address': 'New addresses: %.\nUpdate the DNS records and firewalls that have the old IPs or node ports.',
-  'starts-again': 'Not finished: %.\nThese Jobs start from the beginning. To prevent that, remove them from the file.',
+  'starts-again': 'Not finished: %.\nThese Jobs start over. To prevent that, remove them from the file.',
   'volume-lost':
     'New volumes: %.\nThe old ones are deleted, in use, or not in these files. Check with kubectl get pv.\nIf they are gone, restore the data from a backup of the storage.',
   'volume-at-risk':
@@ -67,6 +67,9 @@ export const REMARKS = {
   'claim-replaced':
     'Bound to new volumes: %.\nA claim cannot change its volume, so kubectl rejects these until you delete the live claims.\nPause whatever recreates them, and scale their workloads to 0. If an old volume is in the file, apply the file first.\nTo retain both volumes and delete the live claim, run this before you restore:',
   'cluster-wide': 'Left out: %.\nThese cluster-wide objects were deleted at about the same time.',
+  related: 'Not selected: %.\nThey were deleted with a namespace, CRD, owner, release, lease or request.',
+  'related-skipped':
+    'Not selected, and usually skipped: %.\nThey were deleted too, but may be finished, or belong to an operator.',
   older: 'Possibly unrelated: %.\nThey are in the file, but were deleted well before the others, perhaps on purpose.',
   'deleted-repeatedly':
     'Deleted more than once: %.\nThe file has the later values, which may be empty or regenerated replacements.\n--until or --earlier selects an earlier deletion.',
@@ -82,6 +85,8 @@ export const ALTERNATIVES: Partial<Record<Remark, { readonly intro: string; read
   },
   overwrites: { intro: 'The file has the versions that were deleted. To look for later ones, run this for each key:' },
   'cluster-wide': { intro: 'To write them too:', label: 'cluster' },
+  related: { intro: 'To select them:', label: 'related' },
+  'related-skipped': { intro: 'To select them anyway:', label: 'skipped' },
   older: { intro: 'To leave them out, use this instead:', label: 'recent' },
   'deleted-repeatedly': {
     intro: 'For the earlier values, remove these from the file, and write them to a second one:',
@@ -92,12 +97,11 @@ export const ALTERNATIVES: Partial<Record<Remark, { readonly intro: string; read
 /** What holds for a file for etcdctl, or for one for kubectl with objects of these resources. */
 export const GENERAL_REMARKS = {
   kubectl: {
-    'namespaces serviceaccounts': 'Service accounts get new UIDs, so old tokens stay invalid. Give clients new ones.',
+    'namespaces serviceaccounts': 'Service accounts get new UIDs, so old tokens stay invalid. Issue new ones.',
     persistentvolumes: 'If the claim of a volume is in another file, apply the volume first.',
-    persistentvolumeclaims:
-      'etcd does not store the contents of volumes. Unless a volume was retained, restore it from a backup of the storage.',
+    persistentvolumeclaims: 'The contents of volumes need a backup of their own, unless they were retained.',
   },
-  webhooks: 'If an object is rejected because a webhook is down, repeat the apply and what follows it later.',
+  webhooks: 'If a webhook is down, repeat the apply and the commands after it later.',
   etcdctl: [
     'All keys get new revisions, and no leases.',
     'If a key already exists, its transaction prints FAILURE and writes nothing.',

@@ -5,14 +5,12 @@ import { decodeObjectMetadata } from '../kubernetes/find-writer.ts';
 import type { Deletion, DeletionHistory, DeletionReader } from './deletions.ts';
 import { isHelmRecordKey } from './helm.ts';
 import { hasKubectlName, isContainer, isContainerKey, isNamespace, parseObjectKey } from './object-key.ts';
+import { type DeletedRange, type KeySelection, mayOverlap } from './ranges.ts';
+import { listNearby } from './related.ts';
 import { findOwners, isRecreatedByController, readObject } from './stored-object.ts';
 import { isStorageKey } from './volumes.ts';
 
-export interface UndeleteRequest {
-  /** Objects such as `deployment/api`, or keys. */
-  readonly names: readonly string[];
-  readonly namespace?: string | undefined;
-  readonly prefix?: string | undefined;
+export interface UndeleteRequest extends KeySelection {
   readonly since?: Date | undefined;
   readonly until?: Date | undefined;
   /** How many of the last deletions of each key to skip. */
@@ -39,7 +37,11 @@ function listNeededKeys(history: DeletionHistory, request: UndeleteRequest): Rea
   const clusterWide = history.deletions.filter(({ object }) => object && object.namespace === undefined);
   const needed =
     request.output === undefined ? candidates.filter(({ object }) => object) : [...candidates, ...clusterWide];
-  return new Set(needed.map(({ key }) => key));
+  const containerKeys = new Set(candidates.flatMap(({ object }) => object?.containerKeys ?? []));
+  // Only its value shows whether an object went with the same owner or Helm release.
+  const seeds = [...candidates, ...clusterWide.filter(({ key }) => containerKeys.has(key))];
+  const nearby = listNearby(history, seeds).filter(({ key, object }) => object && !history.existing.has(key));
+  return new Set([...needed, ...nearby].map(({ key }) => key));
 }
 
 export function selectDeletions(history: DeletionHistory, request: UndeleteRequest): readonly Deletion[] {
@@ -61,7 +63,31 @@ export function isNeededIfExisting(key: string, { names, namespace, output }: Un
   return names.some((name) => name.includes('/') && key.endsWith(name.slice(name.lastIndexOf('/'))));
 }
 
-function selectInScope({ deletions, times }: DeletionHistory, request: UndeleteRequest): readonly Deletion[] {
+/** Lists the deleted ranges that may have held keys which the request selects, and which the history does not name. */
+export function selectRanges(history: DeletionHistory, request: UndeleteRequest): readonly DeletedRange[] {
+  const { since, until } = request;
+  const { from, to } = history.times.findIndexRange(
+    since?.getTime() ?? 0,
+    until?.getTime() ?? Number.POSITIVE_INFINITY,
+  );
+  return history.unknownRanges.filter(
+    (range) =>
+      range.position >= from && range.position <= (to ?? range.position) && mayOverlap(range, request, history.roots),
+  );
+}
+
+/** Lists the keys that the request would select if they had not gone with their lease. */
+export function selectExpired(history: DeletionHistory, request: UndeleteRequest): readonly Deletion[] {
+  if (request.names.length > 0) return [];
+  const deletions = history.deletions.filter(({ isLeaseExpiry, object }) => isLeaseExpiry && !object);
+  return selectInScope({ ...history, deletions }, request, true);
+}
+
+function selectInScope(
+  { deletions, times }: DeletionHistory,
+  request: UndeleteRequest,
+  includesExpired = false,
+): readonly Deletion[] {
   const { names, namespace, prefix = '', since, until } = request;
   if ((since ?? until) !== undefined && !times.hasHints)
     throw createUsageError('This data does not show when keys were deleted.', ['Omit --since and --until.']);
@@ -77,7 +103,9 @@ function selectInScope({ deletions, times }: DeletionHistory, request: UndeleteR
       earliest <= (range.to ?? earliest) &&
       key.startsWith(prefix) &&
       (namespace === undefined || namespace === ownNamespace || isNamedClusterWide) &&
-      (names.includes(key) || (!deletion.isLeaseExpiry && (object !== undefined || names.length === 0)))
+      (includesExpired ||
+        names.includes(key) ||
+        (!deletion.isLeaseExpiry && (object !== undefined || names.length === 0)))
     );
   });
 }
