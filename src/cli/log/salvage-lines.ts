@@ -5,7 +5,7 @@ import type { DoubtfulKey, SalvageReport } from '../../inspect/etcd/salvage/salv
 import { formatSalvagedRestore } from '../../inspect/etcd/startup/procedures.ts';
 import { groupDigits } from '../../lib/text/format.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
-import { type SuggestedArgs, suggest } from '../../lib/text/suggestion.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
 
@@ -27,8 +27,6 @@ const NAMED_KEYS_MAX = 10;
 export interface SalvageNames {
   readonly output: string;
   readonly report: string;
-  /** The arguments that name the inputs. */
-  readonly inputs: SuggestedArgs;
 }
 
 /** Lists the lines of the report file: the summary, the lost ranges, and each key that is not certain. */
@@ -63,8 +61,9 @@ export function renderSalvage(
   const doubts = DOUBT_NAMES.filter((name) => counts[name] > 0).map(
     (name) => `${groupDigits(counts[name])} ${DOUBT_TEXTS[name][Number(counts[name] > 1)]}`,
   );
+  const keptCount = certainCount + exposedCount + doubtfulKeys.filter(({ kept }) => kept).length;
   const sentences = [
-    `${certainCount === 0 ? 'No key is' : countNoun(certainCount, 'key is', 'keys are')} known to be correct.`,
+    `${countNoun(keptCount, 'key was', 'keys were')} recovered.`,
     exposedCount > 0 &&
       `${countNoun(exposedCount, 'is', 'are')} intact, unless a lost revision changed or deleted ${pluralizeNoun(exposedCount, 'it', 'them')}.`,
     doubts.length > 0 && `${doubts.join(', ')}.`,
@@ -75,17 +74,14 @@ export function renderSalvage(
     ({ doubts: each }) => each.includes('deleted') && !each.includes('unreadable'),
   );
   const exception = mayBeDeleted.every(({ kept }) => kept) ? '' : ', except those that the log deletes unconditionally';
-  const dropAdvice = mayBeDeleted.some(({ kept }) => kept)
-    ? [
-        `The backup includes the keys that may have been deleted${exception}. To leave them out:`,
-        `  ${suggest('log salvage', [...names.inputs, { doubtful: 'drop', output: names.output.replace(/(\.db)?$/, '-strict$1') }])}`,
-      ]
-    : ['The keys that may have been deleted are left out.'];
+  const deletedNote = mayBeDeleted.some(({ kept }) => kept)
+    ? `The backup includes the keys that may have been deleted${exception}.`
+    : 'The keys that may have been deleted are left out.';
   return [
     sentences.filter(Boolean).join(' '),
     ...(doubtfulKeys.length <= NAMED_KEYS_MAX ? doubtfulKeys.map(formatDoubtfulKey) : []),
     ...listWarnings(report, render),
-    ...(mayBeDeleted.length === 0 ? [] : dropAdvice.map((line) => render(line))),
+    ...(mayBeDeleted.length === 0 ? [] : [deletedNote]),
     `Wrote ${names.output}. Use it as BACKUP in the steps that \`raft log verify\` prints for a data directory, or restore it into a new directory:`,
     ...formatSalvagedRestore(names.output, members).map((line) => render(line)),
   ].join('\n');

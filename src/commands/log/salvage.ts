@@ -61,8 +61,7 @@ members, use raft log diff; to see how to replace the damaged one, run raft log 
     const paths = argv.length > 0 ? argv.map(String) : [await chooseInstalledLog({ ...request, program: 'etcd' })];
     if (walDirectory !== undefined && paths.filter(isDirectory).length !== 1)
       throw createUsageError('--wal-dir names the log of one data directory.');
-    const sources = [...paths, { backup: backups, 'wal-dir': walDirectory }];
-    const names = { output, report: `${output}.report.ndjson`, inputs: sources };
+    const names = { output, report: `${output}.report.ndjson` };
     const inputs = [];
     for (const name of new Set([...paths, ...backups]))
       inputs.push(await findRemains(await getReadablePath(await resolveLogPath(name, undefined)), name, walDirectory));

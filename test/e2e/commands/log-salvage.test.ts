@@ -44,9 +44,9 @@ it('trusts a value in a backup whose hash is wrong only if another file has it',
   writeFileSync(join(cwd, 'bad.db'), changed, 'latin1');
   const run = async (...args: string[]) => (await raft(['log', 'salvage', ...args], { cwd })).stdout;
   const alone = await run('bad.db', '-o', '1.db');
-  expect(alone).toMatch(/^No key is known to be correct.*\nThe SHA-256 of bad.db is wrong/s);
+  expect(alone).toMatch(/^(\d+) keys were recovered\. \1 have unconfirmed values.*\nThe SHA-256 of bad.db is wrong/s);
   expect(alone).not.toContain('is complete');
-  expect(await run('bad.db', 'data', '-o', '2.db')).toMatch(/^16 keys are known to be correct/);
+  expect(await run('bad.db', 'data', '-o', '2.db')).toMatch(/^16 keys were recovered\.\n/);
   await run('bad.db', 'plain.db', '-o', '3.db');
   expect(readFileSync(join(cwd, '3.db')).includes('next reader')).toBe(false);
 });

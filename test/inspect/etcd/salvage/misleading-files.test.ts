@@ -32,7 +32,7 @@ async function run(...names: string[]) {
   const report = await salvage(inputs, { output, dropsDoubtful: false });
   const records = (await readBoltFile(output)).get('key');
   const keys = records?.map(({ value }) => ProtoMessage.decode(value)?.getString(KeyValue.key));
-  const text = renderSalvage(report, { output, report: '', inputs: [] });
+  const text = renderSalvage(report, { output, report: '' });
   return { ...report, keys, text, isComplete: text.includes('is complete') };
 }
 
