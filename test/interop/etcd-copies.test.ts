@@ -11,6 +11,7 @@ import { raft } from '../e2e/commands/runner.ts';
 import { Dice } from '../support/fuzz-dice.ts';
 import { seeds } from '../support/scale.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { countLevels, packTornCopy, salvageTornCopy } from '../support/torn-copy.ts';
 import { createEtcd } from './etcd.ts';
 import {
   type Copy,
@@ -24,6 +25,7 @@ import {
   writeCopy,
 } from './etcd-copies.ts';
 import { getState, type Recording, recordHistories, restore, type Write } from './etcd-history.ts';
+import { tearCopies } from './etcd-tearing.ts';
 
 const FIXTURES = join(import.meta.dirname, '../fixtures/etcd-copies');
 
@@ -61,6 +63,16 @@ const CASES = seeds(0, 100).map((seed): Kind & { seed: number } => {
   return { seed, damage, origin, form };
 });
 
+const SHAPES = [
+  { pageBytes: 4096, keyCount: 600, levels: 3 },
+  { pageBytes: 1024, keyCount: 400, levels: 3 },
+  { pageBytes: 1024, keyCount: 3600, levels: 4 },
+] as const;
+
+const DEEP_CASES = seeds(0, 3).map((seed) => ({ seed, ...(SHAPES[seed % SHAPES.length] ?? SHAPES[0]) }));
+
+const TORN_COPIES_PER_SEED = 100;
+
 interface Trial extends Copy {
   /** Holds the copy, under the name `copy`. */
   readonly cwd: string;
@@ -90,6 +102,27 @@ it.for(CASES)('seed $seed: $form, history $origin, damage $damage', async ({ see
   await createEtcd(context);
   recorded ??= recordHistories(context);
   await checkCopy(createCopy(kind, await recorded, new Dice(`copy ${seed}`)), context);
+});
+
+it.for(DEEP_CASES)('seed $seed: salvage of torn trees with $levels levels', async ({ seed, ...shape }, context) => {
+  const faults: string[] = [];
+  let tornCount = 0;
+  for await (const copy of tearCopies(await createEtcd(context), shape, new Dice(`tearing ${seed}`))) {
+    const { report, unreported: missing } = await salvageTornCopy(copy, temporaryDirectory());
+    // A known limit: only the warning about later writes covers a key that changed after the last revision.
+    const changed = new Set(copy.writes.flatMap(([key, revision]) => (revision > report.revision ? key : [])));
+    const unreported = missing.filter(([key]) => !changed.has(key));
+    const [isIntact, isDeep] = [copy.damage === 'none', countLevels(copy.database) >= shape.levels];
+    // A torn copy may have lost its top levels.
+    if (isIntact) expect(isDeep, 'the tree is deep').toBe(true);
+    if (unreported.length > 0 || (isIntact && report.lostRanges.length > 0)) {
+      const kept = join(mkdtempSync(join(tmpdir(), 'raft-etcd-copy-')), 'fixture.v8.br');
+      writeFileSync(kept, packTornCopy(copy));
+      faults.push(`damage "${copy.damage}", ${unreported.length} keys unreported: ${kept}`);
+    }
+    if (!isIntact && isDeep && ++tornCount === TORN_COPIES_PER_SEED) break;
+  }
+  expect(faults).toEqual([]);
 });
 
 async function checkCopy(copy: Copy, context: TestContext): Promise<void> {

@@ -7,9 +7,11 @@ import { join } from 'node:path';
 import { expect, type TestContext } from 'vitest';
 import { eventually } from '../support/eventually.ts';
 import { Dice } from '../support/fuzz-dice.ts';
+import { countLevels } from '../support/torn-copy.ts';
 import { createEtcd, type Etcd } from './etcd.ts';
 import { encodeBase64 } from './etcd-data.ts';
 import { runScript } from './etcd-shell.ts';
+import { setPageBytes } from './etcd-tearing.ts';
 
 /** A deletion has no value. */
 export interface Write {
@@ -45,12 +47,14 @@ const KEY_COUNT = 120;
 export async function recordHistories(context: TestContext): Promise<Recording> {
   const etcd = await createEtcd(context);
   const writer = new Writer(etcd, 'original');
+  setPageBytes(etcd, 1024);
   await writer.start();
   await writer.putKeys(KEY_COUNT);
   await writer.work(30);
   const backup = await writer.saveBusyBackup();
   await writer.work(10);
   const whole = await writer.stop();
+  expect(Math.min(...whole.moments.map(({ database }) => countLevels(database)))).toBeGreaterThanOrEqual(3);
 
   await writer.start({ ETCD_SNAPSHOT_COUNT: '5' });
   await fillLogFile(etcd);

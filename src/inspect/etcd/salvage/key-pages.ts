@@ -1,8 +1,8 @@
 // The pages of the bucket `key` that a scan has found, and the trees that they form.
 
-import { maxBigInt } from '../../../lib/math.ts';
+import { compareBigInts, countWhile, maxBigInt } from '../../../lib/math.ts';
 import type { FoundPage } from '../../../logfmt/containers/bbolt-scan.ts';
-import type { RecordCopy } from './evidence.ts';
+import { listCopiesAt, mergeCopies, type RecordCopy } from './evidence.ts';
 import type { KeyLeaf } from './leaves.ts';
 import { decodePosition, getRevision, isAdjacent, type Position, toPosition } from './positions.ts';
 import type { Root } from './roots.ts';
@@ -15,11 +15,31 @@ interface KeyBranch {
   readonly children: readonly { readonly first: Position | undefined; readonly pageId: number }[];
 }
 
+type Child = KeyBranch['children'][number];
+
+const listChildren = (page: KeyPage) => ('children' in page ? page.children : []);
+
 /** A compaction leaves one record of each key. So a tree that has two is older than the compaction. */
 function hasReplacedRecord(leaves: readonly KeyLeaf[], compaction: number): boolean {
   const end = toPosition(compaction + 1);
   const compacted = leaves.flatMap(({ copies }) => copies).filter(({ position }) => position < end);
   return new Set(compacted.map(({ key }) => key)).size < compacted.length;
+}
+
+/** The records whose removal no later record explains, in order. Calling them compacted could hide a loss. */
+interface Orphans {
+  /** Each is the last known change of its key. */
+  readonly lastPuts: readonly Position[];
+  /** A branch names them, but no leaf has them. */
+  readonly missing: readonly Position[];
+}
+
+function listOrphans(leaves: readonly KeyLeaf[], children: readonly Child[]): Orphans {
+  const copies = mergeCopies(leaves);
+  const lastCopies = [...new Map(copies.map((copy) => [copy.key, copy])).values()];
+  const missing = children.flatMap(({ first }) => (first && listCopiesAt(copies, first).length === 0 ? first : []));
+  const lastPuts = lastCopies.flatMap(({ isDelete, position }) => (isDelete ? [] : position));
+  return { lastPuts: lastPuts.sort(compareBigInts), missing: missing.sort(compareBigInts) };
 }
 
 /** `isProven` means that the top page certainly belongs to the root. */
@@ -46,6 +66,7 @@ export class KeyPages {
   readonly #pages = new Map<number, KeyPage>();
   /** The small buckets that lie within a root page, by the ID of that page. */
   readonly #inlineLeaves = new Map<number, KeyLeaf>();
+  #orphans: Orphans | undefined;
 
   get leaves(): readonly KeyLeaf[] {
     return [...this.#pages.values(), ...this.#inlineLeaves.values()].filter((page) => 'copies' in page);
@@ -65,6 +86,7 @@ export class KeyPages {
   remove(isForeign: (page: KeyPage) => boolean): void {
     for (const pages of [this.#pages, this.#inlineLeaves])
       for (const [id, page] of pages) if (isForeign(page)) pages.delete(id);
+    this.#orphans = undefined;
   }
 
   /** Returns the last record in any page. A branch can prove that one existed whose leaf is lost. */
@@ -81,7 +103,7 @@ export class KeyPages {
     return this.#findEdge(this.getTop(root), -1);
   }
 
-  walk(root: Root): KeyTree {
+  walk(root: Root, roots: readonly Root[]): KeyTree {
     const top = this.getTop(root);
     const pages = this.#listPages(top);
     const leaves = pages.filter((page) => page !== undefined && 'copies' in page);
@@ -96,12 +118,20 @@ export class KeyPages {
       !pages.includes(undefined) &&
       leaves.every(isIntactLeaf) &&
       !this.#isChild(top) &&
+      this.#startsTree(root, roots) &&
       !hasReplacedRecord(leaves, root.finishedCompaction);
     return { pages: new Set(pages), copies: leaves.flatMap(({ copies }) => copies), isIntact };
   }
 
+  /** Returns the pages of a tree, unless bbolt has reused one of them, which shows that the tree mixes several ages. */
+  listUnmixedPages(root: Root): readonly KeyPage[] {
+    const pages = this.#listPages(this.getTop(root)).filter((page) => page !== undefined);
+    const isReused = ({ first, pageId }: Child) => (this.#pages.get(pageId)?.first ?? first) !== first;
+    return pages.flatMap(listChildren).some(isReused) || this.#isChild(pages[0]) ? [] : pages;
+  }
+
   /** Extends each leaf up to the next one, if a branch shows that nothing was between them. */
-  joinNeighbours(compactedThrough: number): void {
+  joinNeighbours(compactedThrough: number, unmixed: ReadonlySet<KeyPage>): void {
     for (const page of this.#pages.values()) {
       if (!('children' in page)) continue;
       for (const [i, child] of page.children.entries()) {
@@ -109,6 +139,9 @@ export class KeyPages {
         const { last, stretches = [] } = this.#findEdge(this.#findChild(child), -1) ?? {};
         const stretch = stretches.at(-1);
         if (next === undefined || last === undefined || stretch === undefined || next <= last) continue;
+        // The leaf may be of another age than the branch, and end earlier than the one that the branch means.
+        // Old branches name many compacted records, so those count only if no tree with a branch is unmixed.
+        if (!unmixed.has(page) && this.#hasOrphan(last + 1n, next, unmixed.size <= 1)) continue;
         // After the compaction no revision is missing, so a gap there means that the leaf is an old version.
         if (next <= toPosition(compactedThrough + 1) || isAdjacent(last, next))
           stretch.end = maxBigInt(stretch.end, next);
@@ -128,14 +161,37 @@ export class KeyPages {
     return mayBeTop && !this.#isChild(top) ? top : undefined;
   }
 
+  /** A page that reaches into the next child is not the one that the branch means. */
   #isChild(page: KeyPage | undefined): boolean {
-    return [...this.#pages.values()].some(
-      (each) => 'children' in each && each.children.some((child) => this.#findChild(child) === page),
+    const last = page === undefined ? 0n : findLastPosition(page);
+    const isPage = (child: Child, i: number, all: readonly Child[]) =>
+      this.#findChild(child) === page && last < (all[i + 1]?.first ?? last + 1n);
+    return [...this.#pages.values()].some((each) => listChildren(each).some(isPage));
+  }
+
+  /**
+   * Whether the records before a root's top page were compacted away. If the top is really a middle branch, they were
+   * not. `witnesses` are all roots, newest first. The top of another root confirms this for the records before it.
+   */
+  #startsTree(root: Root, witnesses: readonly Root[]): boolean {
+    const end = this.getTop(root)?.first ?? 0n;
+    // A root that is much older can have the same page ID by chance.
+    const others = witnesses.filter(
+      ({ keyRoot }, i) => keyRoot !== root.keyRoot || witnesses[i - 1]?.pageId === root.pageId,
     );
+    const firsts = others.flatMap((other) => this.getTop(other)?.first ?? []);
+    const start = firsts.filter((first) => first <= end).reduce(maxBigInt, 0n);
+    return typeof root.keyRoot !== 'number' || start === end || !this.#hasOrphan(start, end, true);
+  }
+
+  #hasOrphan(start: Position, end: Position, countsMissing: boolean): boolean {
+    this.#orphans ??= listOrphans(this.leaves, [...this.#pages.values()].flatMap(listChildren));
+    const lists = [this.#orphans.lastPuts, countsMissing ? this.#orphans.missing : []];
+    return lists.some((list) => (list[countWhile(list, (position) => position < start)] ?? end) < end);
   }
 
   /** Records in the stretches of a tree that it reaches them. Returns the last revision that it reaches. */
-  markReached(root: RootClaim, lastPosition: Position): number {
+  markReached(root: RootClaim, lastPosition: Position, witnesses: readonly Root[]): number {
     const top = this.#findTop(root, lastPosition);
     const leaves = [...new Set(this.#listPages(top))].filter((page) => page !== undefined && 'copies' in page);
     const reached = leaves.flatMap(({ stretches }) => stretches);
@@ -152,7 +208,9 @@ export class KeyPages {
       stretch.liveThrough = Math.max(stretch.liveThrough, root.liveThrough);
     }
     const end = toPosition(lastRevision + 1);
-    if (first?.first !== undefined && head !== undefined) head.start = 0n;
+    // In a torn copy, several old roots can name versions of the same middle branch.
+    const isCurrent = (last?.last ?? lastPosition) >= lastPosition;
+    if (first?.first !== undefined && head && this.#startsTree(root, isCurrent ? witnesses : [])) head.start = 0n;
     // If a later record exists, the last leaf may be a newer version that ends within a transaction.
     if (tail !== undefined && (last?.last ?? -1n) >= lastPosition) tail.end = maxBigInt(tail.end, end);
     if (first?.isEmpty) first.stretches.push({ start: 0n, end, uniqueThrough: 0, liveThrough: 0 });
@@ -167,13 +225,13 @@ export class KeyPages {
   }
 
   /** A branch has the first key of each child. A page with another one is not that child, but older or newer. */
-  #findChild({ first, pageId }: KeyBranch['children'][number]): KeyPage | undefined {
+  #findChild({ first, pageId }: Child): KeyPage | undefined {
     const page = this.#pages.get(pageId);
     return first !== undefined && page?.first === first ? page : undefined;
   }
 
   /** A torn sector can change the end of a key in a branch, so only the child itself confirms more than the revision. */
-  #findStart(child: KeyBranch['children'][number] | undefined): Position | undefined {
+  #findStart(child: Child | undefined): Position | undefined {
     return child?.first === undefined || this.#findChild(child) ? child?.first : toPosition(getRevision(child.first));
   }
 

@@ -59,7 +59,7 @@ export function keepOwnHistory(
     log?.hasEnd === true && mayHaveMade(log.run, root.index, pages.findLastLeaf(root)?.copies ?? []);
   const followsBump = (root: Root) => bumps.some(({ end }) => getRevision(end) <= root.scheduledCompaction);
   const current = committed ?? allRoots.find(fitsLog) ?? (fork === undefined ? allRoots.find(followsBump) : undefined);
-  const tree = current && pages.walk(current);
+  const tree = current && pages.walk(current, allRoots);
   const isForeign = createForeignTest(pages, tree, bumps, { ...witnesses, log });
   pages.remove((page) => !tree?.pages.has(page) && isForeign(page));
   const lastIndex = current?.index ?? (log?.hasEnd ? log.run.last : undefined);
@@ -115,7 +115,7 @@ function defendSoundTree(
   committed: Root,
   log: OwnLog | undefined,
 ): OwnHistory {
-  const tree = pages.walk(committed);
+  const tree = pages.walk(committed, roots);
   const lastRevision = getRevision(tree.copies.at(-1)?.position ?? 0n);
   if (!tree.isIntact || lastRevision < committed.scheduledCompaction) return { roots };
   const end = toPosition(Math.max(1, lastRevision) + 1);

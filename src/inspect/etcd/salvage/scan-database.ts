@@ -51,14 +51,20 @@ export function* scanDatabase(file: SourceFile, fileBytes: number, witnesses: Wi
     (last, leaf) => Math.max(last, leaf.compactedThrough),
     newestRoots[0]?.scheduledCompaction ?? 0,
   );
-  pages.joinNeighbours(compactedThrough);
+  // The commits of a compaction share an index, so any of them may be the last.
+  const lastRoots = newestRoots.filter(({ index }) => index === newestRoots[0]?.index);
+  const unmixed = new Set(lastRoots.flatMap((root) => pages.listUnmixedPages(root)));
+  pages.joinNeighbours(compactedThrough, unmixed);
   const walkedRoots = newestRoots.map((root, i) => {
     const isCommitted = root.pageId === meta?.rootPageId;
     // An older tree can mix pages from before and after a compaction that was still running.
     const isCurrent = (i === 0 || isCommitted) && root.scheduledCompaction === compactedThrough;
     const liveThrough = isCurrent ? compactedThrough : root.finishedCompaction;
     const isProven = isCommitted && typeof root.keyRoot !== 'number';
-    return { ...root, revision: pages.markReached({ ...root, liveThrough, isCommitted, isProven }, lastPosition) };
+    const top = pages.getTop(root);
+    const otherRoots = top && unmixed.has(top) && (isCommitted || meta === undefined) ? allRoots : [];
+    const claim = { ...root, liveThrough, isCommitted, isProven };
+    return { ...root, revision: pages.markReached(claim, lastPosition, otherRoots) };
   });
   // A restore restarts the indexes, so a freed root from before it can seem newer than the committed one.
   const committed = walkedRoots.find(({ pageId }) => pageId === meta?.rootPageId);
