@@ -221,13 +221,17 @@ it('names the rest of a namespace, and keeps a finished Job out of the first com
   expect(await followRemark(etcd, 'cm/one -o 2.yaml', 'related-skipped')).toEqual(['jobs/shop/done']);
 });
 
-it.for(['lease', 'range'])('has a command for the other 250 keys of a %s', async (cause, context) => {
+it.for([
+  ['lease', 200],
+  ['range', 251],
+] as const)('has a short command for the other 250 keys of a %s', async ([cause, count], context) => {
   const etcd = await startEtcd(context);
   await etcd.call('lease/grant', { ID: '1', TTL: 7200 });
   for (let i = 0; i <= 250; i++) await put(etcd, `app/${i}`, '', '1');
   await etcd.runClient(cause === 'lease' ? 'etcdctl lease revoke 1' : 'etcdctl del --prefix app/');
   await etcd.stop();
-  expect((await followRemark(etcd, 'app/0 -o one.txn', 'related')).length).toBeGreaterThanOrEqual(250);
+  expect(await followRemark(etcd, 'app/0 -o one.txn', 'related')).toHaveLength(count);
+  expect((await undelete(etcd, 'app/0 -o two.txn')).stdout.includes('the first 200:')).toBe(cause === 'lease');
 });
 
 it('accounts for a namespace of 50 objects with 3 lost in 40 lines of 80 columns', async (context) => {

@@ -3,6 +3,7 @@
 import { EMPTY_KEY, OPEN_END } from '../../inspect/etcd/format/request.ts';
 import { findEncryptionKey } from '../../inspect/etcd/kubernetes/decode-object.ts';
 import { decodeKeyText } from '../../inspect/etcd/store/effects.ts';
+import { NAMES_MAX } from '../../inspect/etcd/undelete/accident.ts';
 import type { Deletion, DeletionHistory } from '../../inspect/etcd/undelete/deletions.ts';
 import { formatObjectName } from '../../inspect/etcd/undelete/object-key.ts';
 import type { UndeletePlan } from '../../inspect/etcd/undelete/plan.ts';
@@ -152,7 +153,7 @@ function renderList(template: string, items: readonly string[]): readonly string
 const LOSSES: readonly Remark[] = ['unknown-value', 'related-lost'];
 
 /** Up to this many objects that need no attention are named. More are counted. */
-const NAMES_MAX = 3;
+const FEW_MAX = 3;
 
 /** Pods and ReplicaSets are many, and their generated names say little, so they come last. */
 const rankName = ({ object }: Deletion) => Number(object?.resource === 'pods' || object?.resource === 'replicasets');
@@ -166,8 +167,8 @@ function describeEncryptionKeys(deletions: readonly Deletion[]): string {
 }
 
 function listItems({ format }: UndeletePlan, code: Remark, deletions: readonly Deletion[]): readonly string[] {
-  if (code === 'created-by-controller' && deletions.length > NAMES_MAX) return formatKindCounts(deletions);
-  if (code === 'free-page' && deletions.length > NAMES_MAX)
+  if (code === 'created-by-controller' && deletions.length > FEW_MAX) return formatKindCounts(deletions);
+  if (code === 'free-page' && deletions.length > FEW_MAX)
     return [pluralize(deletions.length, format === 'kubectl' ? 'object' : 'key')];
   // A doubtful value from a free page has a more exact remark.
   const named = code === 'possibly-outdated' ? deletions.filter(({ freePage }) => !freePage) : deletions;
@@ -194,7 +195,13 @@ export function renderRemarks(
     if (code === 'claim-replaced') advice.push(...plan.claimReplacements.map((each) => `  ${each}`));
     const command = alternatives.get(code);
     const isSubstitute = code === 'deleted-repeatedly' && deletions.length === plan.written.length;
-    const intro = isSubstitute ? 'For the earlier deletion, use this instead:' : ALTERNATIVES[code]?.intro;
+    let intro = isSubstitute ? 'For the earlier deletion, use this instead:' : ALTERNATIVES[code]?.intro;
+    if (
+      code.startsWith('related') &&
+      deletions.length > NAMES_MAX &&
+      plan.alternatives.get(code)?.names.length === NAMES_MAX
+    )
+      intro = `To select the first ${NAMES_MAX}:`;
     if (command !== undefined) advice.push(intro ?? '', `  ${render(command)}`);
     return items.length === 0 ? [] : [...renderList(heading, items), ...advice.map((line) => `  ${line}`)];
   });

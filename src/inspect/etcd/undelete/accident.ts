@@ -3,6 +3,7 @@
 
 import type { Deletion, DeletionHistory } from './deletions.ts';
 import { findReleaseNamespace, isHelmRecordKey } from './helm.ts';
+import { isNamed } from './names.ts';
 import { formatObjectName, isContainer, isNamespace } from './object-key.ts';
 import { addRemark, findOmission, type UndeletePlan } from './plan.ts';
 import { findCommonPrefix } from './ranges.ts';
@@ -12,7 +13,6 @@ import {
   chooseLastDeletions,
   findAmbiguousName,
   hasSelector,
-  isNamed,
   listUnmatchedNames,
   selectDeletions,
   selectExpired,
@@ -21,8 +21,8 @@ import {
 import { formatResource, isRecreatedByController, readObject } from './stored-object.ts';
 import { isReclaimed } from './volumes.ts';
 
-/** Nobody can review a command with more names, and trying it would be slow. */
-const NAMES_MAX = 200;
+/** Nobody can review a command with more names. */
+export const NAMES_MAX = 200;
 
 interface Context {
   readonly plan: UndeletePlan;
@@ -63,31 +63,34 @@ export function reviewRelated(context: Context, seeds: readonly Deletion[]): voi
     const remark = omission === undefined || omission === 'encrypted' ? 'related' : 'related-skipped';
     addRemark(plan, deletion.isValueKnown ? remark : 'related-lost', deletion);
   }
-  for (const remark of ['related', 'related-skipped'] as const) {
-    const wanted = plan.remarks.get(remark) ?? [];
-    const hasSecrets = wanted.some(({ object, ciphertext }) => ciphertext ?? object?.resource === 'secrets');
-    const unlimited = {
-      namespace: undefined,
-      prefix: undefined,
-      since: undefined,
-      until: undefined,
-      earlier: undefined,
-    };
-    const byName = { ...unlimited, names: listNames(plan, wanted), ...(hasSecrets && { secrets: true }) };
-    const byCause = { ...byName, names: listNames(plan, [...new Set(wanted.map(getCause))]) };
-    const prefix = wanted.map(({ key }) => key).reduce(findCommonPrefix, wanted[0]?.key ?? '');
-    const shorter = [byCause, ...(plan.format === 'etcdctl' && prefix ? [{ ...byName, names: [], prefix }] : [])];
-    const changes =
-      wanted.length > NAMES_MAX
-        ? [...shorter, { ...byName, names: [], ...findTimeRange(history, wanted) }, byName]
-        : [byName];
-    const range = findTimeRange(history, wanted);
-    const retries = changes.flatMap((each) => [
-      { ...each, ...range },
-      { ...each, earlier: 1 },
-    ]);
-    offer(context, remark, [...changes, ...retries], wanted);
-  }
+  offerRelated(context, 'related');
+  offerRelated(context, 'related-skipped');
+}
+
+/** Only its name selects a key that went with its lease, or a skipped object, so the command may cover only the first. */
+function offerRelated(context: Context, remark: Remark): void {
+  const { plan, history } = context;
+  const wanted = plan.remarks.get(remark) ?? [];
+  const hasSecrets = wanted.some(({ object, ciphertext }) => ciphertext ?? object?.resource === 'secrets');
+  const unlimited = { namespace: undefined, prefix: undefined, since: undefined, until: undefined, earlier: undefined };
+  const all = { ...unlimited, names: [], ...(hasSecrets && { secrets: true }) };
+  const first = wanted.slice(0, NAMES_MAX);
+  const byName = { ...all, names: listNames(plan, first) };
+  const range = findTimeRange(history, wanted);
+  offer(context, remark, [byName, { ...byName, ...range }, { ...byName, earlier: 1 }], first);
+  if (wanted.length === first.length || remark === 'related-skipped') return;
+  const prefix = wanted.map(({ key }) => key).reduce(findCommonPrefix);
+  const scope =
+    plan.format === 'etcdctl' && prefix ? { prefix } : { names: listNames(plan, [...new Set(wanted.map(getCause))]) };
+  offer(
+    context,
+    remark,
+    [
+      { ...all, ...scope },
+      { ...all, ...range },
+    ],
+    wanted,
+  );
 }
 
 /** Takes the deletions after the last long pause for the accident. */
@@ -177,9 +180,7 @@ function offer(
 ): void {
   for (const change of wanted.length > 0 ? changes : []) {
     const changed = { ...request, ...change };
-    // Only its name selects a key that went with its lease.
-    if (!hasSelector(changed) || (changed.names.length > NAMES_MAX && !wanted.some((each) => each.isLeaseExpiry)))
-      continue;
+    if (!hasSelector(changed) || changed.names.length > NAMES_MAX) continue;
     const selected = selectDeletions(history, changed);
     const chosen = new Set(chooseLastDeletions(selected, changed).chosen);
     if (!wanted.every((each) => chosen.has(each)) || unwanted.some((each) => chosen.has(each))) continue;

@@ -3,6 +3,7 @@
 import { createUsageError } from '../../../lib/errors.ts';
 import { USUAL_ROOTS } from '../kubernetes/key-roots.ts';
 import type { Deletion, DeletionHistory } from './deletions.ts';
+import { isKeyNamed } from './names.ts';
 import { parseObjectKey } from './object-key.ts';
 import { findRangePrefix } from './ranges.ts';
 import type { UndeleteRequest } from './select.ts';
@@ -20,7 +21,7 @@ export function keepOneCluster(
   etcdPrefix?: string,
 ): Selection {
   if (etcdPrefix !== undefined) return keepRoot({ history, selected }, requireRoot(history, etcdPrefix));
-  const isByKey = request.prefix !== undefined || selected.every(({ key }) => request.names.includes(key));
+  const isByKey = request.prefix !== undefined || selected.every(({ key }) => isKeyNamed(key, request.names));
   if (isByKey || history.roots.length === USUAL_ROOTS.length) return { history, selected };
   const roots = [...new Set(selected.flatMap(({ object }) => object?.root ?? []))];
   if (roots.length < 2)

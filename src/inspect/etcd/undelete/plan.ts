@@ -18,9 +18,10 @@ import {
 } from './helm.ts';
 import { formatManagersCommand, formatManagersComment } from './managers.ts';
 import { buildManifest, hasDuplicateEntries, rankForApply } from './manifest.ts';
+import { isKeyNamed, isNamed } from './names.ts';
 import { formatObjectName, isContainer, isCustomResource, type ObjectKey } from './object-key.ts';
 import type { Remark } from './remarks.ts';
-import { chooseLastDeletions, findAmbiguousName, isNamed, type UndeleteRequest } from './select.ts';
+import { chooseLastDeletions, findAmbiguousName, type UndeleteRequest } from './select.ts';
 import {
   findBuiltInKind,
   findController,
@@ -69,7 +70,7 @@ interface Document {
 
 /** Keys and prefixes are written as they are stored. Otherwise, Kubernetes objects are written for kubectl. */
 export function createPlan(chosen: readonly Deletion[], { prefix, names }: UndeleteRequest): UndeletePlan {
-  const isRaw = prefix !== undefined || chosen.every(({ key, object }) => !object || names.includes(key));
+  const isRaw = prefix !== undefined || chosen.every(({ key, object }) => !object || isKeyNamed(key, names));
   const format = isRaw ? 'etcdctl' : 'kubectl';
   return {
     format,
@@ -163,7 +164,7 @@ export function findOmission(
   const secretOmission = secrets !== true && isSecret ? 'needs-secrets' : undefined;
   // One key that still exists would fail the transaction for all others.
   const isLingering = isTerminating(deletion) && !deletion.container && !isContainer(deletion.object);
-  if (isRaw && isLingering && !names.includes(key)) return 'still-exists';
+  if (isRaw && isLingering && !isKeyNamed(key, names)) return 'still-exists';
   // The replay has keys only as text, in which this character replaces the bytes that are not UTF-8.
   if (isRaw) return key.includes('\ufffd') ? 'binary-key' : secretOmission;
   const { object, problem } = readObject(deletion.object && value);

@@ -4,7 +4,8 @@ import { createUsageError } from '../../../lib/errors.ts';
 import { decodeObjectMetadata } from '../kubernetes/find-writer.ts';
 import type { Deletion, DeletionHistory, DeletionReader } from './deletions.ts';
 import { isHelmRecordKey } from './helm.ts';
-import { hasKubectlName, isContainer, isContainerKey, isNamespace, parseObjectKey } from './object-key.ts';
+import { isKeyNamed, isNamed, listKubectlNames, listMatchingNames, mayBeNamed } from './names.ts';
+import { isContainer, isContainerKey, isNamespace, parseObjectKey } from './object-key.ts';
 import { type DeletedRange, type KeySelection, mayOverlap } from './ranges.ts';
 import { listNearby } from './related.ts';
 import { findOwners, isRecreatedByController, readObject } from './stored-object.ts';
@@ -59,8 +60,7 @@ export function selectDeletions(history: DeletionHistory, request: UndeleteReque
 export function isNeededIfExisting(key: string, { names, namespace, output }: UndeleteRequest): boolean {
   if (isContainerKey(key) || isStorageKey(key)) return true;
   if (output !== undefined && isHelmRecordKey(key) && (!namespace || key.includes(`/${namespace}/`))) return true;
-  if (names.includes(key)) return true;
-  return names.some((name) => name.includes('/') && key.endsWith(name.slice(name.lastIndexOf('/'))));
+  return mayBeNamed(key, names);
 }
 
 /** Lists the deleted ranges that may have held keys which the request selects, and which the history does not name. */
@@ -97,14 +97,14 @@ function selectInScope(
     // The objects of a namespace go with it, even if its deletion took until after `--until`.
     const { earliest, latest } = (deletion.container ?? deletion).start;
     const ownNamespace = isNamespace(object) ? object?.name : object?.namespace;
-    const isNamedClusterWide = ownNamespace === undefined && names.some((name) => hasName(deletion, name));
+    const isNamedClusterWide = ownNamespace === undefined && listMatchingNames(deletion, names).length > 0;
     return (
       latest >= range.from &&
       earliest <= (range.to ?? earliest) &&
       key.startsWith(prefix) &&
       (namespace === undefined || namespace === ownNamespace || isNamedClusterWide) &&
       (includesExpired ||
-        names.includes(key) ||
+        isKeyNamed(key, names) ||
         (!deletion.isLeaseExpiry && (object !== undefined || names.length === 0)))
     );
   });
@@ -113,8 +113,7 @@ function selectInScope(
 /** The name of an object, unlike a key, also selects what was deleted with it: its contents, and what it owned. */
 function selectByName(deletions: readonly Deletion[], names: readonly string[]): readonly Deletion[] {
   if (names.length === 0) return deletions;
-  const matches = (each: Deletion | undefined) =>
-    names.some((name) => each?.object && hasKubectlName(each.object, name));
+  const matches = (each: Deletion | undefined) => listKubectlNames(each?.object, names).length > 0;
   const selected = new Set(deletions.filter((each) => matches(each) || matches(each.container)));
   const dependents = new Map<unknown, Deletion[]>();
   for (const deletion of deletions)
@@ -125,34 +124,27 @@ function selectByName(deletions: readonly Deletion[], names: readonly string[]):
   for (const { value, start } of selected)
     for (const dependent of dependents.get(value && decodeObjectMetadata(value)?.uid) ?? [])
       if (dependent.end >= start.earliest) selected.add(dependent);
-  return deletions.filter((each) => selected.has(each) || names.includes(each.key));
+  return deletions.filter((each) => selected.has(each) || isKeyNamed(each.key, names));
 }
 
 /** Leaves out the objects that controllers create again, unless the user asks for them or for their kind. */
 export function selectListed(selected: readonly Deletion[], names: readonly string[]): readonly Deletion[] {
-  return selected.filter((each) => names.some((name) => hasName(each, name)) || !isRecreatedByController(each));
+  return selected.filter((each) => listMatchingNames(each, names).length > 0 || !isRecreatedByController(each));
 }
 
 /** Lists the names that select nothing, such as `api` in `deployment api`. */
 export function listUnmatchedNames(selected: readonly Deletion[], names: readonly string[]): readonly string[] {
-  return names.filter((name) => !selected.some((each) => hasName(each, name) || hasName(each.container ?? each, name)));
+  const targets = selected.flatMap((each) => [each, each.container ?? each]);
+  const matched = new Set(targets.flatMap((each) => listMatchingNames(each, names)));
+  return names.filter((name) => !matched.has(name));
 }
 
 export function listExistingKeys({ existing, roots }: DeletionHistory, { names, namespace }: UndeleteRequest) {
   return [...existing.keys()].filter((key) => {
     const object = parseObjectKey(key, roots);
     const isInNamespace = namespace === undefined || namespace === (object?.namespace ?? namespace);
-    return names.includes(key) || (isInNamespace && isNamed({ key, object }, names));
+    return isKeyNamed(key, names) || (isInNamespace && isNamed({ key, object }, names));
   });
-}
-
-/** Whether the user asks for this very object, and not for its kind or its namespace. */
-export function isNamed(deletion: Pick<Deletion, 'key' | 'object'>, names: readonly string[]): boolean {
-  return names.some((name) => name.includes('/') && hasName(deletion, name));
-}
-
-function hasName({ key, object }: Pick<Deletion, 'key' | 'object'>, name: string): boolean {
-  return key === name || (object !== undefined && hasKubectlName(object, name));
 }
 
 /**
@@ -175,9 +167,9 @@ export function chooseLastDeletions(selected: readonly Deletion[], { names, sinc
 
 /** Finds a name that selects objects in several namespaces. */
 export function findAmbiguousName(selected: readonly Deletion[], names: readonly string[]) {
-  for (const name of names) {
-    const namespaces = new Set(selected.filter((each) => isNamed(each, [name])).map(({ object }) => object?.namespace));
-    if (namespaces.size > 1) return { name, namespaces: [...namespaces] };
-  }
-  return undefined;
+  const namespaces = new Map(names.map((name) => [name, new Set<string | undefined>()]));
+  for (const each of selected)
+    for (const name of listMatchingNames(each, names)) namespaces.get(name)?.add(each.object?.namespace);
+  const [name, found] = [...namespaces].find(([name, { size }]) => name.includes('/') && size > 1) ?? [];
+  return found && { name, namespaces: [...found] };
 }
