@@ -46,6 +46,8 @@ it('shows each request whose keys are unknown, under the selections that overlap
     `etcdctl del --prefix a/; etcdctl del --prefix a/; etcdctl del --prefix b/; etcdctl del e
     etcdctl del --prefix /registry/secrets/shop/; etcdctl del --prefix /registry/events/; etcdctl del --from-key y`,
   );
+  await putObject(etcd, 'secrets/blog/found', 'Secret');
+  await remove(etcd, ['secrets/blog/found']);
   await etcd.call('kv/txn', { compare: isOld('c/1'), success: [range('c/', 'c/5')] });
   await etcd.call('kv/txn', { compare: isOld('d'), success: [range('d')] });
   await put(etcd, 'after', '');
@@ -70,6 +72,8 @@ it('shows each request whose keys are unknown, under the selections that overlap
     ['secret/db', 3, [rows.secrets]],
     ['--prefix a --since 1h', 3, [rows.a]],
     ['--prefix a --until 2000-01-01T00:00:00Z', 3, []],
+    ['secret/found', 0, []],
+    ['secret/found secrets', 0, [rows.secrets]],
     ['-n other', 3, []],
     ['cm/db', 3, []],
     ['--prefix c/6', 3, []],
@@ -81,7 +85,7 @@ it('shows each request whose keys are unknown, under the selections that overlap
       code,
       expected,
     ]);
-    expect(/no (?:such )?deletion/.test(result.stderr), args).toBe(expected.length === 0);
+    expect(/no (?:such )?deletion/.test(result.stderr), args).toBe(code === 3 && expected.length === 0);
   }
   expect((await undelete(etcd, '--prefix b/ -o b.txn')).stdout).toMatch(
     /^Wrote 1 key to b.txn; an unknown number may be lost.\n.*prefix b\//,

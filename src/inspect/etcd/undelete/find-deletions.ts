@@ -33,6 +33,6 @@ export async function findDeletions(location: LogLocation, request: UndeleteRequ
   const keys = unmatched.length === 0 ? [] : listExistingKeys(history, { ...request, names: unmatched });
   const versions = await readOldVersions(source, new Set(keys), decrypt);
   const existing = keys.map((key) => ({ key, version: versions.get(key) }));
-  const ranges = selectRanges(history, request);
+  const ranges = selectRanges(history, request, selected);
   return { history, selected, ranges, notes, unmatched, existing, hasLog: member.log !== undefined };
 }

@@ -1,5 +1,6 @@
 // What the key of a Kubernetes object reveals without its value, which may be unknown or encrypted.
 
+import { hasResource } from '../kubernetes/field-table.ts';
 import { findResourcePrefix, findRoot } from '../kubernetes/key-roots.ts';
 
 export interface ObjectKey {
@@ -84,11 +85,31 @@ const RESOURCES_BY_SHORT_NAME = new Map(
 /** Tests a name as kubectl accepts it: `deployment/api`, `deploy/api`, `deployments.apps/api`, or only `deployments`. */
 export function hasKubectlName(object: ObjectKey, text: string): boolean {
   const [type = '', ...path] = text.split('/');
-  const [kind = '', ...groupParts] = type.toLowerCase().split('.');
-  const plurals = [kind, `${kind}s`, `${kind}es`, kind.replace(/y$/, 'ies'), RESOURCES_BY_SHORT_NAME.get(kind)];
-  const hasGroup = groupParts.length === 0 || object.group === undefined || object.group === groupParts.join('.');
+  const { plurals, group } = parseKind(type);
+  const hasGroup = group === undefined || object.group === undefined || object.group === group;
   const hasName = path.length === 0 || [object.name, formatObjectName(object)].includes(path.join('/'));
   return plurals.includes(object.resource) && hasGroup && hasName;
+}
+
+function parseKind(type: string) {
+  const [kind = '', ...groupParts] = type.toLowerCase().split('.');
+  const plurals = [kind, `${kind}s`, `${kind}es`, kind.replace(/y$/, 'ies'), RESOURCES_BY_SHORT_NAME.get(kind)];
+  return { plurals, group: groupParts.length === 0 ? undefined : groupParts.join('.') };
+}
+
+/** Matches a path below a root that ends before the directory of a resource does. */
+export const PARTIAL_DIRECTORY_PATTERN = /^(?:([^/]*\.[^/]*)\/)?((?:services\/)?[^/]*)$/;
+
+/** Whether the keys that begin with such a path can hold objects of a kind, such as `widgets.example.com`. */
+export function mayHoldKind(path: string, type: string): boolean {
+  const [, directory, start = ''] = PARTIAL_DIRECTORY_PATTERN.exec(path) ?? [];
+  const { plurals, group } = parseKind(type);
+  const hasPlural = (prefix: string) => plurals.some((plural) => plural?.startsWith(prefix));
+  if (directory !== undefined) return (group ?? directory) === directory && hasPlural(start);
+  const renamed = [...RESOURCES_BY_DIRECTORY].filter(([name]) => name.startsWith(start));
+  if (hasPlural(start) || group?.startsWith(start) || renamed.some(([, plural]) => hasPlural(plural))) return true;
+  // Unless it is the directory of a built-in kind, the path may be the start of any group.
+  return group === undefined && !start.includes('/') && !hasResource(start);
 }
 
 export function formatObjectName({ namespace, name }: ObjectKey): string {

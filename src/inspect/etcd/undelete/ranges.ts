@@ -12,8 +12,16 @@ import {
   type Operation,
   toBinaryKey,
 } from '../format/request.ts';
+import { findRoot } from '../kubernetes/key-roots.ts';
 import { decodeKeyText } from '../store/effects.ts';
-import { formatObjectName, hasKubectlName, isTransientKey, parseObjectKey } from './object-key.ts';
+import {
+  formatObjectName,
+  hasKubectlName,
+  isTransientKey,
+  mayHoldKind,
+  PARTIAL_DIRECTORY_PATTERN,
+  parseObjectKey,
+} from './object-key.ts';
 
 export interface RequestedRange extends KeyRange {
   /** Whether the delete depended on a condition of its transaction. */
@@ -70,23 +78,33 @@ export function findRangePrefix(range: KeyRange): string {
   return decodeKeyText(end === EMPTY_KEY || isPrefixRange(range) ? key : (findCommonPrefix(key, end) as BinaryKey));
 }
 
+export function containsKey(range: KeyRange, key: string): boolean {
+  return isKeyInRange(toBinaryKey(encodeUtf8(key)), range);
+}
+
 /** Whether the range can hold a key that the request selects, at whatever time. */
 export function mayOverlap(range: KeyRange, request: KeySelection, roots: readonly string[]): boolean {
-  const hasKey = (key: string) => isKeyInRange(toBinaryKey(encodeUtf8(key)), range);
+  const hasKey = (key: string) => containsKey(range, key);
   const hasPrefix = (prefix: string) => hasKey(prefix) || decodeKeyText(range.key).startsWith(prefix);
   const common = findRangePrefix(range);
-  const object = parseObjectKey(common, roots);
+  const root = findRoot(common, roots);
+  const path = root === undefined ? '' : common.slice(root.length + 1);
+  const object = PARTIAL_DIRECTORY_PATTERN.test(path) ? undefined : parseObjectKey(common, roots);
+  const directory = object && common.slice(0, common.length - formatObjectName(object).length);
   const mayHoldObjects = (namespace: string | undefined) => {
-    if (object === undefined) return roots.some((root) => hasPrefix(`${root}/`));
-    const directory = common.slice(0, common.length - formatObjectName(object).length);
+    if (directory === undefined) return roots.some((each) => hasPrefix(`${each}/`));
     return namespace === undefined || hasPrefix(`${directory}${namespace}/`) || hasKey(directory + namespace);
   };
   const mayHoldNamed = (text: string) => {
-    const [kind = '', ...path] = text.split('/');
-    const name = path.at(-1);
+    const [kind = '', ...parts] = text.split('/');
+    const [name, namespace = request.namespace] = parts.reverse();
     if (/^(?:ns|namespaces?)$/i.test(kind)) return mayHoldObjects(name);
-    if (kind === '' || !mayHoldObjects(path.at(-2) ?? request.namespace)) return false;
-    if (object === undefined || name === `${object.resource}.${object.group}`) return true;
+    // --namespace does not apply to a named cluster-wide object.
+    if (kind === '' || !(mayHoldObjects(namespace) || (directory && hasKey(directory + name)))) return false;
+    // The name of a CRD is the kind of its objects, which it also selects.
+    const definedKind = /^(?:crd|customresourcedefinition)/i.test(kind) ? name : undefined;
+    if (object === undefined) return mayHoldKind(path, kind) || mayHoldKind(path, definedKind ?? kind);
+    if (definedKind === `${object.resource}.${object.group}`) return true;
     return hasKubectlName(object, kind) && (!object.namespace || (name ?? object.name).startsWith(object.name));
   };
   const { names, namespace, prefix = '' } = request;

@@ -6,7 +6,7 @@ import type { Deletion, DeletionHistory, DeletionReader } from './deletions.ts';
 import { isHelmRecordKey } from './helm.ts';
 import { isKeyNamed, isNamed, listKubectlNames, listMatchingNames, mayBeNamed } from './names.ts';
 import { isContainer, isContainerKey, isNamespace, parseObjectKey } from './object-key.ts';
-import { type DeletedRange, type KeySelection, mayOverlap } from './ranges.ts';
+import { containsKey, type DeletedRange, type KeySelection, mayOverlap } from './ranges.ts';
 import { listNearby } from './related.ts';
 import { findOwners, isRecreatedByController, readObject } from './stored-object.ts';
 import { isStorageKey } from './volumes.ts';
@@ -64,15 +64,31 @@ export function isNeededIfExisting(key: string, { names, namespace, output }: Un
 }
 
 /** Lists the deleted ranges that may have held keys which the request selects, and which the history does not name. */
-export function selectRanges(history: DeletionHistory, request: UndeleteRequest): readonly DeletedRange[] {
+export function selectRanges(
+  history: DeletionHistory,
+  request: UndeleteRequest,
+  selected: readonly Deletion[] = [],
+): readonly DeletedRange[] {
   const { since, until } = request;
+  // Once it is found, the name of a key or of a single object stands for that key alone.
+  const found = selected.filter(
+    (each) => isKeyNamed(each.key, request.names) || (isNamed(each, request.names) && !isContainer(each.object)),
+  );
+  const settled = new Set(
+    found.flatMap((each) =>
+      listMatchingNames(each, request.names).filter((name) => name === each.key || name.includes('/')),
+    ),
+  );
+  const names = request.names.filter((name) => !settled.has(name));
+  const mayAffect = (range: DeletedRange) =>
+    found.some(({ key }) => containsKey(range, key)) ||
+    ((names.length > 0 || found.length === 0) && mayOverlap(range, { ...request, names }, history.roots));
   const { from, to } = history.times.findIndexRange(
     since?.getTime() ?? 0,
     until?.getTime() ?? Number.POSITIVE_INFINITY,
   );
   return history.unknownRanges.filter(
-    (range) =>
-      range.position >= from && range.position <= (to ?? range.position) && mayOverlap(range, request, history.roots),
+    (range) => range.position >= from && range.position <= (to ?? range.position) && mayAffect(range),
   );
 }
 
