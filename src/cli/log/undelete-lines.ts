@@ -150,7 +150,7 @@ function renderList(template: string, items: readonly string[]): readonly string
   return lines;
 }
 
-const LOSSES: readonly Remark[] = ['unknown-value', 'related-lost'];
+const LOSSES: readonly Remark[] = ['unknown-value', 'related-lost', 'cluster-wide-lost'];
 
 /** Up to this many objects that need no attention are named. More are counted. */
 const FEW_MAX = 3;

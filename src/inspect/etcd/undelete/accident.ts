@@ -42,7 +42,7 @@ export function reviewSelection(context: Context): void {
     reviewClusterWide(context, chosen);
     reviewReplacements(context);
   }
-  const kept: readonly Remark[] = ['unknown-value', 'needs-secrets', 'encrypted', 'exists-again', 'cluster-wide'];
+  const kept: readonly Remark[] = ['unknown-value', 'needs-secrets', 'encrypted', 'exists-again'];
   reviewRelated(context, [...written, ...kept.flatMap((code) => remarks.get(code) ?? [])]);
 }
 
@@ -50,7 +50,8 @@ export function reviewSelection(context: Context): void {
 export function reviewRelated(context: Context, seeds: readonly Deletion[]): void {
   const { plan, history, request } = context;
   const selected = selectDeletions(history, request);
-  const mentioned = new Set([...selected, ...seeds].map(({ key }) => key));
+  const clusterWide = (['cluster-wide', 'cluster-wide-lost'] as const).flatMap((code) => plan.remarks.get(code) ?? []);
+  const mentioned = new Set([...selected, ...seeds, ...clusterWide].map(({ key }) => key));
   const nearby = new Set(listNearby(history, seeds));
   const expired = selectExpired(history, request).filter((each) => seeds.length === 0 || nearby.has(each));
   const missing = [...listRelated(history, seeds), ...expired].filter(
@@ -148,8 +149,9 @@ function reviewClusterWide(context: Context, chosen: readonly Deletion[]): void 
     if (releaseNamespace !== undefined && !namespaces.has(releaseNamespace)) return false;
     return moments.some((each) => isClose(history, each, deletion));
   });
-  const missing = [...new Map(candidates.map((each) => [each.key, each])).values()];
-  for (const deletion of missing) addRemark(plan, 'cluster-wide', deletion);
+  for (const deletion of new Map(candidates.map((each) => [each.key, each])).values())
+    addRemark(plan, deletion.isValueKnown ? 'cluster-wide' : 'cluster-wide-lost', deletion);
+  const missing = plan.remarks.get('cluster-wide') ?? [];
   const byName = { names: listNames(plan, missing), since: undefined, until: undefined, earlier: undefined };
   const byTime = { ...byName, ...findTimeRange(history, missing) };
   const changes = [byName, byTime, { ...byName, earlier: 1 }, { ...byTime, names: [], namespace: undefined }];

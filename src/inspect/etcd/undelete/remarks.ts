@@ -8,6 +8,8 @@ Or add a backup from before the deletion: --backup FILE. Look in:
 export const REMARKS = {
   'unknown-value': 'Lost: %.\nTheir values are unknown.',
   'related-lost': 'Lost outside the selection: %.\nThey were deleted with the selected ones. Their values are unknown.',
+  'cluster-wide-lost':
+    'Lost, but possibly unrelated: %.\nThese cluster-wide objects were deleted at about the same time. Their values are unknown.',
   needed: 'Added: %.\nThey were deleted too, and the chosen objects need them.',
   'created-by-controller':
     'Left to controllers: %.\nThey are recreated without rollout history. To write one, pass its name.',

@@ -1,6 +1,7 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
+import { renderPlan } from '../../../../src/cli/log/undelete-lines.ts';
 import { reviewSelection } from '../../../../src/inspect/etcd/undelete/accident.ts';
 import { readDeletions } from '../../../../src/inspect/etcd/undelete/deletions.ts';
 import { planUndelete } from '../../../../src/inspect/etcd/undelete/plan.ts';
@@ -40,6 +41,7 @@ async function plan(entries: readonly object[], flags: Partial<UndeleteRequest> 
     alternatives,
     commands,
     text,
+    report: renderPlan(result, history, [], new Map()),
     readObjects: () => parseAllDocuments(text).map((each) => each.toJS()),
   };
 }
@@ -424,4 +426,23 @@ it('does not offer the cluster-wide objects of a release in another namespace', 
   });
   const { remarks } = await plan([...roles, ...createAndDelete(MAP_A)]);
   expect(remarks).toEqual({ 'cluster-wide': ['/registry/clusterroles/shop'] });
+});
+
+it('does not take the objects of a CRD for related because it was deleted at the same time', async () => {
+  const definition = '/registry/apiextensions.k8s.io/customresourcedefinitions/widgets.example.com';
+  const { remarks } = await plan([
+    put(definition, encode('CustomResourceDefinition')),
+    put(definition, encode('CustomResourceDefinition', {}, TERMINATING)),
+    ...createAndDelete('/registry/example.com/widgets/blog/known'),
+    remove('/registry/example.com/widgets/blog/unknown', 1),
+    remove(definition),
+    ...createAndDelete(MAP_A),
+  ]);
+  expect(remarks).toEqual({ 'cluster-wide': [definition] });
+});
+
+it('offers no command for a cluster-wide object whose value is unknown', async () => {
+  const { report, alternatives } = await plan([remove('/registry/clusterroles/web', 1), ...createAndDelete(MAP_A)]);
+  expect(report).toMatch(/; 1 lost.\nLost.*: clusterroles web\./);
+  expect(alternatives.size).toBe(0);
 });
