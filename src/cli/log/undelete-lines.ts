@@ -232,6 +232,7 @@ function formatTotals(plan: UndeletePlan, hasRanges: boolean): string {
     (lost.length > 0 || (!hasRanges && possiblyLost.length === 0)) && `${lost.length} lost`,
     possiblyLost.length > 0 && `${possiblyLost.length} possibly lost`,
     hasRanges && `an unknown number ${lost.length + possiblyLost.length > 0 ? 'more ' : ''}may be lost`,
+    plan.remarks.has('damaged') && `${plan.remarks.get('damaged')?.length} written but damaged`,
     leftOut.length > 0 && `${leftOut.length} left out`,
   ];
   return `Wrote ${count}${target}; ${totals.filter(Boolean).join(', ')}.`;

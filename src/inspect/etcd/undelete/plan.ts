@@ -5,6 +5,7 @@ import { createUsageError } from '../../../lib/errors.ts';
 import type { JsonObject } from '../../../lib/json.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { isKubernetesSecret } from '../format/secrets.ts';
+import { isUndecodable } from '../kubernetes/decodability.ts';
 import { findEncryptionKey } from '../kubernetes/decode-object.ts';
 import { formatYamlDocument, quoteYamlString } from '../kubernetes/to-yaml.ts';
 import type { Deletion, DeletionHistory } from './deletions.ts';
@@ -107,6 +108,7 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
       continue;
     }
     plan.written.push(deletion);
+    if (isDamaged(deletion)) addRemark(plan, 'damaged', deletion);
     if (isReplaced) addRemark(plan, 'overwrites', deletion);
     if (!chosenSet.has(deletion)) addRemark(plan, 'needed', deletion);
     if (isRaw && findEncryptionKey(getStoredValue(deletion))) addRemark(plan, 'still-encrypted', deletion);
@@ -124,6 +126,8 @@ export function planUndelete(history: DeletionHistory, selected: readonly Deleti
   else addManifests(plan, history, request);
   return plan;
 }
+
+const isDamaged = ({ key, value }: Deletion) => isUndecodable(value ?? null, key);
 
 /** Lists the deletions whose keys an EncryptionConfiguration should have. */
 export function listNeedingKeys(deletions: readonly Deletion[], includesSecrets: boolean): readonly Deletion[] {
@@ -228,7 +232,7 @@ function buildDocument(plan: UndeletePlan, deletion: Deletion): Document {
     addRemark(plan, 'new-address', deletion);
   if (isHelmHook(object)) addRemark(plan, 'helm-hook', deletion);
   if (hasDuplicateEntries(manifest)) addRemark(plan, 'duplicate-entries', deletion);
-  if (unknownFields.length > 0) addRemark(plan, 'unknown-fields', deletion);
+  if (unknownFields.length > 0 && !isDamaged(deletion)) addRemark(plan, 'unknown-fields', deletion);
   // A volume that is set to Retain while it is terminating keeps that policy.
   if (isReclaimed(object) && (isTerminating(deletion) || !isReclaimed(readObject(deletion.lastValue).object)))
     Object.assign(manifest.spec as JsonObject, { persistentVolumeReclaimPolicy: 'Retain' });

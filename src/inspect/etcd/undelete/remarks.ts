@@ -10,6 +10,8 @@ export const REMARKS = {
   'related-lost': 'Lost outside the selection: %.\nThey were deleted with the selected ones. Their values are unknown.',
   'cluster-wide-lost':
     'Lost, but possibly unrelated: %.\nThese cluster-wide objects were deleted at about the same time. Their values are unknown.',
+  damaged:
+    'Damaged: %.\nKubernetes cannot decode their stored values. Repair them in the file, or remove them from it.\nIn etcd, such a value makes listing its kind fail.',
   needed: 'Added: %.\nThey were deleted too, and the chosen objects need them.',
   'created-by-controller':
     'Left to controllers: %.\nThey are recreated without rollout history. To write one, pass its name.',

@@ -446,3 +446,15 @@ it('offers no command for a cluster-wide object whose value is unknown', async (
   expect(report).toMatch(/; 1 lost.\nLost.*: clusterroles web\./);
   expect(alternatives.size).toBe(0);
 });
+
+it.each([{ namespace: 'shop' }, { prefix: '/' }])(
+  'names a written value that Kubernetes cannot decode: %o',
+  async (flags) => {
+    // The field `data` has the wire type of a number.
+    const value = encodeUtf8('k8s\0\n\x0f\n\x02v1\x12\tConfigMap\x12\r\n\t\n\x01a\x1a\x04shop\x10\x01');
+    const { written, report } = await plan([...createAndDelete(MAP_A, value), ...createAndDelete(MAP_B)], flags);
+    expect(written).toEqual([MAP_A, MAP_B]);
+    expect(report).toMatch(/0 lost, 1 written but damaged.\n.*\nDamaged: configmap shop\/a\./s);
+    expect(report).not.toContain('does not know');
+  },
+);
