@@ -152,6 +152,13 @@ function renderList(template: string, items: readonly string[]): readonly string
 
 const LOSSES: readonly Remark[] = ['unknown-value', 'related-lost', 'cluster-wide-lost'];
 
+/** These objects are lost, doubtful or in danger, so all of them are named. */
+const ALWAYS_NAMED: readonly Remark[] = [
+  ...LOSSES,
+  ...(['damaged', 'undecodable', 'binary-key', 'unknown-fields', 'older-version', 'unconfirmed-version'] as const),
+  ...(['possibly-outdated', 'possibly-never-existed', 'possibly-finished', 'volume-lost', 'volume-at-risk'] as const),
+];
+
 /** Up to this many objects that need no attention are named. More are counted. */
 const FEW_MAX = 3;
 
@@ -170,6 +177,8 @@ function listItems({ format }: UndeletePlan, code: Remark, deletions: readonly D
   if (code === 'created-by-controller' && deletions.length > FEW_MAX) return formatKindCounts(deletions);
   if (code === 'free-page' && deletions.length > FEW_MAX)
     return [pluralize(deletions.length, format === 'kubectl' ? 'object' : 'key')];
+  if (deletions.length > ROWS_MAX && !ALWAYS_NAMED.includes(code))
+    return [...formatKindCounts(deletions), 'listed by --json'];
   // A doubtful value from a free page has a more exact remark.
   const named = code === 'possibly-outdated' ? deletions.filter(({ freePage }) => !freePage) : deletions;
   return named

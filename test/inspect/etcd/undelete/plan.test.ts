@@ -458,3 +458,14 @@ it.each([{ namespace: 'shop' }, { prefix: '/' }])(
     expect(report).not.toContain('does not know');
   },
 );
+
+it('names every lost object, but counts more than a screenful of others', async () => {
+  const widget = encode('Widget', { apiVersion: 'example.com/v1', status: { phase: 'Ready' } });
+  const entries = Array.from({ length: 30 }, (_, i) => [
+    ...createAndDelete(`/registry/example.com/widgets/shop/w${i}`, widget),
+    remove(`/registry/configmaps/shop/lost${i}`, 1),
+  ]);
+  const { report } = await plan(entries.flat());
+  expect(report.match(/shop\/lost\d/g)).toHaveLength(30);
+  expect(report).toContain('Without status: widget (30), listed by --json.');
+});
