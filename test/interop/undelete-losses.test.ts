@@ -267,6 +267,13 @@ it('accounts for a namespace of 50 objects with 3 lost in 40 lines of 80 columns
     create(1, 'quota limits'),
     create(1, 'job migrate --image=example.com/api'),
     'kubectl create -f all.yaml',
+  );
+  // The text counts what controllers have created, so all of that must exist before the deletion.
+  await run(
+    'for name in $(kubectl get -n shop deployments -o name); do',
+    "  kubectl wait -n shop --timeout=4m --for=jsonpath='{.status.replicas}' $name",
+    'done',
+    'until [ $(kubectl get -n shop endpointslices -o name | wc -l) -ge 4 ]; do sleep 0.2; done',
     'kubectl delete namespace shop --timeout=4m',
   );
   await put(etcd, 'after', '');
