@@ -85,7 +85,8 @@ it('state and blame mark an object, also if only the database has the damage', a
   expect(await state('--value', key)).toMatchObject({ code: 0, stderr: expect.stringContaining('cannot decode') });
   expect(await state('--format', 'yaml', '--secrets')).toMatchObject({
     code: 0,
-    stdout: `# "${key}": Kubernetes cannot decode this value.\n`,
+    stdout: expect.stringMatching(/^---\n# Kubernetes cannot decode this value\.\napiVersion: apps\/v1\n/),
+    stderr: expect.stringContaining(`The YAML of ${key} may lack fields, because its value is damaged.`),
   });
 
   expect((await run('state', 'data', '--undecodable')).stdout).toBe(
