@@ -54,7 +54,7 @@ it('the command that verify prints lists the objects that the API server cannot 
     const verify = await raft(['log', 'verify', source], { cwd: etcd.cwd });
     const args = /cannot decode:\s+raft (.*)/.exec(verify.stdout)?.[1]?.split(' ') ?? [];
     const { stdout } = await raft(args, { cwd: etcd.cwd });
-    expect(stdout.match(/^\S+(?= = Kubernetes cannot decode)/gm)).toEqual(expected);
+    expect(stdout.match(/^\S+(?= = .*Kubernetes cannot decode)/gm)).toEqual(expected);
   }
 });
 

@@ -44,8 +44,9 @@ export function formatItemLine(item: KeyStateItem, value: Uint8Array): string {
   const { words, describe, isSecret, index, revision, properties } = item;
   const metadata = Object.entries({ index, revision, ...properties }).filter(([, field]) => field !== undefined);
   const metadataText = metadata.map((field) => field.join(' ')).join(', ');
-  const mark = checkItem(item) === 'undecodable' ? UNDECODABLE_MARK : undefined;
-  const preview = mark ?? formatPreview(isSecret === true ? value : (words ?? describe?.(value) ?? value));
+  const summary = isSecret === true ? undefined : (words ?? describe?.(value));
+  let preview = formatPreview(summary ?? value);
+  if (checkItem(item) === 'undecodable') preview = `${summary || !preview ? '' : `${preview}, `}${UNDECODABLE_MARK}`;
   return `${formatPreview(findBinaryKey(item) ?? qualifyKey(item))} = ${preview}${metadataText === '' ? '' : `  (${metadataText})`}`;
 }
 

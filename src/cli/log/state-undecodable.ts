@@ -1,13 +1,14 @@
 // Selects and counts the objects for `raft log state --undecodable`.
 
 import type { Keyring } from '../../inspect/etcd/encryption/keyring.ts';
+import { findResourcePrefix } from '../../inspect/etcd/kubernetes/key-roots.ts';
 import { type LogLocation, resolveBesideLog } from '../../inspect/log/locate.ts';
 import { readStateAt, type StateQuery } from '../../inspect/log/replay/read-state.ts';
 import { checkItem, type KeyState, type KeyStateItem } from '../../inspect/model/key-state.ts';
 import { readStateFileKeys } from '../../inspect/open/state-file.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 
-/** etcd serves the values in its database, which can be damaged although the log has intact copies. */
+/** etcd serves the values in its database, but a replay uses only the log if it finds that the database is damaged. */
 export async function readServedState(location: LogLocation, query: StateQuery): Promise<KeyState> {
   const state = await readStateAt(location, query);
   const format = location.segments[0].format;
@@ -18,13 +19,29 @@ export async function readServedState(location: LogLocation, query: StateQuery):
 }
 
 export function findUndecodable(allItems: readonly KeyStateItem[], keyring: Keyring | undefined) {
-  const results = allItems.map((item) => checkItem(keyring?.decryptItem(item) ?? item));
+  const checks = allItems.map((item) => checkItem(keyring?.decryptItem(item) ?? item));
+  // An empty or overwritten value has no remains, but Kubernetes must decode all values of a resource that it stores.
+  const resources = new Set(allItems.filter((_, i) => checks[i] === 'decodable').map(findResource));
+  resources.delete(undefined);
+  const results = allItems.map((item, i) =>
+    checks[i] === 'not-an-object' && resources.has(findResource(item)) ? 'undecodable' : checks[i],
+  );
   const count = (result: (typeof results)[number]) => results.filter((each) => each === result).length;
   return {
-    items: allItems.filter((_, i) => results[i] === 'undecodable'),
+    items: allItems.filter((_, i) => results[i] === 'undecodable').map(markItem),
     checkedCount: count('decodable') + count('undecodable'),
     unchecked: { encrypted: count('encrypted'), unknownKind: count('unknown-kind'), cbor: count('cbor') },
   };
+}
+
+/** `value` and `isSecret` can be getters, which a spread omits. */
+function markItem(item: KeyStateItem): KeyStateItem {
+  return { ...item, value: item.value, isSecret: item.isSecret === true, checkDecodability: () => 'undecodable' };
+}
+
+/** Service registries also use /registry/services/, in which Kubernetes has two directories. */
+function findResource({ key }: KeyStateItem): string | undefined {
+  return /^\/registry\/services\/[^/]+\//.exec(key)?.[0] ?? findResourcePrefix(key);
 }
 
 export function formatUndecodableHeading({

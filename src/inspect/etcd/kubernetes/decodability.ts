@@ -1,17 +1,17 @@
 // Predicts whether the API server can read a stored value. It builds no object, because it runs for every listed key.
 
 import { decodeUtf8, startsWith } from '../../../lib/bytes.ts';
-import { isRecord, tryParseJson } from '../../../lib/json.ts';
+import { tryParseJson } from '../../../lib/json.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 import type { Decodability } from '../../model/key-state.ts';
 import { CBOR_PREFIX, decodeEnvelope, ENCRYPTED_PREFIX, OPEN_BRACE, PROTOBUF_PREFIX } from './decode-object.ts';
-import { getFields, hasResource, hasType, isMisspelledType } from './field-table.ts';
+import { getFields, hasType, isMisspelledType } from './field-table.ts';
 import { findRoot } from './key-roots.ts';
 import { IntOrString, MapEntry } from './messages.ts';
 
 export const UNDECODABLE_MARK = 'Kubernetes cannot decode this value';
 
-/** Without its key, a value counts as an object only if it has an envelope. */
+/** Other programs use /registry too, so a value needs the remains of an object. Without `key`, only an envelope counts. */
 export function checkDecodability(value: Uint8Array, key = ''): Decodability {
   if (startsWith(value, ENCRYPTED_PREFIX)) return 'encrypted';
   if (startsWith(value, CBOR_PREFIX)) return 'cbor';
@@ -19,34 +19,33 @@ export function checkDecodability(value: Uint8Array, key = ''): Decodability {
   const head = decodeUtf8(value.subarray(0, 200));
   if (value[0] !== OPEN_BRACE && ENVELOPE_PATTERN.test(head)) return 'undecodable';
   const root = findRoot(key);
-  const [, group, resource = ''] = (root && RESOURCE_PATTERN.exec(key.slice(root.length))) || [];
-  // Other programs can have keys below /registry too. Under another root, a custom resource has its group in its key.
+  const group = root && KEY_GROUP_PATTERN.exec(key.slice(root.length))?.[1];
+  const isCutEarly = head.length > 1 && ['k8s', JSON_START].some((start) => start.startsWith(head));
+  // Under another root, a custom resource has its group in its key.
   const isObject =
     root === undefined
       ? key.includes(`/${GROUP_PATTERN.exec(head)?.[1] ?? '\0'}/`)
-      : (group !== undefined || hasResource(resource)) &&
-        (REMAINS_PATTERN.test(head) || (!group && 'k8s'.startsWith(head)));
+      : isCutEarly || head.includes(JSON_START.slice(1)) || head.startsWith(`${group}/v`, JSON_START.length);
   return isObject ? checkJson(tryParseJson(decodeUtf8(value)), group) : 'not-an-object';
 }
 
 function checkJson(json: unknown, group: string | undefined): Decodability {
-  if (!isRecord(json)) return 'undecodable';
-  const presentCount = [json.apiVersion, json.kind, json.metadata].filter(Boolean).length;
+  if (json === undefined) return 'undecodable';
+  const { apiVersion, kind, metadata } = Object(json);
+  const presentCount = [apiVersion, kind, metadata].filter(Boolean).length;
   if (presentCount < 2) return 'not-an-object';
-  const isComplete = presentCount === 3 && String(json.apiVersion).startsWith(`${group}/`);
-  return group === undefined || isComplete ? 'decodable' : 'undecodable';
+  if (group === undefined || (presentCount === 3 && String(apiVersion).startsWith(`${group}/`))) return 'decodable';
+  // No flipped bit turns GROUP/VERSION into a bare version.
+  return /^\w+$/.test(String(apiVersion ?? '')) ? 'not-an-object' : 'undecodable';
 }
 
 export function isUndecodable(value: Uint8Array | null, key?: string): boolean {
   return value !== null && checkDecodability(value, key) === 'undecodable';
 }
 
-/** Service registries also use /registry/services/, but not these two directories in it. */
-const RESOURCE_PATTERN = /^\/(?:([^/]*\.[^/]*)\/)?(?:services\/(?=specs\/|endpoints\/)|(?!services\/))([^/]+)\//;
+const JSON_START = '{"apiVersion":"';
+const KEY_GROUP_PATTERN = /^\/([^/]*\.[^/]*)\/[^/]+\//;
 const GROUP_PATTERN = /^.?"apiVersion":"([^"/]+\.[^"/]+)\//;
-
-/** Matches binary data, and the start of an object in JSON, of which one field may be damaged. */
-const REMAINS_PATTERN = /[\0\ufffd]|^\{"(?:api|kind)|"(?:apiVersion|kind)":"/;
 
 /** Matches the type at the start of an envelope, whatever has become of the prefix before it. */
 const ENVELOPE_PATTERN = /^.{0,4}\n.\n.(?:[a-z\d.-]+\/)?v\d\w*\cR.[A-Z]/s;

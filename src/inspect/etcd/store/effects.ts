@@ -185,9 +185,10 @@ function toForeignChange(
       return {
         get text() {
           // The fields that are left of an undecodable value would look like a change.
-          if (isNowUndecodable)
-            return `${isCreation ? 'created' : 'written'}: ${pluralize(newValue?.length ?? 0, 'byte')}`;
-          return `${describeChange(wasUndecodable ? UNKNOWN_VALUE : oldValue, newValue, mask)}${reasonSuffix}`;
+          if (isNowUndecodable && newValue && summarizeKubernetesValue(newValue) !== undefined)
+            return `${isCreation ? 'created' : 'written'}: ${pluralize(newValue.length, 'byte')}`;
+          const isOldHidden = wasUndecodable && oldValue && summarizeKubernetesValue(oldValue) !== undefined;
+          return `${describeChange(isOldHidden ? UNKNOWN_VALUE : oldValue, newValue, mask)}${reasonSuffix}`;
         },
         suffix: [mark, caveat].filter(Boolean).join(', ') || undefined,
         isUndecodable: isNowUndecodable === true,

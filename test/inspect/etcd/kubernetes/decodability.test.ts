@@ -2,6 +2,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
+import { formatItemLine } from '../../../../src/cli/log/state-lines.ts';
+import { findUndecodable } from '../../../../src/cli/log/state-undecodable.ts';
 import { formatObject } from '../../../../src/cli/tui/inspector/etcd-text.ts';
 import { checkDecodability } from '../../../../src/inspect/etcd/kubernetes/decodability.ts';
 import { maskKubernetesObject } from '../../../../src/inspect/etcd/kubernetes/mask-object.ts';
@@ -32,7 +34,6 @@ it.each([
   ['a damaged prefix under any root', '/k/pods/a', wrap('').replace('k8s', 'j8s'), 'undecodable'],
   ['a damaged end of the envelope', POD_KEY, `${wrap('').slice(0, -1)}\x09`, 'undecodable'],
   ['a misspelled kind', POD_KEY, wrap('', 'Pmd'), 'undecodable'],
-  ['zeros', POD_KEY, '\0\0\0', 'undecodable'],
   ['cut JSON', WIDGET_KEY, WIDGET.slice(0, 8), 'undecodable'],
   ['cut JSON under another root', '/k/example.com/widgets/a', WIDGET.slice(0, -1), 'undecodable'],
   ['JSON without its first brace', WIDGET_KEY, WIDGET.replace('{', 'z'), 'undecodable'],
@@ -49,6 +50,13 @@ it.each([
   ['the compaction key', 'compact_rev_key', '17', 'not-an-object'],
   ["a service registry's key", '/registry/services/web/1', '{10.0.0.1\0', 'not-an-object'],
   ["another program's JSON", '/app/a', '{"kind":"a', 'not-an-object'],
+  ["another program's protobuf", '/registry/docker.io/library/nginx', '\n\x05nginx\x10\0', 'not-an-object'],
+  ['MessagePack', '/registry/com.acme.Greeter/providers/a', '\x82\xa1a\x01', 'not-an-object'],
+  ['an empty value', '/registry/nodes/n1', '', 'not-an-object'],
+  ['JSON with a kind', WIDGET_KEY, '{"kind":"Plugin","metadata":{}}', 'not-an-object'],
+  ['JSON with a bare version', WIDGET_KEY, WIDGET.replace('example.com/', ''), 'not-an-object'],
+  ['a list of objects', WIDGET_KEY, `[${WIDGET}]`, 'not-an-object'],
+  ['lines of JSON', '/registry/jobs/a', '{"kind":"a"}\n{"kind":"b"}', 'not-an-object'],
 ])('judges %s', (_, key, value, expected) => {
   expect(checkDecodability(Buffer.from(value, 'latin1'), key)).toBe(expected);
 });
@@ -58,10 +66,28 @@ it('marks no real object, even if it is masked', () => {
     for (const each of [value, maskKubernetesObject(value)]) expect(checkDecodability(each, POD_KEY)).toBe('decodable');
 });
 
-it('marks an object that is cut anywhere before its last, empty fields', () => {
+it('marks an object that is cut anywhere between its first two bytes and its last, empty fields', () => {
   const value = getValue('Pod');
-  for (let length = 0; length < value.length - 4; length++)
+  for (let length = 2; length < value.length - 4; length++)
     expect(checkDecodability(value.subarray(0, length), POD_KEY)).toBe('undecodable');
+});
+
+it('marks a custom resource that is cut, or has a flipped bit before its version', () => {
+  const check = (value: Uint8Array) => expect(checkDecodability(value, WIDGET_KEY), String(value)).toBe('undecodable');
+  for (let length = 2; length < WIDGET.length; length++) check(Buffer.from(WIDGET.slice(0, length)));
+  for (let bit = 0; bit < WIDGET.indexOf('v1') * 8; bit++)
+    check(Buffer.from(WIDGET).map((byte, i) => (i === bit >> 3 ? byte ^ (1 << (bit % 8)) : byte)));
+});
+
+it('lists a value without remains only if Kubernetes stores objects beside it', () => {
+  const keys = ['/registry/pods/b/a', '/registry/nodes/n1', '/registry/services/web/1', '/app/a'];
+  const items = [
+    ...[POD_KEY, '/registry/services/specs/a/a', '/k/pods/a'].map((key) => toEtcdItem(key, getValue('Pod'))),
+    ...keys.map((key) => toEtcdItem(key, Buffer.of())),
+  ];
+  expect(findUndecodable(items, undefined).items.map((item) => formatItemLine(item, Buffer.of()))).toEqual([
+    '/registry/pods/b/a = Kubernetes cannot decode this value',
+  ]);
 });
 
 it('shows the mark in place of the fields in the inspector and in a comparison', () => {
