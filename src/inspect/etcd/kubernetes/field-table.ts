@@ -39,13 +39,26 @@ export function hasType(structType: string): boolean {
 }
 
 let kindTypes: readonly string[] | undefined;
+let resources: ReadonlySet<string> | undefined;
+
+function listKindTypes(): readonly string[] {
+  kindTypes ??= Object.entries(table.types).flatMap(([type, text]) => (text.startsWith(METADATA_FIELD) ? type : []));
+  return kindTypes;
+}
+
+/** Whether Kubernetes stores a built-in kind in a directory of this name, such as `pods`. */
+export function hasResource(name: string): boolean {
+  const toPlural = (type: string) =>
+    `${type.replace(/.*\./, '').toLowerCase().replace(/y$/, 'ie').replace(/ss$/, 'sse')}s`;
+  resources ??= new Set([...listKindTypes().map(toPlural), 'specs', 'endpoints', 'minions', 'ingress', 'controllers']);
+  return resources.has(name);
+}
 
 /** Whether an unknown `apiVersion.Kind` cannot be a newer one: it is invalid, or one letter off a known one. */
 export function isMisspelledType(type: string): boolean {
-  kindTypes ??= Object.entries(table.types).flatMap(([name, text]) => (text.startsWith(METADATA_FIELD) ? name : []));
   const isOneLetterOff = (known: string) =>
     known.length === type.length && [...known].filter((each, i) => each !== type[i] && !/\d/.test(each)).length === 1;
-  return !/^(?:[a-z\d.-]+\/)?v\d\w*\.[A-Z]\w*$/.test(type) || kindTypes.some(isOneLetterOff);
+  return !/^(?:[a-z\d.-]+\/)?v\d\w*\.[A-Z]\w*$/.test(type) || listKindTypes().some(isOneLetterOff);
 }
 
 /** Returns the fields of a struct by number, in the order of Go's declaration. A kind's type is `apiVersion.Kind`. */
