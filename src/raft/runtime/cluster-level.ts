@@ -195,9 +195,9 @@ export class ClusterLevel {
     const { core, applier, machine, logger } = this.#deps;
     const [current, next] = [this.enabledCommands, this.#findNextVersion()];
     if (this.#hasWarnedOfUpgrade || current === undefined || next === undefined) return;
-    // An entry that is yet to be applied may finish the upgrade.
+    // An entry that is yet to be applied may finish the upgrade, and only a leader can tell that there is none.
     const isCaughtUp = applier.position.term === core.currentTerm && applier.lastApplied >= core.leaderCommit;
-    if (!isCaughtUp || machine.commandSet?.prepared !== undefined) return;
+    if (core.leaderId === null || !isCaughtUp || machine.commandSet?.prepared !== undefined) return;
     this.#hasWarnedOfUpgrade = true;
     logger.warn(
       `This node has version ${next.version} of its machine, but the cluster still runs version ${current.version}. Once all members have the new code, call finishUpgrade(), or run: ${suggest('upgrade finish')}`,

@@ -281,3 +281,26 @@ it('each node warns once of an unfinished upgrade, and none does while it replay
   await deploy(seatsV2);
   expect(listWarnings()).toHaveLength(3);
 });
+
+it('a node that has missed the end of an upgrade does not warn before it has caught up', async () => {
+  const subject = await startCluster(seatsV1, seatsV1, seatsV1);
+  const { cluster, lines, deploy, getLeader, listVersions } = subject;
+  await subject.call('buy 1');
+  await deploy(seatsV2);
+  const [leader, follower] = [serverOf(getLeader()), subject.getFollower()];
+  const others = cluster.nodes.filter((node) => node !== follower);
+  const { index } = leader.lastLogPosition();
+  const finished = leader.finishUpgrade();
+  await cluster.clock.run(cluster.clock.nowMs() + 4_000, () => leader.lastLogPosition().index > index);
+  cluster.kill(follower);
+  expect(await outcomeOf(cluster, finished)).toMatchObject({ machineVersion: 2 });
+  await deploy(undefined, others);
+  lines.length = 0;
+
+  await deploy(seatsV2, [follower]);
+  expect(getNodeStatus(follower)?.machineVersion).toBe(1);
+  await deploy(seatsV2, others);
+
+  expect(listVersions()).toEqual([2, 2, 2]);
+  expect(lines.filter((line) => line.includes('finishUpgrade()'))).toEqual([]);
+});
