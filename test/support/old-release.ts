@@ -13,7 +13,13 @@ const ROOT = join(import.meta.dirname, '../..');
 const CACHE = join(ROOT, '.releases');
 
 /** The commits of the releases whose nodes can run beside those of this version. */
-const COMMITS = { '0.1.0': 'd840308', '0.2.0': 'a1928df4', '0.3.0': 'f65d2b9d', '0.4.0': 'ece0def8' } as const;
+const COMMITS = {
+  '0.1.0': 'd840308',
+  '0.2.0': 'a1928df4',
+  '0.3.0': 'f65d2b9d',
+  '0.4.0': 'ece0def8',
+  '0.5.0': '57d4067f',
+} as const;
 
 export type Release = keyof typeof COMMITS;
 

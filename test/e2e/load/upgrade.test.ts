@@ -41,7 +41,9 @@ const SCENARIOS = [
   { size: 5, isSecure: true },
 ]
   .slice(0, scaled(1, 4))
-  .flatMap((scenario) => (['0.1.0', '0.2.0', '0.3.0', '0.4.0'] as const).map((release) => ({ ...scenario, release })));
+  .flatMap((scenario) =>
+    (['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0'] as const).map((release) => ({ ...scenario, release })),
+  );
 
 for (const { size, isSecure, release } of SCENARIOS) {
   const name = `${size} nodes of ${release} ${isSecure ? 'with' : 'without'} TLS`;
