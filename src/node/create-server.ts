@@ -76,9 +76,8 @@ export function createServer(options: CreateServerOptions): Server {
         const findCluster = members === undefined && clusterId !== undefined ? async () => clusterId : undefined;
         const directoryOptions = { disk, directory, id, name, clusterId, lock, findCluster };
         return await openDataDirectory({ ...directoryOptions, blankDirectory: 'initialize' }, members);
-      } catch (error) {
+      } finally {
         await lock.release();
-        throw error;
       }
     },
   });

@@ -39,10 +39,8 @@ export interface DataDirectoryOptions {
   readonly clusterId: string | undefined;
   /** What to do with an empty directory. Pass `refuse` if the node has run before: empty then means data loss. */
   readonly blankDirectory: 'initialize' | 'refuse';
-  /** The store releases this lock when it closes. Not needed if the directory is only being initialized. */
+  /** The store retains this lock until it closes. Not needed if the directory is only being initialized. */
   readonly lock?: HeldLock | undefined;
-  /** Whether the lock outlives the store, and the caller releases it. */
-  readonly keepsLock?: boolean;
   /** Whether the caller fills the new directory with the data of an earlier cluster. */
   readonly isRestored?: boolean;
   /** Set only for a joining node: fetches the id of the cluster to join. Called only if there is no `node.json`. */
@@ -77,7 +75,7 @@ export async function openDataDirectory(
   options: DataDirectoryOptions,
   members: readonly PeerAddress[] | undefined,
 ): Promise<OpenedStore> {
-  const { disk, directory, id, name, blankDirectory, isRestored, lock, keepsLock } = options;
+  const { disk, directory, id, name, blankDirectory, isRestored, lock } = options;
   // The cluster id is sent in a header of every message, so it must be valid there.
   if (options.clusterId !== undefined) checkClusterId(options.clusterId);
   const isNew = (await readSmallFile(disk, NODE_FILE, SMALL_BODY_BYTES_MAX)) === undefined;
@@ -93,7 +91,6 @@ export async function openDataDirectory(
     identity: { id, name, incarnation: randomUUID(), isJoining, isRestored, clusterId, peers },
     blankDirectory,
     lock,
-    keepsLock,
   });
   const storedMembers = identity.peers.map((peer) => ({
     id: peer.id,

@@ -144,8 +144,9 @@ export async function openNode(options: NodeOptions, life: Life): Promise<Runnin
     const joining = await startJoin(options, life, { server, url: ownUrl, credentials: tls?.credentials, hadEntries });
     if (tls !== undefined) scheduleTransferBeforeExpiry(server, tls.credentials, logger);
     if (movedUrls.size > 0) void commitMovedAddresses(server, movedUrls, logger);
-    return { ...joining, id: options.id, server, url, waitReason, stopped: server.stopped, stop: () => server.stop() };
+    return { ...joining, id: options.id, server, url, waitReason, stopped: server.stopped };
   } catch (error) {
+    if (server.isRunning) await server.stop();
     await network.close();
     throw error;
   }
@@ -162,7 +163,8 @@ export function toStartupSettings(options: NodeOptions): StartupSettings {
   return { id, name, machine, listen, advertise, join, tls, insecure, allowedHosts, electionTimeoutMs, heartbeatMs };
 }
 
-interface StartedNode extends Pick<JoinContext, 'server' | 'url' | 'credentials'> {
+interface StartedNode extends Pick<JoinContext, 'url' | 'credentials'> {
+  readonly server: Server;
   /** Whether the log had entries when it was opened. Since then, it may have got those meant for a predecessor. */
   readonly hadEntries: boolean;
 }
@@ -172,7 +174,7 @@ async function startJoin(
   options: NodeOptions,
   { disk, seeds, waitReason }: Life,
   node: StartedNode,
-): Promise<Pick<RunningNode, 'join' | 'joined'>> {
+): Promise<Pick<RunningNode, 'join' | 'joined' | 'stop'>> {
   const { dataDir, logger } = options;
   const { server, url, credentials, hadEntries } = node;
   const own = server.status();
@@ -196,20 +198,24 @@ async function startJoin(
   const isKnownMember = wanted === undefined && own.isMember === true && seeds === undefined;
   if (options.join === undefined || isStandby || isKnownMember) {
     waitReason.text = undefined;
-    return { join: undefined, joined: Promise.resolve(undefined) };
+    return { join: undefined, joined: Promise.resolve(undefined), stop: () => server.stop() };
   }
 
   const identity = requirePresent(await readNodeIdentity(dataDir), 'the identity of a running node');
   const addedAt = await readAddedAt(disk, identity.incarnation);
-  const onAdded = (index: number | undefined) => saveJoinMark(disk, identity.incarnation, index);
+  // The join writes outside the store, so a stop waits for it separately.
+  let lastWrite: Promise<void> | undefined;
+  const onAdded = (index: number | undefined) => (lastWrite = saveJoinMark(disk, identity.incarnation, index));
   if (!hadEntries) await onAdded(addedAt);
   const { servers } = options.join;
   const goal = { wanted, addedAt, resumesUnsavedJoin: seeds !== undefined && !hasJoinedAsLearner };
   const join = new ClusterJoin({ ...node, ...goal, dataDir, identity, servers, seeds, waitReason, logger, onAdded });
   const joined = join.run().then(
     async (obstacle) => {
-      if (obstacle === undefined && wanted !== undefined) await saveAsJoined();
-      return obstacle;
+      if (obstacle !== undefined || wanted === undefined) return obstacle;
+      lastWrite = saveAsJoined();
+      await lastWrite;
+      return undefined;
     },
     async (error: unknown) => {
       // If the join failed because the server has stopped with an error, throw the server's error instead.
@@ -218,7 +224,7 @@ async function startJoin(
   );
   // Avoid an unhandled rejection if the caller ignores `joined`. The node keeps running.
   joined.catch(() => {});
-  return { join, joined };
+  return { join, joined, stop: () => server.stop().then(() => lastWrite?.catch(() => {})) };
 }
 
 function createNodeServer(
@@ -233,7 +239,7 @@ function createNodeServer(
   const findCluster =
     join &&
     (async () => (await fetchClusterStatus(join.servers, options.machine, { credentials, clusterId })).clusterId);
-  const directoryOptions = { disk, directory, id, name, clusterId, blankDirectory, lock, keepsLock: true, findCluster };
+  const directoryOptions = { disk, directory, id, name, clusterId, blankDirectory, lock, findCluster };
   return createSystemServer({
     id,
     name,

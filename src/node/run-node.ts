@@ -1,7 +1,7 @@
 // The life of a node. It holds the lock on its data directory throughout, and alternates between waiting and running.
 
 import { onAbort } from '../lib/abort.ts';
-import { type RaftError, toRaftError } from '../lib/errors.ts';
+import { RaftError, toRaftError } from '../lib/errors.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import { bootstrapIfEmpty } from './auto-join/bootstrap.ts';
 import { lockDataDirectory } from './data-directory.ts';
@@ -36,12 +36,15 @@ export async function runNode(options: NodeOptions, runOptions: RunNodeOptions):
 async function alternate(life: Life): Promise<RaftError | null> {
   let recoveredAtMs = Number.NEGATIVE_INFINITY;
   let start = await prepareFirstStart(life);
-  while (start !== undefined) {
+  // Under `--auto-join`, a requested stop is clean even if the start has failed meanwhile.
+  const isStopping = () => life.seeds !== undefined && life.signal.aborted;
+  while (start !== undefined && !isStopping()) {
     const end = await runOnce(life, start);
-    // Under `--auto-join`, a requested stop is clean even if the start has failed meanwhile.
-    if (life.seeds !== undefined && life.signal.aborted) break;
+    if (isStopping()) break;
     const next = decideNext(end, life, performance.now() - recoveredAtMs);
     if (next.type === 'exit') return next.error;
+    // The store retains the lock until its last write has ended. That write would land in the files of the next run.
+    if (next.type === 'rejoin' && life.lock.isShared) return createStalledWriteError(life.options.dataDir, end.error);
     start = await serveWhileWaiting(life, () => (next.type === 'rejoin' ? waitToRejoin(life, next) : stayOut(life)));
     if (start?.healed !== undefined) recoveredAtMs = performance.now();
   }
@@ -95,6 +98,14 @@ async function waitForObstacle({ server, join, joined, stopped }: RunningNode): 
     if (server.status().isOutdated) obstacle = await join?.run();
   }
   return obstacle;
+}
+
+function createStalledWriteError(dataDir: string, cause: RaftError | null): RaftError {
+  const problem = `This node cannot rejoin, because a write to ${dataDir} has not finished.`;
+  return new RaftError('disk-failed', cause === null ? problem : `${cause.message} ${problem}`, {
+    suggestions: ['Check the disk, and start the node again.'],
+    cause,
+  });
 }
 
 function ignoreError(): void {}

@@ -203,9 +203,10 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.machineService.stop();
     const writeOutcome = await this.#driver.stop(Math.max(STOP_WRITE_TIMEOUT_MS, options.timing.electionTimeoutMsMax));
     await connection.transport.stop();
-    // If a disk write is still hanging after the timeout, keep the files and the lock until the process exits.
-    if (writeOutcome === 'ended') await this.#closeStore(reason);
-    else options.logger.warn('A disk write did not finish. The log was not closed cleanly.');
+    if (writeOutcome === 'ended') return await this.#closeStore(reason);
+    options.logger.warn('A disk write did not finish. The data directory stays locked until it does.');
+    // The store waits for the write before it releases the lock, which may take forever.
+    this.#deps.storage.store.close().catch(() => {});
   }
 
   getStatus(): ServiceStatus {

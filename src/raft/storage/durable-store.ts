@@ -32,7 +32,6 @@ export interface DurableStoreDeps {
   readonly snapshots: SnapshotFiles;
   readonly hashes: HashFile;
   readonly lock: HeldLock | undefined;
-  readonly keepsLock?: boolean | undefined;
 }
 
 /** A `LogStore` on a `Disk`. Once an operation fails, all later ones fail too: the disk's content is unknown. */
@@ -112,7 +111,7 @@ export class DurableStore implements LogStore {
       // If the lock was lost, another process may be using the files, so leave them alone.
       if ((await this.#deps.lock?.isHeld()) !== false) await this.#closeFiles();
     } finally {
-      if (!this.#deps.keepsLock) await this.#deps.lock?.release();
+      await this.#deps.lock?.release();
     }
   }
 

@@ -107,6 +107,7 @@ export class HeldLock {
   /** Uses the wall clock, which keeps running while the host is suspended. */
   #verifiedAtMs = Date.now();
   #isLost = false;
+  #userCount = 1;
   #resolveLost: (reason: RaftError) => void = () => {};
 
   constructor(directory: string, content: LockContent, stopListening: () => Promise<void>) {
@@ -155,8 +156,18 @@ export class HeldLock {
     }
   }
 
-  /** Deletes the lock file, unless another process has taken over the lock in the meantime. */
+  /** Adds a user of the directory, which must call `release` when its last write has ended. */
+  retain(): void {
+    this.#userCount++;
+  }
+
+  get isShared(): boolean {
+    return this.#userCount > 1;
+  }
+
+  /** After the last user, deletes the lock file, unless another process has taken over the lock in the meantime. */
   async release(): Promise<void> {
+    if (--this.#userCount > 0) return;
     clearInterval(this.#heartbeatTimer);
     if (await this.#hasOwnToken()) await tryUnlink(this.#path);
     await this.#stopListening();

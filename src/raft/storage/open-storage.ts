@@ -21,10 +21,8 @@ import { SnapshotFiles } from './snapshots.ts';
 export interface StorageOptions extends DirectoryOptions {
   /** Overrides the limits of `lib/limits.ts` in tests and simulations. */
   readonly limits?: Partial<LogLimits>;
-  /** The lock on the data directory, which the store releases when it is closed. Simulated disks need none. */
+  /** The lock on the data directory, which the store retains until it is closed. Simulated disks need none. */
   readonly lock?: HeldLock | undefined;
-  /** Whether the lock outlives the store, and the caller releases it. */
-  readonly keepsLock?: boolean | undefined;
 }
 
 export interface OpenedStorage extends Omit<OpenedStore, 'self' | 'members'> {
@@ -43,7 +41,7 @@ const SEGMENTS_ON_DISK_MIN = 16;
  * `disk-full`, `disk-failed`.
  */
 export async function openStorage(disk: Disk, options: StorageOptions): Promise<OpenedStorage> {
-  const { levelMax = LEVEL_MAX, lock, keepsLock } = options;
+  const { levelMax = LEVEL_MAX, lock } = options;
   const identity = await loadOrCreateIdentity(disk, options);
   const limits = { ...computeDefaultLimits(await disk.freeBytes()), ...options.limits };
   const commitHint = await CommitHint.load(disk);
@@ -92,11 +90,12 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
   };
   const hashes = new HashFile(disk, identity.incarnation);
   const store = new DurableStore(
-    { disk, identity, log, commitHint, peerMemory, outdatedMark, snapshots, hashes, lock, keepsLock },
+    { disk, identity, log, commitHint, peerMemory, outdatedMark, snapshots, hashes, lock },
     state,
   );
   const freeBytes = () => disk.freeBytes();
   const bootstrapLevel = await readBootstrapLevel(disk);
+  lock?.retain();
   return { store, recovered, identity, bootstrapLevel, peerMemory, snapshots, hashes, freeBytes, lost: lock?.lost };
 }
 
