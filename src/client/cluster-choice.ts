@@ -84,7 +84,7 @@ export class ClusterChoice extends ExpectedCluster {
     return reports.map((report) => rejectOtherCluster(report, this.id ?? candidate?.id));
   }
 
-  /** Throws `configuration`, for good, once another cluster has contested a provisional choice. */
+  /** Throws `configuration` from when another cluster contests a provisional choice until the choice is confirmed. */
   throwIfContested(): void {
     if (this.#contestedError !== undefined) throw this.#contestedError;
   }
@@ -117,7 +117,7 @@ export class ClusterChoice extends ExpectedCluster {
 
   /**
    * Asks all addresses until the wait is over, so that short calls do not each start it again, and then until the choice
-   * is confirmed or contested. An address keeps its last answer while it is down.
+   * is confirmed. An address keeps its last answer while it is down.
    */
   async #keepAsking(): Promise<void> {
     const { servers, credentials, serverTimeoutMs = 0 } = this.#options;
@@ -141,7 +141,7 @@ export class ClusterChoice extends ExpectedCluster {
       const review = reviewChoice(id, servers, [...latest.values()]);
       if (review.type === 'contested')
         this.#contestedError = new ContestedClusterError(findAnswers(id, this.#answers), review.rival);
-      if (review.type !== 'provisional') this.#answers = [];
+      if (review.type === 'confirmed') [this.#answers, this.#contestedError] = [[], undefined];
       // A request in flight keeps the process alive. Slow rounds start on a common beat, so all clients pause together.
       const nowMs = performance.now();
       pauseMs = nowMs - startedAtMs < RECHECK_PAUSE_MS ? RECHECK_PAUSE_MS : periodMs - (nowMs % periodMs);

@@ -256,6 +256,20 @@ describe('a provisional choice', () => {
     await expect(client.lock('a')).rejects.toThrow(BOTH);
   });
 
+  it('works again once the node that contested it has rejoined', async () => {
+    const { servers, others, lone } = await startLoneLeader('theirs', 'down');
+    using client = createClient({ servers, timeoutMs: 60_000 });
+    await write(client);
+    others[0].program = proxyTo(await startLeader());
+    others[0].start();
+    expect(await waitForFailure(client)).toMatch(BOTH);
+
+    others[0].program = lone.program;
+
+    expect(await eventually('calls work', () => write(client).catch(() => undefined))).toBe('theirs');
+    expect(await watch(client)).toBe('theirs');
+  });
+
   it('is made between calls that are shorter than the wait', async () => {
     const { servers, warnings } = await startLoneLeader('ours', 'silent');
     using client = createClient({ servers, timeoutMs: 2_000 });

@@ -41,7 +41,12 @@ export class ContestedClusterError extends RaftError {
     super(
       'configuration',
       `The addresses belong to different clusters: this client has used ${describe(chosen)}, but ${describe(rival)} answers too. Earlier calls may have gone to the wrong cluster.`,
-      { suggestions: ['Specify nodes of a single cluster, and restart the program.'] },
+      {
+        suggestions: [
+          `If cluster ${chosen.id} is the right one, rejoin the other nodes to it: calls work again once most addresses answer for it.`,
+          'Otherwise specify nodes of a single cluster, and restart the program.',
+        ],
+      },
     );
   }
 }
