@@ -1,9 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { assert, expect, it, onTestFinished } from 'vitest';
 import { createClient, defineMachine, type RaftNode, startNode } from '../../src/index.ts';
 import { decodeSnapshot } from '../../src/logfmt/snapshot.ts';
-import { nodeId } from '../../src/raft/model/brands.ts';
+import { openDataDirectory, openDataDisk } from '../../src/node/data-directory.ts';
+import { logIndex, nodeId } from '../../src/raft/model/brands.ts';
 import { eventually } from '../support/eventually.ts';
 import { loadRelease, requireReleaseHistory } from '../support/old-release.ts';
 import { reservePorts } from '../support/reserve-ports.ts';
@@ -83,4 +84,37 @@ it.for([
   const [oldState, newState] = dataDirs.map(readNewestState);
   expect(Buffer.from(newState ?? '').toString()).toContain('"used",1');
   expect(newState).toEqual(oldState);
+});
+
+it('a leader finishes an upgrade at an index that its log had at the start, before a truncation', async () => {
+  const peers = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const dataDirs = peers.map(() => temporaryDirectory());
+  const warnings: string[] = [];
+  const start = async (machine: typeof v1, i: number) => {
+    const logger = { info: () => {}, warn: (message: string) => void warnings.push(message) };
+    const options = { dataDir: String(dataDirs[i]), listen: peers[i], peers, electionTimeoutMs: 1_000, logger };
+    const node = await startNode({ ...options, machine });
+    onTestFinished(node.stop);
+    return node;
+  };
+  const v2 = defineMachine({ ...v1, version: 2, previous: v1 });
+  using client = createClient({ servers: peers, ...PATIENT });
+  const first = await Promise.all([0, 1, 2].map((i) => start(v1, i)));
+  await first[0]?.commands.open('ann', PATIENT);
+  await stopWhenCaughtUp(first);
+  const [directory, id] = [String(dataDirs[0]), nodeId('1')];
+  const options = { directory, id, name: 'node1', clusterId: undefined, blankDirectory: 'refuse' } as const;
+  const { store, recovered } = await openDataDirectory({ ...options, disk: await openDataDisk(directory) }, undefined);
+  const [last] = await store.read(recovered.lastIndex, 1, 1);
+  assert(last !== undefined);
+  const uncommitted = Array.from({ length: 100 }, (_, i) => ({ ...last, index: logIndex(last.index + 1 + i) }));
+  await store.persist({ entries: uncommitted });
+  await store.close();
+  const others = await Promise.all([1, 2].map((i) => start(v2, i)));
+  await others[0]?.commands.use('ann', PATIENT);
+  await (await start(v2, 0)).ready(PATIENT);
+  await client.transferLeadership(id);
+
+  expect(await client.finishUpgrade()).toMatchObject({ machineVersion: 2 });
+  expect(warnings.join()).not.toContain('is cancelled');
 });

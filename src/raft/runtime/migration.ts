@@ -6,8 +6,9 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { CommandSet, VersionChange, VersionedCommands } from '../built-in-machine.ts';
+import { getLastTerm, getTermAt } from '../core/log.ts';
 import type { CoreState } from '../core/state.ts';
-import { type LogIndex, logIndex } from '../model/brands.ts';
+import { type LogIndex, logIndex, type Term } from '../model/brands.ts';
 import { getNewestVersion } from '../model/machine-versions.ts';
 import type { Clock } from '../ports.ts';
 import type { Applier } from './applier.ts';
@@ -33,8 +34,7 @@ export interface MigrationDeps {
 
 export class Migration {
   readonly #deps: MigrationDeps;
-  /** An upgrade up to here is cancelled: its trial may have killed this node, or a restore was meant to undo it. */
-  readonly #lastIndexAtStart: LogIndex;
+  readonly #lastEntryAtStart: { readonly index: LogIndex; readonly term: Term };
   #isPreparing = false;
   #isConcluding = false;
   /** The last failure. A slow attempt can cost the leadership, so repeating it in each term might never end. */
@@ -42,7 +42,7 @@ export class Migration {
 
   constructor(deps: MigrationDeps) {
     this.#deps = deps;
-    this.#lastIndexAtStart = deps.core.log.lastIndex;
+    this.#lastEntryAtStart = { index: deps.core.log.lastIndex, term: getLastTerm(deps.core.log) };
   }
 
   /** Whether the leader should append no command. One that slips through is safe, but cancels the upgrade. */
@@ -118,7 +118,8 @@ export class Migration {
   async #tryMigration(prepared: VersionedCommands): Promise<boolean> {
     const { applier, commandSet, logger, requireMembersHave } = this.#deps;
     if (prepared === this.#failure?.prepared) return false;
-    if (commandSet.preparedIndex <= this.#lastIndexAtStart) {
+    // The trial of such an upgrade may have killed this node, or a restore was meant to undo it.
+    if (this.#wasInLogAtStart(logIndex(commandSet.preparedIndex))) {
       logger.warn(
         `The upgrade to version ${prepared.version} is cancelled, because this node has restarted since it began. If migrate crashed the node, correct it or raise the heap limit before you finish the upgrade again.`,
       );
@@ -139,6 +140,12 @@ export class Migration {
       logger.warn(`${message}\n${consequence}`);
       return false;
     }
+  }
+
+  /** A truncation frees indexes for new entries, so the index alone does not tell. */
+  #wasInLogAtStart(index: LogIndex): boolean {
+    const last = this.#lastEntryAtStart;
+    return index <= last.index && (getTermAt(this.#deps.core.log, index) ?? 0) <= last.term;
   }
 
   #waitForEntry(limits: WaitLimits): Promise<void> {
