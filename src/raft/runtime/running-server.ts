@@ -333,7 +333,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
         requestStop(createNodeRemovedError(event.index));
         return;
       case 'outdated':
-        options.logger.warn(describeOutdatedData(options.dataDir));
+        options.logger.warn(describeOutdatedData(this.core, options.dataDir));
         return;
       case 'role':
         options.onRoleChange?.(event.role, event.term);

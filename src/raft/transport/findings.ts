@@ -95,9 +95,11 @@ export function describeDeferredFinding(peerId: NodeId, dataDir = 'DIR'): string
 }
 
 /** Returns the warning of a sole voter that hears from a cluster that it bootstrapped with another data directory. */
-export function describeSecondBootstrap({ id, url, clusterId }: Hello, dataDir = 'DIR'): string {
+export function describeSecondBootstrap(own: Hello, other: Hello, dataDir = 'DIR'): string {
   return (
-    `This node has bootstrapped a second cluster, and accepts no more writes: node ${id} still runs cluster ${clusterId}. ` +
-    `To return to that cluster, stop this node, name that cluster's members in its --join (or the option join), and run: ${suggest('node rejoin', [{ 'data-dir': dataDir, server: url ?? 'URL' }])}`
+    'This node has bootstrapped two clusters with different data directories, and accepts no more writes. Either may be the original: ' +
+    `cluster ${own.clusterId} here has commit index ${own.commitIndex}, and cluster ${other.clusterId} on node ${other.id} has commit index ${other.commitIndex}. ` +
+    `To keep the data here, stop all nodes of both, and recover this one (${suggest('recover apply', [dataDir])}). ` +
+    `To keep the other cluster instead, stop this node, name that cluster's members in its --join (or the option join), and run: ${suggest('node rejoin', [{ 'data-dir': dataDir, server: other.url ?? 'URL' }])}`
   );
 }

@@ -269,7 +269,8 @@ export class PeerTransport implements Transport {
   #detectSecondBootstrap(hello: Hello): void {
     const { self, dataDir, isQuorum, hasAlsoBootstrapped } = this.#options;
     if (!isQuorum((id) => id === self.id) || hasAlsoBootstrapped?.(hello.clusterId) !== true) return;
-    this.#warnOnce(describeSecondBootstrap(hello, dataDir));
+    const own = { ...this.#getSelfHello(), ...this.#options.progress() };
+    this.#warnOnce(describeSecondBootstrap(own, hello, dataDir), `${hello.clusterId} ${hello.id}`);
     this.#findings.reportLoss(hello, 'replaced', hello.commitIndex);
   }
 
@@ -471,9 +472,9 @@ export class PeerTransport implements Transport {
     return { ...this.#getSelfHello(), group: summarizeLocalCluster(this.#selfMember, this.#peers) };
   }
 
-  #warnOnce(warning: string): void {
-    if (this.#loggedWarnings.has(warning) || this.#loggedWarnings.size >= MEMBERS_MAX) return;
-    this.#loggedWarnings.add(warning);
+  #warnOnce(warning: string, key = warning): void {
+    if (this.#loggedWarnings.has(key) || this.#loggedWarnings.size >= MEMBERS_MAX) return;
+    this.#loggedWarnings.add(key);
     this.#options.logger.warn(warning);
   }
 }

@@ -92,9 +92,14 @@ it.for(['this version', '0.4.0'] as const)(
 
     await expectStopped();
     await founder.waitForOutput(`raft node rejoin --data-dir ${founder.dataDir} --server ${members[0].url}`);
+    const { commitIndex } = await founder.fetchStatus();
+    await founder.waitForOutput(
+      `Either may be the original: cluster ${clusterId} here has commit index ${commitIndex}`,
+    );
     for (const node of [founder, ...members]) await node.kill();
     founder.start();
     await expectStopped();
+    await founder.waitForOutput(`raft recover apply ${founder.dataDir}`);
     await founder.kill();
     expect(readdirSync(founder.dataDir)).not.toContain('before-rejoin-1');
     expect((await raft(['log', 'blame', 'new', founder.dataDir])).code).toBe(0);

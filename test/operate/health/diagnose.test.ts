@@ -147,13 +147,14 @@ describe('a node that does not answer', () => {
     });
   });
 
-  it('that was the sole voter is first pointed to the cluster that it may have grown into', () => {
+  it('that was the sole voter may be the original, and gets both remedies', () => {
     const members = [member('1')];
     const status = { role: 'follower', leaderId: null, isOutdated: true, outdatedBy: nodeId('4'), members } as const;
 
-    expect(problems(threeNodes({ 1: { status } }).slice(0, 1))[0]?.suggestions[0]).toMatch(
-      /^If the cluster of node 4 .* still accepts writes, rejoin it instead: raft node rejoin/,
-    );
+    const [problem] = problems(threeNodes({ 1: { status } }).slice(0, 1));
+
+    expect(problem?.message).toContain('Either may be the original.');
+    expect(problem?.suggestions.join()).toMatch(/data of node1.*raft recover apply.*data of node 4.*raft node rejoin/);
   });
 
   it('is started before a node that lost data can rejoin', () => {

@@ -40,12 +40,10 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
   if (isMajority(otherNodes, membershipSource.members)) return [];
   // A witness is the peer that detected the data loss. Nodes of release 0.2.0 do not report it.
   const witnesses = formatWitnessNames(outdated, nodes) || 'another node';
+  if (membershipSource.members.length === 1) return [reportStoppedSoleVoter(outdated, witnesses)];
   const [have, them] = outdated.length === 1 ? ['has', 'it'] : ['have', 'them'];
   const message = `Writes are not possible: ${formatNodeNames(outdated)} ${have} lost data and cannot vote. The loss was detected by ${witnesses}.`;
-  // A wiped sole voter does not know the members that have joined it, and they may still have a quorum.
-  const rejoinText = `If the cluster of ${witnesses} still accepts writes, rejoin it instead: ${suggest('node rejoin', [{ help: true }])}`;
   const suggestions = [
-    ...(membershipSource.members.length === 1 ? [rejoinText] : []),
     `If the lost data still exists: stop ${formatNodeNames(outdated)}, put it back, and start ${them} again.`,
     `Otherwise stop all nodes, including ${witnesses}, and continue from the best data that is left:`,
     {
@@ -59,6 +57,19 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
     `If the cluster was bootstrapped again on purpose, leave the data of ${witnesses} out of the plan.`,
   ];
   return [{ code: 'no-quorum', nodes: outdated, message, suggestions }];
+}
+
+/** A sole voter does not know the members that joined it on another data directory, or which directory came first. */
+function reportStoppedSoleVoter(nodes: readonly ObservedNode[], witnesses: string): Finding {
+  const name = formatNodeNames(nodes);
+  const message = `Writes are not possible: ${witnesses} has seen ${name} with other data. Either may be the original.`;
+  const suggestions = [
+    `First compare what their data directories hold: ${suggest('log state', ['DIR'])}`,
+    `To keep the data of ${name}, stop all nodes, and run there: ${suggest('recover apply', ['DIR'])}`,
+    `To keep the data of ${witnesses}, put back the other data directory of ${name}, or rejoin that cluster: ${suggest('node rejoin', [{ help: true }])}`,
+    `If that cluster has no quorum, plan with the directories of its nodes: ${suggest('recover plan', ['DIR', 'DIR'])}`,
+  ];
+  return { code: 'no-quorum', nodes, message, suggestions };
 }
 
 /** Reports members with an older copy of their data, or with none. `diagnosed`: nodes that earlier rules reported. */

@@ -6,7 +6,7 @@ import { getLatestConfiguration, isConfigurationCommitted, listKnownMembers } fr
 import type { CoreEvent } from '../../core/effects.ts';
 import { listBlockingVoters } from '../../core/membership-change.ts';
 import { hasRecentContact } from '../../core/peers.ts';
-import { containsId } from '../../core/quorum.ts';
+import { containsId, isQuorum } from '../../core/quorum.ts';
 import { type CoreState, getApplicableIndex, isSelfMember } from '../../core/state.ts';
 import { type LogIndex, logIndex, type NodeId } from '../../model/brands.ts';
 import { type Configuration, listAllMembers, type Member } from '../../model/configuration.ts';
@@ -165,7 +165,14 @@ function formatIds(members: readonly Member[]): string {
 }
 
 /** Logged when a node learns that it runs on lost or older data, and again at each later start. */
-export function describeOutdatedData(dataDir = 'DIR'): string {
+export function describeOutdatedData(core: CoreState, dataDir = 'DIR'): string {
+  // A sole voter commits alone, so either of its directories can have writes that the other lacks.
+  if (isQuorum(core.configuration, (id) => id === core.options.id))
+    return (
+      `This node accepts no writes, because node ${core.outdatedBy} has seen it with other data. Either may be the original. ` +
+      `To keep the data here (commit index ${core.commitIndex}), stop all nodes, and recover this one (${suggest('recover apply', [dataDir])}). ` +
+      `To keep the data of node ${core.outdatedBy} instead, rejoin its cluster: ${suggest('node rejoin', [{ 'data-dir': dataDir, server: 'URL' }])}`
+    );
   return (
     'The data directory of this node was lost or restored from an older copy: the other nodes have seen votes or entries ' +
     `that it no longer has. The node will not vote until it rejoins: ${suggest('node rejoin', [{ 'data-dir': dataDir }])}`
