@@ -4,6 +4,7 @@ import { hashText } from '../../lib/hash.ts';
 import { LEASE_KEYS_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
 import type { LeaseTimes, LockHolder, LockState } from '../model/lock.ts';
+import { addKey, countKeys, type LeaseKeys, listKeys, removeKey } from './lease-keys.ts';
 import type { KvProblem } from './protocol.ts';
 
 /** Estimated memory, excluding strings. For a lease, it includes the leader's expiry timer and a snapshot's copy. */
@@ -61,8 +62,8 @@ interface LockRecord {
  */
 export class LeaseTable {
   readonly #leases = new Map<number, LeaseRecord>();
-  /** Has the same ids as `#leases`, in the same order. A list is replaced, never changed, so snapshots can share it. */
-  readonly #keysByLease = new Map<number, readonly string[]>();
+  /** Has the same ids as `#leases`, in the same order. */
+  readonly #keysByLease = new Map<number, LeaseKeys>();
   readonly #leaseByKey = new Map<string, number>();
   readonly #locks = new Map<string, LockRecord>();
   readonly #sortedLockNames = new SortedKeys();
@@ -110,7 +111,7 @@ export class LeaseTable {
 
   /** Removes a lease and passes its lock to the next waiter. Returns the lease's keys, which the caller must delete. */
   end(lease: LeaseRecord, entry: AppliedEntry): readonly string[] {
-    const keys = this.#getKeys(lease.id);
+    const keys = listKeys(this.#getKeys(lease.id));
     for (const key of keys) this.detach(key);
     // An `isForKeys` lease is already removed with its last key.
     if (this.#leases.has(lease.id)) this.#remove(lease);
@@ -129,7 +130,7 @@ export class LeaseTable {
     // Refuse an `isForKeys` lease: a transaction could delete its last key, which removes the lease, and then use it.
     if (lease === undefined || lease.isForKeys)
       return { code: 'no-lease', message: `lease ${id} has ended, or was not granted to a client` };
-    const keyCount = this.#getKeys(id).length + keys.filter((key) => this.leaseOf(key) !== id).length;
+    const keyCount = countKeys(this.#getKeys(id)) + keys.filter((key) => this.leaseOf(key) !== id).length;
     return keyCount > LEASE_KEYS_MAX
       ? { code: 'lease-full', message: `a lease has at most ${LEASE_KEYS_MAX} keys` }
       : undefined;
@@ -139,7 +140,7 @@ export class LeaseTable {
   attach(key: string, id: number): void {
     if (this.leaseOf(key) === id) return;
     this.detach(key);
-    this.#keysByLease.set(id, this.#getKeys(id).concat(key));
+    this.#keysByLease.set(id, addKey(this.#getKeys(id), key));
     this.#leaseByKey.set(key, id);
     this.#addToHash(hashText(id, key));
     this.#bytes += KEY_OVERHEAD_BYTES + estimateTextBytes(key);
@@ -151,10 +152,10 @@ export class LeaseTable {
     this.#leaseByKey.delete(key);
     this.#addToHash(-hashText(id, key));
     this.#bytes -= KEY_OVERHEAD_BYTES + estimateTextBytes(key);
-    const keys = this.#getKeys(id);
-    this.#keysByLease.set(id, keys.toSpliced(keys.indexOf(key), 1));
+    const keys = removeKey(this.#getKeys(id), key);
+    this.#keysByLease.set(id, keys);
     const lease = this.#leases.get(id);
-    if (keys.length === 1 && lease?.isForKeys) this.#remove(lease);
+    if (countKeys(keys) === 0 && lease?.isForKeys) this.#remove(lease);
   }
 
   /** Returns the holder details (owner, slot, fencing token) of a lease, or undefined if it holds no lock. */
@@ -208,10 +209,10 @@ export class LeaseTable {
     return [...this.saveLazily()];
   }
 
-  /** Like `save`, but copies only two flat lists up front, which is fast even for a million leases. */
+  /** Like `save`, but copies only flat lists up front, which is fast even for a million leases. */
   saveLazily(): Iterable<SavedLease> & { readonly length: number } {
     const leases = [...this.#leases.values()];
-    const keyLists = [...this.#keysByLease.values()];
+    const keyLists = [...this.#keysByLease.values()].map(listKeys);
     return {
       length: leases.length,
       *[Symbol.iterator]() {
@@ -220,7 +221,7 @@ export class LeaseTable {
     };
   }
 
-  #getKeys(id: number): readonly string[] {
+  #getKeys(id: number): LeaseKeys {
     return requirePresent(this.#keysByLease.get(id), 'the keys of a lease');
   }
 
