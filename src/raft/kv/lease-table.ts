@@ -138,8 +138,10 @@ export class LeaseTable {
 
   /** Attaches a key to a lease, detaching it from any previous one. */
   attach(key: string, id: number): void {
-    if (this.leaseOf(key) === id) return;
-    this.detach(key);
+    const previousId = this.leaseOf(key);
+    if (previousId === id) return;
+    // Overwrite the entry in `#leaseByKey`. If it were deleted first, V8 would walk over all its deleted predecessors.
+    if (previousId !== undefined) this.#removeFromLease(key, previousId);
     this.#keysByLease.set(id, addKey(this.#getKeys(id), key));
     this.#leaseByKey.set(key, id);
     this.#addToHash(hashText(id, key));
@@ -150,12 +152,7 @@ export class LeaseTable {
     const id = this.leaseOf(key);
     if (id === undefined) return;
     this.#leaseByKey.delete(key);
-    this.#addToHash(-hashText(id, key));
-    this.#bytes -= KEY_OVERHEAD_BYTES + estimateTextBytes(key);
-    const keys = removeKey(this.#getKeys(id), key);
-    this.#keysByLease.set(id, keys);
-    const lease = this.#leases.get(id);
-    if (countKeys(keys) === 0 && lease?.isForKeys) this.#remove(lease);
+    this.#removeFromLease(key, id);
   }
 
   /** Returns the holder details (owner, slot, fencing token) of a lease, or undefined if it holds no lock. */
@@ -223,6 +220,15 @@ export class LeaseTable {
 
   #getKeys(id: number): LeaseKeys {
     return requirePresent(this.#keysByLease.get(id), 'the keys of a lease');
+  }
+
+  #removeFromLease(key: string, id: number): void {
+    this.#addToHash(-hashText(id, key));
+    this.#bytes -= KEY_OVERHEAD_BYTES + estimateTextBytes(key);
+    const keys = removeKey(this.#getKeys(id), key);
+    this.#keysByLease.set(id, keys);
+    const lease = this.#leases.get(id);
+    if (countKeys(keys) === 0 && lease?.isForKeys) this.#remove(lease);
   }
 
   #add(lease: LeaseRecord): void {
