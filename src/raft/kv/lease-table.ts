@@ -2,6 +2,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { estimateTextBytes } from '../../lib/bytes.ts';
 import { hashText } from '../../lib/hash.ts';
 import { LEASE_KEYS_MAX } from '../../lib/limits.ts';
+import { type Linked, LinkedList } from '../../lib/linked-list.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
 import type { LeaseTimes, LockHolder, LockState } from '../model/lock.ts';
 import { addKey, countKeys, type LeaseKeys, listKeys, removeKey } from './lease-keys.ts';
@@ -52,8 +53,13 @@ interface LockRecord {
   readonly slots: number;
   /** The id of the lease that holds each taken slot, by slot number (from 1). */
   readonly leaseIdBySlot: Map<number, number>;
-  /** The ids of the waiting leases, in order of arrival. */
-  readonly waitingLeaseIds: Set<number>;
+  readonly waiterByLease: Map<number, Waiter>;
+  /** The waiters in order of arrival. */
+  readonly queue: LinkedList<Waiter>;
+}
+
+interface Waiter extends Linked<Waiter> {
+  readonly lease: LeaseRecord;
 }
 
 /**
@@ -187,7 +193,7 @@ export class LeaseTable {
       name,
       slots: lock.slots,
       holders: holders.sort((a, b) => a.slot - b.slot),
-      waiting: lock.waitingLeaseIds.size,
+      waiting: lock.waiterByLease.size,
     };
   }
 
@@ -239,7 +245,7 @@ export class LeaseTable {
     this.#bytes += estimateLeaseBytes(lease);
     if (claim === undefined) return;
     const lock = this.#locks.get(claim.lock) ?? this.#createLock(claim);
-    if (grant === undefined) lock.waitingLeaseIds.add(id);
+    if (grant === undefined) addWaiter(lock, lease);
     else {
       lock.leaseIdBySlot.set(grant.slot, id);
       this.#lockNameByToken.set(grant.token, claim.lock);
@@ -254,15 +260,16 @@ export class LeaseTable {
     this.#addToHash(-hashLease(lease));
     this.#bytes -= estimateLeaseBytes(lease);
     const lock = claim && this.#locks.get(claim.lock);
-    if (grant === undefined) lock?.waitingLeaseIds.delete(id);
+    if (lock === undefined) return;
+    if (grant === undefined) removeWaiter(lock, id);
     else {
-      lock?.leaseIdBySlot.delete(grant.slot);
+      lock.leaseIdBySlot.delete(grant.slot);
       this.#lockNameByToken.delete(grant.token);
     }
   }
 
   #createLock({ lock: name, slots }: Claim): LockRecord {
-    const lock: LockRecord = { slots, leaseIdBySlot: new Map(), waitingLeaseIds: new Set() };
+    const lock: LockRecord = { slots, leaseIdBySlot: new Map(), waiterByLease: new Map(), queue: new LinkedList() };
     this.#locks.set(name, lock);
     this.#sortedLockNames.add(name);
     this.#bytes += LOCK_OVERHEAD_BYTES;
@@ -271,18 +278,18 @@ export class LeaseTable {
 
   /** Grants a free slot to the first waiter. Deletes the lock if it has neither holders nor waiters. */
   #grantNextWaiter(name: string, { index, timeMs }: AppliedEntry): void {
-    const { slots, leaseIdBySlot, waitingLeaseIds } = requirePresent(this.#locks.get(name), 'a claimed lock');
-    const [nextLeaseId] = waitingLeaseIds;
-    if (nextLeaseId === undefined && leaseIdBySlot.size === 0) {
+    const lock = requirePresent(this.#locks.get(name), 'a claimed lock');
+    const { slots, leaseIdBySlot, queue } = lock;
+    const waitingLease = queue.oldest?.lease;
+    if (waitingLease === undefined && leaseIdBySlot.size === 0) {
       this.#locks.delete(name);
       this.#sortedLockNames.remove(name);
       this.#bytes -= LOCK_OVERHEAD_BYTES;
     }
-    if (nextLeaseId === undefined || leaseIdBySlot.size === slots) return;
+    if (waitingLease === undefined || leaseIdBySlot.size === slots) return;
     let slot = 1;
     while (leaseIdBySlot.has(slot)) slot++;
-    const waitingLease = requirePresent(this.#leases.get(nextLeaseId), 'a waiting lease');
-    waitingLeaseIds.delete(nextLeaseId);
+    removeWaiter(lock, waitingLease.id);
     this.#addToHash(-hashLease(waitingLease));
     this.#bytes -= estimateLeaseBytes(waitingLease);
     this.#add({ ...waitingLease, grant: { slot, token: index, sinceMs: timeMs } });
@@ -291,6 +298,17 @@ export class LeaseTable {
   #addToHash(delta: number): void {
     this.#hash = (this.#hash + delta) >>> 0;
   }
+}
+
+function addWaiter({ waiterByLease, queue }: LockRecord, lease: LeaseRecord): void {
+  const waiter = { lease, older: undefined, newer: undefined };
+  waiterByLease.set(lease.id, waiter);
+  queue.append(waiter);
+}
+
+function removeWaiter({ waiterByLease, queue }: LockRecord, id: number): void {
+  queue.remove(requirePresent(waiterByLease.get(id), 'a waiting lease'));
+  waiterByLease.delete(id);
 }
 
 /** Estimates a lease's memory. The lock name counts for every lease, because each has its own copy. */
