@@ -394,18 +394,18 @@ function applyLockCommand(
   { lock, owner, slots, ttlMs, wait }: LockCommand,
   entry: AppliedEntry,
 ): KvResponse<'lock'> | KvErrorResponse {
-  const existingLock = table.lock(lock);
+  const existingLock = table.getOccupancy(lock);
   // The current holders rely on the number of slots (concurrent holders) that they asked for.
   if (existingLock !== undefined && existingLock.slots !== slots) {
     const message = `the lock ${JSON.stringify(lock)} is held with ${pluralize(existingLock.slots, 'slot')}, not ${slots}`;
     return toRejectionResponse({ code: 'other-slots', message });
   }
-  const areAllSlotsTaken = existingLock?.holders.length === slots;
-  if (areAllSlotsTaken && !wait) return { ok: true, taken: existingLock };
+  const taken = existingLock?.isFull ? table.lock(lock) : undefined;
+  if (taken !== undefined && !wait) return { ok: true, taken };
   table.begin({ ttlMs, claim: { lock, owner, slots } }, entry);
   return {
     ok: true,
     lease: entry.index,
-    ...(areAllSlotsTaken ? { taken: existingLock } : { holder: table.holder(entry.index) }),
+    ...(taken !== undefined ? { taken } : { holder: table.holder(entry.index) }),
   };
 }

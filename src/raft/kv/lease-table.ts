@@ -184,6 +184,12 @@ export class LeaseTable {
     return claim !== undefined && grant === undefined;
   }
 
+  /** Returns undefined if the lock is not held. Unlike `lock`, it takes constant time. */
+  getOccupancy(name: string): { readonly slots: number; readonly isFull: boolean } | undefined {
+    const lock = this.#locks.get(name);
+    return lock && { slots: lock.slots, isFull: lock.leaseIdBySlot.size === lock.slots };
+  }
+
   /** Returns the state of a lock, or undefined if it is not held. */
   lock(name: string): LockState | undefined {
     const lock = this.#locks.get(name);
