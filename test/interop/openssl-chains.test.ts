@@ -152,12 +152,19 @@ describe('a node', () => {
   it.each([
     ['prod-expired', 'prod-admin'],
     ['prod-expired', 'prod-admin prod'],
-    ['prod policy root', 'prod-admin prod-expired policy'],
+    ['prod-expired policy root', 'prod-admin prod-expired policy'],
   ])('with the CAs "%s" names the expired CA of "%s"', async (cas, chain) => {
     const { url } = await start(`prod-node ${cas}`);
     const response = await request(url, chain);
     expect(response).toMatch(/^403.*The certificate of the CA prod expired on/);
     expect(response).not.toContain('tls renew');
+  });
+
+  it('mentions an expired CA that only the client has', async () => {
+    const { url } = await start('prod-node prod policy root');
+    expect(await request(url, 'prod-admin prod-expired policy')).toMatch(
+      /^403.*A CA in the client's chain has expired/,
+    );
   });
 
   it.each(['prod policy root', 'prod'])('with the CAs "%s" refuses a name that is not a string', async (cas) => {

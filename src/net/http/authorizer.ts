@@ -5,14 +5,16 @@ import { TLSSocket } from 'node:tls';
 import type { Denial } from '../../lib/denial.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { findFirstExpiry, findShortestPath, takePresentedChain } from '../tls/chain.ts';
+import { findFirstExpiry, findShortestPath } from '../tls/chain.ts';
 import { closeAtExpiry } from '../tls/close-at-expiry.ts';
 import { selectClientAnchors } from '../tls/credentials.ts';
+import { findPeerCertificate } from '../tls/peer-certificate.ts';
 import { parseSubject } from '../tls/pem.ts';
 import { type Caller, includesRole, parseCertificateSubject, type Role } from '../tls/roles.ts';
 import { type TokenCaller, verifyBearerToken } from '../tls/token.ts';
 import { getCertificateValidity, RENEW_AUTHORITY_SUGGESTION } from '../tls/validity.ts';
 import { DeniedError } from './error-body.ts';
+import { RateLimitedLogger } from './rate-limited-logger.ts';
 import type { AnyRoute, Route } from './route.ts';
 import type { TlsOptions } from './tls-acceptor.ts';
 
@@ -40,11 +42,13 @@ export class Authorizer {
   /** The CAs that verified the cached tokens. The cache is cleared when they change or one expires. */
   #tokenCacheAnchors: readonly X509Certificate[] = [];
   readonly #logger: Logger | undefined;
+  readonly #refusalWarnings: RateLimitedLogger;
   #hasWarnedOfPlaintextToken = false;
 
   constructor(tls: TlsOptions | undefined, logger: Logger | undefined) {
     this.#tls = tls;
     this.#logger = logger;
+    this.#refusalWarnings = new RateLimitedLogger(logger);
   }
 
   /**
@@ -89,20 +93,35 @@ export class Authorizer {
         ? { description: `${caller.name} has the role ${caller.role}`, suggestion: suggestIssueCommand(requiredRole) }
         : token !== undefined
           ? diagnoseToken(tokenClaims, requiredRole)
-          : diagnoseCertificate(socket, requiredRole, this.#findPath(socket));
+          : this.#reportCertificate(socket, requiredRole);
     const message = `${description}, and ${method} ${path} needs the role ${requiredRole}.`;
     if (caller === undefined && asksForToken === true) throw new TokenMissingError(message, denial, [suggestion]);
     throw new DeniedError(message, denial, [suggestion]);
   }
 
-  /** Reads the chain only to explain a refusal, because Node never frees the issuers that it hands out. */
-  #findPath(socket: Socket): readonly X509Certificate[] {
-    if (!(socket instanceof TLSSocket)) return [];
-    // The CAs of an accepted certificate do not matter, even once they expire.
-    const anchors = socket.authorized ? [] : (this.#tls?.credentials.identity.roots ?? []);
-    const path = this.#pathsByTlsSocket.get(socket) ?? findShortestPath(takePresentedChain(socket), anchors);
+  /** Explains why a connection names no caller, and logs a refused certificate. */
+  #reportCertificate(socket: Socket, requiredRole: Role): CallerProblem {
+    const path = this.#pathsByTlsSocket.get(socket) ?? this.#findPath(socket);
     this.#pathsByTlsSocket.set(socket, path);
-    return path;
+    const problem = diagnoseCertificate(socket, requiredRole, path);
+    // The description stays out of the log, because anyone can choose the name in it.
+    const cause = problem.denial?.cause ?? 'no role, or not for clients';
+    if (path.length > 0)
+      this.#refusalWarnings.warn(
+        `Refused a client certificate from ${socket.remoteAddress} (${cause}). Further refusals with this cause are not logged while they continue.`,
+        cause,
+      );
+    return problem;
+  }
+
+  /** Uses this node's intermediates, because those that the client presented cannot be read safely. */
+  #findPath(socket: Socket): readonly X509Certificate[] {
+    if (!(socket instanceof TLSSocket) || this.#tls === undefined) return [];
+    const certificate = findPeerCertificate(socket);
+    if (certificate === undefined) return [];
+    const { chain, roots } = this.#tls.credentials.identity;
+    // The CAs of an accepted certificate do not matter, even once they expire.
+    return socket.authorized ? [certificate] : findShortestPath([certificate, ...chain], roots);
   }
 
   /** Only other programs send tokens, so the warning cannot come from the client. */
@@ -181,9 +200,17 @@ function diagnoseCertificate(socket: Socket, requiredRole: Role, path: readonly 
     };
   if (tlsSocket?.authorized === true) return { description: `${label} does not name a role`, suggestion };
   // Despite its declared type, `authorizationError` is an error code, not an `Error`.
-  return String(tlsSocket?.authorizationError) === 'INVALID_PURPOSE'
-    ? { description: `${label} is not for clients (clientAuth)`, suggestion }
-    : { description: `${label} is not from an authority that this node trusts`, suggestion, denial: UNTRUSTED_DENIAL };
+  const code = String(tlsSocket?.authorizationError);
+  if (code === 'INVALID_PURPOSE') return { description: `${label} is not for clients (clientAuth)`, suggestion };
+  return {
+    description: `${label} is not from an authority that this node trusts`,
+    // OpenSSL reports only its last error, so a chain with an expired CA may be untrusted as well.
+    suggestion:
+      code === 'CERT_HAS_EXPIRED'
+        ? `A CA in the client's chain has expired. ${RENEW_AUTHORITY_SUGGESTION}`
+        : suggestion,
+    denial: UNTRUSTED_DENIAL,
+  };
 }
 
 /** Describes an expired certificate or token. Includes this node's current date, in case the node's clock is wrong. */

@@ -10,11 +10,11 @@ export class RateLimitedLogger {
     this.#logger = logger;
   }
 
-  /** Repeats are recognized by their text, so `message` must have no varying parts. */
-  warn(message: string): void {
+  /** Repeats are recognized by `key`, which must have no varying parts. */
+  warn(message: string, key = message): void {
     const nowMs = performance.now();
-    const lastOccurredAtMs = this.#lastOccurredAtMs.get(message) ?? Number.NEGATIVE_INFINITY;
-    this.#lastOccurredAtMs.set(message, nowMs);
+    const lastOccurredAtMs = this.#lastOccurredAtMs.get(key) ?? Number.NEGATIVE_INFINITY;
+    this.#lastOccurredAtMs.set(key, nowMs);
     if (nowMs - lastOccurredAtMs > LIMIT_WARNING_QUIET_MS) this.#logger?.warn(message);
   }
 }

@@ -1,12 +1,8 @@
 // Selects trust anchors, and explains certificate chains. Only OpenSSL decides whether a chain is trusted.
 
 import type { X509Certificate } from 'node:crypto';
-import type { TLSSocket } from 'node:tls';
 import { isRootCertificate, parseSubject } from './pem.ts';
 import { getCertificateValidity, type Validity } from './validity.ts';
-
-/** Anyone can present a chain, and the search for a path may verify a signature for each pair in it. */
-const PRESENTED_CERTIFICATES_MAX = 6;
 
 type Certificates = readonly X509Certificate[];
 
@@ -44,18 +40,6 @@ export function findShortestPath(chain: Certificates, anchors: Certificates): Ce
 /** Returns the validity of the certificate that expires first. The earlier one in `path` wins a tie. */
 export function findFirstExpiry(path: Certificates): Validity | undefined {
   return path.map(getNamedValidity).sort((a, b) => a.endsMs - b.endsMs)[0];
-}
-
-/** Returns the start of the chain that a client presented. Call it once per socket: Node hands the issuers out once. */
-export function takePresentedChain(socket: TLSSocket): Certificates {
-  const chain: X509Certificate[] = [];
-  for (
-    let next = socket.getPeerX509Certificate();
-    next && chain.length < PRESENTED_CERTIFICATES_MAX;
-    next = next.issuerCertificate
-  )
-    chain.push(next);
-  return chain;
 }
 
 export function getAuthorityName(certificate: X509Certificate): string {

@@ -6,6 +6,7 @@ import { sendHttpRequest } from '../../client/transport/http-request.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { lookUpHost } from '../../net/http/dns-lookup.ts';
 import type { ExchangeResult } from '../../net/http/exchange.ts';
+import { findPeerCertificate } from '../../net/tls/peer-certificate.ts';
 import { getCertificateValidity, type Validity } from '../../net/tls/validity.ts';
 import type { MemberRequest } from './requests.ts';
 
@@ -77,7 +78,7 @@ export class MemberClient {
       // Skip verification: the certificate may have expired, and peers may have an authority of their own.
       const options = { ...this.#tls, rejectUnauthorized: false, lookup: lookUpHost, timeout: timeoutMs };
       const socket = connect({ ...options, host: hostname ?? '', port: Number(port ?? 443) }, () => {
-        const certificate = socket.getPeerX509Certificate();
+        const certificate = findPeerCertificate(socket);
         resolve(certificate && getCertificateValidity(certificate));
         socket.end();
       });

@@ -54,7 +54,11 @@ const credentialsOf = (role: Role): Credentials => new Credentials([files.get(ro
 const trustOnly = (): Credentials => new Credentials([join(directory, 'ca.crt')]);
 
 /** A server with a route for each role, and one for everybody. Each answers with the name of its caller. */
-async function start({ acceptsPlain = false, credentials = credentialsOf('peer') } = {}): Promise<string> {
+async function start({
+  acceptsPlain = false,
+  credentials = credentialsOf('peer'),
+  warnings = [] as string[],
+} = {}): Promise<string> {
   const routes = [null, ...ROLES].map(
     (role): FastPathRoute => ({
       method: 'POST',
@@ -88,6 +92,7 @@ async function start({ acceptsPlain = false, credentials = credentialsOf('peer')
     routes: [...routes, item, stats],
     headers: {},
     tls: { credentials, acceptsPlain },
+    logger: { info() {}, warn: (line) => warnings.push(line) },
   });
   closing.push(() => server.close(0));
   const { port } = await server.listen({ port: 0 });
@@ -228,6 +233,24 @@ describe('a server with TLS', () => {
     expect(await probe(url, untrusted, join(directory, 'ca.crt'))).toEqual({ cause: 'client-untrusted' });
     expect(await probe(url, untrusted)).toEqual({ cause: 'server-untrusted' });
     expect(await probe(url.replace('https', 'http'), expired)).toEqual({ cause: 'client-without-tls' });
+  });
+
+  it('logs refused certificates once for each cause', async () => {
+    const warnings: string[] = [];
+    const url = await start({ warnings });
+    for (const credentials of [trustOnly(), credentialsOf('read')]) await ask(url, '/write', { credentials });
+    for (const name of ['ann', 'bob'])
+      for (const [issuer, days] of [
+        [other, DAYS],
+        [authority, -0.01],
+      ] as const) {
+        const file = await issuer.issueFile(name, { name, role: 'read', hosts: [], days });
+        await ask(url, '/read', { credentials: new Credentials([file, join(directory, 'ca.crt')]) });
+      }
+    expect(warnings).toEqual([
+      expect.stringContaining('127.0.0.1 (client-untrusted)'),
+      expect.stringContaining('127.0.0.1 (client-expired)'),
+    ]);
   });
 
   it('asks a web client for a token, unless it is known', async () => {
