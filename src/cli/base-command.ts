@@ -71,7 +71,9 @@ export abstract class BaseCommand extends Command {
     rejectInvalidUtf8(argv ?? this.argv);
     // Extract the cluster flags first, so that suggestions include them even if parsing fails.
     this.#setClusterFlags(parseClusterFlags(argv ?? this.argv));
-    const parsed = await super.parse<F, B, A>(options, resolveSwitchValues(argv ?? this.argv, this.ctor.flags));
+    const { args = {}, flags } = this.ctor;
+    const warn = Object.keys(args).length > 0 ? (message: string) => writeStderr(`Warning: ${message}\n`) : undefined;
+    const parsed = await super.parse<F, B, A>(options, resolveSwitchValues(argv ?? this.argv, flags, warn));
     this.#setClusterFlags(pickClusterFlags(parsed.flags));
     return parsed;
   }

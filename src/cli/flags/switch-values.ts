@@ -8,8 +8,16 @@ type Flags = Readonly<Record<string, { readonly type: string; readonly char?: st
 const SWITCH_WITH_ARGUMENT =
   /^(alone|apply|follow|force|keys|learner|list|plan|purge|release|token)=(?!(true|false)?$)/i;
 
-/** Rewrites `--flag=true` as `--flag`, and removes the flag for `--flag=false`. Errors: `usage` for other values. */
-export function resolveSwitchValues(argv: readonly string[], flags: Flags): string[] {
+/**
+ * Rewrites `--flag=true` as `--flag`, and removes the flag for `--flag=false`. A command with arguments passes
+ * `warnOfArgument`: any other value then stays an argument, as in `--absent=KEY`, except a format such as
+ * `--json=pretty`. Errors: `usage` for the remaining values.
+ */
+export function resolveSwitchValues(
+  argv: readonly string[],
+  flags: Flags,
+  warnOfArgument?: (message: string) => void,
+): string[] {
   const findFlag = (word = '') =>
     Object.entries({ json: { type: 'boolean' }, ...flags } as Flags).find(
       ([name, { char, aliases = [] }]) =>
@@ -24,7 +32,10 @@ export function resolveSwitchValues(argv: readonly string[], flags: Flags): stri
     if (flag?.type !== 'boolean' || isValueOfOption || SWITCH_WITH_ARGUMENT.test(`${name}=${value}`)) words.push(word);
     else if (/^(true|1|yes|on)$/i.test(value)) words.push(`--${name}`);
     else if (/^(false|0|no|off)$/i.test(value)) words = words.filter((each) => findFlag(each)?.[0] !== name);
-    else throw createUsageError(`${typedName}: Expected true, false or no value, not "${value}".`);
+    else if (warnOfArgument !== undefined && name !== 'json' && value !== '') {
+      warnOfArgument(`${typedName} is a switch, so "${value}" is read as an argument. Use a space instead of "=".`);
+      words.push(word);
+    } else throw createUsageError(`${typedName}: Expected true, false or no value, not "${value}".`);
   }
   return [...words, ...argv.slice(end)];
 }

@@ -2,18 +2,22 @@ import { expect, it } from 'vitest';
 import { resolveSwitchValues } from '../../../src/cli/flags/switch-values.ts';
 
 const FLAGS = {
+  absent: { type: 'boolean' },
+  try: { type: 'boolean' },
   force: { type: 'boolean', char: 'f' },
   learner: { type: 'boolean' },
   value: { type: 'option', char: 'v', aliases: ['text'] },
 };
 
-const resolve = (line: string) => resolveSwitchValues(line.split(' '), FLAGS).join(' ');
+const resolve = (line: string, warnings: string[] = []) =>
+  resolveSwitchValues(line.split(' '), FLAGS, (message) => warnings.push(message)).join(' ');
 
 it.each([
   ['a --json=true b', 'a --json b'],
   ['a --json=False b', 'a b'],
   ['--json=1 --force=False', '--json'],
   ['--force=true --json=0', '--force'],
+  ['--absent=1 --try=off k', '--absent k'],
   ['-f=true', '--force'],
   ['-f a --force=false', 'a'],
   ['--force=false --force', '--force'],
@@ -40,6 +44,13 @@ it.each([
   expect(resolve(line)).toBe(line);
 });
 
-it.each(['--json=pretty', '--json=', '--force='])('%s is refused', (line) => {
+it.each(['--json=pretty', '--json=', '--force=', '--try='])('%s is refused', (line) => {
   expect(() => resolve(line)).toThrow(/^--\w+: Expected true, false or no value/);
+});
+
+it.each(['--absent=key value', '--try=name -- true'])('%s has an argument, if the command takes any', (line) => {
+  const warnings: string[] = [];
+  expect(resolve(line, warnings)).toBe(line);
+  expect(warnings).toEqual([expect.stringContaining('is read as an argument')]);
+  expect(() => resolveSwitchValues(line.split(' '), FLAGS)).toThrow('Expected true, false or no value');
 });
