@@ -16,6 +16,9 @@ import { Applier, createInitialPosition } from './applier.ts';
 const REPLAYED_SNAPSHOT_BYTES_MAX = 32 * 1024 * 1024;
 const REPLAY_MS_MAX = 10_000;
 
+const SLOW_REPLAY_MS = 1_000;
+const VERSION_HINT = 'Add "version: 1" to the machine to skip this replay.';
+
 interface RestoreDeps {
   readonly machine: SessionMachine;
   readonly storage: OpenedStore;
@@ -29,15 +32,23 @@ interface RestoreDeps {
  * Errors: those of `SessionMachine.restore`.
  */
 export async function restoreMachine(deps: RestoreDeps): Promise<void> {
-  const { machine, storage, logger } = deps;
+  const { machine, storage, clock, logger } = deps;
   const { snapshot, extra } = storage.recovered;
   if (snapshot === undefined) return;
   const { commandSet } = machine;
   if (commandSet?.statesVersion === false && extra !== undefined && snapshot.bytes <= REPLAYED_SNAPSHOT_BYTES_MAX) {
+    const startMs = clock.nowMs();
     const problem = await findReplayProblem(deps, snapshot);
-    if (problem === undefined) return;
+    if (problem === undefined) {
+      const elapsedMs = clock.nowMs() - startMs;
+      if (elapsedMs > SLOW_REPLAY_MS)
+        logger.warn(
+          `Replaying the log took ${formatDuration(elapsedMs)}. ${VERSION_HINT} Stored constants and getters then become copies.`,
+        );
+      return;
+    }
     logger.warn(
-      `The node loads its snapshot, in which constants and getters are copies, because a replay of its log ${problem} Add "version: 1" to the machine to skip this replay.`,
+      `The node loads its snapshot, in which constants and getters are copies, because a replay of its log ${problem} ${VERSION_HINT}`,
     );
     commandSet.discardState();
   }

@@ -126,6 +126,18 @@ describe('a machine without a version', () => {
     expect(shop.lines.join()).toContain('Add "version: 1"');
   });
 
+  it.each([
+    [900, 0],
+    [1_100, 1],
+  ])('completes a replay of %i ms, with %i hints to add one', async (ms, count) => {
+    const shop = await startShop();
+    await shop.send('open "a"');
+    await shop.send('buy 1');
+    await shop.restart({ onBuy: () => shop.work(ms) });
+    expect(await shop.listStandard()).toEqual(['a']);
+    expect(shop.lines.filter((line) => line.includes('Add "version: 1"'))).toHaveLength(count);
+  });
+
   it('replays nothing once it states one', async () => {
     const shop = await startShop();
     await shop.send('buy 1');
