@@ -163,6 +163,30 @@ tests:
           - { labels: '{alertname="RaftBackupDown", job="host-dead"}', value: 1 }
           - { labels: '{alertname="RaftBackupDown", job="deleted"}', value: 1 }
 
+  - name: an exporter that moves raises no alert, and a healthy backup does not hide another
+    interval: 1m
+    input_series:
+      - { series: 'kube_deployment_status_replicas_available{job="moved", node="a", chart="1", deployment="raft-backup"}', values: 1x30 stale }
+      - { series: 'kube_deployment_status_replicas_available{job="moved", node="b", chart="2", deployment="raft-backup"}', values: _x31 1x90 }
+      - { series: 'node_systemd_unit_state{job="unit-moved", instance="a", name="raft-backup.service", state="active"}', values: 1x30 stale }
+      - { series: 'node_systemd_unit_state{job="unit-moved", instance="b", name="raft-backup.service", state="active"}', values: _x26 1x90 }
+      - { series: 'node_systemd_unit_state{job="hosts", instance="a", name="raft-backup.service", state="active"}', values: 1x30 stale }
+      - { series: 'node_systemd_unit_state{job="hosts", instance="b", name="raft-backup.service", state="active"}', values: 1x90 }
+      - { series: 'kube_deployment_status_replicas_available{job="clusters", cluster="a", deployment="raft-backup"}', values: 1x30 stale }
+      - { series: 'kube_deployment_status_replicas_available{job="clusters", cluster="b", deployment="raft-backup"}', values: 1x90 }
+      - { series: 'kube_deployment_status_replicas_available{job="namespaces", namespace="a", deployment="raft-backup"}', values: 1x30 stale }
+      - { series: 'kube_deployment_status_replicas_available{job="namespaces", namespace="b", deployment="raft-backup"}', values: 1x90 }
+      - { series: 'kube_deployment_status_replicas_available{job="exported_namespaces", exported_namespace="a", deployment="raft-backup"}', values: 1x30 stale }
+      - { series: 'kube_deployment_status_replicas_available{job="exported_namespaces", exported_namespace="b", deployment="raft-backup"}', values: 1x90 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="RaftBackupDown", alertstate="firing"})
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{job="hosts"}', value: 1 }
+          - { labels: '{job="clusters"}', value: 1 }
+          - { labels: '{job="namespaces"}', value: 1 }
+          - { labels: '{job="exported_namespaces"}', value: 1 }
+
   - name: backups that keep failing raise an alert, and those that restart once do not
     interval: 1m
     input_series:

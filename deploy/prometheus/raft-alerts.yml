@@ -89,14 +89,20 @@ groups:
       # The backup has no metrics. This needs node_exporter with --collector.systemd, or kube-state-metrics.
       # A failing backup is restarted again and again, so it is up for a part of the time.
       # A dead host or a deleted Deployment has no series, and raises the alert for a day.
+      # An exporter that moves changes its labels. So a unit is missing only if its job has fewer units than it once
+      # had for 15 minutes. If one job covers several Kubernetes clusters, the label `cluster` must tell them apart.
       - alert: RaftBackupDown
         expr: >-
           avg_over_time(node_systemd_unit_state{name="raft-backup.service", state="active"}[10m]) < 0.5
           or avg_over_time(kube_deployment_status_replicas_available{deployment="raft-backup"}[10m]) < 0.5
           or (last_over_time(node_systemd_unit_state{name="raft-backup.service", state="active"}[1d])
-          unless node_systemd_unit_state{name="raft-backup.service", state="active"})
+          unless node_systemd_unit_state{name="raft-backup.service", state="active"}
+          unless on (job, cluster) count by (job, cluster) (node_systemd_unit_state{name="raft-backup.service", state="active"})
+          >= max_over_time(min_over_time(
+          count by (job, cluster) (node_systemd_unit_state{name="raft-backup.service", state="active"})[15m:5m])[1d:5m]))
           or (last_over_time(kube_deployment_status_replicas_available{deployment="raft-backup"}[1d])
-          unless ignoring (instance, pod) kube_deployment_status_replicas_available{deployment="raft-backup"})
+          unless on (job, cluster, namespace, exported_namespace, deployment)
+          kube_deployment_status_replicas_available{deployment="raft-backup"})
         for: 5m
         labels:
           severity: critical
