@@ -1,6 +1,8 @@
 import * as Flags from '@oclif/core/flags';
+import { describeBlankFile } from '../../inspect/log/blank-file.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import { SecretMasker } from '../../inspect/log/entry/secrets.ts';
+import { findDamage } from '../../inspect/log/find-damage.ts';
 import {
   isPastCommitIndex,
   type KnownCommitIndex,
@@ -54,10 +56,12 @@ export abstract class LogCommand extends BaseCommand {
       this.noteText([future.message, ...future.suggestions.map(this.renderSuggestions)].join('\n'));
   }
 
-  /** Finds the log that an argument names. Throws `damaged` for a file that is not a log. */
+  /** Finds the log that an argument names. Throws `damaged` for a file that is not a log, and warns of a blank one. */
   protected async requireLog(name: string, clusterDir: string | undefined, find = findLog): Promise<ResolvedLog> {
     const log = await find(name, clusterDir, this.note);
     await throwIfNotALog(log.location);
+    const problem = await describeBlankFile(log.location.segments[0].path);
+    if (problem !== undefined) this.markUnconfirmed([`${name} is damaged: ${problem}.`]);
     return log;
   }
 
@@ -81,6 +85,15 @@ export abstract class LogCommand extends BaseCommand {
     }
   }
 
+  /** Warns of damage, unless a doubt has done so. The result may still be right, so it gets no mark. */
+  protected async warnIfDamaged(location: LogLocation, isSuspect = false): Promise<void> {
+    if (!this.isUnconfirmed) this.note(await findDamage(location, isSuspect));
+  }
+
+  protected get isUnconfirmed(): boolean {
+    return this.#doubts.size > 0;
+  }
+
   /** Warns of each doubt once. From then on, each JSON object has `"unconfirmed": true`. */
   protected markUnconfirmed(doubts: readonly string[] = []): void {
     for (const doubt of doubts) {
@@ -98,7 +111,7 @@ export abstract class LogCommand extends BaseCommand {
   }
 
   #addMark(value: unknown): unknown {
-    return this.#doubts.size > 0 && typeof value === 'object' ? { ...value, unconfirmed: true } : value;
+    return this.isUnconfirmed && typeof value === 'object' ? { ...value, unconfirmed: true } : value;
   }
 
   /** Call this before reading the entries: a running node may replace an entry, and then commit its successor. */

@@ -1,21 +1,38 @@
 // Selects and counts the objects for `raft log state --undecodable`.
 
+import { existsSync } from 'node:fs';
 import type { Keyring } from '../../inspect/etcd/encryption/keyring.ts';
 import { findResourcePrefix } from '../../inspect/etcd/kubernetes/key-roots.ts';
-import { type LogLocation, resolveBesideLog } from '../../inspect/log/locate.ts';
+import { type LogLocation, listLogArguments, resolveBesideLog } from '../../inspect/log/locate.ts';
 import { readStateAt, type StateQuery } from '../../inspect/log/replay/read-state.ts';
 import { checkItem, type KeyState, type KeyStateItem } from '../../inspect/model/key-state.ts';
 import { readStateFileKeys } from '../../inspect/open/state-file.ts';
+import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { type SuggestedArgs, suggest } from '../../lib/text/suggestion.ts';
 
 /** etcd serves the values in its database, but a replay uses only the log if it finds that the database is damaged. */
 export async function readServedState(location: LogLocation, query: StateQuery): Promise<KeyState> {
-  const state = await readStateAt(location, query);
+  let isSuspect = false;
+  const onDamage = () => {
+    isSuspect = true;
+    query.onDamage?.();
+  };
+  const state = await readStateAt(location, { ...query, onDamage });
   const format = location.segments[0].format;
   if (format?.system !== 'etcd') return state;
-  const database = await readStateFileKeys(resolveBesideLog(location, format.database.path), query.needsValue);
+  const path = resolveBesideLog(location, format.database.path);
+  const database = await readStateFileKeys(path, query.needsValue);
+  if (database === undefined && existsSync(path)) throw createUncheckedError(path, listLogArguments(location));
+  if (database === undefined && isSuspect) throw createUncheckedError(location.path, listLogArguments(location));
   const saved = new Map(Array.from(database?.items ?? [], (item) => [`${item.revision} ${item.key}`, item]));
   return { ...state, items: Array.from(state.items, (item) => saved.get(`${item.revision} ${item.key}`) ?? item) };
+}
+
+export function createUncheckedError(name: string, logArguments: SuggestedArgs): RaftError {
+  return new RaftError('damaged', `The objects in ${name} cannot be read, so they were not checked.`, {
+    suggestions: [suggest('log verify', logArguments)],
+  });
 }
 
 export function findUndecodable(allItems: readonly KeyStateItem[], keyring: Keyring | undefined) {

@@ -24,6 +24,7 @@ import { renderRecovery } from '../../cli/log/recovery-lines.ts';
 import { chooseLogFinder, type WalDirFlag, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { MemberHistory } from '../../inspect/log/entry/members.ts';
 import type { SecretMasker } from '../../inspect/log/entry/secrets.ts';
+import { findDamage, formatDamageWarning } from '../../inspect/log/find-damage.ts';
 import { loadServerNames } from '../../inspect/log/names.ts';
 import { createCombinedProgress } from '../../inspect/log/progress.ts';
 import type { RecoveryChoice } from '../../inspect/model/recovery.ts';
@@ -107,6 +108,11 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     const servers: ExaminedLog[] = [];
     for (const log of compared.logs)
       servers.push(await withThroughputBar('Checking', (bar) => examineLog(log, bar.update)));
+    for (const { location, outcome } of servers) {
+      // The summary shows the damage of a log, but not that of the files beside it.
+      if (outcome === undefined) this.note(await findDamage(location));
+      else if (outcome.states?.some(({ ok }) => !ok)) this.note(formatDamageWarning(location));
+    }
     const summary = await this.#compare(servers, flags.entries ? masker : undefined);
     this.warnIfSecretsShown(flags, masker);
     if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');

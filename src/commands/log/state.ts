@@ -16,7 +16,12 @@ import {
 } from '../../cli/log/replay-machine.ts';
 import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
 import { formatItemLine, formatStateHeading, renderObjects, toJsonItem } from '../../cli/log/state-lines.ts';
-import { findUndecodable, formatUndecodableHeading, readServedState } from '../../cli/log/state-undecodable.ts';
+import {
+  createUncheckedError,
+  findUndecodable,
+  formatUndecodableHeading,
+  readServedState,
+} from '../../cli/log/state-undecodable.ts';
 import { type WalDirFlag, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import type { Keyring } from '../../inspect/etcd/encryption/keyring.ts';
 import { UNDECODABLE_MARK } from '../../inspect/etcd/kubernetes/decodability.ts';
@@ -110,6 +115,7 @@ defineMachine.`;
     if (requestedKey !== undefined) return await this.#writeValue(findItem(requestedKey, allItems), flags, keyring);
     const masker = this.createMasker(flags);
     const matchingItems = allItems.filter((item) => hasPrefix(item, prefix));
+    if (flags.undecodable && this.isUnconfirmed && allItems.length === 0) throw createUncheckedError(log, [log]);
     const check = flags.undecodable ? findUndecodable(matchingItems, keyring) : undefined;
     const selectedItems = check?.items ?? matchingItems;
     if (flags.format === 'yaml') return await this.#writeYaml(selectedItems, flags, keyring);
@@ -198,9 +204,14 @@ defineMachine.`;
     this.note(describeTimeFlags({ at }));
     const committedThrough = await createLogSource(location).readCommitIndex();
     const commitIndex = await readKnownCommitIndex(location, committedThrough);
+    let isSuspect = false;
+    const onDamage = () => {
+      isSuspect = true;
+    };
     const state = await withThroughputBar('Replaying', async ({ update }) =>
-      readState(location, { writerStatus, progress: await createLogProgress(location, update) }),
+      readState(location, { writerStatus, onDamage, progress: await createLogProgress(location, update) }),
     ).finally(() => this.checkSources(location));
+    await this.warnIfDamaged(location, isSuspect);
     this.note(state.note);
     if (typeof at === 'bigint' && state.index < at)
       throw createUsageError(`--at ${at} is after the last index, ${state.index}.`);

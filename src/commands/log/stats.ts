@@ -95,15 +95,14 @@ backup, counts rows by type or key prefix.`;
       }),
     );
     // Also measure the database next to the log, unless the user selected entries and so wants only their statistics.
-    const space =
-      describeSelection(flags) === undefined
-        ? await withThroughputBar('Measuring', ({ update }) =>
-            createLogSource(location).measureDiskUsage(update, flags),
-          )
-        : undefined;
+    const isUnfiltered = describeSelection(flags) === undefined;
+    const space = isUnfiltered
+      ? await withThroughputBar('Measuring', ({ update }) => createLogSource(location).measureDiskUsage(update, flags))
+      : undefined;
     if (space?.doubts) this.markUnconfirmed(space.doubts);
     // The log may contradict a database that looks sound by itself.
     else if (space?.isExact) await this.checkSources(location, 'database');
+    if (isUnfiltered) await this.warnIfDamaged(location);
     this.printResult({ ...stats, space: space ?? null }, () => {
       const statsText = renderLogStats(stats, process.stdout.columns);
       return space === undefined ? statsText : `${statsText}\n\n${renderSpaceReport(space)}`;

@@ -98,6 +98,15 @@ export class EtcdMember {
     return doubts;
   }
 
+  async isSuspect(): Promise<boolean> {
+    if (this.log?.kind !== 'directory') return false;
+    const { trust, report } = await this.judgeDatabase();
+    // Until its first snapshot, etcd can rebuild the database from the log.
+    if (report === undefined) return (this.log.snapshotIndex ?? 0n) > 0n;
+    if (trust !== 'sound') return trust !== 'changing';
+    return report.index < (this.log.snapshotIndex ?? 0n) || (this.#tail?.lastIndex ?? 0n) < report.index;
+  }
+
   /** Whether the log and the database are from different histories, or nothing shows that they are from one. */
   async mayMixHistories(): Promise<boolean> {
     const { trust, report } = await this.judgeDatabase();

@@ -1,4 +1,5 @@
-import { SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
+import { SCAN_CHUNK_BYTES, UNUSED_SNAPSHOT_CHECK_BYTES_MAX } from '../../lib/limits.ts';
+import { readBoltMeta } from '../../logfmt/containers/bbolt-pages.ts';
 import type { ReadSteps } from '../../logfmt/window.ts';
 import type { ForeignReplay, SavedReplay, SavedStateSource } from '../model/foreign-replay.ts';
 import type { ServerFiles } from '../model/log-format.ts';
@@ -9,14 +10,41 @@ import { readVaultKeys, VAULT_DATABASE_FILE } from './vault/database.ts';
 /** Lists the snapshots and `vault.db`, from which a replay can start. `raftDirectory` is relative to the log. */
 export async function listSavedStates(raftDirectory: string, files: ServerFiles): Promise<readonly SavedStateSource[]> {
   const snapshots = await listHashicorpSnapshots(raftDirectory, files);
-  const vaultDatabasePath = `${raftDirectory}/../${VAULT_DATABASE_FILE}`;
   return [
-    ...snapshots.map(({ path, index }) => ({
-      index,
-      read: (needsFullValue: (key: string) => boolean) => loadSnapshot(path, files, needsFullValue),
-    })),
-    { read: async (needsFullValue) => await files.read(vaultDatabasePath, () => readVaultKeys(needsFullValue)) },
+    ...snapshots.map(({ path, index }) => ({ index, ...openSnapshot(path, files) })),
+    openVaultDatabase(`${raftDirectory}/../${VAULT_DATABASE_FILE}`, files),
   ];
+}
+
+function openSnapshot(path: string, files: ServerFiles): SavedStateSource {
+  return {
+    async read(needsFullValue, onUnreadable) {
+      const saved = await loadSnapshot(path, files, needsFullValue);
+      if (saved === undefined) onUnreadable?.();
+      return saved;
+    },
+    async isSuspect() {
+      const meta = await readSnapshotMeta(path, files);
+      if (meta !== undefined && meta.stateBytes > UNUSED_SNAPSHOT_CHECK_BYTES_MAX) return false;
+      return (await findSnapshotProblem(path, files, meta)) !== undefined;
+    },
+  };
+}
+
+function openVaultDatabase(path: string, files: ServerFiles): SavedStateSource {
+  return {
+    read: (needsFullValue, onUnreadable) =>
+      files.read(path, function* () {
+        const saved = yield* readVaultKeys(needsFullValue);
+        if (saved === undefined) onUnreadable?.();
+        return saved;
+      }),
+    isSuspect: async () => (await files.read(path, lacksBoltMeta)) === true,
+  };
+}
+
+function* lacksBoltMeta(): ReadSteps<boolean> {
+  return (yield* readBoltMeta()) === undefined;
 }
 
 /** Loads the snapshot in the directory `path`. Returns undefined if it is damaged. */

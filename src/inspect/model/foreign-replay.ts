@@ -138,7 +138,9 @@ export interface SavedStateSource {
   /** The index of the last entry applied to the state, if known without reading it. */
   readonly index?: bigint;
   /** Loads the state. Returns undefined if it is missing or damaged, or if the server keeps writing to it. */
-  read(needsValue: (key: string) => boolean): Promise<SavedReplay | undefined>;
+  read(needsValue: (key: string) => boolean, onUnreadable?: () => void): Promise<SavedReplay | undefined>;
+  /** Whether a quick check finds a sign of damage. */
+  isSuspect?(): Promise<boolean>;
 }
 
 /**

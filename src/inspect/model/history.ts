@@ -21,6 +21,8 @@ export interface History<Item> {
   readAppliedIndex(): Promise<bigint>;
   /** Returns why a result is unconfirmed, as sentences. Call it after the work, which has then made most checks. */
   listDoubts(basis: DoubtBasis): Promise<readonly string[]>;
+  /** Whether the database shows a sign of damage to itself or to the log, even if no result depends on it. */
+  isSuspect(): Promise<boolean>;
 }
 
 /**

@@ -1,12 +1,11 @@
 // Reads the state files (databases, snapshots, backups) of the "foreign" systems etcd, Consul, Nomad and Vault.
 
 import { existsSync } from 'node:fs';
-import { readdir, stat } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { ETCD_SNAPSHOT_BYTES_MAX, SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
-import { pluralize } from '../../lib/text/pluralize.ts';
+import { ETCD_SNAPSHOT_BYTES_MAX } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import {
   type BucketRoot,
@@ -16,8 +15,7 @@ import {
   readBuckets,
 } from '../../logfmt/containers/bbolt-buckets.ts';
 import { BOLT_HEAD_BYTES, isBoltFile, readBoltMeta } from '../../logfmt/containers/bbolt-pages.ts';
-import { findDataEnd } from '../../logfmt/resync.ts';
-import { FileWindow, type ReadSteps } from '../../logfmt/window.ts';
+import type { ReadSteps } from '../../logfmt/window.ts';
 import { hasEtcdRecords } from '../etcd/format/detect-records.ts';
 import { ETCD_DATABASE_FORMAT } from '../etcd/system.ts';
 import { BackupChecker } from '../hashicorp/backup.ts';
@@ -25,6 +23,7 @@ import { loadSnapshot } from '../hashicorp/saved-states.ts';
 import { SnapshotLoader } from '../hashicorp/snapshot-loader.ts';
 import { findSnapshotProblem, parseSnapshotIndex } from '../hashicorp/snapshots.ts';
 import { suggestBackupRestore } from '../hashicorp/startup/advice.ts';
+import { describeBlankFile, LOG_NAME_PATTERN } from '../log/blank-file.ts';
 import { createServerFiles, runFileParser } from '../log/foreign/server-files.ts';
 import { readBytes } from '../log/log-file.ts';
 import type { StateFileCheck } from '../log/log-source.ts';
@@ -41,9 +40,6 @@ const HASHICORP_LOG_BUCKET = 'logs';
 
 const SNAPSHOT_FILES = ['meta.json', 'state.bin'];
 
-/** Log files may legitimately be empty or all zeros. Any other file is expected to be a backup or a database. */
-const LOG_NAME_PATTERN = /\.(log|wal)$|^raft\.db$/;
-
 /** How far a file without buckets is searched for records of etcd. It may be a large log with another name. */
 const RECORD_SEARCH_BYTES_MAX = 16 * 1024 * 1024;
 
@@ -58,7 +54,7 @@ export async function checkStateFile(
   const head = await readHeaderOrEmpty(path);
   if (isGzip(head)) return await checkBackup(path, quotedPath, onProgress);
   const isWreck = await isEtcdWithoutBuckets(path);
-  if (!isBoltFile(head) && !isWreck) return (await checkSnapshotFile(path)) ?? (await checkEmptyFile(path, head));
+  if (!isBoltFile(head) && !isWreck) return (await checkSnapshotFile(path)) ?? (await checkBlankFile(path));
   const bucketNames = await readBucketNames(path);
   const format = isWreck
     ? ETCD_DATABASE_FORMAT
@@ -205,16 +201,11 @@ async function findStateLoader(path: string, needsValue: (key: string) => boolea
   return isGzip(await readHeaderOrEmpty(path)) ? () => readBackupKeys(path, needsValue) : undefined;
 }
 
-/** Reports a file that is empty or all zeros, such as a backup that the file system lost. */
-async function checkEmptyFile(path: string, head: Uint8Array): Promise<StateFileCheck | undefined> {
-  if (LOG_NAME_PATTERN.test(basename(path)) || head.some((byte) => byte !== 0)) return undefined;
-  const stats = await stat(path).catch(() => undefined);
-  if (stats?.isFile() !== true) return undefined;
-  const dataEnd = await runFileParser(path, (bytes) => findDataEnd(new FileWindow(bytes, SCAN_CHUNK_BYTES), 0));
-  if (dataEnd !== 0) return undefined;
-  const problems = [stats.size === 0 ? 'it is empty' : `it has only zeros, ${pluralize(stats.size, 'byte')}`];
+async function checkBlankFile(path: string): Promise<StateFileCheck | undefined> {
+  const problem = await describeBlankFile(path);
+  if (problem === undefined) return undefined;
   const advice = ['If it is a backup, use another one.'];
-  return { report: { file: path, ok: false, metadata: {}, problems }, system: 'unknown', advice };
+  return { report: { file: path, ok: false, metadata: {}, problems: [problem] }, system: 'unknown', advice };
 }
 
 function readHeaderOrEmpty(path: string): Promise<Uint8Array> {

@@ -19,6 +19,7 @@ export function openEtcdHistory(location: LogLocation, format: ForeignFormat): H
     findKey: (key, moment) => findKeyAt(member, key, moment),
     openStoredRevisions: () => openStoredRevisions(member),
     readAppliedIndex: () => member.readAppliedIndex(),
+    isSuspect: () => member.isSuspect(),
     listDoubts: (basis) => member.listDoubts(basis),
   };
 }

@@ -168,8 +168,13 @@ function* readVaultDiskUsage(fileBytes: number): ReadSteps<DatabaseDiskUsage | u
     for (const { key, value } of items) keyBytes += key.length + value.length;
   });
   if (pageUsage === undefined) return undefined;
+  // Pages also look damaged while Vault reuses them.
+  const [problem] = pageUsage.isExact ? [] : (yield* checkVaultDatabase()).problems;
   return {
     isExact: pageUsage.isExact,
+    ...(problem !== undefined && {
+      doubts: [`The database is damaged, so this may be wrong or incomplete: ${problem}.`],
+    }),
     parts: [
       { name: 'currentKeys', bytes: keyBytes },
       { name: 'pageOverhead', bytes: Math.max(0, pageUsage.usedBytes - keyBytes) },

@@ -20,13 +20,13 @@ import { createLogFiles } from './server-files.ts';
 export async function openStateReplay(
   location: LogLocation,
   format: ForeignFormat,
-  { at: target, needsValue, progress }: Omit<StateRequest, 'goal'>,
+  { at: target, needsValue, progress, onDamage }: Omit<StateRequest, 'goal'>,
   chosenPlan?: StatePlan,
 ): Promise<LogReplay<ForeignEffect>> {
   const estimate = target instanceof Date ? await findLastEntryByTime(location, target) : undefined;
   const targetIndex = target instanceof Date ? estimate?.index : target;
   const plan = chosenPlan ?? (await planState(location, format, targetIndex));
-  const { saved, skippedIndexes } = await findSavedState(plan.starts, targetIndex, needsValue);
+  const { saved, skippedIndexes } = await findSavedState(plan.starts, targetIndex, needsValue, onDamage);
   const start = { index: saved?.index ?? 0n, term: saved?.term ?? 0n };
   const replay = saved?.replay ?? format.createReplay({ isComplete: true, needsValue });
   let appliedIndex = start.index;
@@ -42,7 +42,10 @@ export async function openStateReplay(
     yield* applyEntries(location, {
       range: { after: start.index, last: targetIndex },
       isStepwise: true,
-      progress,
+      progress(segmentItem) {
+        progress?.(segmentItem);
+        if (segmentItem.item.type === 'problem' && segmentItem.item.problem.fatal) onDamage?.();
+      },
       resume,
       apply(_, frame, { path }) {
         assert(frame.index === appliedIndex + 1n, 'a state is never replayed across a gap');
@@ -86,11 +89,12 @@ async function findSavedState(
   candidates: readonly SavedStateSource[],
   targetIndex: bigint | undefined,
   needsValue: StateRequest['needsValue'],
+  onUnreadable: StateRequest['onDamage'],
 ): Promise<{ readonly saved?: SavedReplay; readonly skippedIndexes: readonly bigint[] }> {
   const skippedIndexes: bigint[] = [];
   for (const candidate of candidates) {
     const isAfterTarget = targetIndex !== undefined && candidate.index !== undefined && candidate.index > targetIndex;
-    const saved = isAfterTarget ? undefined : await candidate.read(needsValue);
+    const saved = isAfterTarget ? undefined : await candidate.read(needsValue, onUnreadable);
     const index = saved?.index ?? candidate.index;
     if (saved !== undefined && (targetIndex === undefined || saved.index <= targetIndex))
       return { saved, skippedIndexes };

@@ -24,6 +24,8 @@ export type ReplayRequest = StateRequest | ChangeHistoryRequest;
 
 export interface ReplayReadOptions extends ReadOptions {
   readonly progress?: LogProgress | undefined;
+  /** Called if the replay of a foreign state passes over a damaged range, or a saved state that it cannot read. */
+  readonly onDamage?: (() => void) | undefined;
 }
 
 /** Requests the exact state after one entry. The replay may start at a snapshot, and fails if entries are missing. */

@@ -5,8 +5,10 @@ import { INDEX_MAX } from '../../../lib/limits.ts';
 import { maxBigInt } from '../../../lib/math.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
 import { FRAME_BYTES_MIN } from '../../../logfmt/frame.ts';
-import { getDataDirectory, type SegmentFile } from '../../log/locate.ts';
+import { describeBlankFile } from '../../log/blank-file.ts';
+import { getDataDirectory, type LogLocation, type SegmentFile } from '../../log/locate.ts';
 import { hasSnapshotBeforeLog } from '../../log/read-log.ts';
+import { verifySnapshots } from '../../log/snapshot-file.ts';
 import type { Donor } from './donor.ts';
 import type { EntryFingerprint, Hole, JunkBytes, LogSurvey, ValidRange } from './survey.ts';
 
@@ -72,16 +74,33 @@ export interface RepairPlan {
 export async function planRepair(survey: LogSurvey, donor: Donor | undefined): Promise<RepairPlan> {
   const { location, repeatedIndex } = survey;
   const refuse = (reason: string) => createRefusedPlan(survey, reason);
-  const [{ name, firstIndex }] = location.segments;
+  const [{ name, path, firstIndex }] = location.segments;
   const isStartMissing = firstIndex !== undefined && firstIndex > 1n && !hasSnapshotBeforeLog(location);
   if (location.kind === 'directory' && isStartMissing)
     return refuse(`The log begins with ${name}: the files with the entries before ${firstIndex} are gone.`);
+  if (!survey.hasFatalDamage && (await isStartSnapshotDamaged(location)))
+    return refuse(`The log begins with ${name}, and the snapshot of the entries before ${firstIndex} is damaged.`);
+  const blank = await describeBlankFile(path);
+  if (blank !== undefined)
+    return createRefusedPlan(survey, `The file is damaged: ${blank}.`, ['If it is a backup, use another one.']);
   if (!survey.hasFatalDamage) return { ...createEmptyPlan(survey), verdict: 'whole' };
   if (survey.hasNoEntries) return refuse('It has no valid entries.');
   if (survey.hasStoppedEarly) return refuse('It is damaged in too many places.');
   if (repeatedIndex !== undefined)
     return refuse(`It jumps back to index ${repeatedIndex}, so it is unclear which entries are valid after that.`);
   return await new RepairPlanner(survey, donor).plan();
+}
+
+/** Whether the log needs a snapshot for its compacted start, and none that covers it is intact. */
+async function isStartSnapshotDamaged(location: LogLocation): Promise<boolean> {
+  const directory = getDataDirectory(location);
+  if (directory === undefined || !hasSnapshotBeforeLog(location)) return false;
+  let isDamaged = false;
+  for await (const { ok, snapshotOf } of verifySnapshots(directory)) {
+    if (ok && hasSnapshotBeforeLog({ ...location, snapshotIndex: BigInt(snapshotOf) })) return false;
+    isDamaged ||= !ok;
+  }
+  return isDamaged;
 }
 
 class RepairPlanner {

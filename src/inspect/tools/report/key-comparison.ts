@@ -6,6 +6,7 @@ import { pluralize } from '../../../lib/text/pluralize.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
 import { throwIfDifferentPrograms } from '../../log/cluster-id.ts';
 import { createLogSource } from '../../log/create-source.ts';
+import { findDamage } from '../../log/find-damage.ts';
 import { isRevisionLog, type LogLocation, openHistory } from '../../log/locate.ts';
 import { readStateAt } from '../../log/replay/read-state.ts';
 import type { KeySource, StoredRevisions } from '../../model/history.ts';
@@ -60,7 +61,13 @@ export async function openKeySources(a: Side, b: Side, note: Note): Promise<read
   ];
   const [oldKeys, newKeys] = [await findInDatabase(from), await findInDatabase(to)];
   // Both sides must be read in the same way, or their hashes would differ.
-  return oldKeys && newKeys ? [oldKeys, newKeys] : [createSideReplay(from, note), createSideReplay(to, note)];
+  if (!oldKeys || !newKeys) return [createSideReplay(from, note), createSideReplay(to, note)];
+  for (const side of [a, b]) note(await findSideDamage(side));
+  return [oldKeys, newKeys];
+}
+
+async function findSideDamage({ log, doubts }: Side, isSuspect = false): Promise<string | undefined> {
+  return log === undefined || doubts.length > 0 ? undefined : await findDamage(log, isSuspect);
 }
 
 /** Returns undefined unless the sides are members of one cluster, and the user has not chosen a moment. */
@@ -99,16 +106,22 @@ async function findInDatabase({ database, log, revision }: Side): Promise<KeySou
   return hasState ? database.createSource(revision ?? database.revision) : undefined;
 }
 
-function createSideReplay({ name, path, log, at, revision }: Side, note: Note): KeySource {
+function createSideReplay(side: Side, note: Note): KeySource {
+  const { name, path, log, at, revision } = side;
+  let isSuspect = false;
+  const onDamage = () => {
+    isSuspect = true;
+  };
   return createReplaySource(async (needsValue, firstPass) => {
     // The second pass must see the same state as the first, even if the log has grown.
     const moment = firstPass ? { at: firstPass.index, revision: firstPass.revision } : { at, revision };
     const state = log
-      ? await readStateAt(log, { ...moment, needsValue })
+      ? await readStateAt(log, { ...moment, needsValue, onDamage })
       : ((await readStateFileKeys(path, needsValue, name)) as KeyState);
     if (firstPass !== undefined) return state;
     if (typeof at === 'bigint' && state.index < at)
       throw createUsageError(`${name}@${at} is after the last index, ${state.index}.`);
+    note(await findSideDamage(side, isSuspect));
     note(state.note);
     if (state.objects?.length) note(`Only the variables of ${name} are compared, not its jobs and tokens.`);
     return state;

@@ -1,0 +1,45 @@
+// Lets other commands warn of what `raft log verify` would report. A verification reads every file again, so it runs
+// only after a sign of damage. It has the last word, because a running server can show such signs too.
+
+import { RaftError } from '../../lib/errors.ts';
+import { UNUSED_SNAPSHOT_CHECK_BYTES_MAX } from '../../lib/limits.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
+import { createLogSource } from './create-source.ts';
+import { createLogFiles } from './foreign/server-files.ts';
+import { getDataDirectory, type LogLocation, listLogArguments, openHistory } from './locate.ts';
+import { readFileSize } from './progress.ts';
+import { listSnapshotFiles, verifySnapshotFile } from './snapshot-file.ts';
+
+/** Returns a warning, or undefined. Call it after reading the log, and pass whether that met a sign of damage. */
+export async function findDamage(location: LogLocation, isSuspect = false): Promise<string | undefined> {
+  try {
+    if (!isSuspect && !(await isSavedStateSuspect(location))) return undefined;
+    const reports = createLogSource(location).verify({ writerStatus: 'unknown' });
+    for (;;) {
+      const { done, value } = await reports.next();
+      if (done === true) return value.ok ? undefined : formatDamageWarning(location);
+    }
+  } catch (error) {
+    // A file that the command does not need must not make it fail.
+    if (!(error instanceof RaftError)) throw error;
+    return error.code === 'damaged' ? formatDamageWarning(location) : undefined;
+  }
+}
+
+export function formatDamageWarning(location: LogLocation): string {
+  return `${location.path} is damaged or incomplete. See ${suggest('log verify', listLogArguments(location))}.`;
+}
+
+async function isSavedStateSuspect(location: LogLocation): Promise<boolean> {
+  const { format } = location.segments[0];
+  if (format === undefined) return await isNativeSnapshotSuspect(location);
+  const [newest] = (await format.listSavedStates?.(createLogFiles(location))) ?? [];
+  return (await (openHistory(location) ?? newest)?.isSuspect?.()) === true;
+}
+
+async function isNativeSnapshotSuspect(location: LogLocation): Promise<boolean> {
+  const directory = location.kind === 'directory' ? getDataDirectory(location) : undefined;
+  const newest = directory === undefined ? undefined : (await listSnapshotFiles(directory)).at(-1);
+  if (newest === undefined || (await readFileSize(newest.path)) > UNUSED_SNAPSHOT_CHECK_BYTES_MAX) return false;
+  return (await verifySnapshotFile(newest.path).catch(() => undefined)) === undefined;
+}
