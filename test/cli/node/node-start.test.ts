@@ -1,15 +1,18 @@
+import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { suggestStartCommand } from '../../../src/cli/node/suggest-start.ts';
+import { getNodeCertificatePath, suggestStartCommand } from '../../../src/cli/node/suggest-start.ts';
 import { checkTlsMismatch } from '../../../src/cli/node/tls-mismatch.ts';
+import { quoteShellArg } from '../../../src/lib/text/quote.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 
 describe('the command that starts a new node', () => {
   const command = (url: string) => suggestStartCommand({ id: '1', url, dataDir: '/data' });
 
   it('has the certificate that an https address needs', () => {
-    expect(command('https://10.0.0.1')).toMatch(
-      / --listen 10\.0\.0\.1:443 --tls (\/\S+\/node-1\.pem|'\w:\\.+\\node-1\.pem')$/,
-    );
+    const certificate = resolve(getNodeCertificatePath('1'));
+    expect(certificate).toMatch(/node-1\.pem$/);
+    const [, flags] = command('https://10.0.0.1').split(' --listen ');
+    expect(flags).toBe(`10.0.0.1:443 --tls ${quoteShellArg(certificate)}`);
   });
 
   it('says that other machines may connect without TLS, if the address is one for them', () => {

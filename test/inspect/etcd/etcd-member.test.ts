@@ -7,6 +7,7 @@ import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { checkStateFile } from '../../../src/inspect/open/state-file.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { toSlashPath } from '../../../src/lib/sys/platform/files.ts';
+import { quoteShellArg } from '../../../src/lib/text/quote.ts';
 import { field, KUBERNETES_MEMBER_ID, WalWriter } from '../../support/etcd-wal.ts';
 import { TempDir } from '../temp-dir.ts';
 
@@ -201,7 +202,7 @@ describe('a member of etcd', () => {
     expect(advice.join()).toContain(`|| ${etcdctl.trim()} member remove bc1f94b7f713fbd3; } &&`);
     expect(advice).toContain(`${etcdctl} member add m1 --peer-urls=http://127.0.0.1:43011 &&`);
     expect(advice.join('\n')).toContain(
-      `etcdutl snapshot restore ${directory}/member/snap/db --skip-hash-check --bump-revision 1000000000 --mark-compacted --data-dir ${directory}/new`,
+      `etcdutl snapshot restore ${quoteShellArg(directory)}/member/snap/db --skip-hash-check --bump-revision 1000000000 --mark-compacted --data-dir ${quoteShellArg(directory)}/new`,
     );
     expect(advice.join('\n')).toContain(
       '--initial-cluster m3=http://127.0.0.1:43031,m1=http://127.0.0.1:43011,m2=http://127.0.0.1:43021',

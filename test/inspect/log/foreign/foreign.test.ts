@@ -125,7 +125,7 @@ describe('a comparison of the logs of other systems', () => {
       logs: [{ standing: 'diverged', agreesThrough: '65', deposed }, { standing: 'newest' }],
     });
     expect(best?.log).toBe('etcd/overwritten/m1');
-    expect(best?.command).toContain('/etcd/overwritten/m1 --force-new-cluster');
+    expect(best?.command).toMatch(/\/etcd\/overwritten\/m1'? --force-new-cluster/);
     expect(best?.command).toMatch(/\n# Then add the other members one at a time.*$/);
   });
 
@@ -148,7 +148,7 @@ describe('a comparison of the logs of other systems', () => {
     // The state of one has entry 80, the log of the other ends with 61.
     const { best, damagedServers } = await compare('etcd/kubernetes', 'etcd/end-lost');
     expect(best).toMatchObject({ log: 'etcd/end-lost', isRestore: true });
-    expect(best?.command).toMatch(/^etcdutl snapshot restore .*end-lost\/member\/snap\/db --skip-hash-check/m);
+    expect(best?.command).toMatch(/^etcdutl snapshot restore .*end-lost'?\/member\/snap\/db --skip-hash-check/m);
     expect(damagedServers).toEqual(['etcd/end-lost']);
   });
 });
