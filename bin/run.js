@@ -1,11 +1,18 @@
 #!/usr/bin/env node
-import { mkdirSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, statSync } from 'node:fs';
 import module from 'node:module';
 import { isAbsolute, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 
 const [major, minor] = process.versions.node.split('.').map(Number);
 if (major < 20 || (major === 20 && minor < 19)) {
   process.stderr.write(`raft needs Node 20.19 or newer. This is Node ${process.versions.node}.\n`);
+  process.exit(1);
+}
+const root = new URL('..', import.meta.url);
+// Since version 12, `npm install --global .` links a clone without running the script that builds it.
+if (!existsSync(new URL('dist/cli/main.js', root))) {
+  process.stderr.write(`raft is not built. To build it, run \`npm ci && npm run build\` in ${fileURLToPath(root)}\n`);
   process.exit(1);
 }
 enableCompileCache();
@@ -18,7 +25,7 @@ process.env.SHELL ??= '/bin/sh';
 const { replaceSharedStreams } = await import('../dist/cli/io/standard-streams.js');
 replaceSharedStreams();
 const { main } = await import('../dist/cli/main.js');
-await main(process.argv.slice(2), { root: new URL('..', import.meta.url), environment });
+await main(process.argv.slice(2), { root, environment });
 
 /**
  * Lets Node 22.8 and newer reuse compiled code. Node runs whatever it finds in the cache, and its default directory is in
