@@ -8,7 +8,7 @@ describe('the README', () => {
     const firstScreen = README.slice(0, README.indexOf('\n## '));
     expect(firstScreen.slice(0, firstScreen.indexOf('```'))).toContain('(docs/images/top.png)');
     expect(blocksOf(firstScreen).map(({ text }) => text)).toEqual([
-      'npm install --global . && raft cluster up -n 5 --detach\n',
+      'npm ci && npm install --global . && raft cluster up -n 5 --detach\n',
       expect.stringMatching(/^raft command.*raft config set.*raft top/s),
       'raft log inspect node1.log\n',
       'npm ci && npm test\n',
