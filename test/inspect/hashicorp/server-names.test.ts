@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { loadMemberNames } from '../../../src/cli/log/member-names.ts';
 import { RAFT_BOLTDB } from '../../../src/inspect/hashicorp/format.ts';
 import { MemberHistory } from '../../../src/inspect/log/entry/members.ts';
@@ -191,6 +191,10 @@ describe('after compaction', () => {
 });
 
 it('makes no pass over the log for the names in other files, or after an abort', async () => {
+  // Names also come from ./raft-data, which the README's first line creates in the checkout.
+  const checkout = process.cwd();
+  process.chdir(directory);
+  onTestFinished(() => process.chdir(checkout));
   const location = await locateAnyLog(join(directory, 'consul-reused'));
   const members = await loadMemberNames(location);
   await loadServerNames(location, members, AbortSignal.abort());
