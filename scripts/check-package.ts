@@ -47,9 +47,9 @@ async function checkInstallation(version: string, name: string, source: string):
 
 try {
   const { stdout } = await execa('npm', ['pack', '--json', '--pack-destination', directory], { cwd: ROOT });
-  const [packed]: { readonly filename: string; readonly unpackedSize: number }[] = JSON.parse(
-    stdout.slice(stdout.indexOf('[\n')),
-  );
+  // The build's output comes first. Then npm prints an array or, since version 12, an object.
+  const report = JSON.parse(stdout.slice(stdout.search(/^[[{]$/m)));
+  const [packed] = Object.values<{ readonly filename: string; readonly unpackedSize: number }>(report);
   if (packed === undefined) throw new Error('npm pack made nothing');
   console.log(`${packed.filename}: ${(packed.unpackedSize / 1e6).toFixed(1)} MB unpacked`);
   for (const version of VERSIONS) {
