@@ -2,11 +2,12 @@
 import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { parseCount, printHeader, printRow } from './rounds.ts';
+import { computeMedian, parseCount, printHeader, printRow } from './rounds.ts';
 import { OPERATIONS, type Operation, type Store } from './store-operations.ts';
 
 const GROWTH_MAX = 20;
 const SLOWDOWN_MAX = 1.5;
+const WARM_UP_ROUNDS = 2;
 
 async function loadStore(checkout: string): Promise<() => Store> {
   const load = (path: string) => import(pathToFileURL(resolve(checkout, 'src/raft', path)).href);
@@ -49,11 +50,10 @@ for (const operation of operations) {
   const series = checkouts.flatMap((create) =>
     [10, 1].map((divisor) => ({ create, divisor, samples: [] as number[] })),
   );
-  for (let round = 0; round < rounds; round++)
+  for (let round = 0; round < WARM_UP_ROUNDS + rounds; round++)
     for (const { create, divisor, samples } of round % 2 === 0 ? series : series.toReversed())
       samples.push(measureCpuMs(create, operation, divisor));
-  // Take the best round: a garbage collection of the prepared state can cost more than a short operation.
-  const [tenth = 0, full = 0, ...other] = series.map(({ samples }) => Math.min(...samples));
+  const [tenth = 0, full = 0, ...other] = series.map(({ samples }) => computeMedian(samples.slice(WARM_UP_ROUNDS)));
   const slowdowns = other.map((ms, i) => (i === 0 ? tenth : full) / ms);
   const isTooSlow = full / tenth > GROWTH_MAX || slowdowns.some((ratio) => ratio > SLOWDOWN_MAX);
   if (isTooSlow) process.exitCode = 1;
