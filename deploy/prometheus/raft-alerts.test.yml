@@ -172,8 +172,8 @@ tests:
       - { series: 'node_systemd_unit_state{job="unit-moved", instance="b", name="raft-backup.service", state="active"}', values: _x26 1x90 }
       - { series: 'node_systemd_unit_state{job="hosts", instance="a", name="raft-backup.service", state="active"}', values: 1x30 stale }
       - { series: 'node_systemd_unit_state{job="hosts", instance="b", name="raft-backup.service", state="active"}', values: 1x90 }
-      - { series: 'kube_deployment_status_replicas_available{job="clusters", cluster="a", deployment="raft-backup"}', values: 1x30 stale }
-      - { series: 'kube_deployment_status_replicas_available{job="clusters", cluster="b", deployment="raft-backup"}', values: 1x90 }
+      - { series: 'kube_deployment_status_replicas_available{job="clusters", site="a", deployment="raft-backup"}', values: 1x30 stale }
+      - { series: 'kube_deployment_status_replicas_available{job="clusters", site="b", deployment="raft-backup"}', values: 1x90 }
       - { series: 'kube_deployment_status_replicas_available{job="namespaces", namespace="a", deployment="raft-backup"}', values: 1x30 stale }
       - { series: 'kube_deployment_status_replicas_available{job="namespaces", namespace="b", deployment="raft-backup"}', values: 1x90 }
       - { series: 'kube_deployment_status_replicas_available{job="exported_namespaces", exported_namespace="a", deployment="raft-backup"}', values: 1x30 stale }

@@ -89,8 +89,8 @@ groups:
       # The backup has no metrics. This needs node_exporter with --collector.systemd, or kube-state-metrics.
       # A failing backup is restarted again and again, so it is up for a part of the time.
       # A dead host or a deleted Deployment has no series, and raises the alert for a day.
-      # An exporter that moves changes its labels. So a unit is missing only if its job has fewer units than it once
-      # had for 15 minutes. If one job covers several Kubernetes clusters, the label `cluster` must tell them apart.
+      # An exporter that moves changes its labels. So a backup is missing only if its job has fewer than it once had for
+      # 15 minutes. A new backup counts as the replacement of a lost one, unless `job`, `cluster` or the namespace differs.
       - alert: RaftBackupDown
         expr: >-
           avg_over_time(node_systemd_unit_state{name="raft-backup.service", state="active"}[10m]) < 0.5
@@ -101,8 +101,11 @@ groups:
           >= max_over_time(min_over_time(
           count by (job, cluster) (node_systemd_unit_state{name="raft-backup.service", state="active"})[15m:5m])[1d:5m]))
           or (last_over_time(kube_deployment_status_replicas_available{deployment="raft-backup"}[1d])
-          unless on (job, cluster, namespace, exported_namespace, deployment)
-          kube_deployment_status_replicas_available{deployment="raft-backup"})
+          unless ignoring (instance, pod) kube_deployment_status_replicas_available{deployment="raft-backup"}
+          unless on (job, cluster, namespace, exported_namespace) count by (job, cluster, namespace, exported_namespace)
+          (kube_deployment_status_replicas_available{deployment="raft-backup"})
+          >= max_over_time(min_over_time(count by (job, cluster, namespace, exported_namespace)
+          (kube_deployment_status_replicas_available{deployment="raft-backup"})[15m:5m])[1d:5m]))
         for: 5m
         labels:
           severity: critical
