@@ -10,8 +10,8 @@ const SWITCH_WITH_ARGUMENT =
 
 /**
  * Rewrites `--flag=true` as `--flag`, and removes the flag for `--flag=false`. A command with arguments passes
- * `warnOfArgument`: any other value then stays an argument, as in `--absent=KEY`, except a format such as
- * `--json=pretty`. Errors: `usage` for the remaining values.
+ * `warnOfArgument`: any other value then stays an argument, as in `--absent=KEY`, if it can be meant as one.
+ * Errors: `usage` for the remaining values.
  */
 export function resolveSwitchValues(
   argv: readonly string[],
@@ -32,10 +32,16 @@ export function resolveSwitchValues(
     if (flag?.type !== 'boolean' || isValueOfOption || SWITCH_WITH_ARGUMENT.test(`${name}=${value}`)) words.push(word);
     else if (/^(true|1|yes|on)$/i.test(value)) words.push(`--${name}`);
     else if (/^(false|0|no|off)$/i.test(value)) words = words.filter((each) => findFlag(each)?.[0] !== name);
-    else if (warnOfArgument !== undefined && name !== 'json' && value !== '') {
+    else if (warnOfArgument !== undefined && mayBeArgument(name, value)) {
       warnOfArgument(`${typedName} is a switch, so "${value}" is read as an argument. Use a space instead of "=".`);
       words.push(word);
     } else throw createUsageError(`${typedName}: Expected true, false or no value, not "${value}".`);
   }
   return [...words, ...argv.slice(end)];
+}
+
+/** `--json=pretty` names a format, `--secrets=hide` must not reveal any, and other programs read `t` or `n` as booleans. */
+function mayBeArgument(name: string | undefined, value: string): boolean {
+  if (value === '' || value.startsWith('-') || name === 'json' || name === 'secrets') return false;
+  return name === 'absent' || name === 'try' || !/^[tfyn]$/i.test(value);
 }

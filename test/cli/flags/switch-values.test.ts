@@ -3,6 +3,8 @@ import { resolveSwitchValues } from '../../../src/cli/flags/switch-values.ts';
 
 const FLAGS = {
   absent: { type: 'boolean' },
+  once: { type: 'boolean' },
+  secrets: { type: 'boolean' },
   try: { type: 'boolean' },
   force: { type: 'boolean', char: 'f' },
   learner: { type: 'boolean' },
@@ -44,13 +46,19 @@ it.each([
   expect(resolve(line)).toBe(line);
 });
 
-it.each(['--json=pretty', '--json=', '--force=', '--try='])('%s is refused', (line) => {
-  expect(() => resolve(line)).toThrow(/^--\w+: Expected true, false or no value/);
-});
+it.each(['--json=pretty', '--json=', '--force=', '--try=', '--once=t', '--secrets=hide', '--absent=-x'])(
+  '%s is refused',
+  (line) => {
+    expect(() => resolve(line)).toThrow(/^--\w+: Expected true, false or no value/);
+  },
+);
 
-it.each(['--absent=key value', '--try=name -- true'])('%s has an argument, if the command takes any', (line) => {
-  const warnings: string[] = [];
-  expect(resolve(line, warnings)).toBe(line);
-  expect(warnings).toEqual([expect.stringContaining('is read as an argument')]);
-  expect(() => resolveSwitchValues(line.split(' '), FLAGS)).toThrow('Expected true, false or no value');
-});
+it.each(['--absent=key value', '--absent=n 1', '--try=name -- true'])(
+  '%s has an argument, if the command takes any',
+  (line) => {
+    const warnings: string[] = [];
+    expect(resolve(line, warnings)).toBe(line);
+    expect(warnings).toEqual([expect.stringContaining('is read as an argument')]);
+    expect(() => resolveSwitchValues(line.split(' '), FLAGS)).toThrow('Expected true, false or no value');
+  },
+);
