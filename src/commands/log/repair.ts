@@ -10,6 +10,7 @@ import { formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { listPeerLogs } from '../../cli/log/most-committed-node.ts';
 import { formatRepairedFile, formatRepairLoss, type RepairLoss, renderRepairPlan } from '../../cli/log/repair-lines.ts';
+import { findDamage } from '../../inspect/log/find-damage.ts';
 import { getDataDirectory } from '../../inspect/log/locate.ts';
 import { findLocalDonor, previewRepair, type RepairRequest, repairLog } from '../../inspect/tools/repair/log-repair.ts';
 import type { RepairPlan } from '../../inspect/tools/repair/plan.ts';
@@ -59,6 +60,7 @@ pass --apply while a node is using the log.`;
     const repair = async (name: string) => {
       const request = await this.#resolveRequest(name, flags);
       const { verdict } = flags.apply ? await this.#apply(request) : await this.#preview(request);
+      if (verdict === 'whole') this.note(await findDamage(request.log.location));
       return verdict !== 'refused';
     };
     if (!(await checkEachLog(names, repair))) this.exit(getExitCode('damaged'));

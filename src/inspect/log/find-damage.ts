@@ -18,6 +18,8 @@ export async function findDamage(location: LogLocation, isSuspect = false): Prom
     for (;;) {
       const { done, value } = await reports.next();
       if (done === true) return value.ok ? undefined : formatDamageWarning(location);
+      if ('snapshotOf' in value && !value.ok)
+        return `The snapshot ${value.file} is damaged. See ${suggest('log verify', listLogArguments(location))}.`;
     }
   } catch (error) {
     // A file that the command does not need must not make it fail.
@@ -39,7 +41,9 @@ async function isSavedStateSuspect(location: LogLocation): Promise<boolean> {
 
 async function isNativeSnapshotSuspect(location: LogLocation): Promise<boolean> {
   const directory = location.kind === 'directory' ? getDataDirectory(location) : undefined;
-  const newest = directory === undefined ? undefined : (await listSnapshotFiles(directory)).at(-1);
-  if (newest === undefined || (await readFileSize(newest.path)) > UNUSED_SNAPSHOT_CHECK_BYTES_MAX) return false;
-  return (await verifySnapshotFile(newest.path).catch(() => undefined)) === undefined;
+  for (const { path } of directory === undefined ? [] : await listSnapshotFiles(directory)) {
+    if ((await readFileSize(path)) > UNUSED_SNAPSHOT_CHECK_BYTES_MAX) continue;
+    if ((await verifySnapshotFile(path).catch(() => undefined)) === undefined) return true;
+  }
+  return false;
 }

@@ -71,6 +71,8 @@ it('a compacted log without an intact snapshot is damaged', async () => {
   execFileSync('tar', ['-xzf', '-'], { cwd, input: readFileSync(fixturePath('releases/0.5.0-snapshots.tar.gz')) });
   const node = join(cwd, '0.5.0-snapshots/node1');
   expect(await run('repair', node)).toMatchObject({ code: 0 });
+  writeFileSync(join(node, 'snapshots', '00000000000000000001.snapshot'), Buffer.alloc(8192));
+  for (const command of ['repair', 'state', 'stats']) await expectWarning(command, node);
   for (const name of readdirSync(join(node, 'snapshots'))) writeFileSync(join(node, 'snapshots', name), '');
   expect(await run('repair', node)).toMatchObject({ code: 65, stdout: expect.stringContaining('node rejoin') });
   await expectWarning('stats', node);
