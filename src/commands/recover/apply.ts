@@ -164,6 +164,7 @@ function suggestNextSteps(
     `Then, on each remaining node's host: ${suggest('node rejoin', [{ 'data-dir': 'DIR', server: url, machine }])}`,
     `If its disk is empty: ${suggestJoinCommand(url, 'DIR', machine)}`,
     'With --auto-join, start this node and the empty ones with their usual flags instead.',
+    'Do not start a node on its old data: a majority of them would run the old cluster beside this one.',
     // `raft node run` would run the machine without the rest of the program, such as its `whileLeader` tasks.
     ...(machine === undefined
       ? []

@@ -64,7 +64,7 @@ function reportStoppedSoleVoter(nodes: readonly ObservedNode[], witnesses: strin
   const name = formatNodeNames(nodes);
   const message = `Writes are not possible: ${witnesses} has seen ${name} with other data. Either may be the original.`;
   const suggestions = [
-    `First compare what their data directories hold: ${suggest('log state', ['DIR'])}`,
+    `The output of ${name} has the evidence and the full commands. First compare what the data directories hold: ${suggest('log state', ['DIR'])}`,
     `To keep the data of ${name}, stop all nodes, and run there: ${suggest('recover apply', ['DIR'])}`,
     `To keep the data of ${witnesses}, put back the other data directory of ${name}, or rejoin that cluster: ${suggest('node rejoin', [{ help: true }])}`,
     `If that cluster has no quorum, plan with the directories of its nodes: ${suggest('recover plan', ['DIR', 'DIR'])}`,
