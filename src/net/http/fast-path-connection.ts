@@ -125,7 +125,9 @@ export class FastPathConnection {
   #serve({ route, block: { headers }, query, rest }: RequestHead, body: Uint8Array): void {
     try {
       const caller = this.#callbacks.authorize(this.#socket, headers, route);
-      route.handle({ headers, caller, body, query, rest }).then(this.#reply, this.#replyWithError);
+      route
+        .handle({ socket: this.#socket, headers, caller, body, query, rest })
+        .then(this.#reply, this.#replyWithError);
     } catch (error) {
       this.#replyWithError(error);
     }

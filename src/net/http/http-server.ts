@@ -479,6 +479,10 @@ class NodeHttpRequest implements RouteRequest, StreamRequest {
     this.#abortControllers = abortControllers;
   }
 
+  get socket(): Socket {
+    return this.#request.socket;
+  }
+
   get query(): URLSearchParams {
     return new URLSearchParams(this.#query);
   }

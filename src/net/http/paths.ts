@@ -56,6 +56,10 @@ export const HEADERS = {
   sequence: 'raft-sequence',
   acknowledged: 'raft-acknowledged',
   sessionOpened: 'raft-session-opened',
+  /** A random ID of the client, by which its reads take turns with those of others. Forwarding keeps it. */
+  client: 'raft-client',
+  /** How long the caller of a read will wait, in whole milliseconds. */
+  timeout: 'raft-timeout-ms',
   /** Marks a request that a follower has forwarded, so that it is not forwarded again. */
   forwarded: 'raft-forwarded',
   /** The name of the original client of a forwarded request. */

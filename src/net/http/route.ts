@@ -1,4 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
+import type { Socket } from 'node:net';
 import { getHttpStatus, type RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { Caller, Role } from '../tls/roles.ts';
@@ -41,6 +42,8 @@ export interface StreamRoute extends Pick<Route, 'method' | 'path' | 'role'> {
 export type AnyRoute = Route | FastPathRoute | StreamRoute;
 
 export interface RouteRequest {
+  /** Tells routes who sent the request, and whether they have left. A simulated request has none. */
+  readonly socket?: Socket;
   readonly headers: IncomingHttpHeaders;
   /** The authenticated sender. Undefined without TLS, or without a certificate or token. */
   readonly caller: Caller | undefined;
@@ -56,7 +59,7 @@ export interface RouteRequest {
   readonly isHeadRequest: boolean;
 }
 
-export interface StreamRequest extends Pick<RouteRequest, 'headers' | 'caller' | 'signal'> {
+export interface StreamRequest extends Pick<RouteRequest, 'socket' | 'headers' | 'caller' | 'signal'> {
   /** The body as it arrives, with backpressure. */
   readonly chunks: AsyncIterable<Uint8Array>;
 }

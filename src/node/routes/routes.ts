@@ -1,7 +1,6 @@
 // The HTTP routes for clients and operators. The routes for messages between nodes are in the transport.
 
 import {
-  parseCallerHeader,
   parseSessionHeaders,
   requireSessionHeaders,
   unwrapMachineError,
@@ -24,7 +23,6 @@ import {
   TEXT_CONTENT_TYPE,
   toErrorBody,
 } from '../../net/http/route.ts';
-import { includesRole } from '../../net/tls/roles.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import { createGetQuery } from '../../raft/kv/get-query.ts';
 import { encodeKvRequest } from '../../raft/kv/protocol.ts';
@@ -41,6 +39,7 @@ import {
 import { createAdministrationRoutes } from './administration-routes.ts';
 import { handleLog, handleSnapshot } from './backup-routes.ts';
 import { createBatchRoutes } from './batch-routes.ts';
+import { type CallerOptions, type CallerRequest, toCallerOptions } from './caller-options.ts';
 import { createCommandsRoute } from './commands-route.ts';
 import { createItemRoutes, type ItemStore } from './item-routes.ts';
 import { METRICS_CONTENT_TYPE, renderPrometheusMetrics } from './metrics.ts';
@@ -62,11 +61,6 @@ export interface ClientRoutesOptions {
   /** Returns the validity period of the node's certificate; undefined without TLS. */
   getCertificateValidity?(): Validity | undefined;
 }
-
-type CallerRequest = Pick<RouteRequest, 'headers' | 'caller'>;
-
-/** The options of a request that depend on its sender. */
-type CallerOptions = Required<Omit<QueryOptions, 'signal' | 'timeoutMs'>>;
 
 export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRoute[] {
   const { service, node } = options;
@@ -223,37 +217,6 @@ function requireSameCluster<R extends Pick<RouteRequest, 'headers'>>(clusterId: 
     'configuration',
     `This node belongs to cluster ${clusterId}, but the request is for cluster ${String(requestedClusterId)}.`,
   );
-}
-
-function toCallerOptions(request: CallerRequest): CallerOptions {
-  return {
-    forwarded: isForwarded(request),
-    caller: getCallerName(request),
-    lacksAdmin: lacksAdmin(request),
-    isReadOnly: request.caller?.role === 'read',
-  };
-}
-
-function isForwarded(request: Pick<RouteRequest, 'headers'>): boolean {
-  return request.headers[HEADERS.forwarded] !== undefined;
-}
-
-/** Returns the client's name. For a forwarded command, the forwarding node supplies it in a header. */
-function getCallerName(request: CallerRequest): string | undefined {
-  const { headers, caller } = request;
-  if (caller?.role !== 'peer' || !isForwarded(request)) return caller?.name;
-  const name = headers[HEADERS.caller];
-  return typeof name === 'string' ? parseCallerHeader(name) : undefined;
-}
-
-/**
- * Whether the client lacks the admin role. Always false without TLS, because roles require TLS. A forwarded request
- * counts as having only `write`, unless the forwarding node has checked its client's role (`HEADERS.roleChecked`).
- */
-function lacksAdmin(request: CallerRequest): boolean {
-  const { headers, caller } = request;
-  if (caller?.role === 'peer') return isForwarded(request) && headers[HEADERS.roleChecked] === undefined;
-  return caller !== undefined && !includesRole(caller.role, 'admin');
 }
 
 function parseConsistency(request: FastPathRequest): Consistency {
