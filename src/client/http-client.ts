@@ -1,5 +1,4 @@
-// The HTTP implementation of `RaftClient`. It finds the leader by a "survey" (a status request to every server), and
-// retries each call until its deadline.
+// The HTTP implementation of `RaftClient`. It retries each call until its deadline.
 
 import { hostname, uptime } from 'node:os';
 import { inspect } from 'node:util';
@@ -52,63 +51,29 @@ import {
 } from './protocol/admin-json.ts';
 import { buildSessionHeaders } from './protocol/command-headers.ts';
 import type { NodeStatus, WatchEvent } from './protocol/schema.ts';
-import type { ResponseCounts } from './response-counts.ts';
-import {
-  chooseStaleReadServer,
-  chooseWriteServer,
-  collectStatuses,
-  computeResponseCounts,
-  fetchServerReport,
-  findLeaderReport,
-  findLeaderUrl,
-  findReportedMemberUrls,
-  getFirstContactGraceMs,
-  getHighestAppliedIndex,
-  isDown,
-  isOneCluster,
-  isRejection,
-  listNodesBelowLevel,
-  requireClientAccepted,
-  type ServerReport,
-  surveyServers,
-  throwIfNotRetryable,
-} from './survey.ts';
+import { Router } from './router.ts';
+import { fetchServerReport, listNodesBelowLevel, type ServerReport } from './survey.ts';
 import { CallBatcher } from './transport/call-batcher.ts';
 import { type PostRequest, postToServer } from './transport/http-request.ts';
 import { LeaderWatchdog } from './transport/leader-watchdog.ts';
 import {
-  type AttemptOutcome,
   type CommandOutcome,
   classifyAdminResult,
   classifyCommandResult,
   classifyQueryResult,
   classifySeriesResult,
-  createExchangeError,
-  isRefusal,
 } from './transport/response-outcome.ts';
 import type { UndiciConnections } from './transport/undici-connections.ts';
 import { groupChangesByEntry, type WatchOptions, watchChanges } from './watch.ts';
 
 const DEFAULT_STATUS_TIMEOUT_MS = 500;
 
-/** Concurrent calls share a survey if their timeouts round to the same multiple of this step. */
-const SURVEY_TIMEOUT_STEP_MS = 20;
-
 /** Timeout of the first read attempt. Reads are safe to repeat, so a slower one is retried on another server. */
 const READ_ATTEMPT_TIMEOUT_MS = 1_500;
-
-/** A leader that does not return its status within this time may have been replaced. */
-const LEADER_PROBE_TIMEOUT_MS = 250;
 
 /** One command, or a series of `count` commands in one body. */
 interface CommandPostRequest extends CommandSeries {
   readonly isSeries: boolean;
-}
-
-interface SurveyResult {
-  readonly reports: readonly ServerReport[];
-  readonly counts: ResponseCounts;
-  readonly isFirstContact: boolean;
 }
 
 /**
@@ -133,11 +98,6 @@ export class HttpClient extends Coordinator implements RaftClient {
   readonly #servers: readonly string[];
   readonly #cluster: ClusterChoice;
   readonly #ownsCluster: boolean;
-  readonly #waitsWhileDown: boolean;
-  /** The member URLs from the last survey: a fallback in case the configured servers leave the cluster. */
-  #memberUrls: readonly string[] = [];
-  /** The server that was last chosen for a request, if it had rejected the status request. */
-  #lastResortServer: string | undefined;
   readonly #timeoutMs: number;
   readonly #statusTimeoutMs: number;
   readonly #commandAttemptTimeoutMs: number;
@@ -147,21 +107,10 @@ export class HttpClient extends Coordinator implements RaftClient {
   readonly #longPollAgents: HttpAgents;
   /** Carries commands and queries. Undefined in a light client. */
   readonly #undici: UndiciConnections | undefined;
-  readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#isLeaderReplaced(server));
+  readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#router.isLeaderReplaced(server));
   readonly #batcher = new CallBatcher((...request) => this.#postIdempotent(...request), systemClock);
-  /** The surveys in progress, by rounded timeout. */
-  readonly #runningSurveys = new Map<number, Promise<SurveyResult>>();
-  /** Whether the caller gave a cluster id, or a survey found only one cluster. Until then, a mix is an error. */
-  #isClusterSettled: boolean;
+  readonly #router: Router;
   #session: ClientSession | undefined;
-  #machineName: string | undefined;
-  /**
-   * The highest applied index in the last survey. A new session sends it as `openedAt`. The cluster rejects a session
-   * that opened before an eviction, so this index is cleared, and fetched again, when the session is discarded.
-   */
-  #highestAppliedIndex: number | undefined;
-  /** The server that last completed a command, admin request or linearizable read. It gets the next command or read. */
-  #cachedWriteServer: string | undefined;
 
   constructor(
     options: HttpClientOptions,
@@ -177,8 +126,6 @@ export class HttpClient extends Coordinator implements RaftClient {
     this.#cluster =
       choice ?? new ClusterChoice({ servers: this.#servers, clusterId, credentials, serverTimeoutMs }, warn);
     this.#ownsCluster = choice === undefined;
-    this.#waitsWhileDown = options.waitsWhileDown === true;
-    this.#isClusterSettled = options.clusterId !== undefined;
     const poolOptions = {
       keepAlive: true,
       maxSockets: CLIENT_CONNECTIONS_MAX,
@@ -194,10 +141,18 @@ export class HttpClient extends Coordinator implements RaftClient {
     this.#timeoutMs = readTimeoutMs('timeoutMs', options.timeoutMs) ?? CLIENT_TIMEOUT_MS;
     this.#statusTimeoutMs = serverTimeoutMs ?? DEFAULT_STATUS_TIMEOUT_MS;
     this.#commandAttemptTimeoutMs = serverTimeoutMs ?? SESSION_ATTEMPT_TIMEOUT_MS;
+    this.#router = new Router({
+      servers: this.#servers,
+      cluster: this.#cluster,
+      hasClusterId: clusterId !== undefined,
+      statusTimeoutMs: this.#statusTimeoutMs,
+      waitsWhileDown: () => options.waitsWhileDown === true && !this.closed.aborted,
+      fetchReport: (...request) => this.#fetchReport(...request),
+    });
   }
 
   get machineName(): string | undefined {
-    return this.#machineName;
+    return this.#router.machineName;
   }
 
   async get(key: string, options?: ReadOptions): Promise<string | undefined> {
@@ -246,10 +201,10 @@ export class HttpClient extends Coordinator implements RaftClient {
     return retryUntilDone(consistency === 'stale' ? 'stale read' : 'read', deadline, async () => {
       const server =
         consistency === 'stale'
-          ? chooseStaleReadServer(this.#servers, requireClientAccepted(await this.#surveyCluster(deadline)))
-          : await this.#findWriteServer(deadline);
+          ? await this.#router.findStaleReadServer(deadline)
+          : await this.#router.findWriteServer(deadline);
       if (server === undefined || deadline.isExpired) return undefined;
-      requireMachine(options.machine, this.#machineName);
+      requireMachine(options.machine, this.#router.machineName);
       const timeoutMs = deadline.computeAttemptTimeoutMs(READ_ATTEMPT_TIMEOUT_MS + delayMs);
       const { signal } = deadline;
       const post = () => {
@@ -265,7 +220,7 @@ export class HttpClient extends Coordinator implements RaftClient {
       this.#cluster.throwIfContested();
       return consistency === 'stale'
         ? classifyQueryResult(server, exchange)
-        : this.#classifyAndCacheServer(server, exchange, () => classifyQueryResult(server, exchange));
+        : this.#router.record(server, exchange, () => classifyQueryResult(server, exchange));
     });
   }
 
@@ -284,9 +239,7 @@ export class HttpClient extends Coordinator implements RaftClient {
   async leader(options: CallOptions = {}): Promise<Leader> {
     const deadline = this.#createDeadline(options);
     return retryUntilDone('leader', deadline, async () => {
-      // Do not join a survey in progress (`false`): it began before this call, and could name a former leader.
-      const reports = requireClientAccepted(await this.#surveyCluster(deadline, false));
-      const report = findLeaderReport(reports) ?? (await this.#fetchLeaderReport(reports, deadline));
+      const report = await this.#router.findLeader(deadline);
       if (report?.type !== 'status' || report.status.role !== 'leader') return undefined;
       const { id, name, term, leaderUrl } = report.status;
       return { type: 'done', value: { id, name, url: leaderUrl ?? report.server, term } };
@@ -304,8 +257,7 @@ export class HttpClient extends Coordinator implements RaftClient {
       parseIndexResponse,
     );
     // Remember the new members now. The removed nodes may stop before the next survey can ask them for the members.
-    const newMemberUrls = [...change.voters, ...change.learners].flatMap(({ url }) => url ?? []);
-    this.#memberUrls = [...new Set([...this.#memberUrls, ...newMemberUrls])];
+    this.#router.addMembers([...change.voters, ...change.learners].flatMap(({ url }) => url ?? []));
     return result;
   }
 
@@ -344,7 +296,7 @@ export class HttpClient extends Coordinator implements RaftClient {
   }
 
   protected async createUpgradeNeededError(): Promise<RaftError> {
-    const servers = [...new Set([...this.#servers, ...this.#memberUrls])];
+    const servers = this.#router.knownServers;
     const reports = await Promise.all(servers.map((server) => this.#fetchReport(server, this.#timeoutMs)));
     return createNotUpgradedError(listNodesBelowLevel(LEASE_LEVEL, reports));
   }
@@ -366,11 +318,11 @@ export class HttpClient extends Coordinator implements RaftClient {
     const deadline = this.#createDeadline(options);
     return retryUntilDone(callKind, deadline, async () => {
       // Another program may have taken the cached server's address, and this request could not be repeated.
-      const server = await this.#surveyForWriteServer(deadline);
+      const server = await this.#router.surveyForWriteServer(deadline);
       if (server === undefined || deadline.isExpired) return undefined;
       const request = { path, body, timeoutMs: deadline.getRemainingMs() };
       const exchange = await postToServer(this.#agents, server, request, deadline);
-      return this.#classifyAndCacheServer(server, exchange, () =>
+      return this.#router.record(server, exchange, () =>
         classifyAdminResult(server, exchange, parseResult, callKind === 'upgrade'),
       );
     });
@@ -389,7 +341,7 @@ export class HttpClient extends Coordinator implements RaftClient {
         const attempt = await this.#attemptCommands(commands, attempts, deadline, options);
         if (attempt === undefined) return undefined;
         const { server, exchange } = attempt;
-        return this.#classifyAndCacheServer(server, exchange, () =>
+        return this.#router.record(server, exchange, () =>
           attempts.recordOutcome(classify(server, exchange, commands.count), (session) =>
             this.#discardSession(session),
           ),
@@ -409,14 +361,15 @@ export class HttpClient extends Coordinator implements RaftClient {
     deadline: Deadline,
     options: KvCallOptions,
   ): Promise<{ readonly server: string; readonly exchange: ExchangeResult } | undefined> {
-    const server = await this.#findWriteServer(deadline).catch((error: unknown) => {
+    const server = await this.#router.findWriteServer(deadline).catch((error: unknown) => {
       // No server is up, but an earlier attempt was sent. A server may come back in time to report the outcome.
       if (attempts.mayHaveBeenApplied) return undefined;
       throw error;
     });
     if (server === undefined) return undefined;
-    requireMachine(options.machine, this.#machineName);
-    if (options.startsLease === true && this.#machineName === UNNAMED_MACHINE) await this.#requireKvStore(options);
+    requireMachine(options.machine, this.#router.machineName);
+    if (options.startsLease === true && this.#router.machineName === UNNAMED_MACHINE)
+      await this.#requireKvStore(options);
     const reservation = await this.#reserveSequences(attempts, deadline, count);
     // There is no time left for a response. Not sending the command keeps its outcome certain.
     if (deadline.isExpired) return undefined;
@@ -447,100 +400,19 @@ export class HttpClient extends Coordinator implements RaftClient {
 
   async #reserveSequences(attempts: CommandAttempts, deadline: Deadline, count: number): Promise<SequenceReservation> {
     if (attempts.session !== undefined) return attempts.reserveSequences(attempts.session, deadline, count);
-    if (this.#session === undefined && this.#highestAppliedIndex === undefined) await this.#surveyCluster(deadline);
-    this.#session ??= new ClientSession(this.#highestAppliedIndex ?? 0);
+    const openedAt = this.#session === undefined ? await this.#router.findAppliedIndex(deadline) : 0;
+    this.#session ??= new ClientSession(openedAt);
     return attempts.reserveSequences(this.#session, deadline, count);
   }
 
   #discardSession(session: ClientSession): void {
     if (this.#session !== session) return;
     this.#session = undefined;
-    this.#highestAppliedIndex = undefined;
+    this.#router.forgetAppliedIndex();
   }
 
   #createDeadline(options: CallOptions, delayMs = 0): Deadline {
     return new Deadline((readTimeoutMs('timeoutMs', options.timeoutMs) ?? this.#timeoutMs) + delayMs, options.signal);
-  }
-
-  /** Classifies a request's result. Caches `server` for the next write on success, or else clears the cache. */
-  #classifyAndCacheServer<T>(
-    server: string,
-    exchange: ExchangeResult,
-    classify: () => AttemptOutcome<T>,
-  ): AttemptOutcome<T> {
-    this.#cachedWriteServer = undefined;
-    // No other server is left to try.
-    if (exchange.type === 'failed' && isRefusal(exchange) && server === this.#lastResortServer)
-      throw createExchangeError(server, exchange);
-    const outcome = classify();
-    if (outcome.type === 'done') this.#cachedWriteServer = server;
-    return outcome;
-  }
-
-  async #findWriteServer(deadline: Deadline): Promise<string | undefined> {
-    this.#cluster.throwIfContested();
-    return this.#cachedWriteServer ?? (await this.#surveyForWriteServer(deadline));
-  }
-
-  async #surveyForWriteServer(deadline: Deadline): Promise<string | undefined> {
-    const reports = await this.#surveyCluster(deadline);
-    const server = chooseWriteServer(reports, this.#memberUrls.length > 0);
-    this.#lastResortServer = reports.find((report) => report.server === server && isRejection(report))?.server;
-    return server;
-  }
-
-  /**
-   * Returns the status of every server, or an empty list if the call is cancelled. Throws if a retry would not help.
-   * With `mayJoin`, the call shares a survey in progress that has a similar timeout.
-   */
-  async #surveyCluster(deadline: Deadline, mayJoin = true): Promise<readonly ServerReport[]> {
-    // Wait longer only if all nodes are slow: one hung node must not delay the search for the next leader.
-    const timeoutMs =
-      deadline.responseCounts?.answered === 0
-        ? deadline.computeAttemptTimeoutMs(this.#statusTimeoutMs)
-        : Math.min(this.#statusTimeoutMs, deadline.getRemainingMs());
-    const roundedTimeout = Math.round(timeoutMs / SURVEY_TIMEOUT_STEP_MS);
-    let result = mayJoin ? this.#runningSurveys.get(roundedTimeout) : undefined;
-    if (result === undefined) {
-      result = this.#runSurvey(timeoutMs).finally(() => this.#runningSurveys.delete(roundedTimeout));
-      this.#runningSurveys.set(roundedTimeout, result);
-    }
-    const survey = await deadline.raceCancellation(result);
-    if (survey === undefined) return [];
-    const { reports, counts, isFirstContact } = survey;
-    deadline.recordResponseCounts(counts);
-    if (this.#waitsWhileDown && !this.closed.aborted && reports.every(isDown)) return [];
-    throwIfNotRetryable(reports, { nodeCount: counts.asked, isFirstContact });
-    return reports;
-  }
-
-  /** Fetches every status, and updates the members, the applied index and the machine. */
-  async #runSurvey(timeoutMs: number): Promise<SurveyResult> {
-    const isFirstContact = !this.#isClusterSettled;
-    const graceMs = isFirstContact ? getFirstContactGraceMs(timeoutMs) : 0;
-    const fetchReport = (server: string) => this.#fetchReport(server, timeoutMs);
-    const configuredReports = await this.#cluster.survey(() =>
-      surveyServers(this.#servers, fetchReport, graceMs, this.#cluster.surveyCutoffMs),
-    );
-    // The other members are only a fallback: their addresses may not be reachable from this host.
-    const otherMemberUrls = this.#memberUrls.filter((url) => !this.#servers.includes(url));
-    const canSkipFallback = findLeaderReport(configuredReports) !== undefined || otherMemberUrls.length === 0;
-    const reports = canSkipFallback
-      ? configuredReports
-      : [...configuredReports, ...(await surveyServers(otherMemberUrls, fetchReport))];
-    const counts = computeResponseCounts(reports, { servers: this.#servers, members: this.#memberUrls });
-    this.#isClusterSettled ||= isOneCluster(reports);
-    this.#memberUrls = findReportedMemberUrls(reports) ?? this.#memberUrls;
-    this.#highestAppliedIndex = getHighestAppliedIndex(reports);
-    this.#machineName = findMachineName(reports) ?? this.#machineName;
-    return { reports, counts, isFirstContact };
-  }
-
-  /** Fetches the status of a leader that is not in `servers`, at the URL that the other nodes report. */
-  async #fetchLeaderReport(reports: readonly ServerReport[], deadline: Deadline): Promise<ServerReport | undefined> {
-    const url = findLeaderUrl(reports);
-    if (url === undefined) return undefined;
-    return this.#fetchReport(url, Math.min(this.#statusTimeoutMs, deadline.getRemainingMs()), deadline.signal);
   }
 
   #fetchReport(server: string, timeoutMs: number, signal?: AbortSignal): Promise<ServerReport> {
@@ -556,31 +428,12 @@ export class HttpClient extends Coordinator implements RaftClient {
         : this.#undici.post(server, request, combinedSignal);
     });
   }
-
-  /** Whether `server` is unresponsive while another node is the leader. */
-  async #isLeaderReplaced(server: string): Promise<boolean> {
-    const otherServers = new Set([...this.#servers, ...this.#memberUrls]);
-    otherServers.delete(server);
-    if (otherServers.size === 0) return false;
-    const fetchReport = (each: string) => this.#fetchReport(each, LEADER_PROBE_TIMEOUT_MS);
-    const [reports, serverReport] = await Promise.all([
-      surveyServers([...otherServers], fetchReport),
-      fetchReport(server),
-    ]);
-    return serverReport.type === 'silent' && findLeaderReport(reports) !== undefined;
-  }
 }
 
 function requireStrings<Fields extends object>(fields: Fields): Fields {
   for (const [name, value] of Object.entries(fields))
     if (typeof value !== 'string') throw createUsageError(`The ${name} must be a string, not ${inspect(value)}.`);
   return fields;
-}
-
-/** During an upgrade, some nodes may still report `UNNAMED_MACHINE`, so any other name takes precedence. */
-function findMachineName(reports: readonly ServerReport[]): string | undefined {
-  const names = collectStatuses(reports).map(({ machine }) => machine);
-  return names.find((name) => name !== UNNAMED_MACHINE) ?? names[0];
 }
 
 /** Throws `bad-request` if a request for the machine `expected` must not be sent to `actual`. */

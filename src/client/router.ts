@@ -1,0 +1,204 @@
+import type { ExchangeResult } from '../net/http/exchange.ts';
+import { UNNAMED_MACHINE } from '../raft/machine/machine-name.ts';
+import type { ClusterChoice } from './cluster-choice.ts';
+import type { Deadline } from './deadline.ts';
+import type { ResponseCounts } from './response-counts.ts';
+import {
+  chooseStaleReadServer,
+  chooseWriteServer,
+  collectStatuses,
+  computeResponseCounts,
+  findLeaderReport,
+  findLeaderUrl,
+  findReportedMemberUrls,
+  getFirstContactGraceMs,
+  getHighestAppliedIndex,
+  isDown,
+  isOneCluster,
+  isRejection,
+  requireClientAccepted,
+  type ServerReport,
+  surveyServers,
+  throwIfNotRetryable,
+} from './survey.ts';
+import { type AttemptOutcome, createExchangeError, isRefusal } from './transport/response-outcome.ts';
+
+/** Concurrent calls share a survey if their timeouts round to the same multiple of this step. */
+const SURVEY_TIMEOUT_STEP_MS = 20;
+
+/** A leader that does not return its status within this time may have been replaced. */
+const LEADER_PROBE_TIMEOUT_MS = 250;
+
+interface SurveyResult {
+  readonly reports: readonly ServerReport[];
+  readonly counts: ResponseCounts;
+  readonly isFirstContact: boolean;
+}
+
+interface RouterDeps {
+  readonly servers: readonly string[];
+  readonly cluster: ClusterChoice;
+  readonly hasClusterId: boolean;
+  readonly statusTimeoutMs: number;
+  /** Whether to retry even if no server listens. */
+  waitsWhileDown(): boolean;
+  /** Never rejects. */
+  fetchReport(server: string, timeoutMs: number, signal?: AbortSignal): Promise<ServerReport>;
+}
+
+/** Chooses the server for each call of a client. It finds the leader by a "survey": a status request to every server. */
+export class Router {
+  readonly #deps: RouterDeps;
+  /** The member URLs from the last survey: a fallback in case the configured servers leave the cluster. */
+  #memberUrls: readonly string[] = [];
+  /** The server that was last chosen for a request, if it had rejected the status request. */
+  #lastResortServer: string | undefined;
+  /** The surveys in progress, by rounded timeout. */
+  readonly #runningSurveys = new Map<number, Promise<SurveyResult>>();
+  /** Whether the caller gave a cluster id, or a survey found only one cluster. Until then, a mix is an error. */
+  #isClusterSettled: boolean;
+  #machineName: string | undefined;
+  /**
+   * The highest applied index in the last survey. A new session sends it as `openedAt`. The cluster rejects a session
+   * that opened before an eviction, so this index is cleared, and fetched again, when the session is discarded.
+   */
+  #highestAppliedIndex: number | undefined;
+  /** The server that last completed a command, admin request or linearizable read. It gets the next command or read. */
+  #cachedWriteServer: string | undefined;
+
+  constructor(deps: RouterDeps) {
+    this.#deps = deps;
+    this.#isClusterSettled = deps.hasClusterId;
+  }
+
+  get machineName(): string | undefined {
+    return this.#machineName;
+  }
+
+  get knownServers(): readonly string[] {
+    return [...new Set([...this.#deps.servers, ...this.#memberUrls])];
+  }
+
+  addMembers(urls: readonly string[]): void {
+    this.#memberUrls = [...new Set([...this.#memberUrls, ...urls])];
+  }
+
+  async findAppliedIndex(deadline: Deadline): Promise<number> {
+    if (this.#highestAppliedIndex === undefined) await this.#surveyCluster(deadline);
+    return this.#highestAppliedIndex ?? 0;
+  }
+
+  forgetAppliedIndex(): void {
+    this.#highestAppliedIndex = undefined;
+  }
+
+  async findLeader(deadline: Deadline): Promise<ServerReport | undefined> {
+    // Do not join a survey in progress (`false`): it began before this call, and could name a former leader.
+    const reports = requireClientAccepted(await this.#surveyCluster(deadline, false));
+    return findLeaderReport(reports) ?? (await this.#fetchLeaderReport(reports, deadline));
+  }
+
+  async findStaleReadServer(deadline: Deadline): Promise<string | undefined> {
+    return chooseStaleReadServer(this.#deps.servers, requireClientAccepted(await this.#surveyCluster(deadline)));
+  }
+
+  /** Classifies a request's result. Caches `server` for the next write on success, or else clears the cache. */
+  record<T>(server: string, exchange: ExchangeResult, classify: () => AttemptOutcome<T>): AttemptOutcome<T> {
+    this.#cachedWriteServer = undefined;
+    // No other server is left to try.
+    if (exchange.type === 'failed' && isRefusal(exchange) && server === this.#lastResortServer)
+      throw createExchangeError(server, exchange);
+    const outcome = classify();
+    if (outcome.type === 'done') this.#cachedWriteServer = server;
+    return outcome;
+  }
+
+  async findWriteServer(deadline: Deadline): Promise<string | undefined> {
+    this.#deps.cluster.throwIfContested();
+    return this.#cachedWriteServer ?? (await this.surveyForWriteServer(deadline));
+  }
+
+  async surveyForWriteServer(deadline: Deadline): Promise<string | undefined> {
+    const reports = await this.#surveyCluster(deadline);
+    const server = chooseWriteServer(reports, this.#memberUrls.length > 0);
+    this.#lastResortServer = reports.find((report) => report.server === server && isRejection(report))?.server;
+    return server;
+  }
+
+  /**
+   * Returns the status of every server, or an empty list if the call is cancelled. Throws if a retry would not help.
+   * With `mayJoin`, the call shares a survey in progress that has a similar timeout.
+   */
+  async #surveyCluster(deadline: Deadline, mayJoin = true): Promise<readonly ServerReport[]> {
+    // Wait longer only if all nodes are slow: one hung node must not delay the search for the next leader.
+    const timeoutMs =
+      deadline.responseCounts?.answered === 0
+        ? deadline.computeAttemptTimeoutMs(this.#deps.statusTimeoutMs)
+        : Math.min(this.#deps.statusTimeoutMs, deadline.getRemainingMs());
+    const roundedTimeout = Math.round(timeoutMs / SURVEY_TIMEOUT_STEP_MS);
+    let result = mayJoin ? this.#runningSurveys.get(roundedTimeout) : undefined;
+    if (result === undefined) {
+      result = this.#runSurvey(timeoutMs).finally(() => this.#runningSurveys.delete(roundedTimeout));
+      this.#runningSurveys.set(roundedTimeout, result);
+    }
+    const survey = await deadline.raceCancellation(result);
+    if (survey === undefined) return [];
+    const { reports, counts, isFirstContact } = survey;
+    deadline.recordResponseCounts(counts);
+    if (this.#deps.waitsWhileDown() && reports.every(isDown)) return [];
+    throwIfNotRetryable(reports, { nodeCount: counts.asked, isFirstContact });
+    return reports;
+  }
+
+  /** Fetches every status, and updates the members, the applied index and the machine. */
+  async #runSurvey(timeoutMs: number): Promise<SurveyResult> {
+    const isFirstContact = !this.#isClusterSettled;
+    const graceMs = isFirstContact ? getFirstContactGraceMs(timeoutMs) : 0;
+    const fetchReport = (server: string) => this.#deps.fetchReport(server, timeoutMs);
+    const configuredReports = await this.#deps.cluster.survey(() =>
+      surveyServers(this.#deps.servers, fetchReport, graceMs, this.#deps.cluster.surveyCutoffMs),
+    );
+    // The other members are only a fallback: their addresses may not be reachable from this host.
+    const otherMemberUrls = this.#memberUrls.filter((url) => !this.#deps.servers.includes(url));
+    const canSkipFallback = findLeaderReport(configuredReports) !== undefined || otherMemberUrls.length === 0;
+    const reports = canSkipFallback
+      ? configuredReports
+      : [...configuredReports, ...(await surveyServers(otherMemberUrls, fetchReport))];
+    const counts = computeResponseCounts(reports, { servers: this.#deps.servers, members: this.#memberUrls });
+    this.#isClusterSettled ||= isOneCluster(reports);
+    this.#memberUrls = findReportedMemberUrls(reports) ?? this.#memberUrls;
+    this.#highestAppliedIndex = getHighestAppliedIndex(reports);
+    this.#machineName = findMachineName(reports) ?? this.#machineName;
+    return { reports, counts, isFirstContact };
+  }
+
+  /** Fetches the status of a leader that is not in `servers`, at the URL that the other nodes report. */
+  async #fetchLeaderReport(reports: readonly ServerReport[], deadline: Deadline): Promise<ServerReport | undefined> {
+    const url = findLeaderUrl(reports);
+    if (url === undefined) return undefined;
+    return this.#deps.fetchReport(
+      url,
+      Math.min(this.#deps.statusTimeoutMs, deadline.getRemainingMs()),
+      deadline.signal,
+    );
+  }
+
+  /** Whether `server` is unresponsive while another node is the leader. */
+  async isLeaderReplaced(server: string): Promise<boolean> {
+    const otherServers = new Set(this.knownServers);
+    otherServers.delete(server);
+    if (otherServers.size === 0) return false;
+    const fetchReport = (each: string) => this.#deps.fetchReport(each, LEADER_PROBE_TIMEOUT_MS);
+    const [reports, serverReport] = await Promise.all([
+      surveyServers([...otherServers], fetchReport),
+      fetchReport(server),
+    ]);
+    return serverReport.type === 'silent' && findLeaderReport(reports) !== undefined;
+  }
+}
+
+/** During an upgrade, some nodes may still report `UNNAMED_MACHINE`, so any other name takes precedence. */
+function findMachineName(reports: readonly ServerReport[]): string | undefined {
+  const names = collectStatuses(reports).map(({ machine }) => machine);
+  return names.find((name) => name !== UNNAMED_MACHINE) ?? names[0];
+}
