@@ -2,7 +2,7 @@
 // saved at its last start.
 
 import { existsSync } from 'node:fs';
-import { join as joinPath } from 'node:path';
+import { join as joinPath, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { type HostPort, toHostPort } from '../client/addresses.ts';
 import { createUsageError, RaftError } from '../lib/errors.ts';
@@ -28,7 +28,12 @@ import type { StartupSettings } from './startup-settings.ts';
 type NodeSettings = StartupSettings & Pick<NodeOptions, 'peers'>;
 
 /** The flags of `raft node run`. Each has been validated on its own, but not against the others. */
-export type NodeFlags = { readonly [Key in keyof NodeSettings]?: NodeSettings[Key] | undefined };
+export type NodeFlags = {
+  readonly [Key in Exclude<keyof NodeSettings, 'denyFile'>]?: NodeSettings[Key] | undefined;
+} & {
+  /** False unsets the saved file. */
+  readonly denyFile?: string | false | undefined;
+};
 
 /** Formats a setting for a message, as a CLI flag or as a `startNode` option. `name` is the flag without `--`. */
 export type SettingFormatter = (name: string, value?: string | number) => string;
@@ -74,6 +79,7 @@ export function resolveNodeSettings(
     tls,
     insecure,
     allowedHosts: flags.allowedHosts ?? savedSettings?.allowedHosts,
+    denyFile: resolveDenyFile(flags.denyFile ?? savedSettings?.denyFile, tls !== undefined, format),
     ...resolveTiming(flags, savedSettings, format),
   };
   // `join` stays in the saved settings until the node has joined. Until then, it overrides `--peers`.
@@ -136,6 +142,18 @@ function rejectPlaintextUrls({ advertise, peers = [], join }: NodeFlags, format:
   if (plaintextUrl === undefined) return;
   throw createUsageError(`${plaintextUrl} does not use TLS, but ${format('tls')} is given.`, [
     `Use ${plaintextUrl.replace('http:', 'https:')}, or omit ${format('tls')}.`,
+  ]);
+}
+
+function resolveDenyFile(file: NodeFlags['denyFile'], usesTls: boolean, format: SettingFormatter): string | undefined {
+  if (file === undefined || file === false) return undefined;
+  const advice = `To run without a deny file, use ${format === formatFlag ? '--no-deny-file' : 'denyFile: false'}.`;
+  if (typeof file !== 'string' || file === '')
+    throw createUsageError(`Expected the path of a file for ${format('deny-file')}.`, [advice]);
+  if (usesTls) return resolve(file);
+  throw createUsageError(`Without TLS, clients have no names, so ${format('deny-file', file)} cannot refuse them.`, [
+    `Add ${format('tls', 'FILE')}.`,
+    advice,
   ]);
 }
 

@@ -3,6 +3,7 @@ import type { Logger } from '../lib/logger.ts';
 import { suggest } from '../lib/text/suggestion.ts';
 import type { TlsOptions } from '../net/http/tls-acceptor.ts';
 import { Credentials, type Identity } from '../net/tls/credentials.ts';
+import { DenyList } from '../net/tls/deny-list.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 
 export interface NodeTlsSettings {
@@ -12,11 +13,15 @@ export interface NodeTlsSettings {
   readonly acceptsPlain: boolean;
 }
 
-/** Errors: `no-such-file`, `not-permitted`, and `configuration` if the certificate is not for this node. */
-export function loadNodeTls(
+/**
+ * The deny file is polled until `signal` aborts. Errors: `no-such-file`, `not-permitted`, and `configuration` if the
+ * certificate is not for this node or the deny file is invalid.
+ */
+export async function loadNodeTls(
   tls: NodeTlsSettings | undefined,
-  { id, logger }: { readonly id: NodeId; readonly logger: Logger },
-): TlsOptions | undefined {
+  { id, logger, denyFile }: { readonly id: NodeId; readonly logger: Logger; readonly denyFile?: string | undefined },
+  signal: AbortSignal,
+): Promise<TlsOptions | undefined> {
   if (tls === undefined) return undefined;
   const { files, acceptsPlain } = tls;
   const checkIdentity = ({ caller }: Identity): void => {
@@ -39,5 +44,7 @@ export function loadNodeTls(
     logger.warn(
       'With --accept-plain, anyone can connect without TLS and read or change all data. To require TLS, restart with --tls but without --accept-plain.',
     );
-  return { credentials, acceptsPlain };
+  if (denyFile === undefined) return { credentials, acceptsPlain };
+  if (acceptsPlain) logger.warn('With --accept-plain, a client in the deny file can still connect without TLS.');
+  return { credentials, acceptsPlain, denyList: await DenyList.open(denyFile, logger, signal) };
 }

@@ -158,9 +158,9 @@ function toMovedUrlMap({ moved = [] }: NodeOptions): ReadonlyMap<NodeId, string>
 
 /** Extracts the options that are saved for the next start. */
 export function toStartupSettings(options: NodeOptions): StartupSettings {
-  const { id, name, machine, listen, advertise, join, tls, insecure, allowedHosts, electionTimeoutMs, heartbeatMs } =
-    options;
-  return { id, name, machine, listen, advertise, join, tls, insecure, allowedHosts, electionTimeoutMs, heartbeatMs };
+  const { id, name, machine, listen, advertise, join, tls, insecure, allowedHosts, denyFile } = options;
+  const timing = { electionTimeoutMs: options.electionTimeoutMs, heartbeatMs: options.heartbeatMs };
+  return { id, name, machine, listen, advertise, join, tls, insecure, allowedHosts, denyFile, ...timing };
 }
 
 interface StartedNode extends Pick<JoinContext, 'url' | 'credentials'> {

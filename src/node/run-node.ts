@@ -22,10 +22,12 @@ const OUTDATED_POLL_MS = 1_000;
 export async function runNode(options: NodeOptions, runOptions: RunNodeOptions): Promise<RaftError | null> {
   try {
     const { disk, lock } = await lockDataDirectory(options.dataDir, options.id);
+    const exited = new AbortController();
     try {
-      const tls = loadNodeTls(options.tls, options);
+      const tls = await loadNodeTls(options.tls, options, exited.signal);
       return await alternate({ ...runOptions, options, disk, lock, tls, waitReason: new WaitReason(options.logger) });
     } finally {
+      exited.abort();
       await lock.release();
     }
   } catch (error) {

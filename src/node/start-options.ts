@@ -75,6 +75,8 @@ export interface StartNodeOptions {
   readonly insecure?: boolean | undefined;
   /** The names to serve besides IP addresses, `localhost` and the node's own. Default: any, with a warning. */
   readonly allowedHosts?: string | readonly string[] | undefined;
+  /** With `tls`: a file of clients to refuse, one name a line, reloaded every second. `false` unsets a saved one. */
+  readonly denyFile?: string | false | undefined;
   /** The id of a new cluster. Default: derived from `peers`. */
   readonly clusterId?: string | undefined;
   /** The minimum election timeout; the maximum is twice that. Default: 250. */
@@ -126,6 +128,7 @@ export async function resolveStartOptions(
     insecure: options.insecure,
     // Unlike an empty string, an empty list is a setting: it allows no other names.
     allowedHosts: options.allowedHosts ? parseAllowedHosts(options.allowedHosts) : undefined,
+    denyFile: options.denyFile === '' ? undefined : options.denyFile,
     electionTimeoutMs: readInteger('electionTimeoutMs', options.electionTimeoutMs, 1),
     heartbeatMs: readInteger('heartbeatMs', options.heartbeatMs, 1),
   };

@@ -31,6 +31,8 @@ export interface StartupSettings {
   readonly insecure?: boolean | undefined;
   /** The names that clients may use besides the node's own (`--allowed-hosts`). Default: any. */
   readonly allowedHosts?: readonly string[] | undefined;
+  /** The absolute path of the list of refused clients (`--deny-file`). */
+  readonly denyFile?: string | undefined;
   /** The minimum election timeout. The maximum is twice as long. */
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;

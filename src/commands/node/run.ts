@@ -150,6 +150,11 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
       helpValue: 'HOST[,HOST]',
       parse: async (text) => parseAllowedHosts(text),
     })(),
+    'deny-file': Flags.string({
+      description: 'With TLS: refuse the clients in this file, one name a line. It is reloaded every second.',
+      helpValue: 'FILE',
+    }),
+    'no-deny-file': Flags.boolean({ description: 'Unset the saved --deny-file.', exclusive: ['deny-file'] }),
     machine: createMachineFlag(
       'State machine: kv, the key-value store (default); echo, for tests; or your own file, required at every start.',
     ),
@@ -224,6 +229,7 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
           ? undefined
           : { files: flags.tls.map((file) => resolve(file)), acceptsPlain: flags['accept-plain'] },
       allowedHosts: flags['allowed-hosts'],
+      denyFile: flags['no-deny-file'] ? (false as const) : flags['deny-file'],
       electionTimeoutMs: flags['election-timeout-ms'],
       heartbeatMs: flags['heartbeat-ms'],
     };

@@ -60,6 +60,8 @@ export class Authorizer {
     const certificate = socket.authorized ? socket.getPeerCertificate() : undefined;
     const caller = parseCertificateSubject({ ...certificate?.subject });
     this.#callersByTlsSocket.set(socket, caller ?? null);
+    // A listed client keeps a new connection, so that its request can be refused with the reason.
+    if (caller !== undefined) this.#tls?.denyList?.admit(socket, caller);
     if (certificate !== undefined) closeAtExpiry(socket, Date.parse(certificate.valid_to));
   }
 
@@ -70,7 +72,7 @@ export class Authorizer {
     if (claims !== undefined) closeAtExpiry(socket, claims.expiresAtMs);
   }
 
-  /** Returns the caller; undefined if anonymous or without TLS. Throws `not-permitted` for an insufficient role. */
+  /** Returns the caller; undefined if anonymous or without TLS. Throws `not-permitted` if it may not make the call. */
   authorize(
     socket: Socket,
     headers: IncomingHttpHeaders,
@@ -87,6 +89,11 @@ export class Authorizer {
     const tokenCaller = tokenClaims !== undefined && tokenClaims.expiresAtMs > Date.now() ? tokenClaims : undefined;
     // A token takes precedence over the certificate, even if the token is invalid.
     const caller = token === undefined ? (certificateCaller ?? undefined) : tokenCaller;
+    const listed = this.#findListed(socket, certificateCaller) ?? this.#findListed(socket, tokenCaller);
+    if (listed !== undefined && requiredRole !== null)
+      throw new DeniedError(`${listed.name} is on the deny list of this node.`, undefined, [
+        'Ask the operator of the cluster. A replacement certificate or token needs a new name.',
+      ]);
     if (requiredRole === null || (caller !== undefined && includesRole(caller.role, requiredRole))) return caller;
     const { description, suggestion, denial }: CallerProblem =
       caller !== undefined
@@ -97,6 +104,10 @@ export class Authorizer {
     const message = `${description}, and ${method} ${path} needs the role ${requiredRole}.`;
     if (caller === undefined && asksForToken === true) throw new TokenMissingError(message, denial, [suggestion]);
     throw new DeniedError(message, denial, [suggestion]);
+  }
+
+  #findListed(socket: Socket, caller: Caller | null | undefined): Caller | undefined {
+    return caller && this.#tls?.denyList?.admit(socket, caller) === false ? caller : undefined;
   }
 
   /** Explains why a connection names no caller, and logs a refused certificate. */

@@ -2,6 +2,7 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { type Credentials, selectClientAnchors } from '../tls/credentials.ts';
+import type { DenyList } from '../tls/deny-list.ts';
 import { formatClientAnchor, isRootCertificate } from '../tls/pem.ts';
 import { refuseConnection } from './client-error.ts';
 import { DeniedError } from './error-body.ts';
@@ -16,6 +17,7 @@ export interface TlsOptions {
   readonly credentials: Credentials;
   /** Whether to also serve plaintext connections, while a cluster migrates to TLS. */
   readonly acceptsPlain: boolean;
+  readonly denyList?: DenyList | undefined;
 }
 
 /** Whether `url` is `http:` although this node requires TLS. */

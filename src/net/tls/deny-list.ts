@@ -1,0 +1,95 @@
+import { createHash } from 'node:crypto';
+import type { Socket } from 'node:net';
+import { getErrorMessage } from '../../lib/errors.ts';
+import { createSafeLogger, type Logger } from '../../lib/logger.ts';
+import { sleep } from '../../lib/sys/sleep.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
+import { normalizeName, parseDeniedNames, readDenyFile } from './deny-file.ts';
+import type { Caller } from './roles.ts';
+
+const POLL_INTERVAL_MS = 1_000;
+/** A changed file is read again after this time, because it may be incomplete or missing while an editor saves it. */
+const SETTLE_MS = 100;
+
+/** The clients that a node refuses, from a file that may change. Closes a client's connections when it is listed. */
+export class DenyList {
+  readonly #file: string;
+  readonly #logger: Logger;
+  /** A proxy may send the tokens of several clients over one connection. */
+  readonly #namesBySocket = new Map<Socket, Set<string>>();
+  #names: ReadonlySet<string> = new Set();
+  #digest = '';
+
+  private constructor(file: string, logger: Logger) {
+    this.#file = file;
+    this.#logger = createSafeLogger(logger);
+  }
+
+  /** Reads the file, and polls it until `signal` aborts. Errors: those of `readDenyFile`. */
+  static async open(file: string, logger: Logger, signal: AbortSignal): Promise<DenyList> {
+    const list = new DenyList(file, logger);
+    const text = await readDenyFile(file);
+    list.#apply(text);
+    void list.#poll(text, signal);
+    return list;
+  }
+
+  /** Equal on nodes that refuse the same names, whatever the order and encoding of their files. */
+  get summary(): { readonly count: number; readonly digest: string } {
+    return { count: this.#names.size, digest: this.#digest };
+  }
+
+  /** Returns false for a listed client. Otherwise remembers its connection, to close it if it is listed later. */
+  admit(socket: Socket, caller: Caller): boolean {
+    if (caller.role === 'peer') return true;
+    const name = normalizeName(caller.name);
+    if (this.#names.has(name)) return false;
+    if (!this.#namesBySocket.has(socket) && !socket.destroyed) {
+      this.#namesBySocket.set(socket, new Set());
+      socket.once('close', () => this.#namesBySocket.delete(socket));
+    }
+    this.#namesBySocket.get(socket)?.add(name);
+    return true;
+  }
+
+  /** Compares the content, because a replaced file or link can keep its size and time. */
+  async #poll(initialText: string, signal: AbortSignal): Promise<void> {
+    let appliedText: string | undefined = initialText;
+    let lastProblem: string | undefined;
+    while (!signal.aborted) {
+      await sleep(POLL_INTERVAL_MS, signal);
+      const firstText = await readDenyFile(this.#file).catch(() => null);
+      if (firstText === appliedText) continue;
+      await sleep(SETTLE_MS, signal);
+      if (signal.aborted) return;
+      try {
+        const text = await readDenyFile(this.#file);
+        // A file that is still changing may gain names, but lifts no refusal. Its last line may be incomplete.
+        appliedText =
+          text === firstText ? text : [...this.#names, text.slice(0, text.lastIndexOf('\n') + 1)].join('\n');
+        this.#apply(appliedText);
+        lastProblem = undefined;
+      } catch (error) {
+        const problem = getErrorMessage(error);
+        if (problem !== lastProblem) this.#logger.warn(`${problem} The last list stays in use.`);
+        lastProblem = problem;
+        appliedText = undefined;
+      }
+    }
+  }
+
+  #apply(text: string): void {
+    this.#names = parseDeniedNames(text);
+    const listed = [...this.#names];
+    this.#digest = createHash('sha256').update(listed.join('\n')).digest('hex').slice(0, 16);
+    for (const [socket, names] of this.#namesBySocket)
+      if ([...names].some((name) => this.#names.has(name))) socket.destroy();
+    this.#logger.info(`the deny file ${this.#file} lists ${pluralize(listed.length, 'client')}`);
+    // Another CA may issue such a name, but more often it is a comment, several names, a file name or a token.
+    const odd = listed.find((name) => !/^[\w.@-]{1,64}$/.test(name) || name.endsWith('.pem'));
+    if (odd !== undefined)
+      this.#logger.warn(
+        `Check the line ${JSON.stringify(odd.slice(0, 64))} in ${this.#file}: each whole line is taken as one client's name.`,
+      );
+  }
+}

@@ -1,0 +1,37 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { DENY_FILE_BYTES_MAX } from '../../../src/lib/limits.ts';
+import { parseDeniedNames, readDenyFile } from '../../../src/net/tls/deny-file.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+async function readNames(content: string | Buffer) {
+  const file = join(temporaryDirectory(), 'denied');
+  writeFileSync(file, content);
+  return [...parseDeniedNames(await readDenyFile(file))];
+}
+
+const toUtf16 = (text: string) => Buffer.from(text, 'utf16le');
+
+it.each([
+  ['a byte-order mark and CRLF', '\uFEFFÉva Li\r\nann\r\n'],
+  ['CR, and no final newline', 'ann\rÉva Li'],
+  ['blank lines, spaces and repeats', '\n ann\t\n\nÉva Li\u00A0\nann\n'],
+  ['invisible and decomposed characters', 'ann\u200B\nE\u0301va Li'],
+  ['UTF-16LE', toUtf16('\uFEFFÉva Li\r\nann')],
+  ['UTF-16BE', toUtf16('\uFEFFÉva Li\r\nann').swap16()],
+])('reads a deny file with %s', async (_, content) => {
+  expect(await readNames(content)).toEqual(['ann', 'Éva Li']);
+});
+
+it('reads an empty list, up to the size limit', async () => {
+  for (const content of ['', toUtf16('\uFEFF'), ' '.repeat(DENY_FILE_BYTES_MAX)])
+    expect(await readNames(content)).toEqual([]);
+});
+
+it('refuses a file that it could misread', async () => {
+  await expect(readNames(Buffer.from('Éva', 'latin1'))).rejects.toThrow('not UTF-8');
+  await expect(readNames(Buffer.concat([Buffer.from('ann\n'), toUtf16('bob\n')]))).rejects.toThrow('not UTF-8');
+  await expect(readNames(' '.repeat(DENY_FILE_BYTES_MAX + 1))).rejects.toThrow('larger than');
+  await expect(readDenyFile(temporaryDirectory())).rejects.toThrow('not a regular file');
+});

@@ -1,0 +1,107 @@
+import { once } from 'node:events';
+import { renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { connect } from 'node:tls';
+import { expect, it, onTestFinished } from 'vitest';
+import { STREAM_TARGET } from '../../../src/net/http/paths.ts';
+import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
+import { Credentials } from '../../../src/net/tls/credentials.ts';
+import type { Role } from '../../../src/net/tls/roles.ts';
+import { startNode } from '../../../src/node/start-node.ts';
+import type { StartNodeOptions } from '../../../src/node/start-options.ts';
+import { readStartupSettings } from '../../../src/node/startup-settings.ts';
+import { eventually } from '../../support/eventually.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+const WATCH = 'GET /raft/watch?prefix=';
+const STATUS = 'GET /raft/status';
+
+async function prepare(listed: string) {
+  const directory = temporaryDirectory();
+  const [dataDir, denyFile] = [join(directory, 'data'), join(directory, 'denied')];
+  writeFileSync(denyFile, listed);
+  const authority = await CertificateAuthority.create(directory);
+  const issue = (name: string, role: Role) => authority.issueFile(name, { name, role, hosts: [], days: 100 });
+  const [tls] = [
+    await issue('1', 'peer'),
+    await issue('2', 'peer'),
+    await issue('ann', 'admin'),
+    await issue('bob', 'read'),
+  ];
+  const warnings: string[] = [];
+  const logger = { info: () => {}, warn: (message: string) => void warnings.push(message) };
+  let port = 0;
+  const start = async (options: Partial<StartNodeOptions>) => {
+    const node = await startNode({ dataDir, listen: '127.0.0.1:0', logger, ...options });
+    onTestFinished(() => node.stop());
+    port = Number(new URL(node.url).port);
+    await node.client.command('put color blue', { timeoutMs: 60_000 });
+    return node;
+  };
+  const send = async (name: string, target: string, tokenName?: string) => {
+    const socket = connect({ host: '127.0.0.1', port, ...new Credentials([join(directory, `${name}.pem`)]).client });
+    onTestFinished(() => void socket.destroy());
+    const token = tokenName && authority.issueToken({ name: tokenName, role: 'read' }, 1);
+    const header = token === undefined ? '' : `Authorization: Bearer ${token}\r\n`;
+    socket.on('error', () => {}).write(`${target} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n${header}\r\n`);
+    return { socket, status: Number(String(await once(socket, 'data')).split(' ')[1]) };
+  };
+  const waitForStatus = (name: string, status: number) =>
+    eventually(`${name} gets ${status}`, async () => (await send(name, STATUS)).status === status || undefined);
+  return { dataDir, denyFile, tls, warnings, start, send, waitForStatus };
+}
+
+it('a listed client loses its connections and is refused, unlike peers and other clients', async () => {
+  const { denyFile, tls, start, send } = await prepare('');
+  await start({ tls, denyFile });
+  const kept = [await send('bob', WATCH), await send('2', `CONNECT ${STREAM_TARGET}`)];
+  const ended = [await send('ann', 'GET /kv/color'), await send('ann', WATCH), await send('bob', WATCH, 'ann')];
+  for (const { status } of [...kept, ...ended]) expect(status).toBe(200);
+
+  writeFileSync(denyFile, 'ann\n1\n2\n');
+  await eventually('they are closed', () => ended.every(({ socket }) => socket.closed) || undefined);
+  for (const target of ['GET /kv/color', 'POST /raft/query', STATUS, WATCH])
+    for (const [name, tokenName] of [['ann'], ['bob', 'ann'], ['ann', 'bob']] as const)
+      expect((await send(name, target, tokenName)).status).toBe(403);
+  expect((await send('ann', 'GET /livez')).status).toBe(200);
+  expect((await send('2', STATUS)).status).toBe(200);
+  expect(kept.map(({ socket }) => socket.closed)).toEqual([false, false]);
+});
+
+it('the last list holds while the file is missing, and follows renames and links', async () => {
+  const { denyFile, tls, warnings, start, send, waitForStatus } = await prepare('ann');
+  await start({ tls, denyFile });
+  rmSync(denyFile);
+  await eventually('the node warns', () => warnings.find((text) => text.includes('The last list stays')));
+  expect((await send('ann', STATUS)).status).toBe(403);
+
+  for (const [listed, other] of [
+    ['bob', 'ann'],
+    ['ann', 'bob'],
+  ] as const) {
+    writeFileSync(`${denyFile}.${listed}`, `${listed}\n`);
+    symlinkSync(`${denyFile}.${listed}`, `${denyFile}.new`);
+    renameSync(`${denyFile}.new`, denyFile);
+    await waitForStatus(other, 200);
+    expect((await send(listed, STATUS)).status).toBe(403);
+  }
+});
+
+it('the setting is saved as an absolute path until it is unset, and needs TLS and the file', async () => {
+  const { dataDir, denyFile, tls, warnings, start, send } = await prepare('ann\nbob # leaked');
+  await expect(start({ denyFile })).rejects.toMatchObject({ code: 'usage' });
+  await (await start({ tls, acceptPlain: true, denyFile: relative('.', denyFile) })).stop();
+  expect(warnings.join()).toMatch(/deny file can still connect.*"bob # leaked"/);
+  expect(await readStartupSettings(dataDir)).toMatchObject({ denyFile });
+
+  const restarted = await start({ tls, denyFile: '' });
+  expect((await send('ann', STATUS)).status).toBe(403);
+  await restarted.stop();
+  await expect(start({ insecure: true })).rejects.toMatchObject({ code: 'usage' });
+  rmSync(denyFile);
+  await expect(start({})).rejects.toMatchObject({ code: 'no-such-file' });
+
+  await start({ denyFile: false });
+  expect((await send('ann', STATUS)).status).toBe(200);
+  expect(await readStartupSettings(dataDir)).not.toHaveProperty('denyFile');
+});
