@@ -49,6 +49,16 @@ class RecordFormat<Field extends string> {
     return bytes;
   }
 
+  /** Counts the records, or those with this value in their first field, without decoding them. */
+  count(bytes: Uint8Array, firstField?: number): number {
+    let count = 0;
+    for (let offset = 0; offset + this.headerBytes <= bytes.length; ) {
+      if (firstField === undefined || getUint64(bytes, offset) === firstField) count++;
+      offset += this.headerBytes + getUint32(bytes, offset + this.headerBytes - LENGTH_BYTES);
+    }
+    return count;
+  }
+
   /** Returns undefined if the last record is incomplete. The bodies are views of `bytes`. */
   decode(bytes: Uint8Array): BatchRecord<Field>[] | undefined {
     const records: BatchRecord<Field>[] = [];
