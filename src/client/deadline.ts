@@ -21,6 +21,10 @@ export class Deadline {
     this.#expiresAtMs = performance.now() + timeoutMs;
   }
 
+  get startedAtMs(): number {
+    return this.#expiresAtMs - this.timeoutMs;
+  }
+
   /** Returns the time left, but at least 1 ms, because some timers treat 0 as no limit. */
   getRemainingMs(): number {
     return Math.max(1, this.#expiresAtMs - performance.now());
@@ -133,6 +137,17 @@ export function createDeadlineError(
   );
 }
 
+function createBusyError(callKind: CallKind, { timeoutMs }: Deadline, cause: RaftError | undefined): RaftError {
+  const message = `The cluster has a leader, but is busy: this call was not served within ${timeoutMs / 1000} s.`;
+  return new RaftError('too-many', `${message}${NO_EFFECT_SUFFIXES[callKind]}`, {
+    suggestions: [
+      'Start fewer calls at once, or use a longer timeout.',
+      suggest('top', [], 'shows the busiest clients'),
+    ],
+    cause,
+  });
+}
+
 /** Omits an `OtherClusterError`'s "Nothing was changed", which the deadline error says in its own words. */
 function describeObstacle(error: RaftError): string {
   return error instanceof OtherClusterError ? `${error.server} is a node of another cluster.` : error.message;
@@ -145,11 +160,15 @@ export function createCancelledCallError(callKind: CallKind): RaftError {
 /** The pauses between successive attempts. The last value applies to all further attempts. */
 const RETRY_BACKOFF_MS: readonly number[] = [20, 50, 100, 200];
 
-/** Repeats `attempt` until it succeeds or the deadline passes. `attempt` returns undefined if it sent nothing. */
+/**
+ * Repeats `attempt` until it succeeds or the deadline passes. `attempt` returns undefined if it sent nothing. `isServing`
+ * tells an overload from an outage.
+ */
 export async function retryUntilDone<T>(
   callKind: CallKind,
   deadline: Deadline,
   attempt: () => Promise<AttemptOutcome<T> | undefined>,
+  isServing?: (deadline: Deadline) => boolean,
 ): Promise<T> {
   let lastError: RaftError | undefined;
   for (let retryCount = 0; ; retryCount++) {
@@ -157,7 +176,13 @@ export async function retryUntilDone<T>(
     if (outcome?.type === 'done') return outcome.value;
     lastError = outcome?.error ?? lastError;
     const pauseMs = RETRY_BACKOFF_MS[Math.min(retryCount, RETRY_BACKOFF_MS.length - 1)] ?? 0;
-    if (deadline.getRemainingMs() <= pauseMs) throw createDeadlineError(callKind, deadline, lastError);
+    if (deadline.getRemainingMs() <= pauseMs) {
+      const isBusy =
+        (lastError === undefined || lastError.code === 'unreachable') &&
+        deadline.timeoutMs >= CONCLUSIVE_TIMEOUT_MS &&
+        isServing?.(deadline) === true;
+      throw (isBusy ? createBusyError : createDeadlineError)(callKind, deadline, lastError);
+    }
     await deadline.sleep(pauseMs);
     if (deadline.isCancelled) throw createCancelledCallError(callKind);
   }

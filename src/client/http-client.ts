@@ -1,5 +1,6 @@
 // The HTTP implementation of `RaftClient`. It retries each call until its deadline.
 
+import { randomBytes } from 'node:crypto';
 import { hostname, uptime } from 'node:os';
 import { inspect } from 'node:util';
 import { encodeUtf8, toBytes } from '../lib/bytes.ts';
@@ -7,9 +8,11 @@ import { createNotUpgradedError, createUsageError, type RaftError } from '../lib
 import {
   CLIENT_CONNECTIONS_MAX,
   CLIENT_TIMEOUT_MS,
+  CLIENT_WINDOW_BYTES_MAX,
   IDLE_CONNECTION_TIMEOUT_MS,
   MEMBERSHIP_CHANGE_TIMEOUT_MS,
   SESSION_ATTEMPT_TIMEOUT_MS,
+  SESSION_COMMANDS_MAX,
 } from '../lib/limits.ts';
 import { getDefaultScheme, parseBaseUrl, parseBaseUrls } from '../lib/node-url.ts';
 import { readTimeoutMs } from '../lib/number-option.ts';
@@ -17,7 +20,7 @@ import { hasPreciseUptime } from '../lib/sys/platform/clocks.ts';
 import { suggest } from '../lib/text/suggestion.ts';
 import { HttpAgents } from '../net/http/agents.ts';
 import type { ExchangeResult } from '../net/http/exchange.ts';
-import { PATHS } from '../net/http/paths.ts';
+import { HEADERS, PATHS } from '../net/http/paths.ts';
 import { systemClock } from '../raft/clock.ts';
 import { encodeKvRequest } from '../raft/kv/protocol.ts';
 import { canMachinesMix, describeMismatch, UNNAMED_MACHINE, WrongMachineError } from '../raft/machine/machine-name.ts';
@@ -33,6 +36,7 @@ import type {
   TransferResult,
   UpgradeResult,
 } from '../raft/service.ts';
+import { CallWindow, Slot } from './call-window.ts';
 import { ClientSession, CommandAttempts, type SequenceReservation } from './client-session.ts';
 import type { CallOptions, ClientOptions, Leader, QueryOptions, RaftClient, ReadOptions } from './client-types.ts';
 import { ClusterChoice } from './cluster-choice.ts';
@@ -68,8 +72,13 @@ import { groupChangesByEntry, type WatchOptions, watchChanges } from './watch.ts
 
 const DEFAULT_STATUS_TIMEOUT_MS = 500;
 
-/** Timeout of the first read attempt. Reads are safe to repeat, so a slower one is retried on another server. */
-const READ_ATTEMPT_TIMEOUT_MS = 1_500;
+/** A read is sent again after this long without a sign of its server. The time doubles with each such attempt. */
+const READ_SILENCE_MS = 1_500;
+
+/** With this, the window admits no more commands than a session has room for. */
+const COMMAND_BYTES_MIN = CLIENT_WINDOW_BYTES_MAX / SESSION_COMMANDS_MAX;
+
+const CLIENT_ID_BYTES = 8;
 
 /** One command, or a series of `count` commands in one body. */
 interface CommandPostRequest extends CommandSeries {
@@ -103,13 +112,22 @@ export class HttpClient extends Coordinator implements RaftClient {
   readonly #commandAttemptTimeoutMs: number;
   /** These pools close idle connections before the server does. A command sent as the server closes could be lost. */
   readonly #agents: HttpAgents;
-  /** Separate pools for long polls, which would otherwise occupy all connections and block lease renewals. */
-  readonly #longPollAgents: HttpAgents;
+  /** Pools without a limit: long polls would occupy all connections, and lease renewals must not wait for one. */
+  readonly #leaseAgents: HttpAgents;
   /** Carries commands and queries. Undefined in a light client. */
   readonly #undici: UndiciConnections | undefined;
   readonly #leaderWatchdog = new LeaderWatchdog((server) => this.#router.isLeaderReplaced(server));
   readonly #batcher = new CallBatcher((...request) => this.#postIdempotent(...request), systemClock);
+  readonly #renewalBatcher = new CallBatcher(
+    (server, request, signal) => this.#postIdempotent(server, request, signal, /* keepsLease */ true),
+    systemClock,
+  );
   readonly #router: Router;
+  readonly #id = randomBytes(CLIENT_ID_BYTES).toString('hex');
+  readonly #commandWindow = new CallWindow('commands');
+  readonly #readWindow = new CallWindow('reads');
+  /** Stale reads need no leader, so they must not wait behind calls that do. */
+  readonly #staleReadWindow = new CallWindow('reads');
   #session: ClientSession | undefined;
 
   constructor(
@@ -132,7 +150,7 @@ export class HttpClient extends Coordinator implements RaftClient {
       timeout: IDLE_CONNECTION_TIMEOUT_MS / 2,
     };
     this.#agents = new HttpAgents(poolOptions, options.credentials, this.#cluster);
-    this.#longPollAgents = new HttpAgents(
+    this.#leaseAgents = new HttpAgents(
       { ...poolOptions, maxSockets: Number.POSITIVE_INFINITY },
       options.credentials,
       this.#cluster,
@@ -193,35 +211,45 @@ export class HttpClient extends Coordinator implements RaftClient {
   }
 
   async query(bytesOrText: Uint8Array | string, options: QueryOptions & KvCallOptions = {}): Promise<Uint8Array> {
-    const query = toBytes(bytesOrText);
+    const body = toBytes(bytesOrText);
     // A `delayMs` above 0 marks a long poll: the server may hold back its response for that long.
-    const { consistency = 'linearizable', delayMs = 0 } = options;
+    const { consistency = 'linearizable', delayMs = 0, keepsLease = false } = options;
     const deadline = this.#createDeadline(options, delayMs);
-    let attemptCount = 0;
-    return retryUntilDone(consistency === 'stale' ? 'stale read' : 'read', deadline, async () => {
-      const server =
-        consistency === 'stale'
-          ? await this.#router.findStaleReadServer(deadline)
-          : await this.#router.findWriteServer(deadline);
+    const isStale = consistency === 'stale';
+    const window = isStale ? this.#staleReadWindow : this.#readWindow;
+    const slot = new Slot(body.length, deadline);
+    const findServer = () =>
+      isStale ? this.#router.findStaleReadServer(deadline) : this.#router.findWriteServer(deadline);
+    let [attemptCount, silenceMs] = [0, READ_SILENCE_MS + delayMs];
+    const post = (server: string) => {
+      const [timeoutMs, signal] = [Math.ceil(deadline.getRemainingMs()), deadline.signal];
+      if (consistency === 'linearizable' && delayMs === 0) {
+        const batcher = keepsLease ? this.#renewalBatcher : this.#batcher;
+        const goesAlone = attemptCount++ > 0 || (window.expectsLargeResponses && !keepsLease);
+        return batcher.send({ server, body, place: undefined, timeoutMs, silenceMs, signal }, goesAlone);
+      }
+      const request = { path: `${PATHS.query}?consistency=${consistency}`, body, timeoutMs, silenceMs };
+      return delayMs === 0
+        ? this.#postIdempotent(server, request, signal)
+        : postToServer(this.#leaseAgents, server, { ...request, timeoutMs: Math.min(timeoutMs, silenceMs) }, deadline);
+    };
+    const attempt = async () => {
+      const server = await (delayMs > 0 || keepsLease ? findServer() : enterWindow(window, slot, findServer));
       if (server === undefined || deadline.isExpired) return undefined;
       requireMachine(options.machine, this.#router.machineName);
-      const timeoutMs = deadline.computeAttemptTimeoutMs(READ_ATTEMPT_TIMEOUT_MS + delayMs);
-      const { signal } = deadline;
-      const post = () => {
-        const request = { path: `${PATHS.query}?consistency=${consistency}`, body: query, timeoutMs };
-        return delayMs === 0
-          ? this.#postIdempotent(server, request, signal)
-          : postToServer(this.#longPollAgents, server, request, deadline);
-      };
-      const exchange = await (consistency === 'linearizable' && delayMs === 0
-        ? this.#batcher.send({ server, body: query, place: undefined, timeoutMs, signal }, attemptCount++ > 0)
-        : post());
+      const exchange = await post(server);
+      if (exchange.type === 'failed' && exchange.cause === 'time') silenceMs *= 2;
+      if (exchange.type === 'answered' && exchange.status === 200) window.recordAnswer(slot, exchange.body.length);
       // A long poll can outlast the choice, and must not grant a lock afterwards.
       this.#cluster.throwIfContested();
-      return consistency === 'stale'
-        ? classifyQueryResult(server, exchange)
-        : this.#router.record(server, exchange, () => classifyQueryResult(server, exchange));
-    });
+      const classify = () => classifyQueryResult(server, exchange);
+      return isStale ? classify() : this.#router.record(server, exchange, classify);
+    };
+    try {
+      return await retryUntilDone(isStale ? 'stale read' : 'read', deadline, attempt, this.#router.isServing);
+    } finally {
+      window.leave(slot);
+    }
   }
 
   async status(server: string, options: CallOptions = {}): Promise<NodeStatus> {
@@ -287,7 +315,7 @@ export class HttpClient extends Coordinator implements RaftClient {
     super.close();
     if (this.#ownsCluster) this.#cluster.close();
     this.#agents.destroy();
-    this.#longPollAgents.destroy();
+    this.#leaseAgents.destroy();
     this.#undici?.destroy();
   }
 
@@ -336,21 +364,23 @@ export class HttpClient extends Coordinator implements RaftClient {
     options: KvCallOptions,
   ): Promise<T> {
     const deadline = this.#createDeadline(options);
+    const slot = new Slot(Math.max(commands.body.length, commands.count * COMMAND_BYTES_MIN), deadline);
+    const attempt = async () => {
+      const sent = await this.#attemptCommands(commands, attempts, slot, options);
+      if (sent === undefined) return undefined;
+      const { server, exchange } = sent;
+      if (exchange.status === 200) this.#commandWindow.recordAnswer(slot, 0);
+      return this.#router.record(server, exchange, () =>
+        attempts.recordOutcome(classify(server, exchange, commands.count), (session) => this.#discardSession(session)),
+      );
+    };
     try {
-      return await retryUntilDone('command', deadline, async () => {
-        const attempt = await this.#attemptCommands(commands, attempts, deadline, options);
-        if (attempt === undefined) return undefined;
-        const { server, exchange } = attempt;
-        return this.#router.record(server, exchange, () =>
-          attempts.recordOutcome(classify(server, exchange, commands.count), (session) =>
-            this.#discardSession(session),
-          ),
-        );
-      });
+      return await retryUntilDone('command', deadline, attempt, this.#router.isServing);
     } catch (error) {
       throw attempts.toCallerError(error);
     } finally {
       attempts.release();
+      this.#commandWindow.leave(slot);
     }
   }
 
@@ -358,10 +388,12 @@ export class HttpClient extends Coordinator implements RaftClient {
   async #attemptCommands(
     { body, count, isSeries }: CommandPostRequest,
     attempts: CommandAttempts,
-    deadline: Deadline,
+    slot: Slot,
     options: KvCallOptions,
   ): Promise<{ readonly server: string; readonly exchange: ExchangeResult } | undefined> {
-    const server = await this.#router.findWriteServer(deadline).catch((error: unknown) => {
+    const { deadline } = slot;
+    const findServer = () => this.#router.findWriteServer(deadline);
+    const server = await enterWindow(this.#commandWindow, slot, findServer).catch((error: unknown) => {
       // No server is up, but an earlier attempt was sent. A server may come back in time to report the outcome.
       if (attempts.mayHaveBeenApplied) return undefined;
       throw error;
@@ -375,16 +407,17 @@ export class HttpClient extends Coordinator implements RaftClient {
     if (deadline.isExpired) return undefined;
     // The "place" of a command is its session id and sequence number.
     const place = reservation.getPlace();
-    const timeoutMs = attempts.startAttempt(deadline);
+    const timeoutMs = Math.ceil(deadline.getRemainingMs());
+    const silenceMs = attempts.startAttempt(deadline);
     const { signal } = deadline;
     // The batcher's second argument marks a retry, which it sends alone.
     const exchange = await (isSeries
       ? this.#postIdempotent(
           server,
-          { path: PATHS.commands, body, timeoutMs, headers: buildSessionHeaders(place) },
+          { path: PATHS.commands, body, timeoutMs, silenceMs, headers: buildSessionHeaders(place) },
           signal,
         )
-      : this.#batcher.send({ server, body, place, timeoutMs, signal }, attempts.mayHaveBeenApplied));
+      : this.#batcher.send({ server, body, place, timeoutMs, silenceMs, signal }, attempts.mayHaveBeenApplied));
     return { server, exchange };
   }
 
@@ -419,15 +452,37 @@ export class HttpClient extends Coordinator implements RaftClient {
     return fetchServerReport(this.#agents, server, timeoutMs, signal);
   }
 
-  /** Posts a request that is safe to repeat. The request fails early if the leader hangs and is replaced. */
-  #postIdempotent(server: string, request: PostRequest, signal?: AbortSignal): Promise<ExchangeResult> {
-    return this.#leaderWatchdog.guard(server, signal, (combinedSignal) => {
+  /** Posts a request that is safe to repeat. The request fails early if it should be sent again. */
+  #postIdempotent(
+    server: string,
+    call: PostRequest,
+    signal?: AbortSignal,
+    keepsLease = false,
+  ): Promise<ExchangeResult> {
+    // Only a read tells its timeout: a node never drops a command that it has received.
+    const headers =
+      call.headers?.[HEADERS.session] === undefined
+        ? { [HEADERS.client]: this.#id, [HEADERS.timeout]: String(Math.ceil(call.timeoutMs)) }
+        : { ...call.headers, [HEADERS.client]: this.#id };
+    const request = { ...call, headers };
+    return this.#leaderWatchdog.guard(server, request, signal, (combinedSignal) => {
+      if (keepsLease) return postToServer(this.#leaseAgents, server, request, { signal: combinedSignal });
       // The server closes the connection after it responds to a series, so undici's faster pool would gain nothing.
       return this.#undici === undefined || request.path === PATHS.commands
         ? postToServer(this.#agents, server, request, { signal: combinedSignal })
         : this.#undici.post(server, request, combinedSignal);
     });
   }
+}
+
+/**
+ * Returns the server for an attempt, once the call has its place in the window. It looks for one before it waits too,
+ * so that an outage gives a waiting call the same error as any other.
+ */
+async function enterWindow(window: CallWindow, slot: Slot, findServer: () => Promise<string | undefined>) {
+  const server = await findServer();
+  if (server === undefined || window.tryEnter(slot)) return server;
+  return (await window.wait(slot)) ? await findServer() : undefined;
 }
 
 function requireStrings<Fields extends object>(fields: Fields): Fields {

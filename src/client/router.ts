@@ -29,6 +29,9 @@ const SURVEY_TIMEOUT_STEP_MS = 20;
 /** A leader that does not return its status within this time may have been replaced. */
 const LEADER_PROBE_TIMEOUT_MS = 250;
 
+/** An older sign of a leader does not show that it is still there. */
+const LEADER_SEEN_MS_MAX = 2_000;
+
 interface SurveyResult {
   readonly reports: readonly ServerReport[];
   readonly counts: ResponseCounts;
@@ -65,6 +68,10 @@ export class Router {
   #highestAppliedIndex: number | undefined;
   /** The server that last completed a command, admin request or linearizable read. It gets the next command or read. */
   #cachedWriteServer: string | undefined;
+  /** The server of the last attempt that has ended. */
+  #lastServer: string | undefined;
+  /** When a leader last completed a call or was confirmed by a majority. A sign of an outage clears it. */
+  #leaderSeenAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: RouterDeps) {
     this.#deps = deps;
@@ -78,6 +85,10 @@ export class Router {
   get knownServers(): readonly string[] {
     return [...new Set([...this.#deps.servers, ...this.#memberUrls])];
   }
+
+  /** Whether a leader has answered during a call, and seems to be there still. */
+  readonly isServing = ({ startedAtMs }: Deadline): boolean =>
+    this.#leaderSeenAtMs >= Math.max(startedAtMs, performance.now() - LEADER_SEEN_MS_MAX);
 
   addMembers(urls: readonly string[]): void {
     this.#memberUrls = [...new Set([...this.#memberUrls, ...urls])];
@@ -105,11 +116,15 @@ export class Router {
   /** Classifies a request's result. Caches `server` for the next write on success, or else clears the cache. */
   record<T>(server: string, exchange: ExchangeResult, classify: () => AttemptOutcome<T>): AttemptOutcome<T> {
     this.#cachedWriteServer = undefined;
+    this.#lastServer = server;
+    if (exchange.type === 'failed' && exchange.cause === 'connection') this.#leaderSeenAtMs = Number.NEGATIVE_INFINITY;
     // No other server is left to try.
     if (exchange.type === 'failed' && isRefusal(exchange) && server === this.#lastResortServer)
       throw createExchangeError(server, exchange);
     const outcome = classify();
-    if (outcome.type === 'done') this.#cachedWriteServer = server;
+    if (outcome.type !== 'done') return outcome;
+    this.#cachedWriteServer = server;
+    this.#leaderSeenAtMs = performance.now();
     return outcome;
   }
 
@@ -169,7 +184,23 @@ export class Router {
     this.#memberUrls = findReportedMemberUrls(reports) ?? this.#memberUrls;
     this.#highestAppliedIndex = getHighestAppliedIndex(reports);
     this.#machineName = findMachineName(reports) ?? this.#machineName;
+    this.#recordLeadership(reports, this.#lastServer);
     return { reports, counts, isFirstContact };
+  }
+
+  /** If `usedServer` is silent, the calls may have waited for it instead of a busy leader. */
+  #recordLeadership(reports: readonly ServerReport[], usedServer: string | undefined): void {
+    const statuses = collectStatuses(reports);
+    const report = findLeaderReport(reports);
+    if (report?.type === 'status') {
+      const voters = report.status.members.filter(({ part }) => part !== 'learner');
+      const followers = voters.filter(({ id }) =>
+        statuses.some((each) => each.id === id && each.leaderId === report.status.id),
+      );
+      const isReached = reports.some(({ type, server }) => type === 'status' && server === (usedServer ?? server));
+      if (isReached && followers.length * 2 > voters.length) this.#leaderSeenAtMs = performance.now();
+    } else if (statuses.length > 0 && statuses.every(({ leaderId }) => leaderId === null))
+      this.#leaderSeenAtMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Fetches the status of a leader that is not in `servers`, at the URL that the other nodes report. */
@@ -187,12 +218,12 @@ export class Router {
   async isLeaderReplaced(server: string): Promise<boolean> {
     const otherServers = new Set(this.knownServers);
     otherServers.delete(server);
-    if (otherServers.size === 0) return false;
     const fetchReport = (each: string) => this.#deps.fetchReport(each, LEADER_PROBE_TIMEOUT_MS);
     const [reports, serverReport] = await Promise.all([
-      surveyServers([...otherServers], fetchReport),
+      otherServers.size === 0 ? [] : surveyServers([...otherServers], fetchReport),
       fetchReport(server),
     ]);
+    this.#recordLeadership([serverReport, ...reports], server);
     return serverReport.type === 'silent' && findLeaderReport(reports) !== undefined;
   }
 }

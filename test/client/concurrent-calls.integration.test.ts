@@ -3,7 +3,7 @@ import { createServer as createHttpServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createClient, createServer, EchoMachine, httpPeer, httpTransport, KvMachine } from '../../src/index.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { toRaftError } from '../../src/lib/errors.ts';
@@ -199,6 +199,62 @@ describe('concurrent calls of a client', () => {
       listWords(300).flatMap((word) => [client.command(word, { signal }), client.query(word, { signal })]),
     );
     expect(warnings).not.toContain('MaxListenersExceededWarning');
+  });
+});
+
+describe('a burst that the leader does not keep up with', () => {
+  const never = new Promise<never>(() => {});
+  const MEGABYTE = 'x'.repeat(1_000_000);
+
+  it('is sent only as far as the window allows, and the rest is certainly not written', async () => {
+    const intercept: Intercept = async (path) => (path === PATHS.sessionCommand ? never : 'pass');
+    const { client, countRequests } = await startWithProxy(new EchoMachine(), intercept);
+    await client.query('find the leader');
+    const controller = new AbortController();
+    const calls = listWords(20).map(() => client.command(MEGABYTE, { signal: controller.signal }).catch(getCode));
+    await eventually('the window is full', () => countRequests(PATHS.sessionCommand) >= 8 || undefined);
+
+    let failure: unknown;
+    client.command('late', { timeoutMs: 3_000 }).catch((error: unknown) => (failure = error));
+    while (failure === undefined) await client.query('reads have their own window');
+    controller.abort();
+
+    expect(failure).toMatchObject({
+      code: 'too-many',
+      message: expect.stringMatching(/has a leader.*Nothing was written/),
+    });
+    expect(await Promise.all(calls)).toEqual([...Array(8).fill('outcome-unknown'), ...Array(12).fill('stopping')]);
+    expect(countRequests(PATHS.sessionCommand)).toBe(8);
+  });
+
+  it.each([
+    ['answers its status', 'too-many'],
+    ['is silent', 'no-leader'],
+  ])('fails a read, if the leader %s, with %s', async (state, code) => {
+    let isStalled = false;
+    const { client } = await startWithProxy(new EchoMachine(), async (path) =>
+      isStalled && (path !== PATHS.status || state === 'is silent') ? never : 'pass',
+    );
+    await client.query('find the leader');
+    isStalled = true;
+    await expect(client.query('a', { timeoutMs: 3_000 })).rejects.toMatchObject({ code });
+  });
+
+  it('does not hold back the renewals of its own client', async () => {
+    const intercept: Intercept = async (path) => (path === PATHS.queryBatch ? never : 'pass');
+    const machine = new KvMachine();
+    const queries = vi.spyOn(machine, 'query');
+    const { client } = await startWithProxy(machine, intercept);
+    await eventually('leases work', () => client.lease({ ttlMs: 10_000 }).catch(() => undefined));
+    const controller = new AbortController();
+    onTestFinished(() => controller.abort());
+    for (const key of listWords(2_000)) client.get(key, { signal: controller.signal }).catch(() => {});
+
+    const position = await eventually('it renews', () => {
+      const found = queries.mock.calls.findIndex(([query]) => decodeUtf8(query).includes('renew'));
+      return found === -1 ? undefined : found;
+    });
+    expect(position).toBeLessThan(1_000);
   });
 });
 

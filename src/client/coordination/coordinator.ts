@@ -159,7 +159,12 @@ export abstract class Coordinator implements Coordination {
     fields: object,
     callOptions?: KvCallOptions,
   ): Promise<KvResponse<Op>> {
-    const options = { ...callOptions, machine: 'kv', startsLease: op === 'grant' || op === 'lock' };
+    const options = {
+      ...callOptions,
+      machine: 'kv',
+      startsLease: op === 'grant' || op === 'lock',
+      keepsLease: op === 'renew',
+    };
     const request = encodeUtf8(JSON.stringify({ op, ...fields }));
     try {
       const response = QUERY_OPERATIONS.has(op)

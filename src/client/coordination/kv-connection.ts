@@ -8,6 +8,8 @@ export interface KvCallOptions extends RequestCallOptions {
   readonly delayMs?: number;
   /** Whether the request creates a lease. If so, and the cluster's machine has no name, the client probes for `kv`. */
   readonly startsLease?: boolean;
+  /** Whether the query keeps a lease alive, and so must not wait behind the client's other calls. */
+  readonly keepsLease?: boolean;
 }
 
 export interface LeaseClock extends Clock {

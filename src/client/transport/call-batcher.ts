@@ -12,7 +12,7 @@ import { buildSessionHeaders } from '../protocol/command-headers.ts';
 import type { PostRequest } from './http-request.ts';
 
 /** A command in a session, or a linearizable query. */
-export interface Call {
+export interface Call extends Pick<PostRequest, 'silenceMs'> {
   readonly server: string;
   readonly body: Uint8Array;
   /** The command's session id and sequence number; undefined for a query. */
@@ -73,11 +73,11 @@ export class CallBatcher {
     return new Promise((resolve) => queue.push({ call, resolve }));
   }
 
-  #sendAlone({ server, body, place, timeoutMs, signal }: Call): Promise<ExchangeResult> {
+  #sendAlone({ server, body, place, timeoutMs, silenceMs, signal }: Call): Promise<ExchangeResult> {
     const request =
       place === undefined
-        ? { path: PATHS.query, body, timeoutMs }
-        : { path: PATHS.sessionCommand, body, timeoutMs, headers: buildSessionHeaders(place) };
+        ? { path: PATHS.query, body, timeoutMs, silenceMs }
+        : { path: PATHS.sessionCommand, body, timeoutMs, silenceMs, headers: buildSessionHeaders(place) };
     return this.#postAndCount(server, request, signal);
   }
 
@@ -124,6 +124,7 @@ export class CallBatcher {
       headers: place === undefined ? {} : buildSessionHeaders(place),
       body: BATCH_CALLS.encode(batch.map(({ call }) => ({ sequence: call.place?.sequence ?? 0, body: call.body }))),
       timeoutMs,
+      silenceMs: Math.max(...batch.map(({ call }) => call.silenceMs ?? call.timeoutMs)),
       responseBytesMax: batch.length * RESPONSE_BYTES_MAX,
     };
     const exchange = await this.#postAndCount(server, request, cancellation?.signal);

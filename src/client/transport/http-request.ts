@@ -150,6 +150,8 @@ export interface PostRequest {
   readonly path: string;
   readonly body: Uint8Array;
   readonly timeoutMs: number;
+  /** An earlier timeout, unless the node is only busy: see `LeaderWatchdog`. */
+  readonly silenceMs?: number | undefined;
   readonly headers?: Readonly<Record<string, string>>;
   /** Default: `RESPONSE_BYTES_MAX`. */
   readonly responseBytesMax?: number;

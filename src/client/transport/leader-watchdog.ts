@@ -1,17 +1,25 @@
 import { linkSignals } from '../../lib/abort.ts';
+import type { ExchangeResult } from '../../net/http/exchange.ts';
+import type { PostRequest } from './http-request.ts';
 
 /** If a request is unanswered for this long, the watchdog checks whether the leader hangs. */
 const WATCHDOG_INTERVAL_MS = 300;
+
+/** A faster answer is no sign that the node is busy. */
+const SLOW_ANSWER_MS = 100;
 
 interface PendingRequest {
   readonly server: string;
   readonly startedMs: number;
   readonly abortController: AbortController;
+  /** Up to this time, the node's other answers explain why this request has none. */
+  busyUntilMs: number;
+  timer: NodeJS.Timeout | undefined;
 }
 
 /**
- * Cancels requests to a hung leader as soon as another node is elected. A paused or starved process keeps its
- * connections open, so these requests would otherwise wait for their full timeout.
+ * Decides when an unanswered request is sent again. A paused node and a dead connection are both silent, but so is a
+ * queue at a busy node, which a second copy would only lengthen.
  */
 export class LeaderWatchdog {
   readonly #isReplaced: (server: string) => Promise<boolean>;
@@ -26,24 +34,53 @@ export class LeaderWatchdog {
     this.#isReplaced = isReplaced;
   }
 
-  /** Calls `send` with a signal that is aborted with `callSignal`, or if `server` hangs and is replaced as the leader. */
-  async guard<T>(
+  /**
+   * Calls `send`, which must not reject. Aborts it with `callSignal`, if `server` hangs and is replaced as the leader,
+   * or after `silenceMs` without a sign that `server` is only busy.
+   */
+  async guard(
     server: string,
+    { timeoutMs, silenceMs = timeoutMs }: Pick<PostRequest, 'timeoutMs' | 'silenceMs'>,
     callSignal: AbortSignal | undefined,
-    send: (signal: AbortSignal) => Promise<T>,
-  ): Promise<T> {
+    send: (signal: AbortSignal) => Promise<ExchangeResult>,
+  ): Promise<ExchangeResult> {
     const abortController = this.#spareControllers.pop() ?? new AbortController();
     const unlink = linkSignals(abortController, callSignal);
-    const request = { server, startedMs: performance.now(), abortController };
+    const startedMs = performance.now();
+    const request: PendingRequest = { server, startedMs, abortController, busyUntilMs: startedMs, timer: undefined };
     this.#pending.add(request);
     this.#timer ??= this.#scheduleCheck();
-    try {
-      return await send(abortController.signal);
-    } finally {
-      unlink();
-      this.#pending.delete(request);
-      if (!abortController.signal.aborted) this.#spareControllers.push(abortController);
-    }
+    if (silenceMs < timeoutMs) this.#abortAfterSilence(request, silenceMs, silenceMs);
+    const exchange = await send(abortController.signal);
+    unlink();
+    clearTimeout(request.timer);
+    this.#pending.delete(request);
+    if (!abortController.signal.aborted) this.#spareControllers.push(abortController);
+    if (exchange.status === 200) this.#recordAnswer(request);
+    if (exchange.type === 'answered' || exchange.cause !== 'cancelled' || callSignal?.aborted === true) return exchange;
+    const reason = `there was no answer within ${Math.round(performance.now() - startedMs)} ms`;
+    return { ...exchange, cause: 'time', reason };
+  }
+
+  #abortAfterSilence(request: PendingRequest, silenceMs: number, delayMs: number): void {
+    const check = () => {
+      if (!this.#pending.has(request)) return;
+      const remainingMs = request.busyUntilMs + silenceMs - performance.now();
+      if (remainingMs > 0) this.#abortAfterSilence(request, silenceMs, remainingMs);
+      else request.abortController.abort();
+    };
+    // If this process was busy, answers are waiting in its sockets. Read them first.
+    request.timer = setTimeout(setImmediate, delayMs, check);
+  }
+
+  /** A slow answer explains a wait of up to twice its own. So a dead connection is also given up under load. */
+  #recordAnswer({ server, startedMs }: PendingRequest): void {
+    const nowMs = performance.now();
+    const waitedMs = nowMs - startedMs;
+    if (waitedMs < SLOW_ANSWER_MS) return;
+    for (const other of this.#pending)
+      if (other.server === server)
+        other.busyUntilMs = Math.max(other.busyUntilMs, Math.min(nowMs, other.startedMs + 2 * waitedMs));
   }
 
   #scheduleCheck(): NodeJS.Timeout {

@@ -1,0 +1,105 @@
+// Bounds what a client has in flight, so that a burst waits in the client instead of in the cluster
+// (docs/internals/decisions/0033-overload.md).
+
+import { CLIENT_WINDOW_BYTES_MAX } from '../lib/limits.ts';
+import { type Linked, LinkedList } from '../lib/linked-list.ts';
+import type { Deadline } from './deadline.ts';
+
+/** A read counts as this large until answers show otherwise, and while they are slow. */
+const UNKNOWN_RESPONSE_BYTES = CLIENT_WINDOW_BYTES_MAX / 128;
+const RESPONSE_BYTES_MIN = CLIENT_WINDOW_BYTES_MAX / 8_192;
+
+/** The expected size of a response rises at once, and falls by this factor with each smaller one. */
+const RESPONSE_DECAY = 0.97;
+
+const SLOW_CALL_MS = 1_000;
+
+/** A call with less time left than this multiple of the last call's duration would probably be wasted work. */
+const LATE_FACTOR = 1.5;
+
+/** A call's place in the window, which it keeps across its attempts. Only the window changes it. */
+export class Slot implements Linked<Slot> {
+  readonly deadline: Deadline;
+  bytes: number;
+  admittedAtMs: number | undefined;
+  queue: LinkedList<Slot> | undefined;
+  wake: (() => void) | undefined;
+  older: Slot | undefined;
+  newer: Slot | undefined;
+
+  constructor(requestBytes: number, deadline: Deadline) {
+    this.bytes = requestBytes;
+    this.deadline = deadline;
+  }
+}
+
+export class CallWindow {
+  readonly #countsResponses: boolean;
+  readonly #waiting = new LinkedList<Slot>();
+  /** Without this queue, a lasting overload would admit every call just before it times out. */
+  readonly #late = new LinkedList<Slot>();
+  #bytesInFlight = 0;
+  #responseBytes = UNKNOWN_RESPONSE_BYTES;
+  #lastCallMs = 0;
+
+  constructor(kind: 'commands' | 'reads') {
+    this.#countsResponses = kind === 'reads';
+  }
+
+  /** Whether a batch of reads would probably exceed the size of one response. */
+  get expectsLargeResponses(): boolean {
+    return this.#responseBytes > 2 * UNKNOWN_RESPONSE_BYTES;
+  }
+
+  /** Returns false if the call must `wait`. */
+  tryEnter(slot: Slot): boolean {
+    if (slot.admittedAtMs !== undefined) return true;
+    // Earlier answers say little about a new burst.
+    if (this.#bytesInFlight === 0) this.#responseBytes = Math.max(this.#responseBytes, UNKNOWN_RESPONSE_BYTES);
+    return this.#waiting.oldest === undefined && this.#tryAdmit(slot);
+  }
+
+  /** Resolves with false if the call times out or is cancelled first. */
+  async wait(slot: Slot): Promise<boolean> {
+    moveTo(slot, this.#waiting);
+    await slot.deadline.sleep(slot.deadline.getRemainingMs(), (wake) => (slot.wake = wake));
+    return slot.admittedAtMs !== undefined;
+  }
+
+  recordAnswer({ admittedAtMs }: Slot, responseBytes: number): void {
+    if (admittedAtMs === undefined) return;
+    this.#lastCallMs = performance.now() - admittedAtMs;
+    const bytesMin = this.#lastCallMs > SLOW_CALL_MS ? UNKNOWN_RESPONSE_BYTES : RESPONSE_BYTES_MIN;
+    this.#responseBytes = Math.max(responseBytes, bytesMin, Math.floor(this.#responseBytes * RESPONSE_DECAY));
+  }
+
+  /** Call it once when the call has ended, whether or not it was admitted. */
+  leave(slot: Slot): void {
+    moveTo(slot, undefined);
+    if (slot.admittedAtMs !== undefined) this.#bytesInFlight -= slot.bytes;
+    for (;;) {
+      const next = this.#waiting.oldest ?? this.#late.oldest;
+      if (next === undefined) return;
+      const isLate = next.deadline.getRemainingMs() < LATE_FACTOR * this.#lastCallMs;
+      if (isLate && next.queue === this.#waiting) moveTo(next, this.#late);
+      else if ((isLate && this.#bytesInFlight > 0) || !this.#tryAdmit(next)) return;
+    }
+  }
+
+  #tryAdmit(slot: Slot): boolean {
+    const bytes = Math.max(slot.bytes, this.#countsResponses ? this.#responseBytes : 0);
+    if (this.#bytesInFlight > 0 && this.#bytesInFlight + bytes > CLIENT_WINDOW_BYTES_MAX) return false;
+    this.#bytesInFlight += bytes;
+    slot.bytes = bytes;
+    slot.admittedAtMs = performance.now();
+    moveTo(slot, undefined);
+    slot.wake?.();
+    return true;
+  }
+}
+
+function moveTo(slot: Slot, queue: LinkedList<Slot> | undefined): void {
+  slot.queue?.remove(slot);
+  slot.queue = queue;
+  queue?.append(slot);
+}
