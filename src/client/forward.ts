@@ -17,7 +17,7 @@ import type { Credentials } from '../net/tls/credentials.ts';
 import { systemClock } from '../raft/clock.ts';
 import { type LogIndex, type NodeId, nodeId } from '../raft/model/brands.ts';
 import type { Timeouts } from '../raft/model/timing.ts';
-import type { Clock, Forwarder } from '../raft/ports.ts';
+import type { Clock, ForwardedTurn, Forwarder } from '../raft/ports.ts';
 import type {
   ClientCommand,
   CommandResult,
@@ -59,6 +59,12 @@ export interface HttpForwarderOptions {
 /** `timeoutMs` defaults to `Timeouts.requestMs`. */
 type ForwardRequest = Pick<ExchangeRequest, 'path' | 'body' | 'signal' | 'truncatesResponse'> &
   Partial<Pick<ExchangeRequest, 'headers' | 'timeoutMs' | 'responseBytesMax'>>;
+
+/** Each kind has its own connections, so that it does not wait behind the others. */
+type Traffic = 'writes' | 'reads' | 'urgent';
+
+/** Timeouts are rounded up to this, because the leader parses repeated headers only once. */
+const TIMEOUT_STEP_MS = 50;
 
 type ReceivedResponse = Extract<ExchangeResult, { readonly type: 'answered' }>;
 
@@ -124,8 +130,13 @@ export class HttpForwarder implements Forwarder {
   }
 
   /** Errors: `unreachable`, and those that the leader returns. */
-  async query(leader: NodeId, query: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
-    const exchange = await this.#post(leader, { path: PATHS.query, body: query, signal });
+  async query(leader: NodeId, query: Uint8Array, signal: AbortSignal, turn?: ForwardedTurn): Promise<Uint8Array> {
+    const headers = turn === undefined ? {} : buildTurnHeaders(turn);
+    const exchange = await this.#post(
+      leader,
+      { path: PATHS.query, headers, body: query, signal },
+      turn === undefined ? 'urgent' : 'reads',
+    );
     if (exchange.type === 'failed') throw createLeaderUnreachableError(leader, exchange.reason);
     if (exchange.status === 200) return exchange.body;
     throw parseNodeError(exchange.body);
@@ -133,7 +144,7 @@ export class HttpForwarder implements Forwarder {
 
   /** Errors: those of `RaftService.readIndex`. */
   async readIndex(leader: NodeId, signal: AbortSignal): Promise<LogIndex> {
-    const exchange = await this.#post(leader, { path: PATHS.readIndex, body: encodeUtf8(''), signal });
+    const exchange = await this.#post(leader, { path: PATHS.readIndex, body: encodeUtf8(''), signal }, 'urgent');
     if (exchange.type === 'failed') throw createLeaderUnreachableError(leader, exchange.reason);
     if (exchange.status === 200) return parseIndexResponse(exchange.body).index;
     throw parseNodeError(exchange.body);
@@ -178,12 +189,13 @@ export class HttpForwarder implements Forwarder {
     await Promise.all([...this.#pools.values()].map((pool) => pool.destroy()));
   }
 
-  async #post(leader: NodeId, request: ForwardRequest): Promise<ExchangeResult> {
+  async #post(leader: NodeId, request: ForwardRequest, traffic: Traffic = 'writes'): Promise<ExchangeResult> {
     const url = this.#options.findMemberUrl(leader);
     if (url === undefined)
       return { type: 'failed', sent: false, cause: 'connection', reason: 'its address is unknown' };
     const send =
-      this.#options.exchange ?? ((baseUrl, exchangeRequest) => sendExchange(this.#getPool(baseUrl), exchangeRequest));
+      this.#options.exchange ??
+      ((baseUrl, exchangeRequest) => sendExchange(this.#getPool(baseUrl, traffic), exchangeRequest));
     const { requestMs } = this.#options.timeouts;
     const exchange = await send(url, {
       timeoutMs: requestMs,
@@ -203,13 +215,14 @@ export class HttpForwarder implements Forwarder {
     return verifyResponse(this.#options.clusterId, sent, exchange, (probe) => send(url, probe));
   }
 
-  #getPool(url: string): Pool {
-    const existing = this.#pools.get(url);
+  #getPool(url: string, traffic: Traffic): Pool {
+    const key = `${traffic} ${url}`;
+    const existing = this.#pools.get(key);
     if (existing !== undefined) return existing;
     const { credentials, timeouts } = this.#options;
     const pool = openPool(url, FORWARD_CONNECTIONS_MAX, credentials, { connectMs: timeouts.peerSilenceMs });
     forgetIdlePools(this.#pools);
-    this.#pools.set(url, pool);
+    this.#pools.set(key, pool);
     return pool;
   }
 }
@@ -221,6 +234,13 @@ function requireCommandResponse(leader: NodeId, exchange: ExchangeResult): Recei
   }
   if (exchange.status === 200) return exchange;
   throw toCommandOutcomeError(`The leader ${leader}`, parseNodeError(exchange.body));
+}
+
+function buildTurnHeaders({ client, timeoutMs }: ForwardedTurn): Readonly<Record<string, string>> {
+  return {
+    [HEADERS.client]: client,
+    [HEADERS.timeout]: String(Math.ceil(timeoutMs / TIMEOUT_STEP_MS) * TIMEOUT_STEP_MS),
+  };
 }
 
 function buildCommandHeaders({ place, caller }: ClientCommand): Readonly<Record<string, string>> {

@@ -1,40 +1,63 @@
-import { RaftError } from './errors.ts';
-import { PENDING_READS_MAX } from './limits.ts';
+import {
+  createNotRunError,
+  estimateResponseMs,
+  FairQueue,
+  findSkipReason,
+  type QueueClock,
+  type Reader,
+} from './fair-queue.ts';
 
-const TURN_MS_MAX = 20;
+const TURN_MS_MAX = 10;
 
-interface TurnClock {
-  nowMs(): number;
+interface TurnClock extends QueueClock {
   soon(callback: () => void): void;
 }
 
 /** Spreads reads over several turns of the event loop if one event wakes many of them, so that timers still run. */
 export class TurnQueue {
   readonly #clock: TurnClock;
-  readonly #waiting: (() => void)[] = [];
-  #turnStartedAtMs: number | undefined;
+  readonly #waiting: FairQueue;
+  #turnEndsAtMs: number | undefined;
   #isStopped = false;
 
   constructor(clock: TurnClock) {
     this.#clock = clock;
+    this.#waiting = new FairQueue(clock);
   }
 
-  /** Runs `read` at once if this turn has time left, or else in order. Errors: `stopping`, `too-many`, those of `read`. */
-  run<Result>(read: () => Result, signal?: AbortSignal): Result | Promise<Result> {
-    if (this.#isStopped) throw createNotRunError();
-    if (this.#waiting.length === 0 && this.#hasTime()) return read();
-    if (this.#waiting.length >= PENDING_READS_MAX)
-      throw new RaftError('too-many', 'This node has too many pending reads. This one was refused.');
+  get size(): number {
+    return this.#waiting.size;
+  }
+
+  /**
+   * Runs `read` at once if this turn has time left, or else when its client is due. Errors: `stopping`, `too-many`,
+   * those of `read`.
+   */
+  run<Result>(
+    read: () => Result,
+    reader: Reader = {},
+    countBytes?: (result: Result) => number,
+  ): Result | Promise<Result> {
+    const nowMs = this.#clock.nowMs();
+    const skipReason = findSkipReason(reader, nowMs);
+    if (skipReason !== undefined) throw skipReason;
+    if (this.#waiting.size === 0 && this.#hasTime(nowMs)) return this.#runAndCharge(read, reader, countBytes, nowMs);
     return new Promise((resolve, reject) => {
-      this.#waiting.push(() => {
-        if (this.#isStopped || signal?.aborted === true) return reject(createNotRunError());
+      const start = (): void => {
         try {
-          resolve(read());
+          resolve(this.#runAndCharge(read, reader, countBytes, this.#clock.nowMs()));
         } catch (error) {
           reject(error);
         }
-      });
+      };
+      this.#waiting.add({ reader, start, reject });
     });
+  }
+
+  /** Runs `read` ahead of all waiting reads. Errors: `stopping`, those of `read`. */
+  runNow<Result>(read: () => Result): Result {
+    if (this.#isStopped) throw createNotRunError();
+    return read();
   }
 
   /** All reads then fail: a machine that has thrown may have applied half of a command. */
@@ -42,17 +65,31 @@ export class TurnQueue {
     this.#isStopped = true;
   }
 
-  #hasTime(): boolean {
-    if (this.#turnStartedAtMs !== undefined) return this.#clock.nowMs() - this.#turnStartedAtMs < TURN_MS_MAX;
-    this.#turnStartedAtMs = this.#clock.nowMs();
+  #runAndCharge<Result>(
+    read: () => Result,
+    reader: Reader,
+    countBytes: ((result: Result) => number) | undefined,
+    startedAtMs: number,
+  ): Result {
+    let bytes = 0;
+    try {
+      const result = this.runNow(read);
+      bytes = countBytes?.(result) ?? 0;
+      return result;
+    } finally {
+      this.#waiting.charge(reader, this.#clock.nowMs() - startedAtMs, bytes);
+      // The responses are encoded and written after the last read of this turn, so reserve that time now.
+      if (this.#turnEndsAtMs !== undefined) this.#turnEndsAtMs -= estimateResponseMs(bytes);
+    }
+  }
+
+  #hasTime(nowMs: number): boolean {
+    if (this.#turnEndsAtMs !== undefined) return nowMs < this.#turnEndsAtMs;
+    this.#turnEndsAtMs = nowMs + TURN_MS_MAX;
     this.#clock.soon(() => {
-      this.#turnStartedAtMs = undefined;
-      while (this.#waiting.length > 0 && this.#hasTime()) this.#waiting.shift()?.();
+      this.#turnEndsAtMs = undefined;
+      while (this.#waiting.size > 0 && this.#hasTime(this.#clock.nowMs())) this.#waiting.serveNext();
     });
     return true;
   }
-}
-
-function createNotRunError(): RaftError {
-  return new RaftError('stopping', 'The read was cancelled, or the node stopped, before it ran.');
 }

@@ -124,7 +124,8 @@ export interface MachineHost {
   readIndex(options: RequestOptions): Promise<LogIndex>;
   /**
    * Runs a linearizable query. The leader awaits `onConfirmed` after a majority has confirmed its leadership, and
-   * before it queries the machine. `term` is the term in which the query arrived.
+   * before it queries the machine. `term` is the term in which the query arrived. Such a query is a lease renewal, and
+   * does not queue behind other reads.
    */
   read(query: Uint8Array, options: RequestOptions, onConfirmed?: (term: Term) => Promise<void>): Promise<Uint8Array>;
   /** Runs a query on this node's state as it is. Errors: `stopping`, `too-many`. */

@@ -393,11 +393,18 @@ export interface Forwarder {
     timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<CommandResult>;
-  query(leader: NodeId, query: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
+  /** A query without `turn` is urgent, and must not wait behind other requests. */
+  query(leader: NodeId, query: Uint8Array, signal: AbortSignal, turn?: ForwardedTurn): Promise<Uint8Array>;
   /** See `RaftService.readIndex`. */
   readIndex(leader: NodeId, signal: AbortSignal): Promise<LogIndex>;
   changeConfiguration(leader: NodeId, request: MembershipRequest, signal: AbortSignal): Promise<MembershipResult>;
   transferLeadership(leader: NodeId, target: NodeId | null, signal: AbortSignal): Promise<TransferResult>;
+}
+
+/** What the leader needs to queue a forwarded read: whose it is, and how much longer they will wait. */
+export interface ForwardedTurn {
+  readonly client: string;
+  readonly timeoutMs: number;
 }
 
 /** A monotonic clock with timers. */

@@ -2,6 +2,7 @@
 // "feature level" is the version of the rules by which its nodes apply entries; an upgrade raises it.
 
 import type { LeaderHint, RaftError } from '../lib/errors.ts';
+import type { Reader } from '../lib/fair-queue.ts';
 import type { Role } from './core/effects.ts';
 import type { LogIndex, NodeId, Term } from './model/brands.ts';
 import type { PeerAddress } from './model/configuration.ts';
@@ -18,7 +19,11 @@ export type Consistency =
   /** Reflects what this node has applied, which may be out of date. */
   | 'stale';
 
+/** The key of the option that describes the remote sender of a read. It is a symbol because the option is internal. */
+export const SENDER = Symbol('sender');
+
 export interface RequestOptions {
+  readonly [SENDER]?: Pick<Reader, 'client' | 'socket' | 'batch'> & { readonly timeoutMs?: number | undefined };
   /** Cancels the wait for the result. A command that was already appended may still be committed. */
   readonly signal?: AbortSignal;
   /** How long to wait for the result. Default: 10 s, or five maximum election timeouts if that is longer. */
@@ -43,7 +48,9 @@ export interface QueryOptions extends RequestOptions {
 
 /** A query that the leader runs on its state machine directly. Other nodes forward it as bytes. */
 export interface TypedQuery<Result> {
-  readonly run: (machine: StateMachine) => Result | Promise<Result>;
+  readonly run: (machine: StateMachine) => Result;
+  /** Returns the approximate size of the response. */
+  readonly countBytes: (result: Result) => number;
   readonly encode: () => Uint8Array;
   readonly decode: (response: Uint8Array) => Result;
 }

@@ -66,6 +66,21 @@ describe('a request that a follower forwards to the leader', () => {
     expect(body).toBe('put a 1');
   });
 
+  it('does not wait behind reads if it is a write or a renewal', async () => {
+    const forward = await forwardTo((request, response) => {
+      const isRead = request.headers['raft-client'] === 'busy' && request.headers['raft-timeout-ms'] === '5000';
+      if (!isRead)
+        answer(200, 'ok', { 'raft-index': '7', 'raft-term': '3', 'raft-cluster-id': 'cluster-a' })(request, response);
+    });
+    let settledReads = 0;
+    const count = () => settledReads++;
+    for (let i = 0; i < 100; i++)
+      forward.query(LEADER, QUERY, signal, { client: 'busy', timeoutMs: 4_999.5 }).then(count, count);
+    await forward.commands(LEADER, [COMMAND], signal);
+    await forward.query(LEADER, QUERY, signal);
+    expect(settledReads).toBe(0);
+  });
+
   const IN_SESSION = {
     command: encodeUtf8('put a 1'),
     place: {

@@ -12,7 +12,7 @@ import { CALL_BATCH_CALLS_MAX, CALL_BATCH_RESPONSE_BYTES_MAX, SMALL_BODY_BYTES_M
 import { PATHS } from '../../net/http/paths.ts';
 import { buildErrorResponse, type FastPathRequest, type FastPathRoute } from '../../net/http/route.ts';
 import type { Role } from '../../net/tls/roles.ts';
-import type { QueryOptions, RaftService } from '../../raft/service.ts';
+import { type QueryOptions, type RaftService, SENDER } from '../../raft/service.ts';
 
 type RunCall = (call: BatchCall) => Promise<BatchOutcome>;
 
@@ -35,7 +35,8 @@ export function createBatchRoutes(
         );
     }),
     createBatchRoute(PATHS.queryBatch, 'read', (request) => {
-      const options = toOptions(request);
+      const caller = toOptions(request);
+      const options = { ...caller, [SENDER]: { ...caller[SENDER], batch: { bytes: 0, computeMs: 0 } } };
       let responseBytes = 0;
       return ({ body }) =>
         service.query(body, 'linearizable', options).then(
@@ -44,7 +45,7 @@ export function createBatchRoutes(
             const fits = responseBytes <= CALL_BATCH_RESPONSE_BYTES_MAX;
             return fits ? { status: 200, index: 0, term: 0, body: response } : SEND_ALONE_OUTCOME;
           },
-          // Leave an unexpected error to the route for single queries, which logs it and hides its details.
+          // The batch is full, or the error is unexpected: the route for single queries logs it and hides its details.
           (error: unknown) => (error instanceof RaftError ? toErrorOutcome(error) : SEND_ALONE_OUTCOME),
         );
     }),

@@ -19,6 +19,7 @@ export function createGetQuery(key: string): TypedQuery<IndexedValue | undefined
   return {
     encode,
     decode: decodeGetResponse,
+    countBytes: (item) => item?.value.length ?? 0,
     run: (machine) =>
       // Fall back to `query` if a subclass overrides it, or if the key may be too long: `query` checks the length.
       machine instanceof KvMachine && machine.query === KvMachine.prototype.query && key.length <= SHORT_KEY_LENGTH_MAX

@@ -1,7 +1,9 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
+import type { Reader } from '../../lib/fair-queue.ts';
 import { MEMBERSHIP_CHANGE_WAIT_MS_MAX } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import type { TurnQueue } from '../../lib/turn-queue.ts';
 import type { MachineService } from '../built-in-machine.ts';
 import { hasCompleteData } from '../core/abstention.ts';
 import { getLatestConfiguration } from '../core/configuration-log.ts';
@@ -28,6 +30,7 @@ import type {
 import type { Applier } from './applier.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 import type { CoreDriver } from './core-driver.ts';
+import { ForwardedReads } from './forwarded-reads.ts';
 import { identifyMembers, validateMembershipRequest } from './membership.ts';
 import { createCommandOutcomeUnknownError, type PendingRequests } from './pending-requests.ts';
 import { createChangeRejectionError, getLeaderHint } from './rejection-errors.ts';
@@ -38,11 +41,10 @@ import {
   createStateFullError,
   validateClientCommand,
 } from './validation.ts';
-import { pollUntil, toWaitLimits, type WaitLimits, withDeadline } from './waiting.ts';
+import { pollUntil, toReader, toWaitLimits, type WaitLimits, withDeadline } from './waiting.ts';
 
 export interface ClientRequestsDeps {
-  /** Queries the machine, in a later turn of the event loop if this one has taken long. */
-  runQuery(query: Uint8Array, signal?: AbortSignal): Uint8Array | Promise<Uint8Array>;
+  readonly queries: TurnQueue;
   readonly core: CoreState;
   readonly driver: CoreDriver;
   readonly applier: Applier;
@@ -92,10 +94,12 @@ interface ValidatedSeries {
  */
 export class ClientRequests {
   readonly #deps: ClientRequestsDeps;
+  readonly #forwardedReads: ForwardedReads;
   readonly #leaderChangeListeners = new Set<() => void>();
 
   constructor(deps: ClientRequestsDeps) {
     this.#deps = deps;
+    this.#forwardedReads = new ForwardedReads(deps);
   }
 
   /**
@@ -146,7 +150,12 @@ export class ClientRequests {
     return await this.#propose({ command, place: undefined, isInternal: true }, this.#toWaitLimits({}));
   }
 
-  /** Before it runs the query, the confirmed leader awaits `onConfirmed` with the term in which the query arrived. */
+  /** Queries this node's state as it is, in a later turn of the event loop if this one has taken long. */
+  runQuery(query: Uint8Array, reader: Reader): Uint8Array | Promise<Uint8Array> {
+    return this.#deps.queries.run(() => this.#deps.machine.query(query), reader, countBytes);
+  }
+
+  /** Implements `MachineHost.read`. */
   readLinearizable(
     query: Uint8Array,
     options: RequestOptions,
@@ -155,7 +164,7 @@ export class ClientRequests {
     if (onConfirmed !== undefined || options.signal !== undefined || options.timeoutMs !== undefined)
       return this.#readUnshared(query, options, {}, onConfirmed);
     return this.readTyped(
-      { run: () => this.#deps.runQuery(query), encode: () => query, decode: (bytes) => bytes },
+      { run: () => this.#deps.machine.query(query), countBytes, encode: () => query, decode: (bytes) => bytes },
       options,
     );
   }
@@ -165,12 +174,16 @@ export class ClientRequests {
    * (`sharedReads`) and run directly on the machine. Other nodes encode the query and forward it.
    */
   readTyped<T>(query: TypedQuery<T>, options: RequestOptions): Promise<T> {
-    const { core, sharedReads } = this.#deps;
+    const { core, sharedReads, queries, clock } = this.#deps;
     if (core.role !== 'leader') return this.#readUnshared(query.encode(), options, {}).then(query.decode);
-    return sharedReads.join().then(query.run, (error: unknown) => {
-      if (toRaftError(error).code !== 'not-leader' || options.forwarded === true) throw error;
-      return this.#readUnshared(query.encode(), options, { expectsLeaderChange: true }).then(query.decode);
-    });
+    const reader = toReader(options, clock);
+    return sharedReads.join().then(
+      (machine) => queries.run(() => query.run(machine), reader, query.countBytes),
+      (error: unknown) => {
+        if (toRaftError(error).code !== 'not-leader' || options.forwarded === true) throw error;
+        return this.#readUnshared(query.encode(), options, { expectsLeaderChange: true }).then(query.decode);
+      },
+    );
   }
 
   async #readUnshared(
@@ -179,7 +192,8 @@ export class ClientRequests {
     retryState: RetryState,
     onConfirmed?: (term: Term) => Promise<void>,
   ): Promise<Uint8Array> {
-    const { connection, core } = this.#deps;
+    const { connection, core, clock, queries, machine } = this.#deps;
+    const reader = toReader(options, clock);
     const attempt = (limits: WaitLimits) =>
       this.#runOrForward(
         options,
@@ -187,12 +201,15 @@ export class ClientRequests {
         async () => {
           const term = core.currentTerm;
           await this.#deps.applier.waitUntilApplied(await this.#confirmReadIndex(limits), limits);
-          await onConfirmed?.(term);
-          return await this.#deps.runQuery(query, limits.signal);
+          if (onConfirmed === undefined) return await this.runQuery(query, reader);
+          await onConfirmed(term);
+          return queries.runNow(() => machine.query(query));
         },
         (leader, signal) =>
           this.#forwardUntilLeaderChanges(leader, signal, (abortSignal) =>
-            connection.forward.query(leader, query, abortSignal),
+            onConfirmed === undefined
+              ? this.#forwardedReads.send(leader, query, reader, limits.timeoutMs, abortSignal)
+              : connection.forward.query(leader, query, abortSignal),
           ),
       );
     return await this.#retryAcrossLeaderChange(options, attempt, retryState);
@@ -514,6 +531,11 @@ export class ClientRequests {
 function createNewLeaderError(core: CoreState, cause: unknown): RaftError {
   const leader = getLeaderHint(core);
   return new RaftError('not-leader', 'Another node is the leader now.', { cause, ...(leader && { leader }) });
+}
+
+/** A machine in plain JavaScript may return nothing. */
+function countBytes(response: Uint8Array | undefined): number {
+  return response?.length ?? 0;
 }
 
 function getFirstResult({ results }: SeriesResult): CommandResult {

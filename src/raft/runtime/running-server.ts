@@ -45,7 +45,7 @@ import { buildServerStatus, describeCoreEvent, describeOutdatedData } from './te
 import type { StateHashes } from './telemetry/state-hashes.ts';
 import type { StatsRecorder } from './telemetry/stats-recorder.ts';
 import { Timers } from './timers.ts';
-import { toWaitLimits } from './waiting.ts';
+import { toReader, toWaitLimits } from './waiting.ts';
 import { Watches } from './watches.ts';
 
 const STOP_WRITE_TIMEOUT_MS = 2_000;
@@ -114,9 +114,10 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.machineService = options.machine[ATTACH]?.(host) ?? createDefaultService(machine, host);
     this.#sharedReads = new SharedReads({ ...sharedDeps, machine: options.machine, recorder });
     this.#stateBytesMax = options.stateBytesMax ?? MACHINE_STATE_BYTES_MAX;
+    this.#queries = new TurnQueue(clock);
     this.requests = new ClientRequests({
       ...sharedDeps,
-      runQuery: this.#runQuery,
+      queries: this.#queries,
       connection,
       self,
       peerMemory,
@@ -125,7 +126,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       sharedReads: this.#sharedReads,
       stateBytesMax: this.#stateBytesMax,
     });
-    this.localCalls = new LocalCalls({ ...sharedDeps, requests: this.requests, runQuery: this.#runQuery });
+    this.localCalls = new LocalCalls({ ...sharedDeps, requests: this.requests });
     this.watches = new Watches({
       ...sharedDeps,
       machine: options.machine,
@@ -133,7 +134,6 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       getLeader: () => getLeaderHint(core),
     });
     this.#deps = deps;
-    this.#queries = new TurnQueue(clock);
     this.#machineVersion = machine.commandSet?.version;
     this.#driver = driver;
     this.#applier = applier;
@@ -284,7 +284,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const report = recorder.report(core, this.#applier.lastApplied, disk);
     return {
       ...report,
-      queues: { ...report.queues, reads: report.queues.reads + this.#sharedReads.uncountedReads },
+      queues: { ...report.queues, reads: report.queues.reads + this.#sharedReads.uncountedReads + this.#queries.size },
       writingForMs: Math.max(report.writingForMs, testWriteElapsedMs),
       electionTimeoutMs: core.options.electionTimeoutMsMin,
       differences: stateHashes.differences,
@@ -382,10 +382,6 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#deps.requestStop(reason);
   }
 
-  /** One round of heartbeats releases all waiting queries at once, and each may be a long listing. */
-  readonly #runQuery = (query: Uint8Array, signal?: AbortSignal) =>
-    this.#queries.run(() => this.#deps.machine.query(query), signal);
-
   /** Returns undefined if the state cannot be encoded: a backup then gets no snapshot, but must still get the entries. */
   #tryHash(): Promise<number | undefined> {
     return this.#applier.readInSteps(this.#deps.machine.hashInSteps(), () => true).catch(() => undefined);
@@ -426,7 +422,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
         applier.waitUntilApplied(index, toWaitLimits(requestOptions, core.options)),
       readIndex: (requestOptions) => this.requests.readIndex(requestOptions),
       read: (query, requestOptions, onConfirmed) => this.requests.readLinearizable(query, requestOptions, onConfirmed),
-      readStale: (query, { signal }) => this.#runQuery(query, signal),
+      readStale: (query, requestOptions) => this.requests.runQuery(query, toReader(requestOptions, options.clock)),
       propose: (command) => this.requests.submitInternalCommand(command),
       requireLevel: (command, requestOptions) => this.clusterLevel.requireSupport(command, requestOptions),
       getStartCount: (id) =>

@@ -2,11 +2,12 @@
 
 import { linkSignals, onAbort } from '../../lib/abort.ts';
 import { RaftError } from '../../lib/errors.ts';
+import type { Reader } from '../../lib/fair-queue.ts';
 import { readTimeoutMs } from '../../lib/number-option.ts';
 import { sleepOnClock } from '../../lib/time.ts';
 import { deriveTimeouts, type Timing } from '../model/timing.ts';
 import type { Clock } from '../ports.ts';
-import type { RequestOptions } from '../service.ts';
+import { type RequestOptions, SENDER } from '../service.ts';
 
 export interface WaitLimits {
   readonly timeoutMs: number;
@@ -40,6 +41,12 @@ export async function pollUntil(clock: Clock, isDone: () => boolean, timeoutMs: 
 
 export function toWaitLimits({ timeoutMs, signal }: RequestOptions, timing: Timing): WaitLimits {
   return { timeoutMs: readTimeoutMs('timeoutMs', timeoutMs) ?? deriveTimeouts(timing).requestMs, signal };
+}
+
+/** Call this when a read arrives. The node's own program gets no deadline, because it still takes a late answer. */
+export function toReader({ [SENDER]: sender, signal }: RequestOptions, clock: Clock): Reader {
+  const deadlineMs = sender?.timeoutMs === undefined ? undefined : clock.nowMs() + sender.timeoutMs;
+  return { client: sender?.client, socket: sender?.socket, batch: sender?.batch, deadlineMs, signal };
 }
 
 /** How often to check for requests that have timed out. A timer for each request would cost more. */

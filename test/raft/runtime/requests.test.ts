@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { RaftError, type RaftErrorCode } from '../../../src/lib/errors.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../src/lib/limits.ts';
+import { TurnQueue } from '../../../src/lib/turn-queue.ts';
 import type { Outcome } from '../../../src/raft/core/effects.ts';
 import { step } from '../../../src/raft/core/step.ts';
 import { EchoMachine } from '../../../src/raft/machine/echo-machine.ts';
@@ -71,7 +72,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
   };
   const transport = { start: unused, send: unused, stop: unused };
   const requests = new ClientRequests({
-    runQuery: (query) => machine.query(query),
+    queries: new TurnQueue(clock),
     core,
     clock,
     machine,

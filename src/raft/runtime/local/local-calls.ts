@@ -7,17 +7,17 @@ import type { LogIndex } from '../../model/brands.ts';
 import type { Clock } from '../../ports.ts';
 import type { CommandOptions, CommandResult, LocalService, QueryWatch, RequestOptions } from '../../service.ts';
 import type { Applier } from '../applier.ts';
-import type { ClientRequests, ClientRequestsDeps } from '../client-requests.ts';
+import type { ClientRequests } from '../client-requests.ts';
 import { createRejectionError } from '../rejection-errors.ts';
 import { toWaitLimits, Waiters, type WaitLimits } from '../waiting.ts';
 import { LiveQueries } from './live-queries.ts';
 
-export interface LocalCallsDeps extends Pick<ClientRequestsDeps, 'runQuery'> {
+export interface LocalCallsDeps {
   readonly core: CoreState;
   readonly clock: Clock;
   readonly machine: Pick<SessionMachine, 'query'>;
   readonly applier: Pick<Applier, 'lastApplied' | 'waitUntilApplied'>;
-  readonly requests: Pick<ClientRequests, 'submitCommand' | 'readIndex' | 'readLinearizable'>;
+  readonly requests: Pick<ClientRequests, 'submitCommand' | 'readIndex' | 'readLinearizable' | 'runQuery'>;
 }
 
 /** Serves the program that embeds this node. A follower answers its queries itself (dissertation 6.4). */
@@ -62,7 +62,7 @@ export class LocalCalls implements LocalService {
   }
 
   async #queryAsFollower(query: Uint8Array, options: RequestOptions): Promise<Uint8Array> {
-    const { core, applier, runQuery, requests } = this.#deps;
+    const { core, applier, requests } = this.#deps;
     const getLimits = this.#startDeadline(options);
     const readIndex = await this.#joinReadIndex(getLimits());
     const { timeoutMs, signal } = getLimits();
@@ -75,7 +75,7 @@ export class LocalCalls implements LocalService {
         .readLinearizable(query, { ...options, timeoutMs: getLimits().timeoutMs })
         .catch(() => Promise.reject(error));
     }
-    return await runQuery(query, signal);
+    return await requests.runQuery(query, { signal });
   }
 
   async #catchUp(options: RequestOptions): Promise<void> {
