@@ -5,6 +5,7 @@ import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import { EMPTY_BYTES, toBytes } from '../../lib/bytes.ts';
 import type { Caller } from '../tls/roles.ts';
+import { isSmall } from './large-responses.ts';
 import type { FastPathRequest, FastPathRoute, RouteResponse } from './route.ts';
 
 /** Requests with a longer head fall back to `node:http`. */
@@ -32,6 +33,8 @@ export interface FastPathCallbacks {
   getIdentityLines(): string;
   authorize(socket: Socket, headers: Readonly<Record<string, string>>, route: FastPathRoute): Caller | undefined;
   buildRejection(route: FastPathRoute, error: unknown): RouteResponse;
+  /** Resolves when the socket can take more, or has closed. */
+  writeLargeBody(socket: Socket, body: Uint8Array): Promise<void>;
   /** Called when a request has arrived. Must call `serve`, at once or soon. */
   onRequest(socket: Socket, serve: () => void): void;
   /** Called when the connection is ready for the next request. */
@@ -140,19 +143,21 @@ export class FastPathConnection {
   readonly #reply = (response: RouteResponse): void => {
     let extraHeaderLines = this.#currentHead?.route.method === 'POST' ? '' : this.#callbacks.getIdentityLines();
     if (this.closesAfterResponse) extraHeaderLines += 'connection: close\r\n';
-    let isFlushed = true;
+    let largeBody: Uint8Array | undefined;
     try {
-      if (this.#socket.writable) isFlushed = writeResponse(this.#socket, response, extraHeaderLines);
+      if (this.#socket.writable) largeBody = writeResponse(this.#socket, response, extraHeaderLines);
     } catch {
       // A state machine has returned something other than bytes. That must not crash the process.
       this.#socket.destroy();
     }
-    if (isFlushed) {
+    if (largeBody === undefined && !this.#socket.writableNeedDrain) {
       this.#finishRequest();
       return;
     }
     // Serve nothing more until the client reads: further responses would only fill up memory.
-    this.#socket.once('drain', this.#finishRequest);
+    if (largeBody === undefined) this.#socket.once('drain', this.#finishRequest);
+    else
+      this.#callbacks.writeLargeBody(this.#socket, largeBody).then(this.#finishRequest, () => this.#socket.destroy());
     this.#callbacks.onBackpressure(this.#socket);
   };
 
@@ -219,21 +224,17 @@ function parseHeaderBlock(text: string): HeaderBlock | undefined {
   return { text, headers, bodyBytes: Number(contentLength) };
 }
 
-/** A longer body is written on its own, instead of being copied into the string of the head. */
-const INLINE_BODY_BYTES_MAX = 64 * 1024;
-
-/** Writes a response. A short response takes one system call. Returns false if the socket's buffer is full. */
-function writeResponse(socket: Socket, response: RouteResponse, extraHeaderLines: string): boolean {
+/** Writes a small response with one system call. Of a large one, it writes only the head, and returns the body. */
+function writeResponse(socket: Socket, response: RouteResponse, extraHeaderLines: string): Uint8Array | undefined {
   const { status, contentType, headers = {} } = response;
   const isAscii = typeof response.body === 'string' && Buffer.byteLength(response.body) === response.body.length;
   const body = isAscii ? response.body : toBytes(response.body);
   let head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\ncontent-type: ${contentType}\r\ncontent-length: ${body.length}\r\n`;
   for (const name in headers) head += `${name}: ${headers[name]}\r\n`;
   head += `${extraHeaderLines}date: ${formatDateHeader()}\r\n\r\n`;
-  if (body.length <= INLINE_BODY_BYTES_MAX)
-    return socket.write(head + (typeof body === 'string' ? body : toLatin1(body)), 'latin1');
+  if (isSmall(body)) head += typeof body === 'string' ? body : toLatin1(body);
   socket.write(head, 'latin1');
-  return socket.write(body);
+  return isSmall(body) ? undefined : toBytes(body);
 }
 
 const scratch = Buffer.alloc(1024);

@@ -7,7 +7,10 @@ import type { ConnectionLimiter } from './connection-limiter.ts';
 import { type FastPathCallbacks, FastPathConnection } from './fast-path-connection.ts';
 
 export interface FastPathServerOptions
-  extends Pick<FastPathCallbacks, 'findRoute' | 'getIdentityLines' | 'authorize' | 'buildRejection'> {
+  extends Pick<
+    FastPathCallbacks,
+    'findRoute' | 'getIdentityLines' | 'authorize' | 'buildRejection' | 'writeLargeBody'
+  > {
   readonly connections: ConnectionLimiter;
   /** If false, every connection goes straight to `node:http`. */
   readonly isEnabled: boolean;
@@ -30,7 +33,7 @@ export class FastPath {
 
   constructor(server: Server, options: FastPathServerOptions) {
     this.#options = options;
-    const { findRoute, getIdentityLines, authorize, buildRejection, connections } = options;
+    const { findRoute, getIdentityLines, authorize, buildRejection, writeLargeBody, connections } = options;
     const [nodeHttpListener] = server.listeners('connection');
     server.removeAllListeners('connection');
     const acceptBurst = new AcceptBurst();
@@ -42,6 +45,7 @@ export class FastPath {
       getIdentityLines,
       authorize,
       buildRejection,
+      writeLargeBody,
       onRequest: (socket, serve) => {
         connections.markBusy(socket);
         acceptBurst.runAfterBurst(serve);

@@ -6,6 +6,7 @@ import {
   type ServerResponse,
 } from 'node:http';
 import type { Socket } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { isError, RaftError } from '../../lib/errors.ts';
 import {
@@ -21,12 +22,14 @@ import { refuseConnection, respondToClientError } from './client-error.ts';
 import { ConnectionLimiter, computeConnectionLimit } from './connection-limiter.ts';
 import { FastPath } from './fast-path.ts';
 import { HostGuard, type HostOptions } from './host-guard.ts';
+import { isSmall, LargeResponses } from './large-responses.ts';
 import { discardUnreadBody } from './lingering-close.ts';
 import { createListenError } from './listen-error.ts';
 import { STREAM_TARGET } from './paths.ts';
 import { PipelinedRequests } from './pipelined-requests.ts';
 import { RateLimitedLogger } from './rate-limited-logger.ts';
 import { type Expectation, RequestBodyReader } from './request-bodies.ts';
+import { ResponseBudget } from './response-budget.ts';
 import {
   type AnyRoute,
   buildErrorResponse,
@@ -62,6 +65,8 @@ export interface HttpServerOptions extends HostOptions {
   readonly idleTimeoutMs?: number;
   /** The limit on the total size of all concurrent request bodies for one path. */
   readonly bodiesBytesMax?: number;
+  /** The budget for unsent responses. */
+  readonly unsentBytesMax?: number;
   readonly connectionsMax?: number;
   /** Whether simple requests bypass `node:http` (docs/internals/decisions/0021-quick-http.md). Default: true. */
   readonly isFastPathEnabled?: boolean | undefined;
@@ -103,6 +108,7 @@ export class HttpServer {
   readonly #bodyTimeoutMs: number;
   readonly #requestBodies: RequestBodyReader;
   readonly #connectionLimiter: ConnectionLimiter;
+  readonly #largeResponses: LargeResponses;
   readonly #hostGuard: HostGuard;
   readonly #authorizer: Authorizer;
   readonly #tlsAcceptor: TlsAcceptor | undefined;
@@ -121,6 +127,8 @@ export class HttpServer {
     const connectionsMax = options.connectionsMax ?? computeConnectionLimit();
     this.#connectionLimiter = new ConnectionLimiter(connectionsMax);
     this.#limitWarnings = new RateLimitedLogger(options.logger);
+    const budget = new ResponseBudget((message) => this.#limitWarnings.warn(message), options.unsentBytesMax);
+    this.#largeResponses = new LargeResponses(budget, this.#connectionLimiter);
     const headersTimeout = options.headersTimeoutMs ?? HEADERS_TIMEOUT_MS;
     const idleTimeoutMs = options.idleTimeoutMs ?? IDLE_CONNECTION_TIMEOUT_MS;
     this.#server = createServer({
@@ -148,6 +156,7 @@ export class HttpServer {
           (route): route is FastPathRoute =>
             'isFrequent' in route && route.method === method && matchesPath(route, path),
         ),
+      writeLargeBody: (socket, body) => this.#largeResponses.writeBody(socket, socket, body),
       getIdentityLines: () => this.#headerLines,
       authorize: (socket, headers, route) => {
         this.#hostGuard.check(socket, headers.host);
@@ -176,6 +185,10 @@ export class HttpServer {
         );
       if (!socket.destroyed) (this.#tlsAcceptor ?? this.#fastPath).add(socket);
     });
+    this.#addRequestListeners();
+  }
+
+  #addRequestListeners(): void {
     const pipelinedRequests = new PipelinedRequests();
     const serve = (expectation: Expectation) => (request: IncomingMessage, response: ServerResponse) =>
       pipelinedRequests.add(request, response, () => void this.#serveRequest(request, response, expectation));
@@ -209,7 +222,7 @@ export class HttpServer {
     onPeerStream?: PeerStreamHandler,
   ): void {
     this.#onPeerStream = onPeerStream;
-    this.#routes = routes;
+    this.#routes = routes.map((route) => this.#largeResponses.limitRoute(route));
     this.#headers = headers;
     this.#headerLines = Object.entries(headers)
       .map(([name, value]) => `${name}: ${value}\r\n`)
@@ -343,10 +356,18 @@ export class HttpServer {
       ...(this.#isClosing ? { connection: 'close' } : undefined),
       ...routeResponse.headers,
     });
-    // If the request body has not fully arrived, send the response now, but end it only after draining the body.
-    if (request.complete) {
+    if (!isSmall(body)) {
+      this.#largeResponses
+        .writeBody(request.socket, response, body)
+        .then(() => discardUnreadBody(request))
+        .then(
+          () => response.end(),
+          () => response.destroy(),
+        );
+    } else if (request.complete) {
       response.end(body);
     } else {
+      // The request body has not fully arrived. Send the response now, but end it only after draining the body.
       response.write(body);
       void discardUnreadBody(request).then(() => response.end());
     }
@@ -378,12 +399,16 @@ export class HttpServer {
     response.flushHeaders();
     for await (const chunk of chunks) {
       if (response.destroyed) break;
-      if (response.write(chunk)) continue;
+      const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
+      const written = this.#largeResponses.writeChunk(request.socket, response, bytes);
+      if (!response.writableNeedDrain) continue;
       // The timeout applies only while the client has unread data. The stream itself may pause indefinitely.
       response.setTimeout(this.#bodyTimeoutMs, disconnect);
-      await waitForDrain(response);
+      await written;
       response.setTimeout(0);
       response.off('timeout', disconnect);
+      // If the client keeps up, `drain` fires without a turn of the event loop. A long response would stop all timers.
+      await setImmediate();
     }
     await discardUnreadBody(request);
     response.end();
@@ -404,20 +429,6 @@ export class HttpServer {
       response.destroy();
     }
   }
-}
-
-/**
- * Also resolves if the connection closes. If the client keeps up, `drain` fires without a turn of the event loop, so
- * this waits for one: otherwise a long response would stop all timers.
- */
-function waitForDrain(response: ServerResponse): Promise<void> {
-  return new Promise((resolve) => {
-    const resume = () => {
-      response.off('drain', resume).off('close', resume);
-      setImmediate(resolve);
-    };
-    response.on('drain', resume).on('close', resume);
-  });
 }
 
 /** Throws if a request's headers make it unacceptable for every route. */

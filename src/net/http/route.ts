@@ -75,7 +75,7 @@ export interface RouteResponse {
 export interface StreamedRouteResponse {
   readonly status: number;
   readonly contentType: string;
-  readonly chunks: AsyncIterable<string> | Iterable<Uint8Array>;
+  readonly chunks: AsyncIterable<Uint8Array | string> | Iterable<Uint8Array>;
 }
 
 export const NDJSON_CONTENT_TYPE = 'application/x-ndjson';

@@ -1,0 +1,134 @@
+import type { Socket } from 'node:net';
+import type { Writable } from 'node:stream';
+import { assert } from '../../lib/assert.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { COMMAND_BYTES_MAX, LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
+import type { ConnectionLimiter } from './connection-limiter.ts';
+import { HEADERS, PATHS } from './paths.ts';
+import type { Claim, ResponseBudget } from './response-budget.ts';
+import type { AnyRoute, Route, RouteRequest, RouteResponse, StreamedRouteResponse } from './route.ts';
+
+/** A response up to this size is written in one piece, and is outside the budget. */
+const SMALL_RESPONSE_BYTES_MAX = 64 * 1024;
+
+/** A write shows no progress until it is complete, and TLS keeps an encrypted copy of all of it. */
+const SLICE_BYTES = 256 * 1024;
+
+/** The reads under the budget, with an estimate of the memory that each needs before its size is known. */
+const RESERVED_BYTES_BY_PATH: ReadonlyMap<string, number> = new Map([
+  [PATHS.query, 0],
+  [PATHS.queryBatch, 0],
+  [PATHS.items, 0],
+  [PATHS.watch, 0],
+  // Decoded entries are larger than their frames.
+  [PATHS.log, 4 * LOG_PAGE_BYTES_MAX],
+  // A download holds a view of the state until it ends.
+  [PATHS.snapshot, 32 * 1024 * 1024],
+]);
+
+type AnyResponse = RouteResponse | StreamedRouteResponse;
+
+/** Builds and sends large responses within a `ResponseBudget`. */
+export class LargeResponses {
+  readonly #budget: ResponseBudget;
+  readonly #connections: ConnectionLimiter;
+
+  constructor(budget: ResponseBudget, connections: ConnectionLimiter) {
+    this.#budget = budget;
+    this.#connections = connections;
+  }
+
+  /** Puts a route under the budget if it is a read that can be large. Its handler may then run twice for a request. */
+  limitRoute(route: AnyRoute): AnyRoute {
+    const reservedBytes = RESERVED_BYTES_BY_PATH.get(route.path);
+    if (reservedBytes === undefined || route.role !== 'read' || !('handle' in route)) return route;
+    return { ...route, handle: (request: RouteRequest) => this.#handle(route, request, reservedBytes) };
+  }
+
+  /** Writes a body and releases its claim. Resolves when `output` can take more, or has closed. */
+  async writeBody(socket: Socket, output: Writable, body: Uint8Array): Promise<void> {
+    await this.writeChunk(socket, output, body);
+    this.#budget.release(socket);
+  }
+
+  /** Resolves when `output` can take more, or has closed. */
+  async writeChunk(socket: Socket, output: Writable, bytes: Uint8Array): Promise<void> {
+    for (let offset = 0; offset < bytes.length && !output.destroyed; offset += SLICE_BYTES) {
+      if (!output.write(bytes.subarray(offset, offset + SLICE_BYTES)))
+        await this.#budget.waitForReader(socket, waitForDrain(output));
+    }
+  }
+
+  /** Not `async`, because a suspended function would keep the discarded response in memory. */
+  #handle(route: Route, request: RouteRequest, reservedBytes: number): ReturnType<Route['handle']> {
+    const { socket } = request;
+    if (socket === undefined) return route.handle(request);
+    if (reservedBytes > 0)
+      return this.#handleWithClaim(route, request, socket, { group: findGroup(route, request), bytes: reservedBytes });
+    return Promise.resolve(route.handle(request)).then((response) => {
+      if ('chunks' in response) return { ...response, chunks: this.#claimChunks(socket, route.path, response) };
+      if (isSmall(response.body)) return response;
+      const group = findGroup(route, request);
+      if (this.#budget.hasRoom(group)) return this.#claimBody(socket, group, response);
+      // Only running a read reveals its size. Discard the answer, and run it again when there is room.
+      return this.#handleWithClaim(route, request, socket, { group, bytes: response.body.length });
+    });
+  }
+
+  async #handleWithClaim(route: Route, request: RouteRequest, socket: Socket, claim: Claim): Promise<AnyResponse> {
+    if (this.#budget.hasRoom(claim.group)) {
+      this.#budget.claim(socket, claim);
+    } else {
+      // Postponed requests must not lock out new connections.
+      this.#connections.markIdle(socket);
+      await this.#budget.waitToClaim(socket, claim);
+      this.#connections.markBusy(socket);
+    }
+    try {
+      if (socket.destroyed) throw new RaftError('stopping', 'The connection closed before the read ran.');
+      const response = await route.handle(request);
+      return 'chunks' in response ? response : this.#claimBody(socket, claim.group, response);
+    } catch (error) {
+      this.#budget.release(socket);
+      throw error;
+    }
+  }
+
+  #claimBody(socket: Socket, group: string, response: RouteResponse): RouteResponse {
+    const body = typeof response.body === 'string' ? Buffer.from(response.body) : response.body;
+    if (isSmall(body)) this.#budget.release(socket);
+    else this.#budget.claim(socket, { group, bytes: body.length });
+    return { ...response, body };
+  }
+
+  /** A watch is counted, but never postponed: its changes are already in memory, and the history would move on. */
+  async *#claimChunks(socket: Socket, group: string, { chunks }: StreamedRouteResponse) {
+    for await (const chunk of chunks) {
+      // Watchers share a long line, so the cap keeps one change from using up the headroom of other clients.
+      if (!isSmall(chunk)) this.#budget.claim(socket, { group, bytes: Math.min(chunk.length, COMMAND_BYTES_MAX) });
+      yield chunk;
+      this.#budget.release(socket);
+    }
+  }
+}
+
+export function isSmall(body: Uint8Array | string): boolean {
+  // A state machine in plain JavaScript can return anything, and NaN would corrupt the budget for good.
+  assert(body.length >= 0, 'A response is neither bytes nor text');
+  return body.length <= SMALL_RESPONSE_BYTES_MAX;
+}
+
+function findGroup({ path }: Route, { headers, caller, socket }: RouteRequest): string {
+  return `${path} ${headers[HEADERS.client] ?? caller?.name ?? socket?.remoteAddress}`;
+}
+
+/** Also resolves if `output` closes. */
+function waitForDrain(output: Writable): Promise<void> {
+  return new Promise((resolve) => {
+    const resume = () => {
+      output.off('drain', resume).off('close', resume);
+      resolve();
+    };
+    output.on('drain', resume).on('close', resume);
+  });
+}
