@@ -3,6 +3,7 @@ import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { INDEX_MAX, KEY_BYTES_MAX } from '../../lib/limits.ts';
 import { TurnQueue } from '../../lib/turn-queue.ts';
+import { isSmall } from '../../net/http/large-responses.ts';
 import {
   NDJSON_CONTENT_TYPE,
   type RouteRequest,
@@ -12,10 +13,16 @@ import {
 import { systemClock } from '../../raft/clock.ts';
 import { type LogIndex, logIndex } from '../../raft/model/brands.ts';
 import type { RaftService, Watch, WatchNews } from '../../raft/service.ts';
-import type { ChangeSelector } from '../../raft/state-machine.ts';
+import type { Change, ChangeSelector } from '../../raft/state-machine.ts';
 
 /** Shared by all watches, because one large transaction can wake hundreds of them. */
 const formatQueue = new TurnQueue(systemClock);
+
+/** A long line is bytes, which all sockets can share. Short lines are text, which is cheaper to join. */
+type EncodedLine = Uint8Array | string;
+
+/** Each change is encoded once for all watchers. Whether it is marked `more` depends on a watcher's selector. */
+const lineCaches = { last: new WeakMap<Change, EncodedLine>(), more: new WeakMap<Change, EncodedLine>() };
 
 /** `GET /raft/watch` streams a JSON line for each change, with heartbeats in between. */
 export async function handleWatch(
@@ -36,12 +43,10 @@ export async function handleWatch(
 }
 
 /** Yields response lines until the watch is closed. If the watch fails, the last line is its error. */
-async function* streamWatchLines(watch: Watch, service: RaftService): AsyncGenerator<string, void> {
+async function* streamWatchLines(watch: Watch, service: RaftService): AsyncGenerator<EncodedLine, void> {
   try {
-    for (let update = await watch.next(); update !== undefined; update = await watch.next()) {
-      const news = update;
-      yield await formatQueue.run(() => formatWatchUpdate(news, listMemberUrls(service)));
-    }
+    for (let lines = await readLines(watch, service); lines !== undefined; lines = await readLines(watch, service))
+      yield* joinShortLines(lines);
   } catch (error) {
     yield formatWatchLine({ type: 'error', ...toErrorBody(toRaftError(error)) });
   } finally {
@@ -49,12 +54,40 @@ async function* streamWatchLines(watch: Watch, service: RaftService): AsyncGener
   }
 }
 
-function formatWatchUpdate({ changes, index, leader }: WatchNews, memberUrls: readonly string[]): string {
-  const lines = changes.map((change, i) =>
-    formatWatchLine(changes[i + 1]?.index === change.index ? { ...change, more: true } : change),
-  );
-  if (lines.length > 0) return lines.join('');
-  return formatWatchLine({ type: 'heartbeat', index, leaderId: leader?.id ?? null, members: memberUrls });
+/** Returns only the lines, so that a stalled watcher does not also hold values that the history has evicted. */
+async function readLines(watch: Watch, service: RaftService): Promise<readonly EncodedLine[] | undefined> {
+  const update = await watch.next();
+  return update && formatQueue.run(() => encodeUpdate(update, listMemberUrls(service)));
+}
+
+function encodeUpdate({ changes, index, leader }: WatchNews, members: readonly string[]): readonly EncodedLine[] {
+  if (changes.length > 0)
+    return changes.map((change, i) => encodeChange(change, changes[i + 1]?.index === change.index));
+  return [formatWatchLine({ type: 'heartbeat', index, leaderId: leader?.id ?? null, members })];
+}
+
+function encodeChange(change: Change, more: boolean): EncodedLine {
+  const cache = more ? lineCaches.more : lineCaches.last;
+  const cached = cache.get(change);
+  if (cached !== undefined) return cached;
+  const text = formatWatchLine(more ? { ...change, more } : change);
+  const line = isSmall(text) ? text : encodeUtf8(text);
+  cache.set(change, line);
+  return line;
+}
+
+/** Joins on demand, so that a stalled watcher holds a copy of only a part of a large transaction. */
+function* joinShortLines(lines: readonly EncodedLine[]): Generator<EncodedLine> {
+  let text = '';
+  for (const line of lines) {
+    if (typeof line === 'string' ? !isSmall(text) : text !== '') {
+      yield text;
+      text = '';
+    }
+    if (typeof line === 'string') text += line;
+    else yield line;
+  }
+  if (text !== '') yield text;
 }
 
 function listMemberUrls(service: RaftService): readonly string[] {

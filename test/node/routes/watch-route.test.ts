@@ -1,0 +1,42 @@
+import { expect, it } from 'vitest';
+import type { RouteRequest } from '../../../src/net/http/route.ts';
+import { handleWatch } from '../../../src/node/routes/watch-route.ts';
+import { logIndex } from '../../../src/raft/model/brands.ts';
+import type { RaftService } from '../../../src/raft/service.ts';
+
+const createChange = (index: number, length: number) => ({
+  type: 'put',
+  index: logIndex(index),
+  key: 'k',
+  value: '€'.repeat(length),
+});
+
+async function streamPage(changes: readonly object[]): Promise<(Uint8Array | string)[]> {
+  const updates = [{ changes }];
+  const service = {
+    watch: async () => ({ next: async () => updates.pop(), close() {} }),
+    status: () => ({ members: [] }),
+  };
+  const request = { query: new URLSearchParams('prefix='), signal: new AbortController().signal };
+  const response = await handleWatch(service as unknown as RaftService, request as RouteRequest);
+  const chunks = [];
+  for await (const chunk of response.chunks) chunks.push(chunk);
+  return chunks;
+}
+
+const parseChunks = (chunks: readonly (Uint8Array | string)[]) =>
+  chunks.flatMap((chunk) => Buffer.from(chunk).toString().trim().split('\n')).map((line) => JSON.parse(line));
+
+it('watchers at different positions share the bytes of a large change, and each gets its own `more`', async () => {
+  const [before, large, after] = [createChange(1, 1), createChange(2, 100_000), createChange(2, 1)];
+  const [shared] = await streamPage([large]);
+  expect(shared).toBeInstanceOf(Uint8Array);
+  expect((await streamPage([before, large]))[1]).toBe(shared);
+  expect(parseChunks(await streamPage([before, large, after]))).toEqual([before, { ...large, more: true }, after]);
+});
+
+it('a large transaction is sent in parts', async () => {
+  const chunks = await streamPage(Array.from({ length: 300 }, () => createChange(1, 1_000)));
+  expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThan(70_000);
+  expect(parseChunks(chunks)).toHaveLength(300);
+});
