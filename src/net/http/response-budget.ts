@@ -19,8 +19,6 @@ const NEWEST_CEILING = 3;
 const GROUP_CEILING = 4;
 const GROUP_SHARE = 1 / 8;
 
-type Connection = Pick<Socket, 'destroyed' | 'destroy' | 'once'>;
-
 /** A connection has at most one response at a time, and so one claim. */
 export interface Claim {
   /** Requests that probably come from the same program have the same group. */
@@ -32,12 +30,12 @@ export interface Claim {
 export class ResponseBudget {
   readonly #bytesMax: number;
   readonly #warn: (message: string) => void;
-  readonly #claims = new Map<Connection, Claim>();
+  readonly #claims = new Map<Socket, Claim>();
   readonly #bytesByGroup = new Map<string, number>();
-  readonly #waiting = new Map<Connection, Claim & { resume(): void }>();
+  readonly #waiting = new Map<Socket, Claim & { resume(): void }>();
   /** How long each write has been blocked. It grows with each check, so a pause of this process does not count. */
-  readonly #blockedMs = new Map<Connection, number>();
-  readonly #watched = new WeakSet<Connection>();
+  readonly #blockedMs = new Map<Socket, number>();
+  readonly #watched = new WeakSet<Socket>();
   #bytes = 0;
   #timer: NodeJS.Timeout | undefined;
 
@@ -52,7 +50,7 @@ export class ResponseBudget {
   }
 
   /** Records or replaces a claim, whether or not there is room. It lasts until `release`, or the connection closes. */
-  claim(connection: Connection, claim: Claim): void {
+  claim(connection: Socket, claim: Claim): void {
     if (!this.#watch(connection)) return;
     const previous = this.#claims.get(connection);
     this.#claims.set(connection, claim);
@@ -61,28 +59,28 @@ export class ResponseBudget {
   }
 
   /** Resolves once the claim is recorded, or the connection has closed. */
-  waitToClaim(connection: Connection, claim: Claim): Promise<void> {
+  waitToClaim(connection: Socket, claim: Claim): Promise<void> {
     return new Promise((resume) => {
       if (this.#watch(connection)) this.#waiting.set(connection, { ...claim, resume });
       else resume();
     });
   }
 
-  release(connection: Connection): void {
+  release(connection: Socket): void {
     const claim = this.#claims.get(connection);
     this.#claims.delete(connection);
     if (claim !== undefined) this.#free(claim);
   }
 
   /** Waits for `drained`. Meanwhile, a connection with a claim can be dropped as stalled. */
-  async waitForReader(connection: Connection, drained: Promise<void>): Promise<void> {
+  async waitForReader(connection: Socket, drained: Promise<void>): Promise<void> {
     if (this.#claims.has(connection)) this.#blockedMs.set(connection, 0);
     await drained;
     this.#blockedMs.delete(connection);
   }
 
   /** Cleans up when the connection closes. Returns false if it already has. */
-  #watch(connection: Connection): boolean {
+  #watch(connection: Socket): boolean {
     if (connection.destroyed) return false;
     if (this.#watched.has(connection)) return true;
     this.#watched.add(connection);
@@ -106,7 +104,7 @@ export class ResponseBudget {
     for (const [connection, waiter] of this.#waiting) if (this.hasRoom(waiter.group)) this.#admit(connection);
   }
 
-  #admit(connection: Connection): void {
+  #admit(connection: Socket): void {
     const waiter = this.#waiting.get(connection);
     if (waiter === undefined) return;
     this.#waiting.delete(connection);
@@ -124,10 +122,16 @@ export class ResponseBudget {
       `limit reached: unsent responses hold ${this.#bytesMax / 2 ** 20} MiB; large reads wait, and clients that read nothing for ${READER_STALL_MS / 1000} s are disconnected.`,
     );
     for (const [connection, blockedMs] of this.#blockedMs) {
-      if (blockedMs >= READER_STALL_MS) connection.destroy();
+      if (blockedMs >= READER_STALL_MS) dropConnection(connection);
       else this.#blockedMs.set(connection, blockedMs + CHECK_INTERVAL_MS);
     }
     const newest = [...this.#waiting.keys()].at(-1);
     if (newest !== undefined && this.#bytes < this.#bytesMax * NEWEST_CEILING) this.#admit(newest);
   }
+}
+
+/** After an ordinary close, the kernel would keep megabytes of unsent data. Node cannot reset a TLS socket. */
+function dropConnection(socket: Socket): void {
+  if ('encrypted' in socket) socket.destroy();
+  else socket.resetAndDestroy();
 }
