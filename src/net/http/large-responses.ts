@@ -2,14 +2,11 @@ import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import { assert } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { COMMAND_BYTES_MAX, LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
+import { COMMAND_BYTES_MAX, LOG_PAGE_BYTES_MAX, SMALL_RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
 import type { ConnectionLimiter } from './connection-limiter.ts';
 import { HEADERS, PATHS } from './paths.ts';
 import type { Claim, ResponseBudget } from './response-budget.ts';
 import type { AnyRoute, Route, RouteRequest, RouteResponse, StreamedRouteResponse } from './route.ts';
-
-/** A response up to this size is written in one piece, and is outside the budget. */
-const SMALL_RESPONSE_BYTES_MAX = 64 * 1024;
 
 /** A write shows no progress until it is complete, and TLS keeps an encrypted copy of all of it. */
 const SLICE_BYTES = 256 * 1024;

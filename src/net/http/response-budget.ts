@@ -1,13 +1,5 @@
 import type { Socket } from 'node:net';
-
-/** Total size of unsent responses to reads, above which large ones are postponed. */
-const UNSENT_BYTES_MAX = 128 * 1024 * 1024;
-
-/**
- * Above `UNSENT_BYTES_MAX`, a reader is disconnected after this long without progress. The kernel reports progress in
- * steps of up to 2 MiB, which take 8 s on the slowest supported link.
- */
-const READER_STALL_MS = 10_000;
+import { READER_STALL_MS, UNSENT_BYTES_MAX } from '../../lib/limits.ts';
 
 /** How often a full budget looks for stalled readers, and admits its newest request. */
 const CHECK_INTERVAL_MS = 250;
