@@ -5,7 +5,6 @@ import type { Logger } from '../lib/logger.ts';
 import { getDefaultScheme, parseBaseUrl } from '../lib/node-url.ts';
 import { readNumber } from '../lib/number-option.ts';
 import { parseAllowedHosts } from '../net/http/host-guard.ts';
-import type { TlsOptions as ServerTlsOptions } from '../net/http/tls-acceptor.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
@@ -13,7 +12,11 @@ import type { Server } from '../raft/server.ts';
 import { HttpNetwork } from './http-network.ts';
 import { VERSION } from './version.ts';
 
-export interface TlsOptions extends Pick<ServerTlsOptions, 'credentials' | 'acceptsPlain'> {}
+export interface TlsOptions {
+  readonly credentials: Credentials;
+  /** Whether to also serve plaintext connections, while a cluster migrates to TLS. */
+  readonly acceptsPlain: boolean;
+}
 
 export interface HttpTransportOptions {
   /** The address to listen on. Default: 127.0.0.1. */
