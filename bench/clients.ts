@@ -20,6 +20,10 @@ export interface TlsFiles {
 export interface Client {
   put(key: string, value: string): Promise<unknown>;
   get(key: string): Promise<string | null | undefined>;
+  /** Resolves with the number of keys. */
+  list(prefix: string): Promise<number>;
+  /** Holds a lock with a TTL of 10 s. Resolves with a function that tells whether it is still held. */
+  lock(name: string): Promise<() => Promise<boolean>>;
   close(): void;
 }
 
@@ -28,14 +32,30 @@ const TIMEOUT_MS = 60_000;
 
 const { createClient, Credentials } = await importRaft();
 
-export function openClient({ system, urls, tls }: Target): Client {
-  if (system === 'raft')
-    return createClient({ servers: urls, timeoutMs: TIMEOUT_MS, credentials: tls && new Credentials([tls.identity]) });
+export function openClient({ system, urls, tls }: Target, timeoutMs = TIMEOUT_MS): Client {
+  if (system === 'raft') {
+    const raft = createClient({ servers: urls, timeoutMs, credentials: tls && new Credentials([tls.identity]) });
+    return {
+      put: (key, value) => raft.put(key, value),
+      get: (key) => raft.get(key),
+      list: async (prefix) => (await raft.list(prefix)).size,
+      lock: async (name) => {
+        const lock = await raft.lock(name, { ttlMs: 10_000 });
+        return async () => !lock.signal.aborted;
+      },
+      close: () => raft.close(),
+    };
+  }
   // With several addresses, etcd3 would send most calls through followers.
   const etcd = openEtcd3(urls[0] ?? '', tls);
   return {
     put: (key, value) => etcd.put(key).value(value).exec(),
     get: (key) => etcd.get(key).string(),
+    list: async (prefix) => (await etcd.getAll().prefix(prefix).exec()).kvs.length,
+    lock: async (name) => {
+      await etcd.lock(name).ttl(10).acquire();
+      return () => etcd.get(name).exists();
+    },
     close: () => etcd.close(),
   };
 }

@@ -5,10 +5,10 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createDirectory, killOnExit, killProcess, removeDirectory } from './cleanup.ts';
-import type { TlsFiles } from './clients.ts';
+import type { Target, TlsFiles } from './clients.ts';
 import type { Distance } from './distance.ts';
 import { fetchStatus, type Status, sendWrite } from './probes.ts';
-import { plainEnvironment, raft, raftArguments } from './raft.ts';
+import { CHECKOUT, plainEnvironment, raft } from './raft.ts';
 import type { System } from './rounds.ts';
 
 const WAIT_MS_MAX = 60_000;
@@ -16,12 +16,16 @@ export const PROBE_INTERVAL_MS = 10;
 
 export interface ClusterOptions {
   readonly size?: number;
+  /** The built checkout that runs raft's nodes. */
+  readonly checkout?: string;
   /** Makes each sync take this much longer. */
   readonly syncMs?: number;
   readonly tls?: boolean;
   readonly distance?: Distance;
   /** A command that runs each node, such as `env A=1`. */
   readonly prefix?: readonly string[];
+  /** Further flags for each node. */
+  readonly flags?: readonly string[];
 }
 
 interface Member {
@@ -85,7 +89,7 @@ export class Cluster implements AsyncDisposable {
   /** Prepares addresses and certificates. Starting is a separate step, so that it can be timed. */
   static async create(
     system: System,
-    { size = 3, syncMs, tls = false, distance, prefix = [] }: ClusterOptions = {},
+    { size = 3, checkout = CHECKOUT, syncMs, tls = false, distance, prefix = [], flags = [] }: ClusterOptions = {},
   ): Promise<Cluster> {
     const directory = createDirectory();
     const authority = join(directory, 'tls');
@@ -102,13 +106,22 @@ export class Cluster implements AsyncDisposable {
     const peers = members.map(({ id, advertisedUrl }) => `${id}=${advertisedUrl}`).join(',');
     const buildCommand = system === 'raft' ? buildRaftCommand : buildEtcdCommand;
     const wrapper = [...prefix, ...(syncMs === undefined ? [] : buildSlowDiskPrefix(system, syncMs))];
-    const nodes = members.map((member) => new Node(member.url, [...wrapper, ...buildCommand(member, peers)]));
+    const nodes = members.map(
+      (member) => new Node(member.url, [...wrapper, ...buildCommand(member, peers, checkout), ...flags]),
+    );
     return new Cluster(
       system,
       directory,
       nodes,
       tls ? issueCertificate(authority, 'bench', '--role=write') : undefined,
     );
+  }
+
+  /** Waits like `waitForLeader`, and returns what a client needs. */
+  async findTarget(): Promise<Target> {
+    const leader = await this.waitForLeader();
+    const urls = [leader, ...this.nodes.filter((node) => node !== leader)].map(({ url }) => url);
+    return { system: this.system, urls, tls: this.tls };
   }
 
   /** Resolves when the cluster has accepted its first write. */
@@ -169,10 +182,10 @@ function buildSlowDiskPrefix(system: System, syncMs: number): string[] {
   return ['strace', '--daemonize', '--follow-forks', '--seccomp-bpf', '--output=/dev/null', ...delay];
 }
 
-function buildRaftCommand({ id, dataDir, url, advertisedUrl, tls }: Member, peers: string): string[] {
+function buildRaftCommand({ id, dataDir, url, advertisedUrl, tls }: Member, peers: string, checkout: string): string[] {
   return [
     process.execPath,
-    ...raftArguments('node', 'run', `--id=${id}`, `--data-dir=${dataDir}`, `--peers=${peers}`),
+    ...[join(checkout, 'bin/run.js'), 'node', 'run', `--id=${id}`, `--data-dir=${dataDir}`, `--peers=${peers}`],
     ...[`--listen=${new URL(url).host}`, `--advertise=${advertisedUrl}`],
     ...(tls === undefined ? [] : [`--tls=${tls.identity}`]),
   ];

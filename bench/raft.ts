@@ -1,14 +1,20 @@
 import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 /** The checkout whose build is measured. */
-const CHECKOUT = resolve(process.env.RAFT_DIR ?? join(import.meta.dirname, '..'));
+export const CHECKOUT = resolve(process.env.RAFT_DIR ?? join(import.meta.dirname, '..'));
 const RUN = join(CHECKOUT, 'bin/run.js');
 
+export function parseCheckout(path: string): string {
+  if (!existsSync(join(path, 'dist/index.js'))) throw new Error(`"${path}" is not a built checkout.`);
+  return resolve(path);
+}
+
 /** Imports the built library, as its users get it. */
-export function importRaft(): Promise<typeof import('../src/index.ts')> {
-  return import(pathToFileURL(join(CHECKOUT, 'dist/index.js')).href);
+export function importRaft(checkout = CHECKOUT): Promise<typeof import('../src/index.ts')> {
+  return import(pathToFileURL(join(checkout, 'dist/index.js')).href);
 }
 
 /**

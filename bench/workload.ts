@@ -28,6 +28,11 @@ export const GRPC_CALLS = {
   read: { path: '/etcdserverpb.KV/Range', body: encodeGrpcFrame(RANGE_REQUEST) },
 } as const;
 
+export const GRPC_WATCH = {
+  path: '/etcdserverpb.Watch/Watch',
+  body: encodeGrpcFrame(Buffer.concat([Buffer.of(0x0a, RANGE_REQUEST.length), RANGE_REQUEST])),
+} as const;
+
 function encodeGrpcFrame(message: Buffer): Buffer {
   const header = Buffer.alloc(5);
   header.writeUInt32BE(message.length, 1);
