@@ -1,3 +1,4 @@
+import { CallWindow, Slot } from '../client/call-window.ts';
 import { ClientSession, CommandAttempts } from '../client/client-session.ts';
 import type { CallOptions, QueryOptions } from '../client/client-types.ts';
 import { createCancelledCallError, Deadline, retryUntilDone } from '../client/deadline.ts';
@@ -19,6 +20,7 @@ const READY_POLL_MS = 50;
 export class LocalCaller implements CallTransport {
   /** Returns the node's server, or why there is none. A node that replaces its data waits, and starts a new one. */
   readonly #getServer: () => Server | RaftError;
+  readonly #window = new CallWindow('commands');
   #session: ClientSession | undefined;
   #pendingCount = 0;
   /** Set by `drain`; new calls are then refused. Aborted when the last pending call finishes, to wake `drain`. */
@@ -32,19 +34,27 @@ export class LocalCaller implements CallTransport {
   }
 
   async command(command: Uint8Array | string, options: CallOptions = {}): Promise<CommandResult> {
+    const body = toBytes(command);
     const deadline = this.#startCall(options);
+    const slot = new Slot(body.length, deadline);
     const attempts = new CommandAttempts(SESSION_ATTEMPT_TIMEOUT_MS);
     const discardSession = (session: ClientSession) => {
       if (this.#session === session) this.#session = undefined;
     };
+    const attempt = async () => {
+      if (!this.#window.tryEnter(slot) && !(await this.#window.wait(slot))) return undefined;
+      return attempts.recordOutcome(await this.#attemptCommand(body, attempts, deadline), discardSession);
+    };
     try {
-      return await retryUntilDone('command', deadline, async () =>
-        attempts.recordOutcome(await this.#attemptCommand(toBytes(command), attempts, deadline), discardSession),
-      );
+      const isQueued = () => slot.admittedAtMs === undefined && this.#hasLeader();
+      const result = await retryUntilDone('command', deadline, attempt, isQueued);
+      this.#window.recordAnswer(slot, 0);
+      return result;
     } catch (error) {
       throw attempts.toCallerError(error);
     } finally {
       attempts.release();
+      this.#window.leave(slot);
       this.#finishCall();
     }
   }
@@ -160,6 +170,11 @@ export class LocalCaller implements CallTransport {
         return classifyReadError(toRaftError(error));
       }
     });
+  }
+
+  #hasLeader(): boolean {
+    const server = this.#getServer();
+    return !(server instanceof RaftError) && server.status().leaderId !== null;
   }
 
   async #attemptCommand(
