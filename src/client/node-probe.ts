@@ -8,7 +8,7 @@ import type { Credentials } from '../net/tls/credentials.ts';
 import type { Validity } from '../net/tls/validity.ts';
 import type { ServiceStats } from '../raft/stats.ts';
 import { type NodeProbeResult, PROBE_FAILURE_TYPES } from './protocol/probe-result.ts';
-import type { NodeReport } from './protocol/schema.ts';
+import type { ClientTraffic, NodeReport } from './protocol/schema.ts';
 import { parseNodeStatus } from './survey.ts';
 import { sendHttpRequest } from './transport/http-request.ts';
 import { classifyProbeFailure, describeProxyStatus } from './transport/response-outcome.ts';
@@ -96,13 +96,22 @@ function parseNodeReport(json: unknown): NodeReport | undefined {
   const [atMs, oldDataDir] = ['atMs', 'oldDataDir'].map((key) => getField(getField(json, 'healed'), key));
   const healed = typeof atMs === 'number' && typeof oldDataDir === 'string' ? { atMs, oldDataDir } : undefined;
   const waits = getField(json, 'waits');
+  const traffic = getField(json, 'traffic');
+  const [count, digest] = ['count', 'digest'].map((key) => getField(getField(json, 'denyList'), key));
   return {
     status,
     stats,
     ...(certificate && { certificate }),
     ...(healed && { healed }),
     ...(typeof waits === 'string' && { waits }),
+    ...(isClientTraffic(traffic) && { traffic }),
+    ...(typeof count === 'number' && typeof digest === 'string' && { denyList: { count, digest } }),
   };
+}
+
+function isClientTraffic(value: unknown): value is ClientTraffic {
+  const clients = getField(value, 'clients');
+  return Array.isArray(clients) && clients.every((client) => typeof getField(client, 'name') === 'string');
 }
 
 function parseCertificateValidity(value: unknown): Validity | undefined {

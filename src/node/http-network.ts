@@ -36,8 +36,10 @@ import { StreamWire, serveStream } from '../raft/transport/stream-wire.ts';
 import type { WireMessageHandler } from '../raft/transport/wire.ts';
 import { hasBootstrappedBoth } from './cluster-id.ts';
 import { readNodeIdentity } from './data-directory.ts';
+import { countTraffic } from './routes/count-traffic.ts';
 import { addOpenApiRoute } from './routes/openapi/document.ts';
 import { type ClientRoutesOptions, createClientRoutes, createLivenessRoute } from './routes/routes.ts';
+import { TrafficTable } from './routes/traffic-table.ts';
 
 /** How long requests in progress may continue when the node stops. */
 const CLOSE_GRACE_MS = 1_000;
@@ -76,6 +78,7 @@ export class HttpNetwork implements Network {
   readonly #options: HttpNetworkOptions;
   readonly #httpServer: HttpServer;
   readonly #peerProbe: NodeProbe;
+  readonly #traffic = new TrafficTable(systemClock);
   #listenPromise: Promise<string> | undefined;
   #listenUrl: string | undefined;
   #forwarder: HttpForwarder | undefined;
@@ -99,6 +102,8 @@ export class HttpNetwork implements Network {
         this.#findOwnMemberUrl(),
       ],
       isFastPathEnabled: options.quickHttp,
+      onDenied: () => this.#traffic.recordDenial(),
+      onBodyError: (error) => this.#traffic.recordError(error),
     });
   }
 
@@ -215,6 +220,8 @@ export class HttpNetwork implements Network {
       probePeer: (id) => this.#probePeer(id),
       checkDisk: () => this.#raftServer.checkDisk(),
       getCertificateValidity: () => tls?.credentials.validity,
+      getDenyList: () => tls?.denyList?.summary,
+      getTraffic: () => this.#traffic.report(),
       healed,
       getWaitReason,
       readyTimeoutMs: timeouts.readyMs,
@@ -226,7 +233,7 @@ export class HttpNetwork implements Network {
         machine: machine ?? UNNAMED_MACHINE,
         ...toCodeStatus({ commands, versions }),
       },
-    });
+    }).map((route) => countTraffic(route, this.#traffic));
   }
 
   /**

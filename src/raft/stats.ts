@@ -117,6 +117,8 @@ export interface Queues {
   readonly applies: number;
   /** Requests rejected in the last five seconds because too many were waiting. */
   readonly refused: number;
+  /** For how much of the last five seconds reads were waiting for other reads to finish. */
+  readonly readBacklogMs?: number;
 }
 
 export interface PeerStats {

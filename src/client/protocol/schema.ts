@@ -45,6 +45,38 @@ export interface NodeReport {
   readonly waits?: string | undefined;
   /** Present if this process has moved damaged data to `oldDataDir`, to copy it again from the other nodes. */
   readonly healed?: { readonly atMs: number; readonly oldDataDir: string } | undefined;
+  /** Missing in releases up to 0.5.0. */
+  readonly traffic?: ClientTraffic | undefined;
+  /** Present if the node has a deny list. Lists of the same names have the same digest. */
+  readonly denyList?: { readonly count: number; readonly digest: string } | undefined;
+}
+
+/** The calls that clients sent to a node over HTTP. A forwarded call counts only on the node that first received it. */
+export interface ClientTraffic {
+  /** Reads since the process started, including those that failed. */
+  readonly reads: number;
+  /** Calls that failed with `too-many` since the process started. */
+  readonly refused: number;
+  /** Requests that failed with `not-permitted` since the process started. */
+  readonly denied: number;
+  /** Reads in the last full second. */
+  readonly readsPerSecond: number;
+  /** The period that `clients` covers: the last five to six seconds. */
+  readonly windowMs: number;
+  /** The ten busiest clients, busiest first. */
+  readonly clients: readonly ClientLoad[];
+}
+
+/** The recent calls of one client. */
+export interface ClientLoad {
+  /** The name in the client's certificate or token, or else its IP address. */
+  readonly name: string;
+  readonly reads: number;
+  readonly writes: number;
+  /** The size of the request and response bodies. */
+  readonly bytes: number;
+  /** Calls that await their response, and are not yet in the other counts. */
+  readonly pending: number;
 }
 
 /** One line of the response to `POST /raft/commands`. If a command fails, the last line is an `ErrorBody`. */

@@ -68,6 +68,9 @@ export interface HttpServerOptions extends HostOptions {
   /** The budget for unsent responses. */
   readonly unsentBytesMax?: number;
   readonly connectionsMax?: number;
+  /** These two report the refusals that no route sees. */
+  onDenied?(): void;
+  onBodyError?(error: unknown): void;
   /** Whether simple requests bypass `node:http` (docs/internals/decisions/0021-quick-http.md). Default: true. */
   readonly isFastPathEnabled?: boolean | undefined;
 }
@@ -109,6 +112,7 @@ export class HttpServer {
   readonly #requestBodies: RequestBodyReader;
   readonly #connectionLimiter: ConnectionLimiter;
   readonly #largeResponses: LargeResponses;
+  readonly #observer: Pick<HttpServerOptions, 'onDenied' | 'onBodyError'>;
   readonly #hostGuard: HostGuard;
   readonly #authorizer: Authorizer;
   readonly #tlsAcceptor: TlsAcceptor | undefined;
@@ -126,6 +130,7 @@ export class HttpServer {
     );
     const connectionsMax = options.connectionsMax ?? computeConnectionLimit();
     this.#connectionLimiter = new ConnectionLimiter(connectionsMax);
+    this.#observer = options;
     this.#limitWarnings = new RateLimitedLogger(options.logger);
     const budget = new ResponseBudget((message) => this.#limitWarnings.warn(message), options.unsentBytesMax);
     this.#largeResponses = new LargeResponses(budget, this.#connectionLimiter);
@@ -288,7 +293,10 @@ export class HttpServer {
         new NodeHttpRequest(request, response, { caller, query, rest, body: EMPTY_BYTES }, this.#abortControllers),
       );
     }
-    const body = await this.#requestBodies.read(request, response, route, expectation);
+    const body = await this.#requestBodies.read(request, response, route, expectation).catch((error: unknown) => {
+      this.#observer.onBodyError?.(error);
+      throw error;
+    });
     if (body === undefined) return undefined;
     this.#connectionLimiter.markBusy(request.socket);
     const routeResponse = await route.handle(
@@ -334,6 +342,7 @@ export class HttpServer {
   /** Returns the error to send to the client. The details of an unexpected failure are logged, not sent. */
   #toClientError(requestLabel: string, error: unknown): RaftError {
     if (error instanceof RaftError) {
+      if (error.code === 'not-permitted') this.#observer.onDenied?.();
       if (error.code === 'too-many') this.#limitWarnings.warn(`limit reached: ${error.message}`);
       return error;
     }

@@ -10,7 +10,7 @@ type Labels = Readonly<Record<string, string>>;
 type Sample = readonly [value: number | null, labels?: Labels];
 
 /** A metric's name ends with its unit, and a counter's name with `_total`. Counters reset when the process restarts. */
-export function renderPrometheusMetrics({ status, stats, certificate }: NodeReport): string {
+export function renderPrometheusMetrics({ status, stats, certificate, traffic }: NodeReport): string {
   const { totals, latencies, queues, peers, differences, state, leases = 0, locks } = stats;
   // Label peers by address, which is how operators and Prometheus identify a node.
   const getPeerLabels = (id: string): Labels => {
@@ -33,8 +33,7 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
     ]),
     renderGauge('raft_leases', 'Number of leases in the key-value store.', [[leases]]),
     renderGauge('raft_locks', 'Number of locks that are held.', [[locks?.count ?? 0]]),
-    renderCounter('raft_commands_total', 'Client commands answered by this node as the leader.', totals.commands),
-    renderCounter('raft_refused_total', 'Requests refused because too many were waiting.', totals.refused),
+    ...renderCallMetrics(stats, traffic),
     renderCounter('raft_applied_entries_total', 'Entries applied to the state machine.', totals.applied),
     renderCounter(
       'raft_applied_bytes_total',
@@ -85,6 +84,24 @@ export function renderPrometheusMetrics({ status, stats, certificate }: NodeRepo
     ]),
     ...renderProcessMetrics(stats),
   ].join('');
+}
+
+function renderCallMetrics({ totals }: ServiceStats, traffic: NodeReport['traffic']): readonly string[] {
+  return [
+    renderCounter('raft_commands_total', 'Client commands answered by this node as the leader.', totals.commands),
+    renderCounter('raft_refused_total', 'Requests refused because too many were waiting.', totals.refused),
+    renderCounter('raft_reads_total', 'Reads that clients sent to this node.', traffic?.reads ?? 0),
+    renderCounter(
+      'raft_client_refusals_total',
+      'Calls that clients sent to this node and that failed with too-many.',
+      traffic?.refused ?? 0,
+    ),
+    renderCounter(
+      'raft_denied_total',
+      'Requests refused for their credentials or by the deny list.',
+      traffic?.denied ?? 0,
+    ),
+  ];
 }
 
 function renderMachineMetrics(status: NodeStatus, stats: ServiceStats): readonly string[] {

@@ -60,6 +60,8 @@ export interface ClientRoutesOptions {
   readonly node: Pick<NodeStatus, 'clusterId' | 'incarnation' | 'version' | 'pid' | 'machine' | 'commands'>;
   /** Returns the validity period of the node's certificate; undefined without TLS. */
   getCertificateValidity?(): Validity | undefined;
+  getDenyList?(): NodeReport['denyList'];
+  getTraffic?(): NodeReport['traffic'];
 }
 
 export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRoute[] {
@@ -260,6 +262,8 @@ function buildNodeReport(options: ClientRoutesOptions): NodeReport {
     ...(certificate && { certificate }),
     ...(healed && { healed }),
     waits: options.getWaitReason?.(),
+    traffic: options.getTraffic?.(),
+    denyList: options.getDenyList?.(),
   };
 }
 

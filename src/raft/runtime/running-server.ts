@@ -115,6 +115,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#sharedReads = new SharedReads({ ...sharedDeps, machine: options.machine, recorder });
     this.#stateBytesMax = options.stateBytesMax ?? MACHINE_STATE_BYTES_MAX;
     this.#queries = new TurnQueue(clock);
+    recorder.hasReadBacklog = () => this.#queries.size > 0;
     this.requests = new ClientRequests({
       ...sharedDeps,
       queries: this.#queries,

@@ -65,6 +65,18 @@ const CONSISTENCY_PARAMETER = defineQueryParameter(
   enumeration('linearizable', 'stale'),
 );
 
+const READER_PARAMETERS: readonly OperationParameter[] = [
+  defineHeaderParameter(
+    HEADERS.client,
+    'A random ID of the client. Waiting reads take turns by this ID, or else by connection.',
+  ),
+  defineHeaderParameter(
+    HEADERS.timeout,
+    'How many milliseconds the caller will wait. A read that is still queued by then is skipped.',
+    integer,
+  ),
+];
+
 /** The session headers, which ensure that a command is applied only once even if it is retried. */
 const SESSION_PARAMETERS: readonly OperationParameter[] = [
   defineHeaderParameter(HEADERS.session, 'The id of a session: 32 hexadecimal digits. Send all four headers or none.'),
@@ -134,6 +146,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       defineQueryParameter('after', 'Return only keys that sort after this key.'),
       defineQueryParameter('limit', 'The maximum number of items.', integer),
       CONSISTENCY_PARAMETER,
+      ...READER_PARAMETERS,
     ],
     response: toJsonContent(schemas.itemPage),
     errors: READ_ERRORS,
@@ -147,6 +160,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       CONSISTENCY_PARAMETER,
       IF_MATCH_PARAMETER,
       defineHeaderParameter('If-None-Match', 'Return the value only if the item has a different `ETag`.'),
+      ...READER_PARAMETERS,
     ],
     response: TEXT_CONTENT,
     responseHeaders: ['ETag'],
@@ -211,7 +225,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     id: 'sendQuery',
     tag: 'commands',
     summary: 'Query the state machine.',
-    parameters: [CONSISTENCY_PARAMETER],
+    parameters: [CONSISTENCY_PARAMETER, ...READER_PARAMETERS],
     body: MACHINE_CONTENT,
     response: MACHINE_CONTENT,
     errors: [...READ_ERRORS, 'too-large'],
@@ -229,6 +243,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     id: 'sendQueryBatch',
     tag: 'commands',
     summary: 'Run linearizable queries, and return an outcome for each, in a binary format.',
+    parameters: READER_PARAMETERS,
     body: BYTES_CONTENT,
     response: BYTES_CONTENT,
     errors: ['bad-request', 'too-large'],

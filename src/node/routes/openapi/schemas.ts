@@ -164,7 +164,13 @@ const serviceStats = object<ServiceStats>({
     leaderChanges: integer,
   }),
   latencies: object({ disk: latency, commit: latency, apply: latency, loopDelay: latency }),
-  queues: object({ proposals: integer, reads: integer, applies: integer, refused: integer }),
+  queues: object({
+    proposals: integer,
+    reads: integer,
+    applies: integer,
+    refused: integer,
+    readBacklogMs: optional(number),
+  }),
   writingForMs: number,
   writes: optional(object({ count: integer, entries: integer, bytes: integer })),
   peers: array(peerStats),
@@ -203,6 +209,20 @@ export const nodeReport = object<NodeReport>({
   waits: optional(annotate('Why the node has not finished joining.', string)),
   healed: optional(object({ atMs: number, oldDataDir: string })),
   certificate: optional(object({ startsMs: integer, endsMs: integer, authority: optional(string) })),
+  traffic: optional(
+    object({
+      reads: integer,
+      refused: integer,
+      denied: integer,
+      readsPerSecond: integer,
+      windowMs: integer,
+      clients: annotate(
+        'The ten busiest clients of the last `windowMs`, busiest first.',
+        array(object({ name: string, reads: integer, writes: integer, bytes: integer, pending: integer })),
+      ),
+    }),
+  ),
+  denyList: optional(object({ count: integer, digest: string })),
 });
 
 /** The response to `GET /raft/peer`: another member's report, or why this node could not fetch it. */

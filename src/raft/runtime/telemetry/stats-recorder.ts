@@ -36,6 +36,7 @@ interface CounterSample {
   readonly commands: number;
   readonly refused: number;
   readonly cpuMs: number;
+  readonly readBacklogMs: number;
   readonly writeTotals: RecentWrites;
 }
 
@@ -60,6 +61,8 @@ type WithoutTimestamp<E> = E extends unknown ? Omit<E, 'atMs'> : never;
 
 /** Collects the statistics of one node. It has no timer of its own, and its memory is bounded. */
 export class StatsRecorder {
+  /** Whether reads are waiting for their turn. Sampled at each tick, which costs a read nothing. */
+  hasReadBacklog: () => boolean = () => false;
   readonly #clock: Clock;
   readonly #readUsage: () => ProcessUsage | null;
   readonly #startedAtMs: number;
@@ -80,6 +83,8 @@ export class StatsRecorder {
   readonly #totalsBySecond: CounterSample[] = [];
   readonly #lastIndexSamples: { readonly atMs: number; readonly lastIndex: LogIndex }[] = [];
   #secondStartedAtMs: number;
+  #lastTickAtMs: number;
+  #readBacklogMs = 0;
   #leaderSinceMs: number | null = null;
   #writingSinceMs: number | null = null;
   #lastWriteEndedAtMs = Number.NEGATIVE_INFINITY;
@@ -89,6 +94,7 @@ export class StatsRecorder {
     this.#readUsage = usage;
     this.#startedAtMs = clock.nowMs();
     this.#secondStartedAtMs = this.#startedAtMs;
+    this.#lastTickAtMs = this.#startedAtMs;
     this.#events = new EventHistory(clock);
   }
 
@@ -96,6 +102,9 @@ export class StatsRecorder {
   recordTick(lateMs: number, lastIndex: LogIndex): void {
     this.#latencies.loopDelay.record(Math.max(0, lateMs));
     this.#events.recordIfSlow('process', lateMs);
+    // The limit keeps one pause of the process from counting as a lasting backlog.
+    if (this.hasReadBacklog()) this.#readBacklogMs += Math.min(SECOND_MS, this.#clock.nowMs() - this.#lastTickAtMs);
+    this.#lastTickAtMs = this.#clock.nowMs();
     const elapsedSeconds = Math.floor((this.#clock.nowMs() - this.#secondStartedAtMs) / SECOND_MS);
     if (elapsedSeconds === 0) return;
     this.#secondStartedAtMs += elapsedSeconds * SECOND_MS;
@@ -233,6 +242,7 @@ export class StatsRecorder {
         reads: core.waitingReads.length + (core.readRound?.readIds.length ?? 0),
         applies: core.commitIndex - lastApplied,
         refused: this.#totals.refused - (this.#getRecentBaseline()?.refused ?? 0),
+        readBacklogMs: this.#readBacklogMs - (this.#getRecentBaseline()?.readBacklogMs ?? 0),
       },
       writingForMs: this.#getCurrentWriteDurationMs(),
       writes: this.#countRecentWrites(),
@@ -260,6 +270,7 @@ export class StatsRecorder {
       commands,
       refused,
       cpuMs: this.#readUsage()?.cpuMs ?? 0,
+      readBacklogMs: this.#readBacklogMs,
       writeTotals: { ...this.#writeTotals },
     });
     if (this.#totalsBySecond.length > HISTORY_SECONDS + 1) this.#totalsBySecond.shift();

@@ -136,3 +136,16 @@ it('a node reports the target of a transfer for as long as it reports the step-d
   for (let i = 0; i < 300; i++) recorder.recordCoreEvent({ type: 'caughtUp', index: logIndex(4) });
   expect(report().transfers).toEqual([]);
 });
+
+it('a backlog of reads counts for as long as it lasts, and is forgotten five seconds later', async () => {
+  const clock = new SimClock();
+  const recorder = new StatsRecorder(clock, () => null);
+  const measure = async (ticks: number, hasBacklog: boolean) => {
+    recorder.hasReadBacklog = () => hasBacklog;
+    for (let i = 1; i <= ticks; i++) clock.after(100 * i, () => recorder.recordTick(0, logIndex(0)));
+    await clock.run(clock.nowMs() + 100 * ticks);
+    const disk = { logBytes: 0, freeBytes: null, isAlmostFull: false };
+    return recorder.report(restoredCore({ size: 1, entries: 0 }), logIndex(0), disk).queues.readBacklogMs;
+  };
+  expect([await measure(20, false), await measure(30, true), await measure(50, false)]).toEqual([0, 3_000, 0]);
+});

@@ -1,0 +1,94 @@
+import { BATCH_CALLS, BATCH_OUTCOMES, SEND_ALONE_STATUS } from '../../client/protocol/call-batch.ts';
+import { toBytes } from '../../lib/bytes.ts';
+import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
+import { isSmall } from '../../net/http/large-responses.ts';
+import { HEADERS, PATHS } from '../../net/http/paths.ts';
+import type { AnyRoute, Route, StreamRoute } from '../../net/http/route.ts';
+import type { CallerRequest } from './caller-options.ts';
+import type { CallKind, TrafficTable } from './traffic-table.ts';
+
+/** Monitoring is left out, so that `raft top` does not show itself. */
+const READ_PATHS: readonly string[] = [
+  PATHS.items,
+  PATHS.query,
+  PATHS.queryBatch,
+  PATHS.watch,
+  PATHS.log,
+  PATHS.snapshot,
+];
+
+/** Returns a route that also records its reads or writes in `table`. */
+export function countTraffic(route: AnyRoute, table: TrafficTable): AnyRoute {
+  if ('handleStream' in route) return countSeries(route, table);
+  if (route.role === 'write') return countCalls(route, 'writes', table);
+  return READ_PATHS.includes(route.path) ? countCalls(route, 'reads', table) : route;
+}
+
+/** Returns undefined for a forwarded request, which the forwarding node has counted. */
+function findClientName({ headers, caller, socket }: CallerRequest): string | undefined {
+  if (headers[HEADERS.forwarded] !== undefined && (caller === undefined || caller.role === 'peer')) return undefined;
+  const address = socket?.remoteAddress ?? 'unknown';
+  return caller?.name ?? (address.startsWith('::ffff:') ? address.slice('::ffff:'.length) : address);
+}
+
+function countCalls(route: Route, kind: CallKind, table: TrafficTable): Route {
+  const isBatch = route.path === PATHS.commandBatch || route.path === PATHS.queryBatch;
+  // The server may discard a large response for lack of memory, and run its request again.
+  const largeReads = new WeakSet<object>();
+  const handle: Route['handle'] = async (request) => {
+    const name = findClientName(request);
+    if (name === undefined || largeReads.has(request)) return await route.handle(request);
+    const calls = isBatch ? BATCH_CALLS.count(request.body) : 1;
+    let answered = calls;
+    let bytes = request.body.length;
+    table.addPending(name, calls);
+    try {
+      const response = await route.handle(request);
+      if ('chunks' in response) {
+        const record = (chunk: string | Uint8Array) => table.record(name, kind, 0, Buffer.byteLength(chunk));
+        return { ...response, chunks: tap(response.chunks, record) };
+      }
+      if (!isSmall(response.body)) largeReads.add(request);
+      bytes += Buffer.byteLength(response.body);
+      if (isBatch) answered = countOutcomes(toBytes(response.body), calls, table);
+      return response;
+    } catch (error) {
+      table.recordError(error);
+      throw error;
+    } finally {
+      table.addPending(name, -calls);
+      table.record(name, kind, answered, bytes);
+    }
+  };
+  return { ...route, handle };
+}
+
+/** Records the refusals in a batch, and returns the number of calls that the client need not send again alone. */
+function countOutcomes(outcomes: Uint8Array, calls: number, table: TrafficTable): number {
+  if (BATCH_OUTCOMES.count(outcomes, 200) === calls) return calls;
+  for (const { status, body } of BATCH_OUTCOMES.decode(outcomes) ?? [])
+    if (status !== 200) table.recordError(getField(tryParseJsonBytes(body), 'error'));
+  return calls - BATCH_OUTCOMES.count(outcomes, SEND_ALONE_STATUS);
+}
+
+/** The response to a series has one line for each command. */
+function countSeries(route: StreamRoute, table: TrafficTable): StreamRoute {
+  const handleStream: StreamRoute['handleStream'] = (request) => {
+    const name = findClientName(request);
+    if (name === undefined) return route.handleStream(request);
+    const { socket, headers, caller, signal } = request;
+    const chunks = tap(request.chunks, ({ length }) => table.record(name, 'writes', 0, length));
+    const response = route.handleStream({ ...(socket && { socket }), headers, caller, signal, chunks });
+    const record = (chunk: string | Uint8Array) =>
+      table.record(name, 'writes', chunk.toString().split('\n').length - 1, Buffer.byteLength(chunk));
+    return { ...response, chunks: tap(response.chunks, record) };
+  };
+  return { ...route, handleStream };
+}
+
+async function* tap<Chunk>(chunks: AsyncIterable<Chunk> | Iterable<Chunk>, onChunk: (chunk: Chunk) => void) {
+  for await (const chunk of chunks) {
+    onChunk(chunk);
+    yield chunk;
+  }
+}
