@@ -12,6 +12,7 @@ import { markLostLogsAsDown } from './rules/data-integrity-rules.ts';
 import { findSlowLink } from './rules/network-rules.ts';
 import { isStateFull } from './rules/performance-rules.ts';
 import type { SuggestionContext } from './rules/run-rules.ts';
+import { mergeTraffic } from './traffic.ts';
 import { computeUpgradeProgress } from './upgrade.ts';
 import { findLargestVoterGroup, isMajority } from './voter-groups.ts';
 import { hasWriteQuorum, isNewlyElected, isQuorumKeepingUp } from './write-quorum.ts';
@@ -20,6 +21,7 @@ import { hasWriteQuorum, isNewlyElected, isQuorumKeepingUp } from './write-quoru
 export function buildOverview(observation: Observation, context: SuggestionContext): ClusterOverview {
   const { atMs, leader, unresponsiveLeader, membershipSource, nodes } = observation;
   const locks = leader?.stats.locks;
+  const traffic = mergeTraffic(nodes);
   const events = mergeNodeEvents(observation);
   const writes = classifyWrites(observation);
   return {
@@ -37,6 +39,7 @@ export function buildOverview(observation: Observation, context: SuggestionConte
     configuration: membershipSource?.configuration ?? null,
     upgrade: computeUpgradeProgress(observation),
     ...(locks === undefined || locks.count === 0 ? {} : { locks }),
+    ...(traffic && { traffic }),
     problems: diagnose(observation, context),
     events,
     history: buildRecentHistory(nodes, { atMs, events }),

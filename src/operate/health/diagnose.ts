@@ -36,6 +36,7 @@ const RULES: readonly HealthRule[] = [
   performanceRules.findFullDisks,
   performanceRules.findFailingDisks,
   performanceRules.findFullState,
+  performanceRules.findReadOverload,
   performanceRules.findLargeWrites,
   performanceRules.findSlowDisks,
   performanceRules.findWatchOverload,
@@ -57,6 +58,7 @@ const RULES: readonly HealthRule[] = [
   addressRules.findExpiringCertificates,
   addressRules.findNodesOutOfReach,
   machineRules.findUnnamedMachines,
+  addressRules.findDifferentDenyLists,
 ];
 
 /** Returns the problems, root cause first. Suggested commands still lack the flags that select the cluster. */

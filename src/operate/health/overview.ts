@@ -27,6 +27,8 @@ export interface ClusterOverview {
   readonly upgrade: UpgradeProgress;
   /** The locks according to the leader. Missing if no lock is held or there is no leader. */
   readonly locks?: LockSummary;
+  /** Missing if no node counts its clients, as with etcd and releases up to 0.5.0. */
+  readonly traffic?: TrafficOverview;
   /** Detected problems, root cause first; empty if the cluster is healthy. */
   readonly problems: readonly Problem[];
   /** Recent events of all nodes, newest first. */
@@ -37,6 +39,24 @@ export interface ClusterOverview {
     /** Time until a majority has a command on disk, 99th percentile. */
     readonly commitP99Ms: readonly (number | null)[];
   };
+}
+
+/** The calls of clients, added up over all nodes. */
+export interface TrafficOverview {
+  /** Reads in the last full second; null if there are `uncountedNodes`. */
+  readonly readsPerSecond: number | null;
+  /** The ten busiest clients of the last five seconds, busiest first. Rates are rounded up. */
+  readonly clients: readonly {
+    /** The name in the client's certificate or token, or else its IP address. */
+    readonly name: string;
+    readonly readsPerSecond: number;
+    readonly writesPerSecond: number;
+    readonly bytesPerSecond: number;
+    /** Calls that await their response. */
+    readonly pending: number;
+  }[];
+  /** Names of the nodes whose clients are unknown: they run an earlier release, or do not respond. */
+  readonly uncountedNodes: readonly string[];
 }
 
 /** A directed link between two running nodes, by id: `from` cannot reach `to`. */
@@ -183,6 +203,7 @@ export type ProblemCode =
   | 'clock-differs'
   | 'now-ahead'
   | 'certificate-expires'
+  | 'deny-lists-differ'
   | 'quota-near'
   // An etcd database needs defragmenting.
   | 'unused-space'

@@ -28,6 +28,13 @@ export function isCpuSaturated({ stats }: NodeReport): boolean {
   return (stats.process?.cpu ?? 0) >= BUSY_CPU_CORES;
 }
 
+/** Reads queue only once they have filled a turn of the event loop. A shorter backlog is just a burst. */
+const OVERLOAD_READ_BACKLOG_MS = 1_500;
+
+export function hasReadOverload({ report }: ObservedNode): boolean {
+  return (report?.stats.queues.readBacklogMs ?? 0) >= OVERLOAD_READ_BACKLOG_MS;
+}
+
 export function isProcessBusy(report: NodeReport): boolean {
   return isCpuSaturated(report) || report.stats.queues.proposals >= OVERLOAD_PENDING_PROPOSALS;
 }

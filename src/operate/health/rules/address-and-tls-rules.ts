@@ -299,3 +299,26 @@ function describeExpiry(remainingMs: readonly number[]): string {
   const earliestText = days < 0 ? 'has expired' : `expires ${days === 0 ? 'today' : `in ${pluralize(days, 'day')}`}`;
   return remainingMs.length === 1 ? earliestText : `expire soon: the first ${earliestText}`;
 }
+
+/** A denied client can still use any node whose list lacks its name. */
+export function findDifferentDenyLists({ nodes }: Observation): readonly Finding[] {
+  // An earlier release drops the list from a report that it relays.
+  const running = nodes.filter(isRunning).filter((node) => !node.probeFailure || node.report.traffic !== undefined);
+  const groups = [...new Set(running.map(({ report }) => report.denyList?.digest))]
+    .map((digest) => running.filter(({ report }) => report.denyList?.digest === digest))
+    .map((group) => ({ group, count: group[0]?.report.denyList?.count }))
+    .sort((a, b) => (b.count ?? -1) - (a.count ?? -1) || b.group.length - a.group.length);
+  if (groups.length < 2) return [];
+  const parts = groups.map(({ group, count }, i) => {
+    const list = count === undefined ? 'no list' : `${i === 0 ? 'a' : 'another'} list of ${pluralize(count, 'name')}`;
+    return `${formatNodeNames(group)} ${group.length === 1 ? 'has' : 'have'} ${list}`;
+  });
+  // The deny list and the table of clients came with the same release.
+  const outdated = running.filter(({ report }) => report.denyList === undefined && report.traffic === undefined);
+  const suggestions = [
+    ...(outdated.length === 0 ? [] : [`Upgrade ${formatNodeNames(outdated)}: releases up to 0.5.0 have no deny list.`]),
+    'Give every node the same names in its --deny-file.',
+  ];
+  const message = `The deny lists differ, so a denied client may still have access: ${parts.join('; ')}.`;
+  return [{ code: 'deny-lists-differ', nodes: groups.slice(1).flatMap(({ group }) => group), message, suggestions }];
+}

@@ -10,8 +10,15 @@ import { findBetterElectionTimeoutMs, suggestElectionTimeout } from '../election
 import { canTransferLeadership } from '../fault-tolerance.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
-import { isCpuSaturated, isEventLoopDelayed, isProcessBusy, OVERLOAD_PENDING_PROPOSALS } from '../process-load.ts';
+import {
+  hasReadOverload,
+  isCpuSaturated,
+  isEventLoopDelayed,
+  isProcessBusy,
+  OVERLOAD_PENDING_PROPOSALS,
+} from '../process-load.ts';
 import { detectSlowWrites, STARTUP_GRACE_MS, STUCK_WRITE_MS } from '../slow-writes.ts';
+import { describeBusiestClient } from '../traffic.ts';
 import { hasWriteQuorum, isReplicationStuck } from '../write-quorum.ts';
 import { suggestConnectionTest } from './availability-rules.ts';
 
@@ -69,6 +76,8 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     const mayLackCpu = (stats.latencies.loopDelay.recent.p99Ms ?? 0) >= CPU_WAIT_LOOP_DELAY_MS;
     // `writingForMs` is how long the current disk write has taken so far.
     const isWriteStuck = stats.writingForMs >= STUCK_WRITE_MS;
+    // The end of a write is noticed late while reads occupy the process or its host.
+    if (!isWriteStuck && (hasReadOverload(node) || (mayLackCpu && nodes.some(hasReadOverload)))) return [];
     const symptom = isWriteStuck
       ? `has been running for ${formatDuration(stats.writingForMs)}`
       : `takes ${slowWrites.tookMs} ms`;
@@ -92,15 +101,24 @@ function suggestClientTimeout(syncMs: number): readonly string[] {
   return [`If writes time out, give them more time: --timeout ${Math.ceil((2 * writeMs) / 1_000)}`];
 }
 
+/** Any node can be overloaded by reads, because followers answer stale ones. */
+export function findReadOverload({ nodes }: Observation): readonly Finding[] {
+  const overloaded = nodes.filter(hasReadOverload);
+  if (overloaded.length === 0) return [];
+  const message = `The cluster is overloaded: reads are queuing on ${formatNodeNames(overloaded)}.${describeBusiestClient(nodes, 'reads')}`;
+  const suggestions = ['Send fewer or smaller reads at a time.', suggest('top', [], 'press c for the busiest clients')];
+  return [{ code: 'overload', nodes: overloaded, message, suggestions }];
+}
+
 /** Reports a leader that has too many proposals waiting, or has recently rejected requests for that reason. */
 export function findOverload({ leader, nodes }: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   const leaderNode = nodes.find(({ report }) => report !== null && report === leader);
   if (leader === null || leaderNode === undefined || diagnosed.has(leaderNode)) return [];
-  const { proposals, refused } = leader.stats.queues;
+  const { proposals, reads, refused } = leader.stats.queues;
   if (proposals < OVERLOAD_PENDING_PROPOSALS && refused === 0) return [];
   const commandsPerSecond = leader.stats.history.commandsPerSecond.at(-1) ?? 0;
   const refusedNote = refused === 0 ? '' : `, and ${refused} were refused in the last five seconds`;
-  const message = `The cluster is overloaded: ${proposals} commands are queued on ${leaderNode.name}, which commits ${commandsPerSecond} per second${refusedNote}.`;
+  const message = `The cluster is overloaded: ${proposals} commands are queued on ${leaderNode.name}, which commits ${commandsPerSecond} per second${refusedNote}.${describeBusiestClient(nodes, reads > proposals ? 'reads' : 'writes')}`;
   const suggestion = 'Send fewer commands at a time, or combine several changes into one command.';
   return [{ code: 'overload', nodes: [leaderNode], message, suggestions: [suggestion] }];
 }
@@ -109,6 +127,7 @@ export function findCpuStarvation(observation: Observation, diagnosed: ReadonlyS
   const { leader, nodes } = observation;
   // Skip if a busy leader was already reported: under load, every process on a host waits for the CPU.
   if ([...diagnosed].some(({ report }) => report !== null && report === leader && isProcessBusy(report))) return [];
+  if (nodes.some(hasReadOverload)) return [];
   const isStarved = (report: NodeReport) =>
     report.stats.uptimeMs >= STARTUP_GRACE_MS && isEventLoopDelayed(report) && !isProcessBusy(report);
   const starved = nodes.filter(isRunning).filter((node) => !diagnosed.has(node) && isStarved(node.report));
@@ -196,7 +215,8 @@ export function findLargeWrites({ nodes }: Observation): readonly Finding[] {
   const affectedNodes = affected.map(({ node }) => node);
   const message =
     `Large commands slow down writes: they average ${formatBytes(slowest.commandBytes)}, and ${formatNodeNames(affectedNodes)} ` +
-    `${affectedNodes.length === 1 ? 'writes' : 'write'} ${formatBytes(slowest.writeBytes)} at a time, which takes ${slowest.tookMs} ms.`;
+    `${affectedNodes.length === 1 ? 'writes' : 'write'} ${formatBytes(slowest.writeBytes)} at a time, which takes ${slowest.tookMs} ms.` +
+    describeBusiestClient(nodes, 'writes');
   const suggestion: Suggestion = {
     localCommand: suggest('log stats', [slowest.node.name], 'lists the largest commands'),
     fallbackText: suggest('log stats', ['DIR'], `on ${slowest.node.name}: lists the largest commands`),
