@@ -127,13 +127,17 @@ export function renderTextTimeline(input: TimelineInput, columns: number): reado
     span(`  ${label}${' '.repeat(Math.max(0, gutterWidth - MARKER_WIDTH - measureText(label)))}`),
     ...rest,
   ];
+  const { traffic } = overview;
+  const formatLabel = (label: string, value: string) =>
+    `${label.padEnd(labelWidth)} ${value.padStart('340 ms'.length)}`;
   const renderChartRow = (label: string, metric: ChartMetric) => {
     const value = CHARTS[metric].format(overview.history[metric].at(-1) ?? null);
     const bars = renderSparkline(cells.map((cell) => cell[metric]));
-    return renderRow(`${label.padEnd(labelWidth)} ${value.padStart('340 ms'.length)}`, [span(bars)]);
+    return renderRow(formatLabel(label, value), [span(bars)]);
   };
   return [
     ...lanes.map(({ node, phases }) => renderRow(getNodeLabel(node), renderLane(phases))),
+    ...(traffic ? [renderRow(formatLabel('reads/s', formatCount(traffic.readsPerSecond)), [])] : []),
     renderChartRow('writes/s', 'writesPerSecond'),
     renderChartRow('commit p99', 'commitP99Ms'),
     renderRow(`${formatDuration(grid.cellMs, 'compact')} per column`, [span(formatTimeAxis(grid, overview))]),

@@ -1,4 +1,4 @@
-// The pages that `raft top` shows instead of the cluster view: help, problems, node detail and node output.
+// The pages that `raft top` shows instead of the cluster view: help, problems, clients, node detail and node output.
 
 import { assertNever } from '../../../lib/assert.ts';
 import { mergeBusyHosts } from '../../../operate/health/busy-hosts.ts';
@@ -7,6 +7,7 @@ import type { ClusterOverview, NodeOverview } from '../../../operate/health/over
 import type { KeyHelp } from '../screen/keys.ts';
 import { type Line, line, wrapToLines } from '../screen/line.ts';
 import { buildHelpPage, measurePage, type PageText } from '../screen/page-view.ts';
+import { renderClientTable } from './client-table.ts';
 import { renderAllProblems } from './health-lines.ts';
 import { renderNodeDetail } from './node-detail.ts';
 import { filterAndSortNodes, includesIgnoreCase } from './node-order.ts';
@@ -37,6 +38,15 @@ export function buildCurrentPage(
       const problems = mergeBusyHosts(overview);
       const lines = problems.length === 0 ? [line('No problems.')] : renderAllProblems(problems, size.columns);
       return { title: 'Problems', lines, legend: [], keyHints: { scroll: 'j k move', back: 'Esc goes back' } };
+    }
+    case 'clients': {
+      const lines = renderClientTable(overview, size.columns);
+      return {
+        title: 'Busiest clients, last 5 s',
+        lines,
+        legend: [],
+        keyHints: { scroll: 'j k move', back: 'Esc goes back' },
+      };
     }
     case 'node': {
       const lines =
@@ -69,7 +79,7 @@ const GENERAL_KEY_HELP: readonly KeyHelp[] = [
   ['l', 'show the output of its process'],
   ['i a', 'open its Raft log, or all logs side by side; q returns here'],
   ['/', 'filter nodes, events and output'],
-  ['!', 'list all problems and their fixes'],
+  ['! c', 'list all problems and their fixes, or the busiest clients'],
   ['s', 'sort by name, lag, disk, rtt, event loop, cpu or memory'],
   ['+ -', 'zoom the timeline in or out'],
   ['p Space', 'freeze or unfreeze the screen; the nodes keep running'],

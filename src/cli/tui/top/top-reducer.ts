@@ -71,6 +71,7 @@ function handleKey(state: TopState, key: Key, overview: ClusterOverview): TopSta
       return scrollCurrentPage(state, key, overview) ?? handleGeneralKey(state, key, overview);
     case 'help':
     case 'problems':
+    case 'clients':
       return scrollCurrentPage(state, key, overview) ?? { ...state, page: undefined };
     default:
       return assertNever(page.type, 'page');
@@ -133,6 +134,8 @@ function handleGeneralKey(state: TopState, key: Key, overview: ClusterOverview):
       return { ...state, isTypingFilter: true, filter: '' };
     case '!':
       return { ...state, page: { type: 'problems', top: 0 } };
+    case 'c':
+      return { ...state, page: { type: 'clients', top: 0 } };
     case '?':
       return { ...state, page: { type: 'help', top: 0 } };
     case 's': {

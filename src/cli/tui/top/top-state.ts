@@ -38,7 +38,9 @@ export interface TopState {
   /** Zoom steps of the timeline: 0 just fits the whole history, positive values zoom out, negative ones in. */
   readonly zoom: number;
   /** The page that is shown instead of the cluster view, if any. `top` is its first visible line. */
-  readonly page: { readonly type: 'help' | 'problems' | 'node' | 'output'; readonly top: number } | undefined;
+  readonly page:
+    | { readonly type: 'help' | 'problems' | 'clients' | 'node' | 'output'; readonly top: number }
+    | undefined;
   readonly output: NodeOutput | undefined;
   /** Only nodes, events and output lines that contain this text are shown. Empty means no filter. */
   readonly filter: string;

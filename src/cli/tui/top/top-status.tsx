@@ -52,7 +52,7 @@ export function renderKeyBar({ canChangeCluster }: TopState, columns: number): L
   const keys = [
     ...Object.entries({ '?': 'help', q: 'quit', Enter: 'details', i: 'log', a: 'all logs' }),
     ...Object.entries(canChangeCluster ? ACTIONS_BY_KEY : {}),
-    ...Object.entries({ l: 'output', '/': 'filter', s: 'sort', '+ -': 'zoom', p: 'freeze' }),
+    ...Object.entries({ c: 'clients', l: 'output', '/': 'filter', s: 'sort', '+ -': 'zoom', p: 'freeze' }),
   ];
   return renderKeys(keys, columns);
 }

@@ -3,6 +3,7 @@
 import { Box } from 'ink';
 import type { ReactElement, ReactNode } from 'react';
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
+import { formatCount } from '../../../lib/text/format.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { TimeGrid } from '../../../operate/monitor/timeline/cells.ts';
@@ -137,10 +138,15 @@ function Health({ overview, layout }: ViewProps): ReactNode {
 function Nodes({ overview, nodes, selectedUrl, state, layout: { tableHeight: height } }: ViewProps): ReactNode {
   const visible = selectVisibleNodes(nodes, selectedUrl, height - 3);
   const count = visible.length < overview.nodes.length ? `${visible.length} of ${overview.nodes.length} nodes, ` : '';
+  const title = line('Nodes', 'bold');
+  const order = line(`${count}sorted by ${state.sort}`, 'dim');
+  const reads = formatCount(overview.traffic?.readsPerSecond ?? null);
+  const rates = span(`reads/s ${reads}  writes/s ${formatCount(overview.history.writesPerSecond.at(-1) ?? null)}  `);
+  const hasRoom = measureLine([...title, rates, ...order]) + 4 <= state.size.columns - PANEL_FRAME.columns;
   return (
     <Panel
-      title={line('Nodes', 'bold')}
-      titleRight={line(`${count}sorted by ${state.sort}`, 'dim')}
+      title={title}
+      titleRight={hasRoom ? [rates, ...order] : order}
       footer={line(describeMembershipChange(overview), 'note')}
       height={height}
     >
