@@ -8,13 +8,19 @@ import {
 import { requireSessionHeaders, unwrapMachineError } from '../../client/protocol/command-headers.ts';
 import { EMPTY_BYTES, toBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { CALL_BATCH_CALLS_MAX, CALL_BATCH_RESPONSE_BYTES_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import {
+  CALL_BATCH_CALLS_MAX,
+  CALL_BATCH_RESPONSE_BYTES_MAX,
+  SMALL_BODY_BYTES_MAX,
+  SMALL_RESPONSE_BYTES_MAX,
+  UNSENT_BYTES_MAX,
+} from '../../lib/limits.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import { buildErrorResponse, type FastPathRequest, type FastPathRoute } from '../../net/http/route.ts';
 import type { Role } from '../../net/tls/roles.ts';
 import { type QueryOptions, type RaftService, SENDER } from '../../raft/service.ts';
 
-type RunCall = (call: BatchCall) => Promise<BatchOutcome>;
+type RunCalls = (calls: readonly BatchCall[]) => Promise<BatchOutcome[]>;
 
 /** Tells the client to resend the query in a request of its own. */
 const SEND_ALONE_OUTCOME: BatchOutcome = { status: SEND_ALONE_STATUS, index: 0, term: 0, body: EMPTY_BYTES };
@@ -24,36 +30,51 @@ export function createBatchRoutes(
   service: RaftService,
   toOptions: (request: FastPathRequest) => QueryOptions,
 ): readonly FastPathRoute[] {
+  // Batches take turns, so thousands can be incomplete at once. The server's budget sees only complete responses.
+  let incompleteBytes = 0;
   return [
     createBatchRoute(PATHS.commandBatch, 'write', (request) => {
       const options = toOptions(request);
       const place = requireSessionHeaders(request.headers);
-      return ({ sequence, body }) =>
+      const runCall = ({ sequence, body }: BatchCall) =>
         service.command(body, { place: { ...place, sequence }, ...options }).then(
           ({ index, term, response }) => ({ status: 200, index, term, body: response }),
           (error: unknown) => toErrorOutcome(unwrapMachineError(error)),
         );
+      return (calls) => Promise.all(calls.map(runCall));
     }),
     createBatchRoute(PATHS.queryBatch, 'read', (request) => {
       const caller = toOptions(request);
-      const options = { ...caller, [SENDER]: { ...caller[SENDER], batch: { bytes: 0, computeMs: 0 } } };
+      const batch = { bytes: 0, computeMs: 0 };
+      const options = { ...caller, [SENDER]: { ...caller[SENDER], batch } };
       let responseBytes = 0;
-      return ({ body }) =>
+      const runCall = ({ body }: BatchCall) =>
         service.query(body, 'linearizable', options).then(
           (response) => {
-            responseBytes += response.length;
-            const fits = responseBytes <= CALL_BATCH_RESPONSE_BYTES_MAX;
-            return fits ? { status: 200, index: 0, term: 0, body: response } : SEND_ALONE_OUTCOME;
+            const bytesMax =
+              incompleteBytes < UNSENT_BYTES_MAX ? CALL_BATCH_RESPONSE_BYTES_MAX : SMALL_RESPONSE_BYTES_MAX;
+            if (responseBytes + response.length <= bytesMax) {
+              responseBytes += response.length;
+              incompleteBytes += response.length;
+              return { status: 200, index: 0, term: 0, body: response };
+            }
+            // Mark the batch as full, so that its remaining queries do not run.
+            batch.bytes = Number.POSITIVE_INFINITY;
+            return SEND_ALONE_OUTCOME;
           },
           // The batch is full, or the error is unexpected: the route for single queries logs it and hides its details.
           (error: unknown) => (error instanceof RaftError ? toErrorOutcome(error) : SEND_ALONE_OUTCOME),
         );
+      return (calls) =>
+        Promise.all(calls.map(runCall)).finally(() => {
+          incompleteBytes -= responseBytes;
+        });
     }),
   ];
 }
 
-/** `prepare` returns the function that runs each call. If `prepare` throws, the batch fails before any call runs. */
-function createBatchRoute(path: string, role: Role, prepare: (request: FastPathRequest) => RunCall): FastPathRoute {
+/** `prepare` returns the function that runs the calls. If `prepare` throws, the batch fails before any call runs. */
+function createBatchRoute(path: string, role: Role, prepare: (request: FastPathRequest) => RunCalls): FastPathRoute {
   return {
     method: 'POST',
     isFrequent: true,
@@ -61,7 +82,7 @@ function createBatchRoute(path: string, role: Role, prepare: (request: FastPathR
     role,
     bodyBytesMax: SMALL_BODY_BYTES_MAX,
     handle: async (request) => {
-      const runCall = prepare(request);
+      const runCalls = prepare(request);
       const calls = BATCH_CALLS.decode(request.body);
       if (calls === undefined) throw new RaftError('bad-request', 'The last call of the batch is incomplete.');
       if (calls.length > CALL_BATCH_CALLS_MAX)
@@ -69,7 +90,7 @@ function createBatchRoute(path: string, role: Role, prepare: (request: FastPathR
           'bad-request',
           `A batch can have at most ${CALL_BATCH_CALLS_MAX} calls, but this one has ${calls.length}.`,
         );
-      const body = BATCH_OUTCOMES.encode(await Promise.all(calls.map(runCall)));
+      const body = BATCH_OUTCOMES.encode(await runCalls(calls));
       return { status: 200, contentType: 'application/octet-stream', body };
     },
   };
