@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import { assert } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { COMMAND_BYTES_MAX, LOG_PAGE_BYTES_MAX, SMALL_RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
+import { LOG_PAGE_BYTES_MAX, SMALL_RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
 import type { ConnectionLimiter } from './connection-limiter.ts';
 import { HEADERS, PATHS } from './paths.ts';
 import type { Claim, ResponseBudget } from './response-budget.ts';
@@ -102,7 +102,7 @@ export class LargeResponses {
   async *#claimChunks(socket: Socket, group: string, { chunks }: StreamedRouteResponse) {
     for await (const chunk of chunks) {
       // Watchers share a long line, so the cap keeps one change from using up the headroom of other clients.
-      if (!isSmall(chunk)) this.#budget.claim(socket, { group, bytes: Math.min(chunk.length, COMMAND_BYTES_MAX) });
+      if (!isSmall(chunk)) this.#budget.claim(socket, { group, bytes: Math.min(chunk.length, 2 * SLICE_BYTES) });
       yield chunk;
       this.#budget.release(socket);
     }

@@ -8,7 +8,7 @@ const CHECK_INTERVAL_MS = 250;
 /** The newest request is admitted up to this total. */
 const NEWEST_CEILING = 3;
 /** A group that holds less than `GROUP_SHARE` is admitted up to this total. */
-const GROUP_CEILING = 4;
+const GROUP_CEILING = 5;
 const GROUP_SHARE = 1 / 8;
 
 /** A connection has at most one response at a time, and so one claim. */
