@@ -30,7 +30,7 @@ interface WaitingRead {
 interface Lane {
   incoming: WaitingRead[];
   outgoing: WaitingRead[];
-  lastCostMs: number;
+  lastCostMs: number | undefined;
   dueAtMs: number;
 }
 
@@ -38,6 +38,7 @@ interface Lane {
 const BATCH_COMPUTE_MS_MAX = 200;
 /** No read is free, or a stream of them could hold back the others forever. */
 const READ_OVERHEAD_MS = 0.02;
+const FIRST_COST_MS_MAX = 30;
 const IDLE_LANES_MAX = 4_096;
 /** A half-closed caller lets others go first for this many polls. The limit frees its connection under lasting load. */
 const HALF_CLOSED_POLLS_MAX = 100;
@@ -103,24 +104,27 @@ export class FairQueue {
       batch.bytes += bytes;
       batch.computeMs += computeMs;
     }
-    if (this.#size === 0) return;
     const costMs = READ_OVERHEAD_MS + computeMs + estimateResponseMs(bytes);
     this.#virtualMs += costMs / (this.#dueLanes.length + 1);
-    const lane = this.#lanes.get(client);
-    if (lane !== undefined) lane.lastCostMs = costMs;
+    (this.#lanes.get(client) ?? this.#openLane(client)).lastCostMs = costMs;
   }
 
   #openLane(client: string | undefined): Lane {
     if (this.#lanes.size > this.#dueLanes.length + IDLE_LANES_MAX)
       for (const [id, lane] of this.#lanes) if (countReads(lane) === 0) this.#lanes.delete(id);
-    const lane: Lane = { incoming: [], outgoing: [], lastCostMs: 0, dueAtMs: 0 };
+    const lane: Lane = { incoming: [], outgoing: [], lastCostMs: undefined, dueAtMs: 0 };
     this.#lanes.set(client, lane);
     return lane;
   }
 
   #schedule(lane: Lane): void {
-    lane.dueAtMs = this.#virtualMs + lane.lastCostMs;
+    lane.dueAtMs = this.#virtualMs + (lane.lastCostMs ?? this.#guessFirstCostMs());
     this.#dueLanes.splice(this.#dueLanes.findLastIndex(({ dueAtMs }) => dueAtMs <= lane.dueAtMs) + 1, 0, lane);
+  }
+
+  /** One new client goes first. A crowd of them is probably a burst, and must not hold back known cheap clients. */
+  #guessFirstCostMs(): number {
+    return Math.min(this.#dueLanes.filter(({ lastCostMs }) => lastCostMs === undefined).length, FIRST_COST_MS_MAX);
   }
 
   #trySkip({ reader, reject }: WaitingRead): boolean {

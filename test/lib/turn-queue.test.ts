@@ -96,6 +96,17 @@ it('lets a cheap read overtake many clients with expensive ones', async () => {
   expect(ran.slice(150, 155)).toContain('other');
 });
 
+it('lets a known cheap client overtake a crowd of new ones', async () => {
+  const { read, ran, runUntil } = createTimedQueue();
+  await runUntil();
+  await read({ client: 'other' }, 0);
+  for (let i = 0; i < 64; i++) void read({ client: `busy${i}` });
+  await runUntil(() => ran.length >= 10);
+  void read({ client: 'other' }, 0);
+  await runUntil();
+  expect(ran.slice(10, 15)).toContain('other');
+});
+
 it('skips callers that have left, and serves a half-closed one last', async () => {
   const { read, ran, runUntil } = createTimedQueue();
   const socket = { destroyed: false, readableEnded: false };
@@ -125,5 +136,5 @@ it("takes any number of reads from the node's own program, and still those of ot
   for (let i = 0; i < 100_000; i++) void read({}, 0);
   void read({ client: 'other' }, 0);
   await runUntil();
-  expect([ran.length, ran.indexOf('other')]).toEqual([100_001, 1]);
+  expect([ran.length, ran.indexOf('other')]).toEqual([100_001, 0]);
 });
