@@ -1,13 +1,13 @@
 // Bounds what a client has in flight, so that a burst waits in the client instead of in the cluster
 // (docs/internals/decisions/0033-overload.md).
 
-import { CLIENT_WINDOW_BYTES_MAX } from '../lib/limits.ts';
+import { COMMAND_WINDOW_BYTES_MAX, READ_WINDOW_BYTES_MAX } from '../lib/limits.ts';
 import { type Linked, LinkedList } from '../lib/linked-list.ts';
 import type { Deadline } from './deadline.ts';
 
 /** A read counts as this large until answers show otherwise, and while they are slow. */
-const UNKNOWN_RESPONSE_BYTES = CLIENT_WINDOW_BYTES_MAX / 128;
-const RESPONSE_BYTES_MIN = CLIENT_WINDOW_BYTES_MAX / 8_192;
+const UNKNOWN_RESPONSE_BYTES = READ_WINDOW_BYTES_MAX / 128;
+const RESPONSE_BYTES_MIN = READ_WINDOW_BYTES_MAX / 8_192;
 
 /** The expected size of a response rises at once, and falls by this factor with each smaller one. */
 const RESPONSE_DECAY = 0.97;
@@ -35,6 +35,7 @@ export class Slot implements Linked<Slot> {
 
 export class CallWindow {
   readonly #countsResponses: boolean;
+  readonly #bytesMax: number;
   readonly #waiting = new LinkedList<Slot>();
   /** Without this queue, a lasting overload would admit every call just before it times out. */
   readonly #late = new LinkedList<Slot>();
@@ -44,6 +45,7 @@ export class CallWindow {
 
   constructor(kind: 'commands' | 'reads') {
     this.#countsResponses = kind === 'reads';
+    this.#bytesMax = kind === 'reads' ? READ_WINDOW_BYTES_MAX : COMMAND_WINDOW_BYTES_MAX;
   }
 
   /** Whether a batch of reads would probably exceed the size of one response. */
@@ -88,7 +90,7 @@ export class CallWindow {
 
   #tryAdmit(slot: Slot): boolean {
     const bytes = Math.max(slot.bytes, this.#countsResponses ? this.#responseBytes : 0);
-    if (this.#bytesInFlight > 0 && this.#bytesInFlight + bytes > CLIENT_WINDOW_BYTES_MAX) return false;
+    if (this.#bytesInFlight > 0 && this.#bytesInFlight + bytes > this.#bytesMax) return false;
     this.#bytesInFlight += bytes;
     slot.bytes = bytes;
     slot.admittedAtMs = performance.now();

@@ -8,7 +8,7 @@ import { createNotUpgradedError, createUsageError, type RaftError } from '../lib
 import {
   CLIENT_CONNECTIONS_MAX,
   CLIENT_TIMEOUT_MS,
-  CLIENT_WINDOW_BYTES_MAX,
+  COMMAND_WINDOW_BYTES_MAX,
   IDLE_CONNECTION_TIMEOUT_MS,
   MEMBERSHIP_CHANGE_TIMEOUT_MS,
   SESSION_ATTEMPT_TIMEOUT_MS,
@@ -76,7 +76,7 @@ const DEFAULT_STATUS_TIMEOUT_MS = 500;
 const READ_SILENCE_MS = 1_500;
 
 /** With this, the window admits no more commands than a session has room for. */
-const COMMAND_BYTES_MIN = CLIENT_WINDOW_BYTES_MAX / SESSION_COMMANDS_MAX;
+const COMMAND_BYTES_MIN = COMMAND_WINDOW_BYTES_MAX / SESSION_COMMANDS_MAX;
 
 const CLIENT_ID_BYTES = 8;
 

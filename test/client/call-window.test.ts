@@ -1,7 +1,7 @@
 import { beforeEach, expect, it, vi } from 'vitest';
 import { CallWindow, Slot } from '../../src/client/call-window.ts';
 import { Deadline } from '../../src/client/deadline.ts';
-import { CLIENT_WINDOW_BYTES_MAX as WINDOW } from '../../src/lib/limits.ts';
+import { READ_WINDOW_BYTES_MAX, COMMAND_WINDOW_BYTES_MAX as WINDOW } from '../../src/lib/limits.ts';
 
 beforeEach(() => {
   vi.useFakeTimers();
@@ -41,7 +41,7 @@ it('a call that times out makes way for those behind it', async () => {
 
 it.each([
   ['small', 10, 0, 872],
-  ['large', WINDOW / 8, 0, 8],
+  ['large', READ_WINDOW_BYTES_MAX / 8, 0, 8],
   ['slow', 10, 2_000, 128],
 ])('sizes the window of reads by their %s answers', (_, bytes, delayMs, count) => {
   const window = new CallWindow('reads');

@@ -212,7 +212,7 @@ describe('a burst that the leader does not keep up with', () => {
     await client.query('find the leader');
     const controller = new AbortController();
     const calls = listWords(20).map(() => client.command(MEGABYTE, { signal: controller.signal }).catch(getCode));
-    await eventually('the window is full', () => countRequests(PATHS.sessionCommand) >= 8 || undefined);
+    await eventually('the window is full', () => countRequests(PATHS.sessionCommand) >= 4 || undefined);
 
     let failure: unknown;
     client.command('late', { timeoutMs: 3_000 }).catch((error: unknown) => (failure = error));
@@ -223,8 +223,8 @@ describe('a burst that the leader does not keep up with', () => {
       code: 'too-many',
       message: expect.stringMatching(/has a leader.*Nothing was written/),
     });
-    expect(await Promise.all(calls)).toEqual([...Array(8).fill('outcome-unknown'), ...Array(12).fill('stopping')]);
-    expect(countRequests(PATHS.sessionCommand)).toBe(8);
+    expect(await Promise.all(calls)).toEqual([...Array(4).fill('outcome-unknown'), ...Array(16).fill('stopping')]);
+    expect(countRequests(PATHS.sessionCommand)).toBe(4);
   });
 
   it.each([

@@ -19,6 +19,6 @@ it("a burst from a node's own program enters the log only as far as the window a
   await Promise.race(calls);
   controller.abort();
 
-  // Eight fit, and each answer admits one more.
-  expect((await Promise.all(calls)).slice(16)).toEqual(Array(14).fill('stopping'));
+  // Four fit, and each answer admits one more.
+  expect((await Promise.all(calls)).slice(8)).toEqual(Array(22).fill('stopping'));
 });
