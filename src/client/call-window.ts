@@ -9,8 +9,8 @@ import type { Deadline } from './deadline.ts';
 const UNKNOWN_RESPONSE_BYTES = READ_WINDOW_BYTES_MAX / 128;
 const RESPONSE_BYTES_MIN = READ_WINDOW_BYTES_MAX / 8_192;
 
-/** The expected size of a response rises at once, and falls by this factor with each smaller one. */
-const RESPONSE_DECAY = 0.97;
+/** The expected size of a response is a moving average over about this many. */
+const AVERAGED_RESPONSES = 32;
 
 const SLOW_CALL_MS = 1_000;
 
@@ -72,7 +72,8 @@ export class CallWindow {
     if (admittedAtMs === undefined) return;
     this.#lastCallMs = performance.now() - admittedAtMs;
     const bytesMin = this.#lastCallMs > SLOW_CALL_MS ? UNKNOWN_RESPONSE_BYTES : RESPONSE_BYTES_MIN;
-    this.#responseBytes = Math.max(responseBytes, bytesMin, Math.floor(this.#responseBytes * RESPONSE_DECAY));
+    const average = this.#responseBytes + (responseBytes - this.#responseBytes) / AVERAGED_RESPONSES;
+    this.#responseBytes = Math.max(bytesMin, Math.floor(average));
   }
 
   /** Call it once when the call has ended, whether or not it was admitted. */
@@ -80,12 +81,18 @@ export class CallWindow {
     moveTo(slot, undefined);
     if (slot.admittedAtMs !== undefined) this.#bytesInFlight -= slot.bytes;
     for (;;) {
-      const next = this.#waiting.oldest ?? this.#late.oldest;
+      // After one slow answer, many calls look late. They get their place back when answers are fast again.
+      const late = this.#late.oldest;
+      const next = late !== undefined && !this.#isLate(late) ? late : (this.#waiting.oldest ?? late);
       if (next === undefined) return;
-      const isLate = next.deadline.getRemainingMs() < LATE_FACTOR * this.#lastCallMs;
+      const isLate = this.#isLate(next);
       if (isLate && next.queue === this.#waiting) moveTo(next, this.#late);
       else if ((isLate && this.#bytesInFlight > 0) || !this.#tryAdmit(next)) return;
     }
+  }
+
+  #isLate({ deadline }: Slot): boolean {
+    return deadline.getRemainingMs() < LATE_FACTOR * this.#lastCallMs;
   }
 
   #tryAdmit(slot: Slot): boolean {

@@ -218,8 +218,8 @@ export class HttpClient extends Coordinator implements RaftClient {
     const isStale = consistency === 'stale';
     const window = isStale ? this.#staleReadWindow : this.#readWindow;
     const slot = new Slot(body.length, deadline);
-    const findServer = () =>
-      isStale ? this.#router.findStaleReadServer(deadline) : this.#router.findWriteServer(deadline);
+    const findServer = (hasWaited = false) =>
+      isStale ? this.#router.findStaleReadServer(deadline, hasWaited) : this.#router.findWriteServer(deadline);
     let [attemptCount, silenceMs] = [0, READ_SILENCE_MS + delayMs];
     const post = (server: string) => {
       const [timeoutMs, signal] = [Math.ceil(deadline.getRemainingMs()), deadline.signal];
@@ -479,10 +479,14 @@ export class HttpClient extends Coordinator implements RaftClient {
  * Returns the server for an attempt, once the call has its place in the window. It looks for one before it waits too,
  * so that an outage gives a waiting call the same error as any other.
  */
-async function enterWindow(window: CallWindow, slot: Slot, findServer: () => Promise<string | undefined>) {
-  const server = await findServer();
+async function enterWindow(
+  window: CallWindow,
+  slot: Slot,
+  findServer: (hasWaited: boolean) => Promise<string | undefined>,
+) {
+  const server = await findServer(false);
   if (server === undefined || window.tryEnter(slot)) return server;
-  return (await window.wait(slot)) ? await findServer() : undefined;
+  return (await window.wait(slot)) ? await findServer(true) : undefined;
 }
 
 function requireStrings<Fields extends object>(fields: Fields): Fields {

@@ -68,6 +68,7 @@ export class Router {
   #highestAppliedIndex: number | undefined;
   /** The server that last completed a command, admin request or linearizable read. It gets the next command or read. */
   #cachedWriteServer: string | undefined;
+  #staleReadServer: string | undefined;
   /** The server of the last attempt that has ended. */
   #lastServer: string | undefined;
   /** When a leader last completed a call or was confirmed by a majority. A sign of an outage clears it. */
@@ -109,8 +110,16 @@ export class Router {
     return findLeaderReport(reports) ?? (await this.#fetchLeaderReport(reports, deadline));
   }
 
-  async findStaleReadServer(deadline: Deadline): Promise<string | undefined> {
-    return chooseStaleReadServer(this.#deps.servers, requireClientAccepted(await this.#surveyCluster(deadline)));
+  /** A call that `hasSurveyed` takes the latest choice, because each survey waits for all silent nodes. */
+  async findStaleReadServer(deadline: Deadline, hasSurveyed: boolean): Promise<string | undefined> {
+    this.#deps.cluster.throwIfContested();
+    if (hasSurveyed) return this.#staleReadServer;
+    const server = chooseStaleReadServer(
+      this.#deps.servers,
+      requireClientAccepted(await this.#surveyCluster(deadline)),
+    );
+    this.#staleReadServer = server ?? this.#staleReadServer;
+    return server;
   }
 
   /** Classifies a request's result. Caches `server` for the next write on success, or else clears the cache. */

@@ -41,7 +41,7 @@ it('a call that times out makes way for those behind it', async () => {
 
 it.each([
   ['small', 10, 0, 872],
-  ['large', READ_WINDOW_BYTES_MAX / 8, 0, 8],
+  ['large', READ_WINDOW_BYTES_MAX / 8, 0, 11],
   ['slow', 10, 2_000, 128],
 ])('sizes the window of reads by their %s answers', (_, bytes, delayMs, count) => {
   const window = new CallWindow('reads');
@@ -61,4 +61,20 @@ it('a call that is unlikely to finish goes last, but is not refused', () => {
   expect([hurried, patient].map(isAdmitted)).toEqual([false, true]);
   window.leave(patient);
   expect(isAdmitted(hurried)).toBe(true);
+});
+
+it('calls that looked late during a pause get their place back', () => {
+  const window = new CallWindow('commands');
+  const [first, old] = [start(window, WINDOW), start(window, WINDOW)];
+  vi.advanceTimersByTime(2_200);
+  const [newer, newest] = [start(window, WINDOW), start(window, WINDOW)];
+  answer(window, first);
+  answer(window, newer);
+  expect([old, newest].map(isAdmitted)).toEqual([true, false]);
+});
+
+it('one large answer does not close the window', () => {
+  const window = new CallWindow('reads');
+  answer(window, start(window, 10), 1_000_000);
+  expect(Array.from({ length: 64 }, () => start(window, 10)).every(isAdmitted)).toBe(true);
 });

@@ -1,0 +1,39 @@
+import { expect, it, vi } from 'vitest';
+import { ClusterChoice } from '../../src/client/cluster-choice.ts';
+import { Deadline } from '../../src/client/deadline.ts';
+import type { NodeStatus } from '../../src/client/protocol/schema.ts';
+import { Router } from '../../src/client/router.ts';
+import type { ServerReport } from '../../src/client/survey.ts';
+import { RaftError } from '../../src/lib/errors.ts';
+import { IDLE_STATUS } from '../raft/transport/nodes.ts';
+
+/** Creates the router for three nodes, of which those in `up` answer that node 1 leads. */
+function createRouter(up: readonly string[]) {
+  const servers = ['1', '2', '3'];
+  const common = { clusterId: 'c', leaderId: '1', members: servers.map((id) => ({ id, url: id, part: 'voter' })) };
+  const fetchReport = vi.fn(async (server: string): Promise<ServerReport> => {
+    const status = { ...IDLE_STATUS, ...common, id: server, role: server === '1' ? 'leader' : 'follower' };
+    return up.includes(server)
+      ? { server, type: 'status', status: status as unknown as NodeStatus }
+      : { server, type: 'silent', isRefused: false, error: new RaftError('unreachable', 'It is silent.') };
+  });
+  const cluster = new ClusterChoice({ servers, clusterId: 'c' });
+  const deps = { servers, cluster, hasClusterId: true, statusTimeoutMs: 500, waitsWhileDown: () => false };
+  return { router: new Router({ ...deps, fetchReport }), fetchReport, deadline: new Deadline(60_000, undefined) };
+}
+
+it.each([
+  [['1', '2'], true],
+  [['1'], false],
+  [['2', '3'], false],
+])('with answers from %j, a timeout counts as an overload: %s', async (up, isServing) => {
+  const { router, deadline } = createRouter(up);
+  await router.findWriteServer(deadline);
+  expect(router.isServing(deadline)).toBe(isServing);
+});
+
+it('a stale read that has waited does not ask the silent nodes again', async () => {
+  const { router, deadline, fetchReport } = createRouter(['3']);
+  for (const hasSurveyed of [false, true]) expect(await router.findStaleReadServer(deadline, hasSurveyed)).toBe('3');
+  expect(fetchReport).toHaveBeenCalledTimes(3);
+});
