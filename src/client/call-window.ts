@@ -42,6 +42,7 @@ export class CallWindow {
   #bytesInFlight = 0;
   #responseBytes = UNKNOWN_RESPONSE_BYTES;
   #lastCallMs = 0;
+  #answeredAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(kind: 'commands' | 'reads') {
     this.#countsResponses = kind === 'reads';
@@ -51,6 +52,10 @@ export class CallWindow {
   /** Whether a batch of reads would probably exceed the size of one response. */
   get expectsLargeResponses(): boolean {
     return this.#responseBytes > 2 * UNKNOWN_RESPONSE_BYTES;
+  }
+
+  get answeredAtMs(): number {
+    return this.#answeredAtMs;
   }
 
   /** Returns false if the call must `wait`. */
@@ -70,7 +75,8 @@ export class CallWindow {
 
   recordAnswer({ admittedAtMs }: Slot, responseBytes: number): void {
     if (admittedAtMs === undefined) return;
-    this.#lastCallMs = performance.now() - admittedAtMs;
+    this.#answeredAtMs = performance.now();
+    this.#lastCallMs = this.#answeredAtMs - admittedAtMs;
     const bytesMin = this.#lastCallMs > SLOW_CALL_MS ? UNKNOWN_RESPONSE_BYTES : RESPONSE_BYTES_MIN;
     const average = this.#responseBytes + (responseBytes - this.#responseBytes) / AVERAGED_RESPONSES;
     this.#responseBytes = Math.max(bytesMin, Math.floor(average));

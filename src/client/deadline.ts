@@ -138,7 +138,8 @@ export function createDeadlineError(
 }
 
 function createBusyError(callKind: CallKind, { timeoutMs }: Deadline, cause: RaftError | undefined): RaftError {
-  const message = `The cluster has a leader, but is busy: this call was not served within ${timeoutMs / 1000} s.`;
+  const subject = callKind === 'stale read' ? 'The node answers' : 'The cluster has a leader';
+  const message = `${subject}, but is busy: this call was not served within ${timeoutMs / 1000} s.`;
   return new RaftError('too-many', `${message}${NO_EFFECT_SUFFIXES[callKind]}`, {
     suggestions: [
       'Start fewer calls at once, or use a longer timeout.',

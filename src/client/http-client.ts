@@ -243,10 +243,13 @@ export class HttpClient extends Coordinator implements RaftClient {
       // A long poll can outlast the choice, and must not grant a lock afterwards.
       this.#cluster.throwIfContested();
       const classify = () => classifyQueryResult(server, exchange);
-      return isStale ? classify() : this.#router.record(server, exchange, classify);
+      return isStale ? classify() : this.#router.record(server, exchange, deadline, classify);
     };
+    const isServing = () =>
+      (isStale && window.answeredAtMs >= deadline.startedAtMs && silenceMs === READ_SILENCE_MS) ||
+      this.#router.isServing(deadline);
     try {
-      return await retryUntilDone(isStale ? 'stale read' : 'read', deadline, attempt, this.#router.isServing);
+      return await retryUntilDone(isStale ? 'stale read' : 'read', deadline, attempt, isServing);
     } finally {
       window.leave(slot);
     }
@@ -350,7 +353,7 @@ export class HttpClient extends Coordinator implements RaftClient {
       if (server === undefined || deadline.isExpired) return undefined;
       const request = { path, body, timeoutMs: deadline.getRemainingMs() };
       const exchange = await postToServer(this.#agents, server, request, deadline);
-      return this.#router.record(server, exchange, () =>
+      return this.#router.record(server, exchange, deadline, () =>
         classifyAdminResult(server, exchange, parseResult, callKind === 'upgrade'),
       );
     });
@@ -370,7 +373,7 @@ export class HttpClient extends Coordinator implements RaftClient {
       if (sent === undefined) return undefined;
       const { server, exchange } = sent;
       if (exchange.status === 200) this.#commandWindow.recordAnswer(slot, 0);
-      return this.#router.record(server, exchange, () =>
+      return this.#router.record(server, exchange, deadline, () =>
         attempts.recordOutcome(classify(server, exchange, commands.count), (session) => this.#discardSession(session)),
       );
     };

@@ -29,9 +29,6 @@ const SURVEY_TIMEOUT_STEP_MS = 20;
 /** A leader that does not return its status within this time may have been replaced. */
 const LEADER_PROBE_TIMEOUT_MS = 250;
 
-/** An older sign of a leader does not show that it is still there. */
-const LEADER_SEEN_MS_MAX = 2_000;
-
 interface SurveyResult {
   readonly reports: readonly ServerReport[];
   readonly counts: ResponseCounts;
@@ -87,9 +84,8 @@ export class Router {
     return [...new Set([...this.#deps.servers, ...this.#memberUrls])];
   }
 
-  /** Whether a leader has answered during a call, and seems to be there still. */
-  readonly isServing = ({ startedAtMs }: Deadline): boolean =>
-    this.#leaderSeenAtMs >= Math.max(startedAtMs, performance.now() - LEADER_SEEN_MS_MAX);
+  /** Whether a leader has answered during a call, and there has been no sign of an outage since. */
+  readonly isServing = ({ startedAtMs }: Deadline): boolean => this.#leaderSeenAtMs >= startedAtMs;
 
   addMembers(urls: readonly string[]): void {
     this.#memberUrls = [...new Set([...this.#memberUrls, ...urls])];
@@ -123,10 +119,20 @@ export class Router {
   }
 
   /** Classifies a request's result. Caches `server` for the next write on success, or else clears the cache. */
-  record<T>(server: string, exchange: ExchangeResult, classify: () => AttemptOutcome<T>): AttemptOutcome<T> {
-    this.#cachedWriteServer = undefined;
+  record<T>(
+    server: string,
+    exchange: ExchangeResult,
+    deadline: Deadline,
+    classify: () => AttemptOutcome<T>,
+  ): AttemptOutcome<T> {
     this.#lastServer = server;
-    if (exchange.type === 'failed' && exchange.cause === 'connection') this.#leaderSeenAtMs = Number.NEGATIVE_INFINITY;
+    if (exchange.type === 'failed') {
+      // One call has run out of time in a queue. A survey would only delay the others, such as a lease renewal.
+      const hasCallEnded = deadline.isExpired || deadline.isCancelled;
+      if (hasCallEnded && this.isServing(deadline)) return classify();
+      if (!hasCallEnded) this.#leaderSeenAtMs = Number.NEGATIVE_INFINITY;
+    }
+    this.#cachedWriteServer = undefined;
     // No other server is left to try.
     if (exchange.type === 'failed' && isRefusal(exchange) && server === this.#lastResortServer)
       throw createExchangeError(server, exchange);

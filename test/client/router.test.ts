@@ -4,6 +4,7 @@ import { Deadline } from '../../src/client/deadline.ts';
 import type { NodeStatus } from '../../src/client/protocol/schema.ts';
 import { Router } from '../../src/client/router.ts';
 import type { ServerReport } from '../../src/client/survey.ts';
+import { classifyQueryResult } from '../../src/client/transport/response-outcome.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { IDLE_STATUS } from '../raft/transport/nodes.ts';
 
@@ -36,4 +37,19 @@ it('a stale read that has waited does not ask the silent nodes again', async () 
   const { router, deadline, fetchReport } = createRouter(['3']);
   for (const hasSurveyed of [false, true]) expect(await router.findStaleReadServer(deadline, hasSurveyed)).toBe('3');
   expect(fetchReport).toHaveBeenCalledTimes(3);
+});
+
+it.each([
+  ['that runs out of time keeps the leader', 1, true],
+  ['that is given up early is a sign of an outage', 60_000, false],
+])('an attempt %s', async (_, timeoutMs, isServing) => {
+  const { router, deadline, fetchReport } = createRouter(['1', '2', '3']);
+  const own = new Deadline(timeoutMs, undefined);
+  const answer = { type: 'answered', status: 200, headers: {}, body: new Uint8Array() } as const;
+  for (const exchange of [answer, { type: 'failed', sent: true, cause: 'time', reason: '' } as const])
+    router.record('1', exchange, own, () => classifyQueryResult('1', exchange));
+
+  expect(router.isServing(deadline)).toBe(isServing);
+  await router.findWriteServer(deadline);
+  expect(fetchReport).toHaveBeenCalledTimes(isServing ? 0 : 3);
 });
