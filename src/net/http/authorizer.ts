@@ -90,10 +90,12 @@ export class Authorizer {
     // A token takes precedence over the certificate, even if the token is invalid.
     const caller = token === undefined ? (certificateCaller ?? undefined) : tokenCaller;
     const listed = this.#findListed(socket, certificateCaller) ?? this.#findListed(socket, tokenCaller);
-    if (listed !== undefined && requiredRole !== null)
+    if (listed !== undefined && requiredRole !== null) {
+      this.#tls?.denyList?.logRefusal(listed.name, socket.remoteAddress);
       throw new DeniedError(`${listed.name} is on the deny list of this node.`, undefined, [
         'Ask the operator of the cluster. A replacement certificate or token needs a new name.',
       ]);
+    }
     if (requiredRole === null || (caller !== undefined && includesRole(caller.role, requiredRole))) return caller;
     const { description, suggestion, denial }: CallerProblem =
       caller !== undefined

@@ -10,6 +10,7 @@ import type { Caller } from './roles.ts';
 const POLL_INTERVAL_MS = 1_000;
 /** A changed file is read again after this time, because it may be incomplete or missing while an editor saves it. */
 const SETTLE_MS = 100;
+const REFUSAL_LOG_INTERVAL_MS = 60_000;
 
 /** The clients that a node refuses, from a file that may change. Closes a client's connections when it is listed. */
 export class DenyList {
@@ -17,6 +18,8 @@ export class DenyList {
   readonly #logger: Logger;
   /** A proxy may send the tokens of several clients over one connection. */
   readonly #namesBySocket = new Map<Socket, Set<string>>();
+  /** Holds only listed names, so the list bounds its size. */
+  readonly #refusalLoggedAtMs = new Map<string, number>();
   #names: ReadonlySet<string> = new Set();
   #digest = '';
 
@@ -52,6 +55,16 @@ export class DenyList {
     return true;
   }
 
+  /** Repeats the warning while refusals continue, so that the log shows whether a credential is still in use. */
+  logRefusal(callerName: string, address = 'an unknown address'): void {
+    const [name, nowMs] = [normalizeName(callerName), performance.now()];
+    if (nowMs - (this.#refusalLoggedAtMs.get(name) ?? -Infinity) < REFUSAL_LOG_INTERVAL_MS) return;
+    this.#refusalLoggedAtMs.set(name, nowMs);
+    this.#logger.warn(
+      `Refused ${JSON.stringify(name)} from ${address}: it is on the deny list. Each name is logged once a minute.`,
+    );
+  }
+
   /** Compares the content, because a replaced file or link can keep its size and time. */
   async #poll(initialText: string, signal: AbortSignal): Promise<void> {
     let appliedText: string | undefined = initialText;
@@ -80,6 +93,7 @@ export class DenyList {
 
   #apply(text: string): void {
     this.#names = parseDeniedNames(text);
+    this.#refusalLoggedAtMs.clear();
     const listed = [...this.#names];
     this.#digest = createHash('sha256').update(listed.join('\n')).digest('hex').slice(0, 16);
     for (const [socket, names] of this.#namesBySocket)

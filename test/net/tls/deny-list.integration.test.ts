@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { connect } from 'node:tls';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { STREAM_TARGET } from '../../../src/net/http/paths.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
@@ -66,6 +66,21 @@ it('a listed client loses its connections and is refused, unlike peers and other
   expect((await send('ann', 'GET /livez')).status).toBe(200);
   expect((await send('2', STATUS)).status).toBe(200);
   expect(kept.map(({ socket }) => socket.closed)).toEqual([false, false]);
+});
+
+it('the log names each refused client once a minute', async () => {
+  const { denyFile, tls, warnings, start, send } = await prepare('ann\neve\nidle');
+  await start({ tls, denyFile });
+  const startMs = performance.now();
+  const now = vi.spyOn(performance, 'now');
+  onTestFinished(() => now.mockRestore());
+  for (const elapsedMs of [0, 30_000, 61_000]) {
+    now.mockReturnValue(startMs + elapsedMs);
+    await send('ann', STATUS);
+    await send('bob', STATUS, 'eve');
+  }
+  const names = warnings.flatMap((text) => /^Refused "(.*)" from 127\.0\.0\.1/.exec(text)?.[1] ?? []);
+  expect(names).toEqual(['ann', 'eve', 'ann', 'eve']);
 });
 
 it('the last list holds while the file is missing, and follows renames and links', async () => {
