@@ -10,6 +10,7 @@ import * as networkRules from './rules/network-rules.ts';
 import * as performanceRules from './rules/performance-rules.ts';
 import * as restartRules from './rules/restart-rules.ts';
 import { runRules, type SuggestionContext } from './rules/run-rules.ts';
+import { nameHeavyClient } from './traffic.ts';
 
 /** Order matters: causes come before effects, and many rules skip nodes that an earlier rule has reported. */
 const RULES: readonly HealthRule[] = [
@@ -48,6 +49,7 @@ const RULES: readonly HealthRule[] = [
   availabilityRules.findBlockedElection,
   availabilityRules.findMissingLeader,
   availabilityRules.findFrequentElections,
+  performanceRules.findWriteSaturation,
   availabilityRules.findUnfinishedJoins,
   availabilityRules.findNodesNotAdded,
   dataRules.findReplayMismatches,
@@ -63,5 +65,6 @@ const RULES: readonly HealthRule[] = [
 
 /** Returns the problems, root cause first. Suggested commands still lack the flags that select the cluster. */
 export function diagnose(observation: Observation, context: SuggestionContext): readonly Problem[] {
-  return runRules(RULES, (rule, diagnosed) => rule(observation, diagnosed), context);
+  const problems = runRules(RULES, (rule, diagnosed) => rule(observation, diagnosed), context);
+  return nameHeavyClient(problems, observation.nodes);
 }

@@ -5,7 +5,15 @@ import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { SECOND_MS } from '../../lib/time.ts';
 import { formatNodeNames, listNodeNames } from './finding.ts';
 import { isRunning, type ObservedNode } from './observation.ts';
-import type { TrafficOverview } from './overview.ts';
+import type { Problem, ProblemCode, TrafficOverview } from './overview.ts';
+
+type Client = TrafficOverview['clients'][number];
+
+/** Below these rates, a client is unlikely to be the reason for a slow node. */
+const HEAVY_CALLS_PER_SECOND = 500;
+const HEAVY_BYTES_PER_SECOND = 2_000_000;
+
+const LOAD_SYMPTOMS: readonly ProblemCode[] = ['slow-disk', 'starved', 'slow-network'];
 
 /** Adds up the nodes' tables of clients. Returns undefined if no node has one. */
 export function mergeTraffic(nodes: readonly ObservedNode[]): TrafficOverview | undefined {
@@ -40,7 +48,28 @@ export function describeBusiestClient(nodes: readonly ObservedNode[], kind: 'rea
   const client = mergeTraffic(nodes)?.clients.find(
     (each) => each[`${kind}PerSecond`] > 0 || (each.pending > 0 && each.readsPerSecond + each.writesPerSecond === 0),
   );
-  if (client === undefined) return '';
+  return client === undefined ? '' : describeClient(nodes, client, kind);
+}
+
+export function isHeavyTraffic(callsPerSecond: number, bytesPerSecond: number): boolean {
+  return callsPerSecond >= HEAVY_CALLS_PER_SECOND || bytesPerSecond >= HEAVY_BYTES_PER_SECOND;
+}
+
+/** Names the busiest client in each problem that its traffic is heavy enough to have caused. */
+export function nameHeavyClient(problems: readonly Problem[], nodes: readonly ObservedNode[]): readonly Problem[] {
+  const client = mergeTraffic(nodes)?.clients.find((each) =>
+    isHeavyTraffic(each.readsPerSecond + each.writesPerSecond, each.bytesPerSecond),
+  );
+  if (client === undefined) return problems;
+  const note = describeClient(nodes, client, client.readsPerSecond > client.writesPerSecond ? 'reads' : 'writes');
+  // Elections may be shown in one message with their cause, which must not name the client twice.
+  const codes: readonly ProblemCode[] = problems.some(({ code }) => LOAD_SYMPTOMS.includes(code))
+    ? LOAD_SYMPTOMS
+    : ['frequent-elections'];
+  return problems.map((each) => (codes.includes(each.code) ? { ...each, message: each.message + note } : each));
+}
+
+function describeClient(nodes: readonly ObservedNode[], client: Client, kind: 'reads' | 'writes'): string {
   const uncounted = nodes.filter(isUncounted);
   const scope = uncounted.length === 0 ? '' : `, not counting those of ${formatNodeNames(uncounted)},`;
   const rates = `${formatCount(client[`${kind}PerSecond`])} ${kind}/s, ${formatBytes(client.bytesPerSecond)}/s`;

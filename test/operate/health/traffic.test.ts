@@ -7,17 +7,22 @@ import type { ClientLoad, NodeReport } from '../../../src/client/protocol/schema
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
+import { nameHeavyClient } from '../../../src/operate/health/traffic.ts';
 import { latency, statsWith, threeNodes } from './reports.ts';
 
 const knownNodes = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 const { latencies, queues } = statsWith();
 
-function observe(...changes: readonly Partial<NodeReport>[]): ClusterOverview {
+function poll(...changes: readonly Partial<NodeReport>[]) {
   const answers = threeNodes().map(({ url, response }, i) => ({
     url,
     response: response.type === 'report' ? { ...response, report: { ...response.report, ...changes[i] } } : response,
   }));
-  return buildOverview(buildObservation(answers, { knownNodes }, 0), { isLocal: true });
+  return buildObservation(answers, { knownNodes }, 0);
+}
+
+function observe(...changes: readonly Partial<NodeReport>[]): ClusterOverview {
+  return buildOverview(poll(...changes), { isLocal: true });
 }
 
 function serve(...rows: readonly Partial<ClientLoad>[]): Partial<NodeReport> {
@@ -54,6 +59,42 @@ describe('an overload', () => {
     const stats = statsWith({ queues: { ...queues, proposals: 900 } });
     const [problem] = observe({ ...serve({ name: 'import', writes: 50 }), stats }, serve()).problems;
     expect(problem?.message).toContain('not counting those of node3, is "import" (10 writes/s');
+  });
+});
+
+describe('a write load', () => {
+  function diagnoseLoad(rate: number, size: number, change: Partial<typeof latencies>) {
+    const [entries, bytes] = [5 * rate, 5 * rate * size];
+    const stats = statsWith({ writes: { count: 50, entries, bytes }, latencies: { ...latencies, ...change } });
+    return observe({ ...serve({ name: 'import', writes: entries, bytes }), stats }, serve(), serve()).problems;
+  }
+  const message = expect.stringContaining('The busiest client is "import"');
+
+  it.each([
+    [30, 1e6, 80],
+    [8_000, 20, 20],
+  ])('of %i/s and %i bytes is an overload only if commands queue', (rate, size, waitMs) => {
+    expect(diagnoseLoad(rate, size, { commit: latency(waitMs) })).toMatchObject([{ code: 'overload', message }]);
+    expect(diagnoseLoad(rate, size, { commit: latency(waitMs / 4) })).toEqual([]);
+  });
+
+  it.each([
+    ['slow-disk', { disk: latency(200) }],
+    ['starved', { loopDelay: latency(30, 110) }],
+  ])('is named in %s only if it is heavy', (code, change) => {
+    expect(diagnoseLoad(2_000, 20, change)).toMatchObject([{ code, message }]);
+    expect(diagnoseLoad(100, 30_000, change)).toMatchObject([{ code, message }]);
+    expect(diagnoseLoad(100, 20, change)).toMatchObject([{ code, message: expect.not.stringContaining('import') }]);
+  });
+
+  it('is named in frequent elections, unless their cause names it', () => {
+    const { nodes } = poll(serve({ name: 'import', writes: 9_000 }), serve(), serve());
+    const elections = { code: 'frequent-elections', nodes: [], message: '', suggestions: [] } as const;
+    expect(nameHeavyClient([elections], nodes)).toMatchObject([{ message }]);
+    expect(nameHeavyClient([{ ...elections, code: 'starved' }, elections], nodes)).toMatchObject([
+      { message },
+      elections,
+    ]);
   });
 });
 

@@ -6,6 +6,8 @@ import { suggestLargerHeap } from '../../../lib/state-limit.ts';
 import { formatBytes, formatDuration } from '../../../lib/text/format.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
+import { SECOND_MS } from '../../../lib/time.ts';
+import { RECENT_SECONDS } from '../../../raft/runtime/telemetry/histogram.ts';
 import { findBetterElectionTimeoutMs, suggestElectionTimeout } from '../election-timeout.ts';
 import { canTransferLeadership } from '../fault-tolerance.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
@@ -18,7 +20,7 @@ import {
   OVERLOAD_PENDING_PROPOSALS,
 } from '../process-load.ts';
 import { detectSlowWrites, STARTUP_GRACE_MS, STUCK_WRITE_MS } from '../slow-writes.ts';
-import { describeBusiestClient } from '../traffic.ts';
+import { describeBusiestClient, isHeavyTraffic } from '../traffic.ts';
 import { hasWriteQuorum, isReplicationStuck } from '../write-quorum.ts';
 import { suggestConnectionTest } from './availability-rules.ts';
 
@@ -37,6 +39,10 @@ const MANY_WATCHES = 100;
 
 /** CPU usage, as a fraction of one core, below which watches cannot be the cause of a node's delays. */
 const WATCH_CPU_MIN = 0.2;
+
+/** An average commit queue this long means saturation. It is about a third of one client's window. */
+const SATURATED_QUEUE_COMMANDS = 80;
+const SATURATED_QUEUE_BYTES = 1_500_000;
 
 export function findFullDisks({ nodes }: Observation): readonly Finding[] {
   const full = nodes.filter(({ report }) => report?.stats.disk.isAlmostFull === true);
@@ -121,6 +127,29 @@ export function findOverload({ leader, nodes }: Observation, diagnosed: Readonly
   const message = `The cluster is overloaded: ${proposals} commands are queued on ${leaderNode.name}, which commits ${commandsPerSecond} per second${refusedNote}.${describeBusiestClient(nodes, reads > proposals ? 'reads' : 'writes')}`;
   const suggestion = 'Send fewer commands at a time, or combine several changes into one command.';
   return [{ code: 'overload', nodes: [leaderNode], message, suggestions: [suggestion] }];
+}
+
+/** Reports a lasting write load that `findOverload` misses, because most of its queue is in the clients. */
+export function findWriteSaturation(
+  { leader, nodes }: Observation,
+  diagnosed: ReadonlySet<ObservedNode>,
+): readonly Finding[] {
+  const leaderNode = nodes.filter(isRunning).find(({ report }) => report === leader);
+  if (leaderNode === undefined || diagnosed.has(leaderNode)) return [];
+  const { writes, latencies } = leaderNode.report.stats;
+  if (writes === undefined) return [];
+  const [commandRate, byteRate] = [writes.entries / RECENT_SECONDS, writes.bytes / RECENT_SECONDS];
+  // By Little's law, the average queue is the rate times the wait.
+  const waitSeconds = (latencies.commit.recent.p50Ms ?? 0) / SECOND_MS;
+  const isQueuing =
+    commandRate * waitSeconds >= SATURATED_QUEUE_COMMANDS || byteRate * waitSeconds >= SATURATED_QUEUE_BYTES;
+  if (!isQueuing || !isHeavyTraffic(commandRate, byteRate)) return [];
+  const message = `The cluster is overloaded: commands keep queuing on ${leaderNode.name}.${describeBusiestClient(nodes, 'writes')}`;
+  const suggestions = [
+    'Send fewer or smaller commands at a time.',
+    suggest('top', [], 'press c for the busiest clients'),
+  ];
+  return [{ code: 'overload', nodes: [leaderNode], message, suggestions }];
 }
 
 export function findCpuStarvation(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
