@@ -27,7 +27,7 @@ export interface ClusterOverview {
   readonly upgrade: UpgradeProgress;
   /** The locks according to the leader. Missing if no lock is held or there is no leader. */
   readonly locks?: LockSummary;
-  /** Missing if no node counts its clients, as with etcd and releases up to 0.5.0. */
+  /** Missing if no node counts its clients, as with etcd and earlier releases. */
   readonly traffic?: TrafficOverview;
   /** Detected problems, root cause first; empty if the cluster is healthy. */
   readonly problems: readonly Problem[];
