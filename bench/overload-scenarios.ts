@@ -1,6 +1,6 @@
 /** The loads of `overload.ts`. */
 export interface Scenario {
-  readonly call: 'put' | 'get' | 'list' | 'http-list' | 'query';
+  readonly call: 'put' | 'http-put' | 'get' | 'list' | 'http-list' | 'query';
   readonly count: number;
   readonly valueBytes?: number;
   /** Default: 4. */
@@ -20,6 +20,7 @@ export const SCENARIOS = new Map<string, Scenario>([
   ['small-puts', { call: 'put', count: 20_000, pacedInFlight: 64 }],
   ['medium-puts', { call: 'put', count: 3_000, valueBytes: 64_000 }],
   ['large-puts', { call: 'put', count: 300, valueBytes: LARGE }],
+  ['http-puts', { call: 'http-put', count: 300, valueBytes: 1_000_000, burstInFlight: 64, raftOnly: true }],
   ['large-gets', { call: 'get', count: 1_000, valueBytes: LARGE }],
   ['lists', { call: 'list', count: 2_000 }],
   ['follower-lists', { call: 'list', count: 2_000, viaFollower: true }],

@@ -1,7 +1,7 @@
 /** A child process of `overload.ts`: either the load or the bystander. */
 import { subscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
-import { get, type IncomingMessage } from 'node:http';
+import { type IncomingMessage, request } from 'node:http';
 import { connect } from 'node:http2';
 import type { Socket } from 'node:net';
 import { finished } from 'node:stream/promises';
@@ -117,7 +117,8 @@ async function connectMachine(): Promise<MachineCalls> {
 /** Uses a client with a long timeout, because the nodes are still cold. */
 async function fillStore(): Promise<void> {
   const filler = openClient(target);
-  if (scenario.call === 'put') for (let i = 0; i < PUT_KEYS; i++) await filler.put(`put/${i}`, value);
+  if (scenario.call === 'put' || scenario.call === 'http-put')
+    for (let i = 0; i < PUT_KEYS; i++) await filler.put(`put/${i}`, value);
   if (scenario.call === 'get') await filler.put('large', value);
   if (scenario.call === 'list' || scenario.call === 'http-list')
     for (let first = 0; first < LISTED_KEYS; first += FILL_STEP)
@@ -145,12 +146,16 @@ async function call(number: number): Promise<unknown> {
   switch (scenario.call) {
     case 'put':
       return client.put(scenario.stalledWatchers === undefined ? `put/${number % PUT_KEYS}` : KEY, value);
+    case 'http-put': {
+      const server = target.urls[number % target.urls.length];
+      return finished((await sendRequest('PUT', `${server}/kv/put/${number % PUT_KEYS}`, value)).resume());
+    }
     case 'get':
       return checkResult((await client.get('large')) === value);
     case 'list':
       return checkResult((await client.list('list/')) === LISTED_KEYS);
     case 'http-list':
-      return finished((await sendGet(`/kv/?prefix=list/&limit=${LISTED_KEYS}`)).resume());
+      return finished((await sendRequest('GET', `${url}/kv/?prefix=list/&limit=${LISTED_KEYS}`)).resume());
     case 'query':
       return machine?.queries.count(QUERY_MS);
   }
@@ -160,19 +165,19 @@ function checkResult(isRight: boolean): void {
   if (!isRight) throw Object.assign(new Error('A read returned the wrong result.'), { code: 'wrong-result' });
 }
 
-async function sendGet(path: string): Promise<IncomingMessage> {
+async function sendRequest(method: string, address: string, body?: string): Promise<IncomingMessage> {
   const response = await new Promise<IncomingMessage>((resolve, reject) =>
-    get(url + path, resolve).on('error', reject),
+    request(address, { method }, resolve).on('error', reject).end(body),
   );
   if (response.statusCode === 200) return response;
   response.resume();
-  throw Object.assign(new Error(`GET ${path} failed.`), { code: `HTTP ${response.statusCode}` });
+  throw Object.assign(new Error(`${method} ${address} failed.`), { code: `HTTP ${response.statusCode}` });
 }
 
 /** Later errors are ignored, because a node may drop a watcher that does not read. */
 async function openStalledWatch(): Promise<void> {
   if (target.system === 'raft') {
-    (await sendGet(`/raft/watch?key=${KEY}`)).on('error', () => {});
+    (await sendRequest('GET', `${url}/raft/watch?key=${KEY}`)).on('error', () => {});
     return;
   }
   const stream = connect(url)
