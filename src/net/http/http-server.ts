@@ -23,6 +23,7 @@ import { ConnectionLimiter, computeConnectionLimit } from './connection-limiter.
 import { FastPath } from './fast-path.ts';
 import { HostGuard, type HostOptions } from './host-guard.ts';
 import { isSmall, LargeResponses } from './large-responses.ts';
+import { LargeWrites } from './large-writes.ts';
 import { discardUnreadBody } from './lingering-close.ts';
 import { createListenError } from './listen-error.ts';
 import { STREAM_TARGET } from './paths.ts';
@@ -124,12 +125,13 @@ export class HttpServer {
     this.#headers = options.headers;
     this.#logger = options.logger;
     this.#bodyTimeoutMs = options.bodyTimeoutMs ?? BODY_TIMEOUT_MS;
+    const connectionsMax = options.connectionsMax ?? computeConnectionLimit();
+    this.#connectionLimiter = new ConnectionLimiter(connectionsMax);
     this.#requestBodies = new RequestBodyReader(
       options.bodiesBytesMax ?? PENDING_BODIES_BYTES_MAX,
       this.#bodyTimeoutMs,
+      new LargeWrites(this.#connectionLimiter),
     );
-    const connectionsMax = options.connectionsMax ?? computeConnectionLimit();
-    this.#connectionLimiter = new ConnectionLimiter(connectionsMax);
     this.#observer = options;
     this.#limitWarnings = new RateLimitedLogger(options.logger);
     const budget = new ResponseBudget((message) => this.#limitWarnings.warn(message), options.unsentBytesMax);

@@ -2,7 +2,10 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { assert } from '../../lib/assert.ts';
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { respondToRequestTimeout } from './client-error.ts';
+import type { LargeWrites } from './large-writes.ts';
+import { HEADERS } from './paths.ts';
 import type { Route } from './route.ts';
 
 /** The `Expect` header: the client may wait for `100 Continue` before it sends the body. */
@@ -12,13 +15,15 @@ export type Expectation = 'none' | '100-continue' | 'unknown';
 export class RequestBodyReader {
   readonly #bytesPerPathMax: number;
   readonly #timeoutMs: number;
+  readonly #largeWrites: LargeWrites;
   /** Each path has its own budget, so that client uploads cannot starve peers. */
   readonly #budgets = new Map<string, BodyBudget>();
 
   /** `bytesPerPathMax` limits the sum of all concurrent bodies for one path. `timeoutMs` applies to each body. */
-  constructor(bytesPerPathMax: number, timeoutMs: number) {
+  constructor(bytesPerPathMax: number, timeoutMs: number, largeWrites: LargeWrites) {
     this.#bytesPerPathMax = bytesPerPathMax;
     this.#timeoutMs = timeoutMs;
+    this.#largeWrites = largeWrites;
   }
 
   /** Returns undefined if the client disconnects or times out. Throws if the body exceeds a limit. */
@@ -37,11 +42,19 @@ export class RequestBodyReader {
     let timer: NodeJS.Timeout | undefined;
     try {
       return await new Promise((resolve, reject) => {
-        timer = setTimeout(() => {
+        const timeOut = (): void => {
           respondToRequestTimeout(request.socket);
           resolve(undefined);
-        }, this.#timeoutMs);
-        collectBody(request, route, budget, resolve, reject);
+        };
+        timer = setTimeout(timeOut, this.#timeoutMs);
+        const waitForTurn = (bytes: number): void => {
+          clearTimeout(timer);
+          this.#largeWrites.add(request, response, bytes, () => {
+            timer = setTimeout(timeOut, this.#timeoutMs);
+            request.resume();
+          });
+        };
+        collectBody(request, route, budget, waitForTurn, resolve, reject);
       });
     } finally {
       clearTimeout(timer);
@@ -64,12 +77,16 @@ function collectBody(
   request: IncomingMessage,
   route: Route,
   budget: BodyBudget,
+  waitForTurn: (bytes: number) => void,
   resolve: (body: Uint8Array | undefined) => void,
   reject: (error: RaftError) => void,
 ): void {
   const chunks: Uint8Array[] = [];
   let receivedBytes = 0;
   let isRefused = false;
+  const declaredBytes = Number(request.headers['content-length'] ?? 0);
+  // A forwarded write has had its turn on the follower, and its timeout is running.
+  let mayWait = route.role === 'write' && request.headers[HEADERS.forwarded] === undefined;
   const refuse = (error: RaftError): void => {
     isRefused = true;
     chunks.length = 0;
@@ -78,6 +95,13 @@ function collectBody(
   };
   request.on('data', (chunk: Uint8Array) => {
     if (isRefused) return;
+    // A chunked body declares no length, so it only turns out to be large as it arrives.
+    if (mayWait && (declaredBytes || receivedBytes + chunk.length) > SMALL_BODY_BYTES_MAX) {
+      mayWait = false;
+      request.pause().unshift(chunk);
+      waitForTurn(declaredBytes || route.bodyBytesMax);
+      return;
+    }
     receivedBytes += chunk.length;
     if (receivedBytes > route.bodyBytesMax) refuse(createBodyTooLargeError(route));
     else if (!budget.reserve(request, chunk.length, () => refuse(createTooManyBodiesError())))
