@@ -57,7 +57,9 @@ async function* streamWatchLines(watch: Watch, service: RaftService): AsyncGener
 /** Returns only the lines, so that a stalled watcher does not also hold values that the history has evicted. */
 async function readLines(watch: Watch, service: RaftService): Promise<readonly EncodedLine[] | undefined> {
   const update = await watch.next();
-  return update && formatQueue.run(() => encodeUpdate(update, listMemberUrls(service)));
+  // A shared line is free to encode, but writing it to every socket in one turn would delay the heartbeats.
+  const countBytes = (lines: readonly EncodedLine[]) => lines.reduce((total, { length }) => total + length, 0);
+  return update && formatQueue.run(() => encodeUpdate(update, listMemberUrls(service)), {}, countBytes);
 }
 
 function encodeUpdate({ changes, index, leader }: WatchNews, members: readonly string[]): readonly EncodedLine[] {

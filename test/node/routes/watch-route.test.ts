@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { RouteRequest } from '../../../src/net/http/route.ts';
 import { handleWatch } from '../../../src/node/routes/watch-route.ts';
@@ -39,4 +40,15 @@ it('a large transaction is sent in parts', async () => {
   const chunks = await streamPage(Array.from({ length: 300 }, () => createChange(1, 1_000)));
   expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThan(70_000);
   expect(parseChunks(chunks)).toHaveLength(300);
+});
+
+it('a large change reaches only a few watchers in each turn of the event loop', async () => {
+  const changes = [createChange(1, 330_000)];
+  await streamPage(changes);
+  await setImmediate();
+  let served = 0;
+  const watchers = Array.from({ length: 50 }, () => streamPage(changes).then(() => served++));
+  await setImmediate();
+  expect(served).toBeLessThan(10);
+  await Promise.all(watchers);
 });
