@@ -53,8 +53,9 @@ function listUnexportedTypes(): readonly string[] {
   const visit = (node: ts.Node, owner: ts.Symbol): void => {
     if (OPAQUE_TYPES.has(owner.name)) return;
     if (ts.isHeritageClause(node) && node.token === ts.SyntaxKind.ImplementsKeyword) return;
-    // These symbols are not exported, so users cannot call the methods.
-    if (ts.isClassElement(node) && ['[ATTACH]', '[LOCAL]', '[READ_TYPED]'].includes(node.name?.getText() ?? '')) return;
+    // These symbols are not exported, so users cannot reach the members.
+    const isMember = ts.isClassElement(node) || ts.isPropertySignature(node);
+    if (isMember && ['[ATTACH]', '[LOCAL]', '[READ_TYPED]', '[SENDER]'].includes(node.name?.getText() ?? '')) return;
     const symbol = ts.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined;
     const type = symbol && resolve(symbol);
     if (type !== undefined && isOurNamedType(type) && !reached.has(type)) {
