@@ -164,6 +164,9 @@ function truncateName(text: string): string {
   return text.length <= NAME_LENGTH_MAX ? text : `${text.slice(0, NAME_LENGTH_MAX)}…`;
 }
 
+/** The arguments that can well begin with a dash. */
+const FREE_TEXT_ARGUMENTS: readonly string[] = ['key', 'prefix', 'text'];
+
 type CommandClass = Pick<typeof Command, 'id' | 'args' | 'flags'>;
 
 /** Replaces `HELP_SUGGESTION` with the command's usage line, or with the flag that the user probably meant. */
@@ -173,10 +176,13 @@ export function addUsageSuggestions(failure: Failure, error: unknown, command: C
   const unknownFlag = findUnknownFlag(error);
   const suggestedFlag = unknownFlag === undefined ? undefined : findSimilarFlag(unknownFlag, flags);
   const name = `raft ${getTypedCommandName(command.id)}`;
+  const mayBeValue =
+    unknownFlag !== undefined && Object.keys(command.args).some((arg) => FREE_TEXT_ARGUMENTS.includes(arg));
   const suggestions = [
     suggestedFlag === undefined
       ? `Usage: ${name}${formatUsageParameters(command)}`
       : `Did you mean --${suggestedFlag}?`,
+    ...(mayBeValue ? ['To pass a value that begins with a dash, put -- before it, after all flags.'] : []),
     `${name} --help   # explains its arguments and flags`,
   ];
   return { ...failure, suggestions };

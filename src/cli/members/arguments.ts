@@ -2,7 +2,12 @@
 // status responses of all nodes; `view.known` lists every known node.
 
 import { parseMemberUrl } from '../../client/addresses.ts';
-import { type ClusterView, getNodeNameOrId, requireKnownNode } from '../../client/admin/cluster-view.ts';
+import {
+  type ClusterView,
+  formatKnownNames,
+  getNodeNameOrId,
+  requireKnownNode,
+} from '../../client/admin/cluster-view.ts';
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { fetchNodeIdentity } from '../../client/node-identity.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
@@ -35,6 +40,27 @@ export function rejectDuplicateMembers(view: ClusterView, { voters, learners }: 
   ]);
 }
 
+/** Throws `usage` for a setting, as in `election-timeout 500`, which is what `config set` takes in other programs. */
+export function rejectSetting(view: ClusterView, argv: readonly unknown[]): void {
+  const words = argv.flatMap((each) => String(each).split('='));
+  const isNode = (word: string) =>
+    /[:,]/.test(word) || findNode([...view.known, ...view.remembered], word) !== undefined;
+  const [name = '', value = ''] = words;
+  if (words.length > 2 || !/^[a-z]/i.test(name) || words.some(isNode)) return;
+  const hasValue = argv.length === 2 && /^(\d[\d.]*[a-z]{0,3}|true|false|on|off)$/i.test(value);
+  if (!hasValue && !/timeout|heartbeat|interval|level/i.test(name)) return;
+  const timeout = { 'election-timeout-ms': 'MS' };
+  throw createUsageError(
+    `This command sets the members of the cluster, not settings such as "${name}". Its nodes are ${formatKnownNames(view)}. Nothing was changed.`,
+    [
+      view.isLocal
+        ? `Timeouts are set at the start: ${suggest('cluster down')} && ${suggest('cluster up', [timeout])}`
+        : `Timeouts are set when each node starts: ${suggest('node run', [{ 'data-dir': 'DIR', ...timeout }])}`,
+      suggest('node run', [{ help: true }], "lists a node's settings"),
+    ],
+  );
+}
+
 /** Throws `usage` if the arguments name nodes that a local cluster lacks, with the command that creates them. */
 export function rejectMissingLocalNodes(view: ClusterView, argv: readonly unknown[], areLearners: boolean): void {
   if (!view.isLocal) return;
@@ -43,10 +69,13 @@ export function rejectMissingLocalNodes(view: ClusterView, argv: readonly unknow
   const names = [...new Set(splitMemberArguments(view, argv).filter(isMissing))];
   if (names.length === 0) return;
   const command = names.map((name) => suggest('cluster add', [name, { learner: areLearners }])).join(' && ');
-  throw createUsageError(`The cluster has no node named ${names.join(' or ')}. Nothing was changed.`, [
-    `To create and add ${names.length === 1 ? 'it' : 'them'}: ${command}`,
-    `For a node that is already running, give its address: ${names[0]}=${getDefaultScheme(view.credentials)}://HOST:PORT`,
-  ]);
+  throw createUsageError(
+    `The cluster has no node named ${names.join(' or ')}. Its nodes are ${formatKnownNames(view)}. Nothing was changed.`,
+    [
+      `To create and add ${names.length === 1 ? 'it' : 'them'}: ${command}`,
+      `For a node that is already running, give its address: ${names[0]}=${getDefaultScheme(view.credentials)}://HOST:PORT`,
+    ],
+  );
 }
 
 /** Resolves `NODE=URL`, `URL` or `NODE` (a name or an id). Errors: `usage`, and those of `fetchNodeIdentity`. */
@@ -61,7 +90,10 @@ export async function resolveMemberAddress(view: ClusterView, text: string): Pro
   if (separatorIndex === -1) {
     const knownNode = findNode(view.known, nameOrId) ?? findNode(view.remembered, nameOrId);
     if (knownNode !== undefined && knownNode.url !== '') return { id: nodeId(knownNode.id), url: knownNode.url };
-    throw createUsageError(`The address of "${nameOrId}" is not known.`, [`Add it: ${nameOrId}=${scheme}://HOST:PORT`]);
+    throw createUsageError(
+      `The address of "${nameOrId}" is not known. The cluster's nodes are ${formatKnownNames(view)}.`,
+      [`For another node, give its address: ${nameOrId}=${scheme}://HOST:PORT`],
+    );
   }
   const url = parseMemberUrl(text.slice(separatorIndex + 1), scheme);
   // Ignore remembered names here: the node at `url` may be a replacement with the name of a member that is down.

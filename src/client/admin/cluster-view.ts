@@ -126,10 +126,13 @@ export function buildClusterView(
 export function requireKnownNode(view: ClusterView, nameOrId: string): KnownNode {
   const node = findNode(view.known, nameOrId) ?? findNode(view.remembered, nameOrId);
   if (node !== undefined) return node;
-  const names = view.known.map(({ id }) => getNodeNameOrId(view, id)).join(', ');
-  throw new RaftError('usage', `The cluster has no node "${nameOrId}". Its nodes are ${names}.`, {
+  throw new RaftError('usage', `The cluster has no node "${nameOrId}". Its nodes are ${formatKnownNames(view)}.`, {
     suggestions: [suggest('config get', [], 'lists the members')],
   });
+}
+
+export function formatKnownNames(view: ClusterView): string {
+  return view.known.map(({ id }) => getNodeNameOrId(view, id)).join(', ');
 }
 
 export function findNodeName({ known, remembered }: ClusterView, id: string): string | null {

@@ -4,6 +4,7 @@ import { requiredArgument } from '../../cli/flags/arguments.ts';
 import {
   rejectDuplicateMembers,
   rejectMissingLocalNodes,
+  rejectSetting,
   resolveMemberAddress,
   splitMemberArguments,
 } from '../../cli/members/arguments.ts';
@@ -48,6 +49,7 @@ that you list is started again.`;
         splitMemberArguments(clusterView, memberArguments).map((text) => resolveMemberAddress(clusterView, text)),
       );
     const plan = async (clusterView: ClusterView) => {
+      rejectSetting(clusterView, argv);
       rejectMissingLocalNodes(clusterView, argv, /* areLearners */ false);
       rejectMissingLocalNodes(clusterView, flags.learner ?? [], /* areLearners */ true);
       const members = {
