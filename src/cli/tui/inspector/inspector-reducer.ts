@@ -8,6 +8,7 @@ import { isTimeOfDay } from '../../flags/time-flag.ts';
 import { getKeyName, type Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
 import { getPageScrollMax, scrollPage } from '../screen/page-view.ts';
+import { createBookmark } from './bookmark.ts';
 import {
   areRowsLoaded,
   computeInspectorLayout,
@@ -27,7 +28,9 @@ import {
   jumpRememberingOrigin,
   jumpToEnd,
   jumpToIndex,
+  locateBookmark,
   moveCursor,
+  restoreCursor,
   scrollDetail,
   scrollToCursor,
   setCursor,
@@ -48,8 +51,13 @@ export function reduceInspector(state: InspectorState, event: InspectorEvent, lo
       return handleKey({ ...state, message: undefined, isSeekingDamage: false }, event.key, log);
     case 'resized':
       return handleResize(state, event.size, log);
-    case 'indexed':
-      return seekDamage(handleRowsAdded({ ...state, progress: event.progress, readError: undefined }, log), log);
+    case 'indexed': {
+      const heldCursor = state.heldCursor && { ...state.heldCursor, isIndexed: event.progress === undefined };
+      return seekDamage(
+        handleRowsAdded({ ...state, heldCursor, progress: event.progress, readError: undefined }, log),
+        log,
+      );
+    }
     // A filter or a search may have passed over rows that match by name, so it starts again.
     case 'names-loaded':
       if (state.filter?.isStopped === false) return setFilter(state, state.filter.pattern);
@@ -63,6 +71,8 @@ export function reduceInspector(state: InspectorState, event: InspectorEvent, lo
       return state.filter?.id === event.id ? { ...state, filter: undefined, message: event.reason } : state;
     case 'message-shown':
       return { ...state, message: event.message };
+    case 'message-expired':
+      return { ...state, message: undefined };
     case 'read-failed':
       return { ...state, readError: event.reason };
     case 'drawn':
@@ -99,7 +109,8 @@ function handleFilterProgress(
 }
 
 /** Completes a pending jump if its target has loaded. When following the log (`tail -f`), moves to the last row. */
-function handleRowsAdded(state: InspectorState, log: RowNavigation): InspectorState {
+function handleRowsAdded(before: InspectorState, log: RowNavigation): InspectorState {
+  const state = restoreCursor(before, log);
   const { pendingJump } = state;
   const afterJump = { ...state, pendingJump: undefined, message: undefined };
   if (pendingJump === 'end' && areRowsLoaded(state)) return setCursor(afterJump, log.rowCount - 1, log);
@@ -387,16 +398,18 @@ function handleKeySequence(state: InspectorState, key: Key, log: RowNavigation):
 
 /** Marks the selected row. `m` sets the unnamed mark (`name` is empty), and a letter after `m` names that mark. */
 function setMark(state: InspectorState, name: string, log: RowNavigation): InspectorState {
-  const marks = new Map(state.marks).set(name, log.toUnfilteredRow(state.cursor));
+  const marks = new Map(state.marks).set(name, createBookmark(state.cursor, log));
   if (name === '') return { ...state, marks, message: "Row marked. '' returns to it. Type a letter to name the mark." };
   marks.delete('');
   return { ...state, marks, message: `Row marked. '${name} returns to it.` };
 }
 
 function jumpToMark(state: InspectorState, name: string, log: RowNavigation): InspectorState {
-  const unfilteredRow = state.marks.get(name) ?? (name === '' ? state.rowBeforeJump : undefined);
-  const row = unfilteredRow === undefined ? undefined : log.fromUnfilteredRow(unfilteredRow);
-  return jumpIfFound(state, row, `No row is marked. Press m${name} to mark one.`, log);
+  const bookmark = state.marks.get(name) ?? (name === '' ? state.rowBeforeJump : undefined);
+  if (bookmark === undefined) return { ...state, message: `No row is marked. Press m${name} to mark one.` };
+  const { row, message } = locateBookmark(state, bookmark, log);
+  if (message !== undefined && !areRowsLoaded(state)) return jumpToIndex(state, bookmark.index, log);
+  return { ...jumpRememberingOrigin(state, row, log), message };
 }
 
 function handlePromptKey(state: InspectorState, prompt: Prompt, key: Key, log: RowNavigation): InspectorState {

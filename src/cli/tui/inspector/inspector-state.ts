@@ -8,6 +8,7 @@ import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
 import { PANEL_FRAME } from '../screen/line.ts';
 import { measurePage } from '../screen/page-view.ts';
+import type { Bookmark } from './bookmark.ts';
 
 /** Which panes are visible: both the list and the detail (`split`), or one of them. */
 export type PaneMode = 'split' | 'detail' | 'list';
@@ -62,11 +63,20 @@ export type DetailFormat = 'hex' | 'text';
 /** A jump to the next or previous entry that changes the selected key of the key-value store. */
 export type KeyChangeJump = 'next change' | 'previous change';
 
+/** Where the cursor was when the log dropped rows to index them again, and the search that this interrupted. */
+interface HeldCursor extends Pick<InspectorState, 'cursor' | 'listTop'> {
+  readonly bookmark: Bookmark;
+  readonly search?: RunningSearch;
+  /** Whether indexing has finished since. */
+  readonly isIndexed: boolean;
+}
+
 /** Everything that the screen depends on, except the log. Names that end in `Top` are scroll positions. */
 export interface InspectorState {
   readonly size: TerminalSize;
   /** The number of the selected row. */
   readonly cursor: number;
+  readonly heldCursor?: HeldCursor | undefined;
   /** The number of the first visible row. */
   readonly listTop: number;
   readonly pane: PaneMode;
@@ -99,19 +109,19 @@ export interface InspectorState {
   readonly filter: ListFilter | undefined;
   /** The `id` of the most recently started search or filter. */
   readonly lastScanId: number;
-  /** The marked rows by mark name, as row numbers of the unfiltered log. */
-  readonly marks: ReadonlyMap<string, number>;
+  /** The marked rows by mark name. */
+  readonly marks: ReadonlyMap<string, Bookmark | undefined>;
   /** The pending part of a multi-key sequence, such as `10` of `10G`. */
   readonly pendingKeys: string;
-  /** The row that was selected before the last jump, as a row number of the unfiltered log. */
-  readonly rowBeforeJump: number | undefined;
+  /** The row that was selected before the last jump. */
+  readonly rowBeforeJump: Bookmark | undefined;
   /** Selects one of the keys that the selected entry writes, modulo the number of those keys. */
   readonly storeKeyPosition: number;
   /** A jump to a log index or the end that waits for indexing, or a `KeyChangeJump` that waits for a key's history. */
   readonly pendingJump: bigint | 'end' | KeyChangeJump | undefined;
   /** Each new request triggers a copy to the clipboard. */
   readonly copyRequest: { readonly what: 'value' | 'undelete command' } | undefined;
-  /** A message that the status line shows until the next key press. */
+  /** A message that the status line shows until it expires or a key is pressed. */
   readonly message: string | undefined;
   /** The last error from reading the log. It is shown until indexing succeeds again. */
   readonly readError: string | undefined;
@@ -127,6 +137,7 @@ export type InspectorEvent =
   | { readonly type: 'names-loaded' }
   // Background work has a message for the status line.
   | { readonly type: 'message-shown'; readonly message: string }
+  | { readonly type: 'message-expired' }
   | { readonly type: 'read-failed'; readonly reason: string }
   | { readonly type: 'drawn'; readonly screenMetrics: ScreenMetrics }
   /** The target of a pending `KeyChangeJump` is known: its log index, or a message if there is none. */

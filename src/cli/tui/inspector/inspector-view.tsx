@@ -220,7 +220,7 @@ function listFilterLabels({ filter }: InspectorState, selectionLabel: SelectionL
   return [selectionLabel?.flagsText, pattern, filter?.hidesLeases && 'no leases'].flatMap((label) => label || []);
 }
 
-/** Renders the prompt, a message, a read error or the keys, with background activity on the right. */
+/** Renders the prompt, a read error, a message or the keys, with background activity on the right. */
 export function renderStatusBar(
   state: InspectorState,
   renderKeyHints: (columns: number) => Line,
@@ -230,7 +230,7 @@ export function renderStatusBar(
   const activity = listActivities(state).join(', ');
   const room = size.columns - (activity === '' ? 0 : activity.length + 1);
   const statusRight = activity === '' ? [] : line(activity, 'note');
-  if (message !== undefined)
+  if (message !== undefined && readError === undefined)
     return { status: line(message, 'note'), statusRight: measureText(message) <= room ? statusRight : [] };
   return { status: readError === undefined ? renderKeyHints(room) : line(readError, 'fatal'), statusRight };
 }

@@ -17,6 +17,7 @@ import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { formatEntryTime } from '../../log/log-lines.ts';
 import { dropLeadingColumns, fitLine, type Line, type Span, type Style, span } from '../screen/line.ts';
+import { isBookmarked } from './bookmark.ts';
 import { alignCommands, colourCommand } from './command-style.ts';
 import { highlightMatches } from './highlight.ts';
 import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
@@ -160,11 +161,11 @@ export function renderEntryList(
   const isAligned = isWide && state.commandScrollColumns === 0;
   const previews = isAligned ? alignCommands(commands, Math.floor(listColumns * KEY_COLUMN_FRACTION)) : commands;
   const minimap = renderMinimap(log, state.cursor, height);
-  const markedRows = new Set(state.marks.values());
+  const marks = [...state.marks.values()];
   const lines = visibleRows.map(({ number, row, content }, position): Line => {
     const isSelected = number === state.cursor;
     // `>` shows the selected row even without colour. `'` shows a row that the user has bookmarked.
-    const marker = span(isSelected ? '>' : markedRows.has(log.toUnfilteredRow(number)) ? "'" : ' ');
+    const marker = span(isSelected ? '>' : marks.some((mark) => isBookmarked(number, mark, log)) ? "'" : ' ');
     const cells =
       row.type === 'damage'
         ? renderDamageCells(row, widths, columns)

@@ -2,6 +2,7 @@
 // entry or a damaged region.
 
 import type { RowNavigation } from '../../../inspect/log/index/row-index.ts';
+import { type Bookmark, createBookmark, findBookmark } from './bookmark.ts';
 import { areRowsLoaded, computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 
 /** Jumps to the entry with a log index. If that part of the log is not loaded yet, the jump is deferred. */
@@ -47,7 +48,7 @@ export function jumpRememberingOrigin(state: InspectorState, row: number, log: R
   // The target is centred unless the rows on both sides of it are already in view.
   const isInView = row > state.listTop && row < state.listTop + listRows - 1;
   const listTop = isInView || listRows === 0 ? state.listTop : Math.max(0, row - Math.floor(listRows / 2));
-  return moveCursor({ ...state, listTop, rowBeforeJump: log.toUnfilteredRow(state.cursor) }, row, log);
+  return moveCursor({ ...state, listTop, rowBeforeJump: createBookmark(state.cursor, log) }, row, log);
 }
 
 export function jumpIfFound(
@@ -61,7 +62,7 @@ export function jumpIfFound(
 
 /** Moves the cursor at the user's request, which stops following new entries and cancels a deferred jump. */
 export function moveCursor(state: InspectorState, row: number, log: RowNavigation): InspectorState {
-  return setCursor({ ...state, isFollowing: false, pendingJump: undefined }, row, log);
+  return setCursor({ ...state, isFollowing: false, pendingJump: undefined, heldCursor: undefined }, row, log);
 }
 
 /** Selects a row, clamped to the list, and scrolls it into view. A new selection resets the detail pane. */
@@ -92,4 +93,56 @@ function computeListTop({ cursor, listTop }: InspectorState, listRows: number): 
 export function scrollDetail(state: InspectorState, lineDelta: number): InspectorState {
   const { detailTopMin, detailTopMax } = state.screenMetrics;
   return { ...state, detailTop: Math.max(detailTopMin, Math.min(state.detailTop + lineDelta, detailTopMax)) };
+}
+
+/** Finds a bookmark's row. If its entry is not there, the message says why. */
+export function locateBookmark(
+  state: InspectorState,
+  bookmark: Bookmark,
+  log: RowNavigation,
+): { readonly row: number; readonly message?: string } {
+  const { row, loss } = findBookmark(bookmark, log);
+  if (loss === undefined) return { row };
+  const entry = `Entry ${bookmark.index}`;
+  if (loss === 'replaced') return { row, message: `${entry} of term ${bookmark.term} was replaced.` };
+  if (createBookmark(row, log)?.isDamage) return { row, message: `${entry} cannot be read.` };
+  const reason = state.filter === undefined ? 'no longer in the log' : 'filtered out or no longer in the log';
+  return { row, message: `${entry} is ${reason}. This is the nearest row.` };
+}
+
+/** Remembers the selected entry just before the log drops all but `keptCount` rows, and suspends a search among them. */
+export function holdCursor(state: InspectorState, keptCount: number, log: RowNavigation): InspectorState {
+  const { cursor, listTop, search } = state;
+  const bookmark = createBookmark(cursor, log);
+  const held = state.heldCursor ?? (bookmark && { bookmark, cursor, listTop });
+  if (held === undefined) return state;
+  const heldCursor = { ...held, isIndexed: false };
+  if (search === undefined || log.toUnfilteredRow(search.reachedRow) < keptCount) return { ...state, heldCursor };
+  return { ...state, search: undefined, heldCursor: { ...heldCursor, search } };
+}
+
+/** Returns to the held entry, on the same line of the screen, once it is listed again or known to be gone. */
+export function restoreCursor(
+  state: InspectorState,
+  log: RowNavigation & { readonly isFullyScanned?: boolean },
+): InspectorState {
+  const held = state.heldCursor;
+  if (!held?.isIndexed) return state;
+  const { row, message } = locateBookmark(state, held.bookmark, log);
+  if (message !== undefined && log.isFullyScanned === false && !state.filter?.isStopped) return state;
+  const shift = row - held.cursor;
+  const fromRow = Math.max(0, (held.search?.fromRow ?? 0) + shift);
+  const search = state.search ?? (held.search && { ...held.search, fromRow, reachedRow: fromRow });
+  const released = { ...state, search, heldCursor: undefined };
+  if (state.isFollowing) return released;
+  // A row of damage that disappears, such as a torn tail, is no loss.
+  const shown = (held.bookmark.isDamage ? undefined : message) ?? state.message;
+  return { ...released, cursor: row, listTop: Math.max(0, held.listTop + shift), message: shown };
+}
+
+/** Keeps the cursor on its index when one list of rows replaces another. */
+export function carryCursor(state: InspectorState, before: RowNavigation, after: RowNavigation): InspectorState {
+  const { heldCursor } = holdCursor(state, 0, before);
+  if (before === after || heldCursor === undefined) return state;
+  return restoreCursor({ ...state, heldCursor: { ...heldCursor, isIndexed: true } }, after);
 }

@@ -31,6 +31,8 @@ import {
 } from './inspector-state.ts';
 import { buildInspectorView, type InspectorView, measureScreen, renderInspectorScreen } from './inspector-view.tsx';
 import { findRow } from './list-view.ts';
+import { createMessageTimer } from './message-timer.ts';
+import { holdCursor } from './navigation.ts';
 import { RowFilter } from './row-filter.ts';
 import { type InspectorData, readScreenContent, type ScreenContent } from './screen-content.ts';
 import { KvStateLoader } from './state-loader.ts';
@@ -77,6 +79,7 @@ class Inspector {
   readonly #filter: RowFilter;
   readonly #abortController = new AbortController();
   readonly #screen = new ScreenSession<InspectorExit>();
+  readonly #timeMessage = createMessageTimer(() => this.#dispatch({ type: 'message-expired' }));
   #state: InspectorState;
   #screenContent: ScreenContent = { rowContents: [], bytes: undefined };
   /** Whether `#screenContent` was described without names that are known by now. */
@@ -106,6 +109,12 @@ class Inspector {
       isPaused: () => this.#activeSearch !== undefined,
       onError: this.#screen.fail,
     });
+    // A filter adds its listener later, so its rows are still whole when this one runs.
+    this.#indexer.rows.truncateListeners.add((keptCount) => {
+      if (keptCount >= this.#indexer.rows.rowCount) return;
+      this.#state = holdCursor(this.#state, keptCount, this.#filter.rows);
+      this.#syncSearch();
+    });
     const indexName = getIndexName(request.location);
     // With --follow or a selection, the user has already said which entries to show.
     const isSeekingDamage = !isFollowing && request.selectionLabel === undefined && request.startIndex === undefined;
@@ -123,6 +132,7 @@ class Inspector {
     } finally {
       this.#abortController.abort();
       this.#activeSearch?.abortController.abort();
+      this.#timeMessage(undefined);
       this.#filter.close();
       this.#kvStateLoader.close();
       this.#effectLoader.close();
@@ -184,6 +194,7 @@ class Inspector {
 
   #reduce(event: InspectorEvent): void {
     this.#state = reduceInspector(this.#state, event, this.#filter.rows);
+    this.#timeMessage(this.#state.message);
   }
 
   /** Applies the filter that the state requests. Repeats while `sync` returns an event, which changes the state. */
@@ -275,6 +286,8 @@ class Inspector {
       const outcome = match === undefined ? ({ type: 'nothing' } as const) : ({ type: 'found', ...match } as const);
       this.#dispatch({ type: 'search-ended', id, outcome });
     } catch (error) {
+      // The rows of a cancelled search may be gone.
+      if (signal.aborted) return;
       if (!(error instanceof RaftError)) throw error;
       this.#dispatch({ type: 'search-ended', id, outcome: { type: 'refused', reason: error.message } });
     }

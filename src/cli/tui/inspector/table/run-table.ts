@@ -13,6 +13,8 @@ import {
   type InspectorState,
 } from '../inspector-state.ts';
 import { type InspectorView, renderInspectorScreen } from '../inspector-view.tsx';
+import { createMessageTimer } from '../message-timer.ts';
+import { carryCursor } from '../navigation.ts';
 import { type InspectorExit, type InspectRequest, keepIndexed, runInspector } from '../run-inspector.ts';
 import { readDescribedRows, shortenNames } from './table-lines.ts';
 import { buildTableView, describeReplacement, reduceTable } from './table-view.ts';
@@ -31,6 +33,9 @@ class TableScreen {
   #screen = new ScreenSession<InspectorExit | 'open'>();
   #state: InspectorState;
   #rows: LogTable['rows'];
+  readonly #timeMessage = createMessageTimer(() =>
+    this.#handleEvent({ type: 'message-expired' }).catch(this.#screen.fail),
+  );
   #isReading = false;
   #drawnView: InspectorView | undefined;
 
@@ -87,9 +92,11 @@ class TableScreen {
   async #handleEvent(event: InspectorEvent): Promise<void> {
     const { rows } = this.#table;
     const replacement = rows === this.#rows ? undefined : describeReplacement(this.#rows, rows, this.#names);
+    this.#state = carryCursor(this.#state, this.#rows, rows);
     this.#rows = rows;
     const { isOpeningLog, ...state } = reduceTable(this.#state, event, rows);
     this.#state = { ...state, message: replacement ?? state.message };
+    this.#timeMessage(this.#state.message);
     if (state.exitReason !== undefined || isOpeningLog) return this.#screen.finish(state.exitReason ?? 'open');
     // Do not start a second read: the running read repeats until it has caught up with the latest state.
     if (this.#isReading) return;
