@@ -4,6 +4,7 @@ import type { SecretMasker } from '../../inspect/log/entry/secrets.ts';
 import type { NamedLog } from '../../inspect/log/log-cursor.ts';
 import { loadServerNames } from '../../inspect/log/names.ts';
 import { LogTable } from '../../inspect/tools/browse/log-table.ts';
+import { TableColumn } from '../../inspect/tools/browse/table-column.ts';
 import { examineLog } from '../../inspect/tools/report/recovery-source.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
@@ -19,8 +20,9 @@ import {
   TABLE_LEGEND,
 } from '../tui/inspector/table/table-lines.ts';
 import { type Line, line, measureLine, toPlainText } from '../tui/screen/line.ts';
+import { listLogs } from './choose-log.ts';
 import { type DiffRequest, openComparedLogs } from './compared-logs.ts';
-import { findLocalCluster } from './find-log.ts';
+import { findLocalCluster, findLog } from './find-log.ts';
 import { loadMemberNames } from './member-names.ts';
 
 const BATCH_ROWS = 1_000;
@@ -40,7 +42,22 @@ export async function openLogTable(names: readonly string[], { dir, ...request }
     command: 'log inspect',
   });
   if (failure !== undefined) throw failure;
-  return await createLogTable(logs);
+  const table = await createLogTable(logs);
+  if (names.length <= 1) table.openAddedColumns = () => openAddedColumns(table, names[0], dir);
+  return table;
+}
+
+/** A new node has no log at first, so whatever cannot be opened is tried again at the next update. */
+async function openAddedColumns({ columns }: LogTable, cluster: string | undefined, dir: string | undefined) {
+  const added: TableColumn[] = [];
+  for (const name of await listLogs(cluster, dir).catch(() => [])) {
+    if (columns.some(({ log }) => log.name === name)) continue;
+    const log = await findLog(name, dir, () => {}).catch(() => undefined);
+    if (log !== undefined) added.push(new TableColumn({ name, ...log }));
+  }
+  if (added.length > 0)
+    for (const { log, rows } of [...columns, ...added]) await loadMemberNames(log.location, rows.members);
+  return added;
 }
 
 export async function createLogTable(logs: readonly NamedLog[]): Promise<LogTable> {

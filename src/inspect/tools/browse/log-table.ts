@@ -17,7 +17,9 @@ const PROGRESS_INTERVAL_ROWS = 32_768;
 
 /** Keeps the comparison of logs up to date. After a change, it compares only the indexes from there on. */
 export class LogTable {
-  readonly columns: readonly TableColumn[];
+  columns: readonly TableColumn[];
+  /** Asked before each update for the columns of nodes that have joined since. */
+  openAddedColumns: (() => Promise<readonly TableColumn[]>) | undefined;
   /** The rows as of the last update. */
   rows: TableRows;
   /** Why a log was unreadable in the last update. Such a log counts as empty, so that the others stay up to date. */
@@ -30,7 +32,8 @@ export class LogTable {
 
   /** Returns whether anything has changed. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
   async update({ signal, onProgress }: UpdateOptions = {}): Promise<boolean> {
-    const { columns } = this;
+    const added = (this.rows.isComplete && (await this.openAddedColumns?.())) || [];
+    const columns = [...this.columns, ...added];
     // Later updates replace the rows all at once.
     const report = async (fraction: number, runs: readonly TableRun[] = []) => {
       if (this.rows.isComplete) return;
@@ -48,6 +51,7 @@ export class LogTable {
     }
     this.failure = columns.find(({ failure }) => failure !== undefined)?.failure;
     const changedIndexes = columns.flatMap((column) => column.findChangedIndex() ?? []);
+    if (added.length > 0) changedIndexes.push(0n);
     if (changedIndexes.length === 0 && !isChanged) return false;
     const runs =
       changedIndexes.length === 0
@@ -61,6 +65,7 @@ export class LogTable {
         runs.map((run) => ({ ...run })),
       );
     }
+    this.columns = columns;
     this.rows = new TableRows(runs, columns, true);
     return true;
   }

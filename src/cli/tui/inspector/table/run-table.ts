@@ -29,7 +29,6 @@ export async function runTable(table: LogTable, options: TableOptions): Promise<
 class TableScreen {
   readonly #table: LogTable;
   readonly #options: TableOptions;
-  readonly #names: readonly string[];
   #screen = new ScreenSession<InspectorExit | 'open'>();
   #state: InspectorState;
   #rows: LogTable['rows'];
@@ -43,7 +42,6 @@ class TableScreen {
     this.#table = table;
     this.#options = options;
     this.#rows = table.rows;
-    this.#names = shortenNames(table.columns.map(({ log }) => log.name));
     const { isFollowing } = options;
     this.#state = {
       ...createInspectorState(getTerminalSize()),
@@ -51,6 +49,10 @@ class TableScreen {
       isFollowing,
       isSeekingDamage: !isFollowing,
     };
+  }
+
+  get #names(): readonly string[] {
+    return shortenNames(this.#table.columns.map(({ log }) => log.name));
   }
 
   async run(): Promise<InspectorExit> {
@@ -110,7 +112,7 @@ class TableScreen {
 
   /** Returns whether the screen shows the latest state. */
   async #readAndDraw(): Promise<boolean> {
-    const [state, { rows }] = [this.#state, this.#table];
+    const [state, { rows }, names] = [this.#state, this.#table, this.#names];
     const listEnd = state.listTop + computeInspectorLayout(state).listRows;
     const secrets = new SecretMasker(this.#options.areSecretsMasked);
     let readError = this.#table.failure?.message ?? state.readError;
@@ -118,10 +120,7 @@ class TableScreen {
       readError = toRaftError(error).message;
       return [];
     });
-    const { detailTopMax, ...view } = buildTableView(
-      { ...state, readError },
-      { rows, names: this.#names, visibleRows },
-    );
+    const { detailTopMax, ...view } = buildTableView({ ...state, readError }, { rows, names, visibleRows });
     if (!isDeepStrictEqual(view, this.#drawnView)) this.#screen.canvas.draw(renderInspectorScreen(view));
     this.#drawnView = view;
     if (state !== this.#state) return false;
