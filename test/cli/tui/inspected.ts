@@ -53,11 +53,11 @@ export class Inspected {
   private constructor(location: LogLocation, name: string, size: TerminalSize, chosen: Chosen | undefined) {
     this.#indexer = createLogSource(location).createIndexer(chosen);
     this.#filter = chosen?.filter;
-    this.#states = new KvStateLoader(location, this.#indexer.rows, {
+    this.#states = new KvStateLoader(this.#indexer, {
       logName: name,
       onUpdate: () => this.#hasNews(),
     });
-    this.#stories = new EntryEffectLoader(location, this.#indexer.rows, {
+    this.#stories = new EntryEffectLoader(this.#indexer, this.#indexer.rows, {
       areSecretsMasked: true,
       logArguments: [name],
       onUpdate: () => this.#hasNews(),

@@ -128,7 +128,7 @@ function buildEntryDetail(
     entryContents.get(rowBytes) ?? decodeEntryContent({ ...rowBytes, row }, areSecretsMasked, log.members);
   entryContents.set(rowBytes, content);
   if (content === undefined) {
-    const headerLines = [line('This entry was replaced: a new leader has overwritten the end of the log.', 'note')];
+    const headerLines = [line('This entry cannot be read: its bytes have changed on disk.', 'note')];
     return { headerLines, format: 'hex', body: createHexBody(bytes, row.offset, columns, false) };
   }
   const { unmaskedEntry, entry } = content;

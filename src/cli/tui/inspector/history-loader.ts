@@ -4,9 +4,9 @@ import { findResourcePrefix, RootFinder } from '../../../inspect/etcd/kubernetes
 import { createLogSource } from '../../../inspect/log/create-source.ts';
 import { parseKvPayload } from '../../../inspect/log/entry/expression/entry-values.ts';
 import { type AnyPayload, decodeEntryPayload, listTransactionChanges } from '../../../inspect/log/entry/payload.ts';
+import type { Indexer } from '../../../inspect/log/index/log-indexer.ts';
 import { decodeRowEntry, type RowBytes, type RowContent } from '../../../inspect/log/index/row-content.ts';
 import type { RowIndex, RowLookup } from '../../../inspect/log/index/row-index.ts';
-import type { LogLocation } from '../../../inspect/log/locate.ts';
 import { qualifyKey } from '../../../inspect/model/foreign-entry.ts';
 import {
   KeyHistoryLoader,
@@ -88,18 +88,22 @@ export class EntryEffectLoader {
   /** Drops the cached history from row `rowCount` on. Called when a node is about to overwrite those rows. */
   readonly #onTruncate = (rowCount: number) => {
     const row = findRow(this.#log, rowCount);
-    if (row?.type === 'entry') this.#historyLoader.invalidateFrom(row.index);
+    if (rowCount === 0) this.#historyLoader.close();
+    else if (row?.type === 'entry') this.#historyLoader.invalidateFrom(row.index);
   };
 
-  constructor(location: LogLocation, log: TruncatableLog, options: EffectLoaderOptions) {
+  constructor(indexer: Pick<Indexer, 'location'>, log: TruncatableLog, options: EffectLoaderOptions) {
     this.#log = log;
-    const source = createLogSource(location);
+    const source = createLogSource(indexer.location);
     this.#logArguments = options.logArguments;
     this.#isEtcd = source.system === 'etcd';
-    this.#historyLoader = new KeyHistoryLoader(source, {
-      ...options,
-      formatValue: this.#isEtcd ? formatObject : undefined,
-    });
+    this.#historyLoader = new KeyHistoryLoader(
+      { replay: (request) => createLogSource(indexer.location).replay(request) },
+      {
+        ...options,
+        formatValue: this.#isEtcd ? formatObject : undefined,
+      },
+    );
     log.truncateListeners.add(this.#onTruncate);
   }
 

@@ -221,7 +221,7 @@ function renderDamageCells(row: IndexedDamage, widths: readonly number[], column
 
 export function renderPreview(row: IndexedEntry, content: RowContent | undefined, omitsRoot: boolean): readonly Span[] {
   if (content === undefined) return [];
-  if (content.type === 'changed') return [span('(this entry was replaced)', 'note')];
+  if (content.type === 'changed') return [span('(this entry cannot be read)', 'note')];
   const { kind } = content;
   const preview = omitsRoot ? content.preview.replace(/(?<=^\w+ ")\/registry\//, '…/') : content.preview;
   if (row.isOverwritten === true) return [span('overwritten: ', 'note'), span(preview || kind, 'dim')];

@@ -92,13 +92,13 @@ class Inspector {
   constructor(request: InspectRequest) {
     this.#request = request;
     this.#indexer = createLogSource(request.location).createIndexer(request);
-    this.#kvStateLoader = new KvStateLoader(request.location, this.#indexer.rows, {
+    this.#kvStateLoader = new KvStateLoader(this.#indexer, {
       logName: request.name,
       machine: request.machine,
       onUpdate: () => this.#redraw(),
     });
     const { writerStatus, isFollowing, areSecretsMasked } = request;
-    this.#effectLoader = new EntryEffectLoader(request.location, this.#indexer.rows, {
+    this.#effectLoader = new EntryEffectLoader(this.#indexer, this.#indexer.rows, {
       areSecretsMasked,
       writerStatus,
       logArguments: [request.name, request.sourceFlags ?? {}],
@@ -295,7 +295,7 @@ class Inspector {
 
   /** Finds the first row at or after a time. Retries while rows are still loading. */
   async #searchByTime({ time }: TimeSearch, signal: AbortSignal): Promise<TimeMatch | undefined> {
-    const { location } = this.#request;
+    const { location } = this.#indexer;
     const timeMs = parseTime(time, { what: 'an index or a time' }).getTime();
     for (;;) {
       const wereRowsLoaded = areRowsLoaded(this.#state);

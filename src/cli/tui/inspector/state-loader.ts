@@ -1,6 +1,6 @@
 import { createLogSource } from '../../../inspect/log/create-source.ts';
+import type { Indexer } from '../../../inspect/log/index/log-indexer.ts';
 import type { RowLookup } from '../../../inspect/log/index/row-index.ts';
-import type { LogLocation } from '../../../inspect/log/locate.ts';
 import {
   type StateLookupResult,
   StateTimeline,
@@ -19,16 +19,19 @@ export type KvState = StateLookupResult & { readonly previous?: StateLookupResul
 
 /** Provides the key-value state after the selected entry. */
 export class KvStateLoader {
-  readonly #location: LogLocation;
+  readonly #indexer: Indexer;
   readonly #rows: RowLookup;
   readonly #options: TimelineOptions;
   /** Replays the log to compute the state after any entry. */
   #timeline: StateTimeline | undefined;
   #lastPreview: StateLookupResult | undefined;
 
-  constructor(location: LogLocation, rows: RowLookup, options: TimelineOptions) {
-    this.#location = location;
-    this.#rows = rows;
+  constructor(indexer: Indexer, options: TimelineOptions) {
+    this.#indexer = indexer;
+    this.#rows = indexer.rows;
+    indexer.rows.truncateListeners.add((keptCount) => {
+      if (keptCount === 0) this.close();
+    });
     this.#options = options;
   }
 
@@ -41,7 +44,7 @@ export class KvStateLoader {
 
   /** Returns the state only if it is known and cheap: the log is short, and needs no snapshot, which may be large. */
   #previewState(inspectorState: InspectorState): KvState | undefined {
-    const [{ firstIndex = 1n }, laterSegment] = this.#location.segments;
+    const [{ firstIndex = 1n }, laterSegment] = this.#indexer.location.segments;
     const isCheap =
       firstIndex === 1n && laterSegment === undefined && this.#rows.extent.offset <= PREVIEW_LOG_BYTES_MAX;
     // A custom machine would replay the entire log for each step backward.
@@ -60,14 +63,14 @@ export class KvStateLoader {
     if (row.type === 'damage') {
       return { type: 'refused', reason: 'Select an entry to see the state after it.' };
     }
-    if (createLogSource(this.#location).system !== 'raft') {
+    if (createLogSource(this.#indexer.location).system !== 'raft') {
       const flag = inspectorState.indexName === 'index' ? 'at' : 'revision';
       const command = suggest('log state', [this.#options.logName, { [flag]: row.index }]);
       return { type: 'refused', reason: `For etcd, Consul, Nomad and Vault, run:\n${command}` };
     }
     const damageMessage = this.#describeEarlierDamage(inspectorState.cursor);
     if (damageMessage !== undefined) return { type: 'refused', reason: damageMessage };
-    this.#timeline ??= new StateTimeline(this.#location, this.#options);
+    this.#timeline ??= new StateTimeline(this.#indexer.location, this.#options);
     return this.#timeline.requestState(row);
   }
 
@@ -83,5 +86,7 @@ export class KvStateLoader {
 
   close(): void {
     this.#timeline?.close();
+    this.#timeline = undefined;
+    this.#lastPreview = undefined;
   }
 }

@@ -11,7 +11,6 @@ import { ForeignTailReader, type TailItem } from './tail.ts';
 /** Records where each entry and damaged range is in a growing log of etcd, Consul, Nomad or Vault. */
 export class ForeignIndexer implements Indexer {
   readonly rows = new RowIndex();
-  readonly #location: LogLocation;
   readonly #tailReader: ForeignTailReader;
   readonly #selector: Selector | undefined;
   /** The row counts without trailing damage, which may be a write in progress. The next update drops later rows. */
@@ -20,10 +19,13 @@ export class ForeignIndexer implements Indexer {
   readonly #pendingParts = new Map<bigint, readonly RecordLocation[]>();
 
   constructor(location: LogLocation, { selection }: IndexerOptions = {}) {
-    this.#location = location;
     this.#tailReader = new ForeignTailReader(location);
     this.#selector =
       selection === undefined ? undefined : new Selector(selection, selection.skipEarlierSegments(location));
+  }
+
+  get location(): LogLocation {
+    return this.#tailReader.location;
   }
 
   get committedThrough(): bigint {
@@ -33,7 +35,7 @@ export class ForeignIndexer implements Indexer {
   async update({ signal, onProgress }: UpdateOptions = {}): Promise<boolean> {
     let isChanged = false;
     const totalBytes = sum(
-      await Promise.all(this.#location.segments.map(({ path }) => readFileSize(path).catch(() => 0))),
+      await Promise.all(this.location.segments.map(({ path }) => readFileSize(path).catch(() => 0))),
     );
     for await (const items of this.#tailReader.poll()) {
       if (!isChanged) this.rows.truncate(this.#confirmedCounts.rowCount, this.#confirmedCounts.skippedCount);
@@ -45,7 +47,7 @@ export class ForeignIndexer implements Indexer {
     if (!isChanged) return false;
     const { committedThrough } = this;
     // The database is read only once, because a running server changes it.
-    const known = this.rows.commitIndex ?? (await readKnownCommitIndex(this.#location, committedThrough));
+    const known = this.rows.commitIndex ?? (await readKnownCommitIndex(this.location, committedThrough));
     if (known !== undefined) this.rows.commitIndex = maxBigInt(known, committedThrough);
     return true;
   }

@@ -30,6 +30,10 @@ export class ForeignTailReader {
     this.#nameCallers = createBatchNamer(this.#scan.reader, this.#currentSegment);
   }
 
+  get location(): LogLocation {
+    return this.#location;
+  }
+
   /** The commit index in the part of the log that was read; 0 if the format records none. */
   get committedThrough(): bigint {
     return this.#scan.reader.committedThrough;

@@ -42,6 +42,8 @@ export interface UpdateOptions {
 /** Keeps the `RowIndex` of a log up to date. */
 export interface Indexer {
   readonly rows: RowIndex;
+  /** The files of the whole log at the last update, including those that a selection skips. */
+  readonly location: LogLocation;
   /** The commit index that the log itself records, as `raft log diff` reads it; 0 if there is none. */
   readonly committedThrough: bigint;
   /** Indexes new data and returns whether there was any. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
@@ -74,6 +76,7 @@ export class LogIndexer implements Indexer {
   readonly rows = new RowIndex();
   readonly #options: IndexerOptions;
   readonly #crcChecker = BatchCrcChecker.create();
+  location: LogLocation;
   #location: LogLocation;
   #selector: Selector | undefined;
   #segmentNumber = 0;
@@ -85,6 +88,7 @@ export class LogIndexer implements Indexer {
 
   constructor(location: LogLocation, options: IndexerOptions = {}) {
     this.#options = options;
+    this.location = location;
     this.#location = options.selection?.skipEarlierSegments(location) ?? location;
     this.#reset();
   }
@@ -196,7 +200,8 @@ export class LogIndexer implements Indexer {
   /** Lists the segment files again, and starts over if an already indexed segment is gone. */
   async #refreshSegments(): Promise<void> {
     if (this.#location.kind === 'file') return;
-    const [first, ...later] = await listSegmentsFrom(this.#location.segments[0]);
+    const segments = await listSegmentsFrom(this.location.segments[0]);
+    const [first, ...later] = segments.filter(({ name }) => name >= this.#location.segments[0].name);
     if (first === undefined) return;
     const indexedSegments = this.#location.segments.slice(0, this.#segmentNumber + 1);
     // A node deletes a segment only after a snapshot covers its entries.
@@ -206,6 +211,12 @@ export class LogIndexer implements Indexer {
       ...this.#location,
       segments: [first, ...later],
       snapshotIndex: maxBigInt(lastDeletedIndex, snapshotIndex),
+    };
+    const [oldest = first, ...newer] = segments;
+    this.location = {
+      ...this.location,
+      segments: [oldest, ...newer],
+      snapshotIndex: maxBigInt((oldest.firstIndex ?? 1n) - 1n, this.location.snapshotIndex ?? 0n),
     };
     if (indexedSegments.some(({ name }, i) => this.#location.segments[i]?.name !== name)) this.#reset();
   }

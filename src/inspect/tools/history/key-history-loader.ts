@@ -223,6 +223,7 @@ class LogPass {
         this.#window.advanceTarget(index);
         return { type: 'reading' };
       }
+      return { type: 'unavailable', reason: 'Unknown, because the replay did not reach this entry.' };
     }
     const adjacent = this.#window.findAdjacent(key, index);
     const [change, previous, next] = [adjacent.change, adjacent.previous, adjacent.next].map((item) =>

@@ -61,7 +61,7 @@ async function onScreen(location: LogLocation, form: InspectorState['chosenForma
   const state = { ...createInspectorState({ rows: 30, columns: 140 }), chosenFormat: form, areSecretsMasked };
   const shown: string[] = [];
   let hasNews = () => {};
-  const stories = new EntryEffectLoader(location, log, {
+  const stories = new EntryEffectLoader({ location }, log, {
     areSecretsMasked,
     logArguments: [],
     onUpdate: () => hasNews(),
