@@ -1,6 +1,7 @@
 // Scans a log's files to build its `RowIndex`, in which each entry and each damaged byte range is one row. A native
 // log is one that this project wrote; a frame is one checksummed record in it.
 
+import { stat } from 'node:fs/promises';
 import { requirePresent } from '../../../lib/assert.ts';
 import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import { maxBigInt, sum } from '../../../lib/math.ts';
@@ -48,6 +49,8 @@ export interface Indexer {
   readonly committedThrough: bigint;
   /** Indexes new data and returns whether there was any. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
   update(options?: UpdateOptions): Promise<boolean>;
+  /** Makes the next update start over, because a row could not be read. Only for native logs. */
+  invalidate?(): void;
 }
 
 /** The indexer's state after the last valid entry. When the file changes, scanning resumes from here. */
@@ -80,6 +83,8 @@ export class LogIndexer implements Indexer {
   #location: LogLocation;
   #selector: Selector | undefined;
   #segmentNumber = 0;
+  #isInvalid = false;
+  #inodes = new Map<string, number | undefined>();
   #checkpoint = EMPTY_CHECKPOINT;
   /** Identifies the state of the last scanned file, so that an unchanged file is skipped. */
   #scannedFileFingerprint = '';
@@ -91,6 +96,20 @@ export class LogIndexer implements Indexer {
     this.location = location;
     this.#location = options.selection?.skipEarlierSegments(location) ?? location;
     this.#reset();
+  }
+
+  invalidate(): void {
+    this.#isInvalid = true;
+    this.#isPastSelection = false;
+  }
+
+  /** Whether another file has taken the name of a segment, as in a repair. */
+  async #wasSegmentReplaced(): Promise<boolean> {
+    const previous = this.#inodes;
+    this.#inodes = new Map();
+    for (const { path } of this.#location.segments)
+      this.#inodes.set(path, (await stat(path).catch(() => undefined))?.ino);
+    return [...previous].some(([path, inode]) => this.#inodes.get(path) !== inode);
   }
 
   get committedThrough(): bigint {
@@ -105,7 +124,7 @@ export class LogIndexer implements Indexer {
       this.#location,
       await readCommitHint(this.#location).catch(() => 0n),
     );
-    if (await this.#wasTruncated()) this.#reset();
+    if ((await this.#wasSegmentReplaced()) || this.#isInvalid || (await this.#wasTruncated())) this.#reset();
     let isChanged = commitIndex !== this.rows.commitIndex;
     this.rows.commitIndex = commitIndex;
     const segmentSizes: number[] = [];
@@ -222,6 +241,7 @@ export class LogIndexer implements Indexer {
   }
 
   #reset(): void {
+    this.#isInvalid = false;
     this.rows.truncate(0, 0);
     this.#segmentNumber = 0;
     this.#scannedFileFingerprint = '';
