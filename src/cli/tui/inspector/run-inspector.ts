@@ -26,7 +26,6 @@ import {
   createInspectorState,
   type InspectorEvent,
   type InspectorState,
-  type RunningSearch,
   type TimeSearch,
 } from './inspector-state.ts';
 import { buildInspectorView, type InspectorView, measureScreen, renderInspectorScreen } from './inspector-view.tsx';
@@ -35,6 +34,7 @@ import { createMessageTimer } from './message-timer.ts';
 import { holdCursor } from './navigation.ts';
 import { RowFilter } from './row-filter.ts';
 import { type InspectorData, readScreenContent, type ScreenContent } from './screen-content.ts';
+import { SEARCH_PROGRESS_INTERVAL_MS, SearchRunner } from './search-runner.ts';
 import { KvStateLoader } from './state-loader.ts';
 
 export interface InspectRequest extends IndexerOptions {
@@ -61,8 +61,6 @@ const PARTIAL_DRAW_DELAY_MS = 15;
 /** The first frame is the slowest to lay out, so it waits longer for its previews. */
 const FIRST_PARTIAL_DRAW_DELAY_MS = 300;
 
-const SEARCH_PROGRESS_INTERVAL_MS = 100;
-
 /** Delay until the first progress event, so that the first rows of a long log appear quickly. */
 const FIRST_PROGRESS_DELAY_MS = 10;
 
@@ -87,7 +85,14 @@ class Inspector {
   #isReading = false;
   #drawTimer: NodeJS.Timeout | undefined;
   #drawnView: InspectorView | undefined;
-  #activeSearch: { readonly id: number; readonly abortController: AbortController } | undefined;
+  readonly #searches = new SearchRunner({
+    find: (search, options) =>
+      'time' in search
+        ? this.#searchByTime(search, options.signal)
+        : findNearestMatch(this.#filter.rows, search, options),
+    dispatch: (event) => this.#dispatch(event),
+    onError: this.#screen.fail,
+  });
 
   constructor(request: InspectRequest) {
     this.#request = request;
@@ -106,14 +111,14 @@ class Inspector {
     });
     this.#filter = new RowFilter(this.#indexer.rows, {
       dispatch: (event) => this.#dispatch(event),
-      isPaused: () => this.#activeSearch !== undefined,
+      isPaused: () => this.#state.search !== undefined,
       onError: this.#screen.fail,
     });
     // A filter adds its listener later, so its rows are still whole when this one runs.
     this.#indexer.rows.truncateListeners.add((keptCount) => {
       if (keptCount >= this.#indexer.rows.rowCount) return;
       this.#state = holdCursor(this.#state, keptCount, this.#filter.rows);
-      this.#syncSearch();
+      this.#searches.sync(this.#state.search);
     });
     const indexName = getIndexName(request.location);
     // With --follow or a selection, the user has already said which entries to show.
@@ -131,7 +136,7 @@ class Inspector {
       });
     } finally {
       this.#abortController.abort();
-      this.#activeSearch?.abortController.abort();
+      this.#searches.sync(undefined);
       this.#timeMessage(undefined);
       this.#filter.close();
       this.#kvStateLoader.close();
@@ -188,7 +193,7 @@ class Inspector {
     if (this.#state.copyRequest !== copyRequest) this.#copySelectedRow();
     this.#syncFilter();
     if (this.#state.exitReason !== undefined) this.#screen.finish(this.#state.exitReason);
-    this.#syncSearch();
+    this.#searches.sync(this.#state.search);
     await this.#readAndDraw();
   }
 
@@ -254,44 +259,6 @@ class Inspector {
     const view = buildInspectorView(this.#state, data);
     if (!isDeepStrictEqual(view, this.#drawnView)) this.#screen.canvas.draw(renderInspectorScreen(view));
     this.#drawnView = view;
-  }
-
-  /** Starts the search that the state requests, and cancels the previous one. */
-  #syncSearch(): void {
-    const { search } = this.#state;
-    if (search?.id === this.#activeSearch?.id) return;
-    this.#activeSearch?.abortController.abort();
-    this.#activeSearch = undefined;
-    if (search === undefined) return;
-    const abortController = new AbortController();
-    this.#activeSearch = { id: search.id, abortController };
-    this.#runSearch(search, abortController.signal).catch(this.#screen.fail);
-  }
-
-  async #runSearch(search: RunningSearch, signal: AbortSignal): Promise<void> {
-    const { id } = search;
-    let lastReportAtMs = performance.now();
-    const onProgress = (row: number) => {
-      if (signal.aborted || performance.now() - lastReportAtMs < SEARCH_PROGRESS_INTERVAL_MS) return;
-      lastReportAtMs = performance.now();
-      this.#dispatch({ type: 'search-progress', id, row });
-    };
-    try {
-      const match =
-        'time' in search
-          ? await this.#searchByTime(search, signal)
-          : await findNearestMatch(this.#filter.rows, search, { signal, onProgress }).then((row) =>
-              row === undefined ? undefined : { row },
-            );
-      if (signal.aborted) return;
-      const outcome = match === undefined ? ({ type: 'nothing' } as const) : ({ type: 'found', ...match } as const);
-      this.#dispatch({ type: 'search-ended', id, outcome });
-    } catch (error) {
-      // The rows of a cancelled search may be gone.
-      if (signal.aborted) return;
-      if (!(error instanceof RaftError)) throw error;
-      this.#dispatch({ type: 'search-ended', id, outcome: { type: 'refused', reason: error.message } });
-    }
   }
 
   /** Finds the first row at or after a time. Retries while rows are still loading. */
