@@ -18,6 +18,8 @@ export interface DiffRequest {
   readonly note: Note;
   /** The command to suggest. Default: `log diff`. */
   readonly command?: 'log diff' | 'log inspect';
+  /** Whether to go on without a directory that does not exist. */
+  readonly skipsMissing?: boolean;
   requireLog(name: string): Promise<ResolvedLog>;
 }
 
@@ -78,7 +80,10 @@ async function listNames(
 }
 
 /** Locates the named logs. Skips directories without a usable log, but fails if fewer than two logs then remain. */
-async function findLogs(names: readonly string[], { flags, note, requireLog }: DiffRequest): Promise<FoundLogs> {
+async function findLogs(
+  names: readonly string[],
+  { flags, note, requireLog, skipsMissing }: DiffRequest,
+): Promise<FoundLogs> {
   const logs: NamedLog[] = [];
   const failures = new Map<string, RaftError>();
   for (const name of names) {
@@ -87,7 +92,7 @@ async function findLogs(names: readonly string[], { flags, note, requireLog }: D
     } catch (error) {
       const failure = toRaftError(error);
       const hasNoLog = failure.code === 'no-such-file' || failure.code === 'damaged';
-      if (!hasNoLog || !isDirectory(await resolveLogPath(name, flags.dir))) throw error;
+      if (!hasNoLog || !(skipsMissing || isDirectory(await resolveLogPath(name, flags.dir)))) throw error;
       failures.set(name, failure);
     }
   }

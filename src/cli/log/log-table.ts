@@ -3,12 +3,15 @@
 import type { SecretMasker } from '../../inspect/log/entry/secrets.ts';
 import type { NamedLog } from '../../inspect/log/log-cursor.ts';
 import { loadServerNames } from '../../inspect/log/names.ts';
-import { LogTable } from '../../inspect/tools/browse/log-table.ts';
+import { readNewestSnapshotInfo } from '../../inspect/log/snapshot-file.ts';
+import { LogTable, type TableMembers } from '../../inspect/tools/browse/log-table.ts';
 import { TableColumn } from '../../inspect/tools/browse/table-column.ts';
 import { examineLog } from '../../inspect/tools/report/recovery-source.ts';
 import { createUsageError } from '../../lib/errors.ts';
+import { INDEX_MAX } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
+import { listAllMembers } from '../../raft/model/configuration.ts';
 import { withThroughputBar } from '../io/progress-bar.ts';
 import {
   computeTableLayout,
@@ -27,7 +30,7 @@ import { loadMemberNames } from './member-names.ts';
 
 const BATCH_ROWS = 1_000;
 
-type TableRequest = Pick<DiffRequest, 'note' | 'requireLog'> & { readonly dir: string | undefined };
+type TableRequest = Pick<DiffRequest, 'note' | 'requireLog' | 'skipsMissing'> & { readonly dir: string | undefined };
 
 /** Opens the logs that `raft log diff` would. Without names, those of the local cluster. */
 export async function openLogTable(names: readonly string[], { dir, ...request }: TableRequest): Promise<LogTable> {
@@ -43,8 +46,34 @@ export async function openLogTable(names: readonly string[], { dir, ...request }
   });
   if (failure !== undefined) throw failure;
   const table = await createLogTable(logs);
-  if (names.length <= 1) table.openAddedColumns = () => openAddedColumns(table, names[0], dir);
+  if (names.length > 1) return table;
+  table.openAddedColumns = () => openAddedColumns(table, names[0], dir);
+  table.readMembers = (columns) => readMembers(columns, names[0] ?? dir).catch(() => undefined);
   return table;
+}
+
+/** The cluster's file still lists a node that `raft config set` has removed, so the most committed log decides. */
+async function readMembers(
+  columns: readonly TableColumn[],
+  dir: string | undefined,
+): Promise<TableMembers | undefined> {
+  const nodes = (await findLocalCluster(dir))?.nodes;
+  const best = columns.reduce((a, b) => (b.committedThrough > a.committedThrough ? b : a));
+  const configuration =
+    best.rows.members.findChange(BigInt(INDEX_MAX))?.configuration ??
+    (await readNewestSnapshotInfo(best.log.name))?.configuration.configuration;
+  if (nodes === undefined) return undefined;
+  const memberIds: readonly string[] =
+    configuration === undefined ? [] : listAllMembers(configuration).map(({ id }) => id);
+  const isRemoved = ({ log, rows }: TableColumn) => {
+    const node = nodes.find(({ dataDir }) => dataDir === log.name);
+    // A node with an empty log is about to join.
+    return node === undefined || (memberIds.length > 0 && !memberIds.includes(node.id) && rows.rowCount > 0);
+  };
+  return {
+    removedColumns: columns.flatMap((column, i) => (isRemoved(column) ? i : [])),
+    missingNames: nodes.flatMap(({ name, dataDir }) => (columns.some(({ log }) => log.name === dataDir) ? [] : name)),
+  };
 }
 
 /** A new node has no log at first, so whatever cannot be opened is tried again at the next update. */

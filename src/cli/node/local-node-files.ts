@@ -27,7 +27,7 @@ export function createLocalNodeFiles({ dir }: Cluster) {
     async openAllLogs(): Promise<LogTable> {
       const { openLogTable } = await import('../log/log-table.ts');
       const note = () => {};
-      return await openLogTable([], { dir, note, requireLog: (name) => findLog(name, dir, note) });
+      return await openLogTable([], { dir, note, skipsMissing: true, requireLog: (name) => findLog(name, dir, note) });
     },
   };
 }

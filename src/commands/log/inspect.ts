@@ -137,7 +137,12 @@ the same logs as raft log diff, which also has the JSON output.`;
     if (flags.follow && !canUseFullScreen()) throw createUsageError('--follow needs a terminal to show several logs.');
     const { formatLogTable, openLogTable } = await import('../../cli/log/log-table.ts');
     const { dir } = flags;
-    const table = await openLogTable(names, { dir, note: this.note, requireLog: (name) => this.requireLog(name, dir) });
+    const table = await openLogTable(names, {
+      dir,
+      note: this.note,
+      skipsMissing: names.length <= 1 && canUseFullScreen(),
+      requireLog: (name) => this.requireLog(name, dir),
+    });
     if (!canUseFullScreen()) {
       for await (const text of formatLogTable(table, this.createMasker(flags))) await this.write(text);
       return;

@@ -2,7 +2,13 @@ import { open, readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { isNotFoundError } from '../../lib/fs-errors.ts';
-import { checkSnapshot, hasSnapshotMagic, type ReadFile, readSnapshot } from '../../logfmt/snapshot.ts';
+import {
+  checkSnapshot,
+  hasSnapshotMagic,
+  type ReadFile,
+  readSnapshot,
+  readSnapshotInfo,
+} from '../../logfmt/snapshot.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import { createUnreadableLogError } from './read-error.ts';
 
@@ -66,6 +72,12 @@ export async function* verifySnapshots(dataDirectory: string): AsyncGenerator<Sn
       if (!isNotFoundError(error)) throw createUnreadableLogError(path, error);
     }
   }
+}
+
+/** Reads the metadata of a data directory's newest snapshot, without verifying its state. */
+export async function readNewestSnapshotInfo(dataDirectory: string): Promise<SnapshotInfo | undefined> {
+  const newest = (await listSnapshotFiles(dataDirectory)).at(-1);
+  return newest && (await withFileReader(newest.path, readSnapshotInfo));
 }
 
 /** Verifies a file that may be a snapshot. Undefined if it is none, or unreadable. Errors: `unsupported`. */

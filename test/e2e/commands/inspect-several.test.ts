@@ -1,8 +1,9 @@
-import { rm } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { writeNode } from '../../support/node-files.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { STEADY_LEADER, TestCluster } from './cluster-runner.ts';
 import { inspect, RESTORED } from './inspect-terminal.ts';
 import { raft } from './runner.ts';
 
@@ -46,6 +47,54 @@ it('goes on following if a log is deleted, and reports that', async () => {
   await rm(deleted, { recursive: true });
   await write('node1', 2);
   await terminal.shows(/> +2 +\[ 1 \] +· .*committed up to 2 .*\/node2/s);
+});
+
+it('searches every version of an entry, in both directions', async () => {
+  const parent = { path: temporaryDirectory() };
+  const shared = Array.from({ length: 2_500 }, (_, i) => [1, `put a ${i === 1_001 ? 'needle' : i}`] as const);
+  const winner = await writeNode(parent, 'node1', [...shared, [2, 'put b won']], { committed: 2_501 });
+  const terminal = inspect(winner, [
+    await writeNode(parent, 'node2', [...shared, [1, 'put b needle']], { committed: 1 }),
+  ]);
+  await terminal.shows(/Entry 2501 /);
+  for (const [keys, expected] of [
+    ['g/needle\r', /Entry 1002 /],
+    ['n', /Entry 2501 /],
+    ['N', /Entry 1002 /],
+    ['N', /No match above/],
+  ] as const) {
+    terminal.type(keys);
+    await terminal.shows(expected);
+  }
+});
+
+it('shows new damage in any of the logs', async () => {
+  const parent = { path: temporaryDirectory() };
+  const entries = ['first', 'second', 'third'].map((value) => [1, `put a ${value}`] as const);
+  const [intact = '', other = ''] = await Promise.all(
+    ['node1', 'node2'].map((name) => writeNode(parent, name, entries, { committed: 3 })),
+  );
+  const terminal = inspect(intact, [other, '--follow']);
+  await terminal.shows(/no conflict.*third/s);
+  const file = `${other}/log/00000000000000000001.log`;
+  const bytes = await readFile(file);
+  bytes.write('broken', bytes.indexOf('second'));
+  await writeFile(file, bytes, { flag: 'r+' });
+  await terminal.shows(/first damage at index 2/);
+});
+
+it('--all follows the members, and opens without a missing directory', async () => {
+  await using cluster = await TestCluster.up(2, STEADY_LEADER);
+  const open = () => inspect(cluster.dir, ['--all', '--follow'], { columns: 100 });
+  const terminal = open();
+  await terminal.shows(/2 logs/);
+  await cluster.do('cluster add node3');
+  await terminal.shows(/3 logs.*node2 +node3.*add node3/s);
+  await cluster.do('config set node1 node3');
+  await terminal.shows(/removed: \(node2\)/);
+  await cluster.do('cluster down');
+  await rm((await cluster.node('node2')).dataDir, { recursive: true });
+  await open().shows(/2 logs, no log: node2/);
 });
 
 it('prints the table without a terminal', async () => {

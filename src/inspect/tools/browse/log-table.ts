@@ -1,10 +1,12 @@
 // Several logs side by side, as in figure 7 of the Raft paper: a row for each index, and a column for each log. The
 // entries are compared and judged by the code of `raft log diff`.
 
+import { isDeepStrictEqual } from 'node:util';
 import { requirePresent } from '../../../lib/assert.ts';
 import type { RaftError } from '../../../lib/errors.ts';
 import { minBigInt, sum } from '../../../lib/math.ts';
 import type { UpdateOptions } from '../../log/index/log-indexer.ts';
+import { decodeRowEntry, readEntryExcerpts } from '../../log/index/row-content.ts';
 import { collectVersions, findLowestIndex, type ServerLog } from '../report/diff.ts';
 import { type ColumnCursor, TableColumn } from './table-column.ts';
 import { TableRows, type TableRun } from './table-rows.ts';
@@ -15,11 +17,21 @@ const INDEXING_FRACTION = 0.15;
 /** Each report draws a frame, so more of them would slow the comparison. */
 const PROGRESS_INTERVAL_ROWS = 32_768;
 
+export interface TableMembers {
+  /** The numbers of the columns whose nodes have left the cluster. */
+  readonly removedColumns: readonly number[];
+  /** The names of the nodes that have no column, because their log cannot be opened. */
+  readonly missingNames: readonly string[];
+}
+
 /** Keeps the comparison of logs up to date. After a change, it compares only the indexes from there on. */
 export class LogTable {
   columns: readonly TableColumn[];
   /** Asked before each update for the columns of nodes that have joined since. */
   openAddedColumns: (() => Promise<readonly TableColumn[]>) | undefined;
+  /** Asked after the logs are indexed. If it returns nothing, the last answer holds. */
+  readMembers: ((columns: readonly TableColumn[]) => Promise<TableMembers | undefined>) | undefined;
+  members: TableMembers = { removedColumns: [], missingNames: [] };
   /** The rows as of the last update. */
   rows: TableRows;
   /** Why a log was unreadable in the last update. Such a log counts as empty, so that the others stay up to date. */
@@ -49,7 +61,11 @@ export class LogTable {
       };
       if (await column.update(options)) isChanged = true;
     }
-    this.failure = columns.find(({ failure }) => failure !== undefined)?.failure;
+    const members = (await this.readMembers?.(columns)) ?? this.members;
+    isChanged ||= !isDeepStrictEqual(members, this.members);
+    this.members = members;
+    // The data of a removed node may well be deleted.
+    this.failure = columns.find(({ failure }, i) => failure && !members.removedColumns.includes(i))?.failure;
     const changedIndexes = columns.flatMap((column) => column.findChangedIndex() ?? []);
     if (added.length > 0) changedIndexes.push(0n);
     if (changedIndexes.length === 0 && !isChanged) return false;
@@ -68,6 +84,20 @@ export class LogTable {
     this.columns = columns;
     this.rows = new TableRows(runs, columns, true);
     return true;
+  }
+
+  /** Reads the rows from `from` to before `to` in every log. The next update indexes a log again if that fails. */
+  async checkRows(from: number, to: number): Promise<void> {
+    const { rows, columns } = this;
+    const shown = Array.from({ length: Math.min(to, rows.rowCount) - from }, (_, i) => rows.at(from + i));
+    for (const [i, { indexer }] of columns.entries()) {
+      try {
+        for await (const excerpt of readEntryExcerpts(shown.flatMap((row) => rows.findEntry(row, i) ?? [])))
+          if (decodeRowEntry(excerpt) === undefined) indexer.invalidate?.();
+      } catch {
+        indexer.invalidate?.();
+      }
+    }
   }
 }
 

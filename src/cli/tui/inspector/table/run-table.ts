@@ -2,7 +2,9 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { SecretMasker } from '../../../../inspect/log/entry/secrets.ts';
+import type { UpdateOptions } from '../../../../inspect/log/index/log-indexer.ts';
 import type { LogTable } from '../../../../inspect/tools/browse/log-table.ts';
+import { findTableMatch } from '../../../../inspect/tools/browse/table-search.ts';
 import { toRaftError } from '../../../../lib/errors.ts';
 import { getTerminalSize } from '../../screen/full-screen.ts';
 import { ScreenSession } from '../../screen/screen-session.ts';
@@ -16,8 +18,12 @@ import { type InspectorView, renderInspectorScreen } from '../inspector-view.tsx
 import { createMessageTimer } from '../message-timer.ts';
 import { carryCursor } from '../navigation.ts';
 import { type InspectorExit, type InspectRequest, keepIndexed, runInspector } from '../run-inspector.ts';
+import { SearchRunner } from '../search-runner.ts';
 import { readDescribedRows, shortenNames } from './table-lines.ts';
 import { buildTableView, describeReplacement, reduceTable } from './table-view.ts';
+
+/** Drawing reads only one copy of each entry. The others are checked for new damage this often. */
+const CHECK_INTERVAL_MS = 500;
 
 type TableOptions = Pick<InspectRequest, 'isFollowing' | 'areSecretsMasked'>;
 
@@ -35,6 +41,12 @@ class TableScreen {
   readonly #timeMessage = createMessageTimer(() =>
     this.#handleEvent({ type: 'message-expired' }).catch(this.#screen.fail),
   );
+  readonly #searches = new SearchRunner({
+    find: async (search, options) => ('time' in search ? undefined : findTableMatch(this.#table, search, options)),
+    dispatch: (event) => void this.#handleEvent(event).catch(this.#screen.fail),
+    onError: (error) => this.#screen.fail(error),
+  });
+  #checkedAtMs = 0;
   #isReading = false;
   #drawnView: InspectorView | undefined;
 
@@ -52,7 +64,9 @@ class TableScreen {
   }
 
   get #names(): readonly string[] {
-    return shortenNames(this.#table.columns.map(({ log }) => log.name));
+    const { columns, members } = this.#table;
+    const names = shortenNames(columns.map(({ log }) => log.name));
+    return names.map((name, i) => (members.removedColumns.includes(i) ? `(${name})` : name));
   }
 
   async run(): Promise<InspectorExit> {
@@ -64,7 +78,11 @@ class TableScreen {
           onStart: () => {
             this.#handleResize();
             // The comparison goes on while a single log is open, so it starts only once.
-            updating ??= keepIndexed(this.#table, (event) => this.#handleEvent(event), abortController);
+            updating ??= keepIndexed(
+              { update: (options) => this.#update(options) },
+              (event) => this.#handleEvent(event),
+              abortController,
+            );
             return updating;
           },
           onKey: (key) => void this.#handleEvent({ type: 'key', key }).catch(this.#screen.fail),
@@ -76,12 +94,23 @@ class TableScreen {
       }
     } finally {
       abortController.abort();
+      this.#searches.sync(undefined);
     }
+  }
+
+  async #update(options: UpdateOptions | undefined): Promise<boolean> {
+    if (performance.now() - this.#checkedAtMs >= CHECK_INTERVAL_MS) {
+      this.#checkedAtMs = performance.now();
+      const { listTop } = this.#state;
+      await this.#table.checkRows(listTop, listTop + computeInspectorLayout(this.#state).listRows);
+    }
+    return await this.#table.update(options);
   }
 
   async #openSelectedLog(): Promise<InspectorExit | undefined> {
     const { selectedLog = 0, cursor, isFollowing } = this.#state;
-    const log = this.#table.columns[selectedLog]?.log;
+    const column = this.#table.columns[selectedLog];
+    const log = column && { ...column.log, location: column.indexer.location };
     const startIndex = isFollowing || cursor >= this.#rows.rowCount ? undefined : this.#rows.at(cursor).index;
     return log && (await runInspector({ ...log, ...this.#options, isFollowing, startIndex }));
   }
@@ -99,6 +128,7 @@ class TableScreen {
     const { isOpeningLog, ...state } = reduceTable(this.#state, event, rows);
     this.#state = { ...state, message: replacement ?? state.message };
     this.#timeMessage(this.#state.message);
+    this.#searches.sync(state.search);
     if (state.exitReason !== undefined || isOpeningLog) return this.#screen.finish(state.exitReason ?? 'open');
     // Do not start a second read: the running read repeats until it has caught up with the latest state.
     if (this.#isReading) return;
@@ -112,7 +142,7 @@ class TableScreen {
 
   /** Returns whether the screen shows the latest state. */
   async #readAndDraw(): Promise<boolean> {
-    const [state, { rows }, names] = [this.#state, this.#table, this.#names];
+    const [state, { rows, members }, names] = [this.#state, this.#table, this.#names];
     const listEnd = state.listTop + computeInspectorLayout(state).listRows;
     const secrets = new SecretMasker(this.#options.areSecretsMasked);
     let readError = this.#table.failure?.message ?? state.readError;
@@ -120,7 +150,7 @@ class TableScreen {
       readError = toRaftError(error).message;
       return [];
     });
-    const { detailTopMax, ...view } = buildTableView({ ...state, readError }, { rows, names, visibleRows });
+    const { detailTopMax, ...view } = buildTableView({ ...state, readError }, { rows, names, members, visibleRows });
     if (!isDeepStrictEqual(view, this.#drawnView)) this.#screen.canvas.draw(renderInspectorScreen(view));
     this.#drawnView = view;
     if (state !== this.#state) return false;

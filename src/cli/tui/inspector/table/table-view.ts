@@ -1,5 +1,6 @@
 // The inspector's view of several logs side by side: its keys, and its panels. `selectedLog` is the number of a column.
 
+import type { TableMembers } from '../../../../inspect/tools/browse/log-table.ts';
 import type { TableRows } from '../../../../inspect/tools/browse/table-rows.ts';
 import { getKeyName, type Key, type KeyHelp, renderKeys } from '../../screen/keys.ts';
 import { type Line, line, PANEL_FRAME, span } from '../../screen/line.ts';
@@ -21,12 +22,13 @@ import {
 export interface TableData {
   readonly rows: TableRows;
   readonly names: readonly string[];
+  readonly members?: TableMembers;
   /** The rows from `listTop` on that fit the screen. */
   readonly visibleRows: readonly DescribedRow[];
 }
 
 /** The inspector's keys that need the entries of one log. */
-const SINGLE_LOG_KEYS = new Set('/&@[]cCoxyYLs');
+const SINGLE_LOG_KEYS = new Set('&@[]cCoxyYLs');
 
 const KEY_BAR: readonly KeyHelp[] = [
   ['?', 'help'],
@@ -35,8 +37,18 @@ const KEY_BAR: readonly KeyHelp[] = [
   ['← →', 'log'],
   ['Enter', 'open it'],
   ['f', 'follow'],
+  ['/', 'search'],
   [':', 'go to'],
 ];
+
+const SEARCH_KEY_BAR = KEY_BAR.flatMap((key): KeyHelp[] =>
+  key[0] === 'n'
+    ? [
+        ['n', 'next match'],
+        ['Esc', 'end search'],
+      ]
+    : [key],
+);
 
 export function reduceTable(state: InspectorState, event: InspectorEvent, rows: TableRows): InspectorState {
   const isCommandKey =
@@ -46,7 +58,8 @@ export function reduceTable(state: InspectorState, event: InspectorEvent, rows: 
     !/[m']/.test(state.pendingKeys);
   const afterKey = { ...state, message: undefined, isSeekingDamage: false, pendingKeys: '' };
   const next = (isCommandKey && handleTableKey(afterKey, event.key, rows)) || reduceInspector(state, event, rows);
-  if (next.search !== undefined) return { ...next, search: undefined, message: 'Expected an index.' };
+  if (next.search !== undefined && 'time' in next.search)
+    return { ...next, search: undefined, message: 'Expected an index.' };
   if (event.type !== 'indexed' || !state.isSeekingDamage) return next;
   // The view opens at the first conflict or damage, or else at the end.
   const row = rows.findNextDamage(-1);
@@ -61,7 +74,10 @@ export function reduceTable(state: InspectorState, event: InspectorEvent, rows: 
 function handleTableKey(state: InspectorState, key: Key, rows: TableRows): InspectorState | undefined {
   const { cursor, selectedLog = 0 } = state;
   const name = getKeyName(key);
+  if (state.pattern !== undefined && (name === 'n' || name === 'N')) return undefined;
   switch (name) {
+    case 'escape':
+      return { ...reduceInspector(state, { type: 'key', key }, rows), pattern: undefined };
     case 'n':
       return jumpIfFound(state, rows.findDifference(cursor, 1), 'No further difference below this row.', rows);
     case 'N':
@@ -96,7 +112,7 @@ export function buildTableView(
     children: versions.slice(detailTop),
   };
   const list = {
-    title: line(`${data.names.length} logs`, 'bold'),
+    title: renderTitle(data),
     titleRight: describeFaults(data.rows),
     footer: line(TABLE_LEGEND, 'dim'),
     children: renderTable(state, data),
@@ -111,7 +127,7 @@ export function buildTableView(
     list,
     details,
     detailTopMax,
-    ...renderStatusBar(state, (room) => renderKeys(KEY_BAR, room)),
+    ...renderStatusBar(state, (room) => renderKeys(state.pattern === undefined ? KEY_BAR : SEARCH_KEY_BAR, room)),
   };
 }
 
@@ -131,6 +147,13 @@ function renderTable(state: InspectorState, { rows, names, visibleRows }: TableD
     renderTableHeading(layout),
     ...lines.toSpliced(committedCount, 0, renderCommitLine(commitIndex, listColumns, arrow)),
   ];
+}
+
+function renderTitle({ names, members }: TableData): Line {
+  const { removedColumns = [], missingNames = [] } = members ?? {};
+  const removed = removedColumns.length === 0 ? '' : `, removed: ${removedColumns.map((i) => names[i]).join(' ')}`;
+  const missing = missingNames.length === 0 ? '' : `, no log: ${missingNames.join(' ')}`;
+  return line(`${names.length} logs${missing}${removed}`, 'bold');
 }
 
 function describeFaults(rows: TableRows): Line {

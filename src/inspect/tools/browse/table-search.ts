@@ -1,0 +1,46 @@
+import { requirePresent } from '../../../lib/assert.ts';
+import { sleep } from '../../../lib/sys/sleep.ts';
+import type { LogTable } from './log-table.ts';
+import { TimeLimitedPattern } from './pattern.ts';
+import { findMatchingRows, SEARCH_BATCH_ROWS, type SearchOptions, type SearchRequest } from './search.ts';
+
+const REINDEX_WAIT_MS = 50;
+
+/**
+ * Like `findNearestMatch`, for every version of each entry in a table. It proceeds by index, because a compaction may
+ * renumber the rows meanwhile.
+ */
+export async function findTableMatch(
+  table: LogTable,
+  { pattern: source, direction, fromRow }: SearchRequest,
+  { signal, onProgress }: SearchOptions,
+): Promise<number | undefined> {
+  const pattern = new TimeLimitedPattern(source);
+  const isForward = direction === 'forward';
+  if (fromRow >= table.rows.rowCount) return undefined;
+  for (let reached = table.rows.at(fromRow).index; !signal.aborted; ) {
+    const { rows, columns } = table;
+    const run = isForward
+      ? rows.runs.find(({ from, length }) => from + BigInt(length - 1) > reached)
+      : rows.runs.findLast(({ from }) => from < reached);
+    if (run === undefined) return undefined;
+    const edge = Math.max(0, Math.min(run.length, Number(reached - run.from) + (isForward ? 1 : 0)));
+    const from = isForward ? edge : Math.max(0, edge - SEARCH_BATCH_ROWS);
+    const to = isForward ? Math.min(run.length, edge + SEARCH_BATCH_ROWS) : edge;
+    const holders = run.versions.map(({ columns: [column = 0] }) => column);
+    if (holders.some((column) => rows.findEntry(rows.at(run.firstRow + to - 1), column) === undefined)) {
+      await sleep(REINDEX_WAIT_MS, signal);
+      continue;
+    }
+    const searches = holders.map(async (column) => {
+      const [log, first] = [requirePresent(columns[column], 'a log').rows, Number(run.cells[column])];
+      return (await findMatchingRows(log, pattern, { from: first + from, to: first + to })).map((row) => row - first);
+    });
+    const offsets = (await Promise.all(searches)).flat();
+    reached = run.from + BigInt(isForward ? Math.min(to - 1, ...offsets) : Math.max(from, ...offsets));
+    const position = table.rows.findRowByIndex(reached);
+    if (offsets.length > 0 && position?.isExact === true) return position.row;
+    onProgress?.(position?.row ?? 0);
+  }
+  return undefined;
+}
