@@ -101,7 +101,7 @@ export class Inspected {
       this.#reduce(next);
     while (this.#isFiltering()) await this.#news();
     this.#content = await readScreenContent(this.state, this.#rows.rows, this.#content);
-    if (this.#content.rowContents.some(({ type }) => type === 'changed')) this.#indexer.invalidate?.();
+    if (this.#content.rowContents.some(({ type }) => type === 'changed')) this.#indexer.invalidate();
     while (this.#isReading()) await this.#news();
     const place = findChangeJumpTarget(this.state, this.#shown().entryEffect);
     if (place !== undefined) return await this.tell({ type: 'jump-target-found', indexOrMessage: place });

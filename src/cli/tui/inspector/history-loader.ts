@@ -80,6 +80,8 @@ export class EntryEffectLoader {
   readonly #rootFinder = new RootFinder();
   /** A large object is too slow to format on each redraw. */
   readonly #deletedValues = new WeakMap<KeyOperation, string | undefined>();
+  readonly #indexer: Pick<Indexer, 'location'>;
+  #snapshotIndex = 0n;
   #isKubernetes = false;
   #writes:
     | { readonly bytes: RowBytes; readonly operations: readonly KeyOperation[]; readonly mayBeRetry: boolean }
@@ -94,6 +96,7 @@ export class EntryEffectLoader {
 
   constructor(indexer: Pick<Indexer, 'location'>, log: TruncatableLog, options: EffectLoaderOptions) {
     this.#log = log;
+    this.#indexer = indexer;
     const source = createLogSource(indexer.location);
     this.#logArguments = options.logArguments;
     this.#isEtcd = source.system === 'etcd';
@@ -109,6 +112,9 @@ export class EntryEffectLoader {
 
   /** Returns what is known so far. The origins of the listed entries are only for logs of Kubernetes. */
   load(state: InspectorState, bytes: RowBytes | undefined, rowContents: readonly RowContent[]) {
+    const { snapshotIndex = 0n } = this.#indexer.location;
+    if (snapshotIndex !== this.#snapshotIndex) this.#historyLoader.close();
+    this.#snapshotIndex = snapshotIndex;
     const entries = rowContents.flatMap((each) =>
       this.#isEtcd && each.type === 'entry' && !each.row.isOverwritten ? each : [],
     );

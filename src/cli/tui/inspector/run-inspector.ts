@@ -236,7 +236,7 @@ class Inspector {
         this.#isContentStale = false;
         this.#screenContent = await prioritize(readScreenContent(lastReadState, this.#filter.rows, reusable));
       }
-      if (this.#screenContent.rowContents.some(({ type }) => type === 'changed')) this.#indexer.invalidate?.();
+      if (this.#screenContent.rowContents.some(({ type }) => type === 'changed')) this.#indexer.invalidate();
     } catch (error) {
       this.#reduce({ type: 'read-failed', reason: toRaftError(error).message });
     } finally {

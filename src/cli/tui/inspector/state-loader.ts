@@ -24,6 +24,7 @@ export class KvStateLoader {
   readonly #options: TimelineOptions;
   /** Replays the log to compute the state after any entry. */
   #timeline: StateTimeline | undefined;
+  #snapshotIndex = 0n;
   #lastPreview: StateLookupResult | undefined;
 
   constructor(indexer: Indexer, options: TimelineOptions) {
@@ -70,6 +71,9 @@ export class KvStateLoader {
     }
     const damageMessage = this.#describeEarlierDamage(inspectorState.cursor);
     if (damageMessage !== undefined) return { type: 'refused', reason: damageMessage };
+    const { snapshotIndex = 0n } = this.#indexer.location;
+    if (snapshotIndex !== this.#snapshotIndex) this.close();
+    this.#snapshotIndex = snapshotIndex;
     this.#timeline ??= new StateTimeline(this.#indexer.location, this.#options);
     return this.#timeline.requestState(row);
   }

@@ -2,6 +2,7 @@ import { maxBigInt, sum } from '../../../lib/math.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
 import { Selector } from '../entry/selection.ts';
 import type { Indexer, IndexerOptions, UpdateOptions } from '../index/log-indexer.ts';
+import { RewriteDetector } from '../index/rewrite-detector.ts';
 import { type RecordLocation, RowIndex } from '../index/row-index.ts';
 import { readKnownCommitIndex } from '../known-commit.ts';
 import type { LogLocation, SegmentFile } from '../locate.ts';
@@ -11,8 +12,10 @@ import { ForeignTailReader, type TailItem } from './tail.ts';
 /** Records where each entry and damaged range is in a growing log of etcd, Consul, Nomad or Vault. */
 export class ForeignIndexer implements Indexer {
   readonly rows = new RowIndex();
-  readonly #tailReader: ForeignTailReader;
-  readonly #selector: Selector | undefined;
+  readonly #rewrites = new RewriteDetector();
+  readonly #selection: IndexerOptions['selection'];
+  #tailReader: ForeignTailReader;
+  #selector: Selector | undefined;
   /** The row counts without trailing damage, which may be a write in progress. The next update drops later rows. */
   #confirmedCounts = { rowCount: 0, skippedCount: 0 };
   /** The locations of the parts seen so far, for each multi-entry command whose last part has not arrived. */
@@ -20,8 +23,20 @@ export class ForeignIndexer implements Indexer {
 
   constructor(location: LogLocation, { selection }: IndexerOptions = {}) {
     this.#tailReader = new ForeignTailReader(location);
+    this.#selection = selection;
+    this.#resetRows();
+  }
+
+  #resetRows(): void {
+    this.rows.truncate(0, 0);
+    this.#confirmedCounts = { rowCount: 0, skippedCount: 0 };
+    this.#pendingParts.clear();
     this.#selector =
-      selection === undefined ? undefined : new Selector(selection, selection.skipEarlierSegments(location));
+      this.#selection && new Selector(this.#selection, this.#selection.skipEarlierSegments(this.location));
+  }
+
+  invalidate(): void {
+    this.#rewrites.hasUnreadableRow = true;
   }
 
   get location(): LogLocation {
@@ -33,11 +48,14 @@ export class ForeignIndexer implements Indexer {
   }
 
   async update({ signal, onProgress }: UpdateOptions = {}): Promise<boolean> {
-    let isChanged = false;
-    const totalBytes = sum(
-      await Promise.all(this.location.segments.map(({ path }) => readFileSize(path).catch(() => 0))),
-    );
-    for await (const items of this.#tailReader.poll()) {
+    const location = (await this.location.relocate?.()) ?? this.location;
+    let isChanged = await this.#rewrites.shouldRestart(location.segments);
+    if (isChanged) {
+      this.#tailReader = new ForeignTailReader(location);
+      this.#resetRows();
+    }
+    const totalBytes = sum(await Promise.all(location.segments.map(({ path }) => readFileSize(path).catch(() => 0))));
+    for await (const items of this.#tailReader.poll(location)) {
       if (!isChanged) this.rows.truncate(this.#confirmedCounts.rowCount, this.#confirmedCounts.skippedCount);
       isChanged = true;
       for (const item of items) this.#addItem(item);
@@ -45,6 +63,7 @@ export class ForeignIndexer implements Indexer {
       if (signal?.aborted === true) break;
     }
     if (!isChanged) return false;
+    await this.#rewrites.watchDamage(this.rows);
     const { committedThrough } = this;
     // The database is read only once, because a running server changes it.
     const known = this.rows.commitIndex ?? (await readKnownCommitIndex(this.location, committedThrough));

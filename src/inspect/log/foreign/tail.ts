@@ -40,8 +40,8 @@ export class ForeignTailReader {
   }
 
   /** Yields the new items in batches, or nothing if the files have not changed. */
-  async *poll(): AsyncGenerator<readonly TailItem[], void> {
-    this.#location = (await this.#location.relocate?.()) ?? this.#location;
+  async *poll(location?: LogLocation): AsyncGenerator<readonly TailItem[], void> {
+    this.#location = location ?? (await this.#location.relocate?.()) ?? this.#location;
     // The current file may be gone. If the server deleted it as old, continue with the next file. If a truncation in
     // raft-wal deleted it, there may be no next file: `findIndex` then returns -1, which selects the last one.
     const { segments } = this.#location;

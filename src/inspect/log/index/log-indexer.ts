@@ -1,27 +1,30 @@
 // Scans a log's files to build its `RowIndex`, in which each entry and each damaged byte range is one row. A native
 // log is one that this project wrote; a frame is one checksummed record in it.
 
-import { stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { requirePresent } from '../../../lib/assert.ts';
 import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
-import { maxBigInt, sum } from '../../../lib/math.ts';
+import { sum } from '../../../lib/math.ts';
 import { BatchCrcChecker } from '../../../logfmt/batch-crc.ts';
 import { decodeFrameUnchecked, FRAME_HEADER_BYTES } from '../../../logfmt/frame.ts';
 import { type ScanVisitor, scanLog } from '../../../logfmt/scan.ts';
 import { escalateTornTail, findMissingCommittedEntries, readCommitHint } from '../commit-hint.ts';
 import { type Selection, Selector } from '../entry/selection.ts';
 import { readKnownCommitIndex } from '../known-commit.ts';
-import { type LogLocation, listSegmentsFrom, type SegmentFile } from '../locate.ts';
+import { getDataDirectory, type LogLocation, listSegments, type SegmentFile } from '../locate.ts';
 import { LogFile, readFrameHeaderAt } from '../log-file.ts';
 import { readFileSize } from '../progress.ts';
 import {
   advanceContinuity,
   buildScanOptions,
   type Continuity,
+  hasSnapshotBeforeLog,
   isUnfinishedTail,
   type ReadOptions,
   readRequiredLastIndex,
 } from '../read-log.ts';
+import { listSnapshotFiles } from '../snapshot-file.ts';
+import { RewriteDetector } from './rewrite-detector.ts';
 import { RowIndex } from './row-index.ts';
 
 export interface IndexerOptions extends ReadOptions {
@@ -49,8 +52,8 @@ export interface Indexer {
   readonly committedThrough: bigint;
   /** Indexes new data and returns whether there was any. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
   update(options?: UpdateOptions): Promise<boolean>;
-  /** Makes the next update start over, because a row could not be read. Only for native logs. */
-  invalidate?(): void;
+  /** Reports an unreadable row. The next update starts over, unless that has already failed to help. */
+  invalidate(): void;
 }
 
 /** The indexer's state after the last valid entry. When the file changes, scanning resumes from here. */
@@ -83,8 +86,7 @@ export class LogIndexer implements Indexer {
   #location: LogLocation;
   #selector: Selector | undefined;
   #segmentNumber = 0;
-  #isInvalid = false;
-  #inodes = new Map<string, number | undefined>();
+  readonly #rewrites = new RewriteDetector();
   #checkpoint = EMPTY_CHECKPOINT;
   /** Identifies the state of the last scanned file, so that an unchanged file is skipped. */
   #scannedFileFingerprint = '';
@@ -99,17 +101,7 @@ export class LogIndexer implements Indexer {
   }
 
   invalidate(): void {
-    this.#isInvalid = true;
-    this.#isPastSelection = false;
-  }
-
-  /** Whether another file has taken the name of a segment, as in a repair. */
-  async #wasSegmentReplaced(): Promise<boolean> {
-    const previous = this.#inodes;
-    this.#inodes = new Map();
-    for (const { path } of this.#location.segments)
-      this.#inodes.set(path, (await stat(path).catch(() => undefined))?.ino);
-    return [...previous].some(([path, inode]) => this.#inodes.get(path) !== inode);
+    this.#rewrites.hasUnreadableRow = true;
   }
 
   get committedThrough(): bigint {
@@ -117,15 +109,16 @@ export class LogIndexer implements Indexer {
   }
 
   async update({ signal, onProgress }: UpdateOptions = {}): Promise<boolean> {
-    if (this.#isPastSelection) return false;
+    const { snapshotIndex = 0n } = this.location;
     await this.#refreshSegments();
     // The hint is read first, so that it never covers a row that a new leader has replaced since.
     const commitIndex = await readKnownCommitIndex(
       this.#location,
       await readCommitHint(this.#location).catch(() => 0n),
     );
-    if ((await this.#wasSegmentReplaced()) || this.#isInvalid || (await this.#wasTruncated())) this.#reset();
-    let isChanged = commitIndex !== this.rows.commitIndex;
+    if ((await this.#rewrites.shouldRestart(this.location.segments)) || (await this.#wasTruncated())) this.#reset();
+    if (this.#isPastSelection) return false;
+    let isChanged = commitIndex !== this.rows.commitIndex || snapshotIndex !== (this.location.snapshotIndex ?? 0n);
     this.rows.commitIndex = commitIndex;
     const segmentSizes: number[] = [];
     for (const { path } of this.#location.segments) segmentSizes.push(await readFileSize(path));
@@ -136,11 +129,13 @@ export class LogIndexer implements Indexer {
     for (;;) {
       if (await this.#scanCurrentSegment(onBytesScanned, signal)) isChanged = true;
       const isLastSegment = this.#segmentNumber + 1 >= this.#location.segments.length;
-      if (isLastSegment || this.#isPastSelection || signal?.aborted === true) return isChanged;
+      if (isLastSegment || this.#isPastSelection || signal?.aborted === true) break;
       this.#segmentNumber++;
       const { rowCount, skippedCount } = this.rows;
       this.#checkpoint = { ...this.#checkpoint, endOffset: 0, lastEntryOffset: undefined, rowCount, skippedCount };
     }
+    await this.#rewrites.watchDamage(this.rows);
+    return isChanged;
   }
 
   /** Scans the current segment from the checkpoint. Returns false if the file has not changed. */
@@ -216,32 +211,22 @@ export class LogIndexer implements Indexer {
     return requirePresent(this.#location.segments[this.#segmentNumber], 'the segment that is indexed');
   }
 
-  /** Lists the segment files again, and starts over if an already indexed segment is gone. */
+  /** Lists the files again, and starts over if the start of the log has changed. */
   async #refreshSegments(): Promise<void> {
-    if (this.#location.kind === 'file') return;
-    const segments = await listSegmentsFrom(this.location.segments[0]);
-    const [first, ...later] = segments.filter(({ name }) => name >= this.#location.segments[0].name);
+    const previous = this.#location;
+    if (previous.kind === 'file') return;
+    const [first, ...later] = await listSegments(dirname(previous.segments[0].path));
     if (first === undefined) return;
-    const indexedSegments = this.#location.segments.slice(0, this.#segmentNumber + 1);
-    // A node deletes a segment only after a snapshot covers its entries.
-    const lastDeletedIndex = (first.firstIndex ?? 1n) - 1n;
-    const { snapshotIndex = 0n } = this.#location;
-    this.#location = {
-      ...this.#location,
-      segments: [first, ...later],
-      snapshotIndex: maxBigInt(lastDeletedIndex, snapshotIndex),
-    };
-    const [oldest = first, ...newer] = segments;
-    this.location = {
-      ...this.location,
-      segments: [oldest, ...newer],
-      snapshotIndex: maxBigInt((oldest.firstIndex ?? 1n) - 1n, this.location.snapshotIndex ?? 0n),
-    };
-    if (indexedSegments.some(({ name }, i) => this.#location.segments[i]?.name !== name)) this.#reset();
+    // Snapshots are listed last, because a node deletes a segment only after a snapshot covers its entries.
+    const snapshots = await listSnapshotFiles(getDataDirectory(previous) ?? previous.path);
+    this.location = { ...this.location, segments: [first, ...later], snapshotIndex: snapshots.at(-1)?.index ?? 0n };
+    this.#location = this.#options.selection?.skipEarlierSegments(this.location) ?? this.location;
+    const hasMoved = previous.segments[0].name !== this.#location.segments[0].name;
+    if (hasMoved || hasSnapshotBeforeLog(previous) !== hasSnapshotBeforeLog(this.#location)) this.#reset();
   }
 
   #reset(): void {
-    this.#isInvalid = false;
+    this.#isPastSelection = false;
     this.rows.truncate(0, 0);
     this.#segmentNumber = 0;
     this.#scannedFileFingerprint = '';

@@ -60,9 +60,18 @@ export async function readRowContents(
   members = new MemberHistory(),
 ): Promise<readonly RowContent[]> {
   const contents: RowContent[] = [];
-  for await (const rowBytes of readEntryExcerpts(rows))
-    contents.push(buildRowContent(rowBytes, secrets, previewCharactersMax, members));
+  for await (const rowBytes of readEntryExcerpts(rows)) {
+    const content = buildRowContent(rowBytes, secrets, previewCharactersMax, members);
+    contents.push(hasDamagedSize(content, rows) ? { type: 'changed', row: content.row } : content);
+  }
   return contents;
+}
+
+/** The checksum of an excerpt cannot be verified, but a damaged size makes the entry overlap the next one. */
+function hasDamagedSize(content: RowContent, rows: readonly IndexedRow[]): boolean {
+  const { segment, offset } = content.row;
+  if (content.type !== 'entry' || segment.format !== undefined || content.size < EXCERPT_BYTES_MAX) return false;
+  return rows.some((row) => row.segment === segment && row.offset > offset && row.offset < offset + content.size);
 }
 
 /**
@@ -177,7 +186,7 @@ export function decodeRowEntry({ row, bytes, earlierRecords }: RowBytes<IndexedE
   const header = decodeFrameHeader(bytes);
   if (header?.index !== row.index || header.term !== row.term) return undefined;
   const isComplete = bytes.length >= FRAME_HEADER_BYTES + header.size;
-  if (isComplete && decodeFrame(bytes).type !== 'frame') return undefined;
+  if (isComplete ? decodeFrame(bytes).type !== 'frame' : bytes.length !== EXCERPT_BYTES_MAX) return undefined;
   return { command: bytes.subarray(FRAME_HEADER_BYTES), size: header.size, crc: header.crc };
 }
 

@@ -93,7 +93,7 @@ export class RowIndex {
   readonly #terms = new RunLengthColumn();
   #damages: DamagedRow[] = [];
   #segments: SegmentStart[] = [];
-  readonly #overwrites = new OverwriteTracker();
+  #overwrites = new OverwriteTracker();
   #largestOffset = 0;
   #areOffsetsAscending = true;
   /** The offset of the last row in the current segment; 0 if the segment has no rows. */
@@ -194,6 +194,7 @@ export class RowIndex {
   /** Keeps only the first `rowCount` rows. `skippedCount` is the number of entries that were skipped up to that point. */
   truncate(rowCount: number, skippedCount: number): void {
     for (const listener of this.truncateListeners) listener(rowCount);
+    if (rowCount === 0) this.#overwrites = new OverwriteTracker();
     this.#offsets.truncate(rowCount);
     this.#indexShifts.truncate(rowCount);
     this.#successor.index = Number.NaN;

@@ -1,38 +1,158 @@
-import { renameSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { encodeFrames } from '../../../../src/logfmt/frame.ts';
-import { entriesOf } from '../../../inspect/entries.ts';
+import { findLog } from '../../../../src/cli/log/find-log.ts';
+import { openLogTable } from '../../../../src/cli/log/log-table.ts';
+import { readDescribedRows } from '../../../../src/cli/tui/inspector/table/table-lines.ts';
+import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
+import { SecretMasker } from '../../../../src/inspect/log/entry/secrets.ts';
+import { LogIndexer } from '../../../../src/inspect/log/index/log-indexer.ts';
+import { locateLog } from '../../../../src/inspect/log/locate.ts';
+import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
+import { KeyHistoryLoader } from '../../../../src/inspect/tools/history/key-history-loader.ts';
+import { createPrng, nextUint32 } from '../../../../src/lib/prng.ts';
+import { FRAME_FIELD_OFFSETS } from '../../../../src/logfmt/frame.ts';
+import { createCluster } from '../../../../src/operate/local/cluster-file.ts';
+import { encodeClusterFile } from '../../../../src/operate/local/cluster-format.ts';
 import { segmentName } from '../../../inspect/temp-dir.ts';
+import { WalWriter } from '../../../support/etcd-wal.ts';
 import { writeNode } from '../../../support/node-files.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { Inspected } from '../inspected.ts';
+import { createChangingNode } from './changing-node.ts';
 
-it('shows what a new view shows after a new segment, damage and a repair', async () => {
-  const contents = [1, 2, 3, 4, 5, 6].map((i) => [1, JSON.stringify({ op: 'put', key: 'k', value: `v${i}` })] as const);
-  const parent = { path: temporaryDirectory() };
-  const write = (name: string, damaged?: number) =>
-    writeNode(parent, name, contents.slice(0, 4), { committed: 4, damaged });
-  const directory = await write('node');
-  const open = async () => {
-    const view = await Inspected.open(directory, { columns: 120, rows: 40 });
-    onTestFinished(() => view.close());
-    return view;
-  };
-  const view = await open();
-  for (const change of [
-    () => writeFileSync(join(directory, segmentName(5)), encodeFrames(entriesOf(contents).slice(4))),
-    () => write('node', 2),
-    async () => renameSync(join(await write('copy'), segmentName(1)), join(directory, segmentName(1))),
-  ]) {
-    await change();
-    const fresh = await open();
-    for (const each of [view, fresh]) {
-      await each.press('g');
-      await each.update();
-      await each.press('G');
-    }
-    expect(view.lines).toEqual(fresh.lines);
+/** The screen has room for every row, so damage is always displayed. */
+async function openView(directory: string): Promise<Inspected> {
+  const view = await Inspected.open(await locateAnyLog(directory), { columns: 200, rows: 60 });
+  onTestFinished(() => view.close());
+  return view;
+}
+
+async function expectSameAsNew(view: Inspected, directory: string, label: string): Promise<void> {
+  // The first update displays a damaged row, and the second acts on it.
+  await view.update();
+  await view.update();
+  const fresh = await openView(directory);
+  const readText = ({ lines }: Inspected) => lines.map((line) => line.map(({ text }) => text).join(''));
+  for (const keys of ['gG', 'k', 's', 'G', 's']) {
+    await view.press(keys);
+    await fresh.press(keys);
+    expect(readText(view), `${label}: ${keys}`).toEqual(readText(fresh));
   }
-  expect(view.frame).toContain('"v5" -> "v6"');
+  fresh.close();
+}
+
+const EVENTS = [
+  ['append'],
+  ['commit'],
+  ['addSegment'],
+  ['truncate'],
+  ['snapshot'],
+  ['compact'],
+  ['installSnapshot'],
+  ['loseSnapshot', 'snapshot'],
+  ['damage', 'repairInPlace'],
+  ['damage', 'repairByRename'],
+  ['rejoin'],
+  ['addNode'],
+] as const;
+
+it.each([1, 3])('open views show what new ones show after random events (seed %i)', async (seed) => {
+  const cluster = await createCluster(temporaryDirectory(), { machine: 'kv', ports: [1, 2, 3] });
+  const { dir } = cluster;
+  const listNodes = (count: number) =>
+    writeFileSync(join(dir, 'cluster.json'), encodeClusterFile({ ...cluster, nodes: cluster.nodes.slice(0, count) }));
+  listNodes(2);
+  const directory = join(dir, 'node1');
+  createChangingNode(join(dir, 'node2'), seed).append();
+  const changes = {
+    ...createChangingNode(directory, seed),
+    addNode() {
+      createChangingNode(join(dir, 'node3'), seed);
+      listNodes(3);
+    },
+  };
+  const openTable = () => openLogTable([], { dir, note() {}, requireLog: (name) => findLog(name, dir, () => {}) });
+  const table = await openTable();
+  const readTable = async (each: typeof table) => {
+    await each.update();
+    const rows = await readDescribedRows(each, 0, each.rows.rowCount, new SecretMasker(true));
+    return { rows, commitIndex: each.rows.commitIndex, standings: each.rows.logs.map(({ standing }) => standing) };
+  };
+  await readTable(table);
+  const view = await openView(directory);
+  const prng = createPrng(seed);
+  const events = EVENTS.map((names) => ({ names, rank: nextUint32(prng) }))
+    .sort((a, b) => a.rank - b.rank)
+    .flatMap(({ names }) => names);
+  for (const [i, event] of events.entries()) {
+    const label = events.slice(0, i + 1).join(', ');
+    await changes[event]();
+    await expectSameAsNew(view, directory, label);
+    await table.update();
+    await table.checkRows(0, table.rows.rowCount);
+    expect(await readTable(table), label).toEqual(await readTable(await openTable()));
+  }
+  expect(table.columns).toHaveLength(3);
+});
+
+it("follows etcd's next WAL file, damage, a repair and a purge", async () => {
+  const directory = temporaryDirectory();
+  const first = join(directory, '0000000000000000-0000000000000000.wal');
+  const second = join(directory, '0000000000000001-0000000000000003.wal');
+  const wal = new WalWriter();
+  writeFileSync(first, wal.begin().snapshot(0, 0).put(1, 1).put(2, 1).state(1, 2).file(0));
+  const view = await openView(directory);
+  const offset = wal.begin().put(3, 1).bytes;
+  const bytes = wal.put(4, 1).put(5, 1).put(6, 1).state(1, 6).file();
+  writeFileSync(second, bytes);
+  await expectSameAsNew(view, directory, 'next file');
+  expect(view.frame).toContain('created: "vvvvvvvvvv"');
+  writeFileSync(second, bytes.with(offset + 8, 0xff));
+  await expectSameAsNew(view, directory, 'damage');
+  writeFileSync(second, bytes);
+  await expectSameAsNew(view, directory, 'repair');
+  rmSync(first);
+  await expectSameAsNew(view, directory, 'purge');
+});
+
+it('notices a damaged size in a long file', async () => {
+  const contents = ['a', 'b'.repeat(200_000), 'c', 'd'].map((text) => [1, text] as const);
+  const directory = await writeNode({ path: temporaryDirectory() }, 'node', contents, { committed: 4 });
+  const view = await openView(directory);
+  const path = join(directory, segmentName(1));
+  writeFileSync(path, readFileSync(path).with(FRAME_FIELD_OFFSETS.size + 2, 2));
+  await expectSameAsNew(view, directory, 'damage');
+});
+
+it('calls an effect unknown if the replay ends before the entry', async () => {
+  const directory = temporaryDirectory();
+  const node = createChangingNode(directory, 1);
+  const source = createLogSource(await locateLog(directory));
+  node.addSegment();
+  const loader = new KeyHistoryLoader(source, { areSecretsMasked: true, onUpdate() {} });
+  onTestFinished(() => loader.close());
+  await expect
+    .poll(() => loader.query({ key: 'a', index: 4n }), { timeout: 10_000 })
+    .toEqual({ type: 'unavailable', reason: 'Unknown, because the replay did not reach this entry.' });
+});
+
+it.each([
+  ['an idle', 0],
+  ['a growing', 3],
+])('stops indexing %s log again for a row that stays unreadable', async (kind, expected) => {
+  const directory = temporaryDirectory();
+  const node = createChangingNode(directory, 1);
+  const indexer = new LogIndexer(await locateLog(directory));
+  await indexer.update();
+  let restarts = 0;
+  indexer.rows.truncateListeners.add((keptCount) => {
+    if (keptCount === 0 && indexer.rows.rowCount > 0) restarts++;
+  });
+  for (let i = 0; i < 10; i++) {
+    if (kind === 'a growing') node.append();
+    indexer.invalidate();
+    await indexer.update();
+  }
+  expect(restarts).toBe(expected);
 });
