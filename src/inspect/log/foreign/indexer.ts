@@ -1,4 +1,5 @@
 import { maxBigInt, sum } from '../../../lib/math.ts';
+import { crc32 } from '../../../logfmt/crc.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
 import { Selector } from '../entry/selection.ts';
 import type { Indexer, IndexerOptions, UpdateOptions } from '../index/log-indexer.ts';
@@ -75,7 +76,11 @@ export class ForeignIndexer implements Indexer {
     this.rows.startSegment(segment);
     const isShown = this.#selector?.evaluate(item).isShown !== false;
     if (item.type === 'entry')
-      this.rows.addForeignEntry(item.frame, { isShown, ...this.#trackSplitCommand(segment, item.frame) });
+      this.rows.addForeignEntry(item.frame, {
+        isShown,
+        commandCrc: isShown && item.frame.foreign?.crc !== undefined ? crc32(item.frame.command) : undefined,
+        ...this.#trackSplitCommand(segment, item.frame),
+      });
     else if (isShown) this.rows.addDamage(item.problem);
     if (!isProvisional) this.#confirmedCounts = { rowCount: this.rows.rowCount, skippedCount: this.rows.skippedCount };
   }

@@ -3,6 +3,7 @@
 
 import { concatBytes, EMPTY_BYTES, getUint32 } from '../../../lib/bytes.ts';
 import { EXCERPT_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
+import { crc32 } from '../../../logfmt/crc.ts';
 import {
   decodeFrame,
   decodeFrameHeader,
@@ -181,6 +182,7 @@ export function decodeRowEntry({ row, bytes, earlierRecords }: RowBytes<IndexedE
     const entry = format.decodeEntry(bytes, row.offset, earlierRecords);
     if (entry?.index !== row.index || entry.term !== row.term) return undefined;
     const { command, foreign } = entry;
+    if (row.commandCrc !== undefined && row.commandCrc !== crc32(command)) return undefined;
     return { command, size: command.length, crc: foreign?.crc, ...(foreign === undefined ? {} : { foreign }) };
   }
   const header = decodeFrameHeader(bytes);

@@ -18,6 +18,8 @@ export interface IndexedEntry extends Position {
   readonly segment: SegmentFile;
   /** Bytes from the start of the segment. */
   readonly offset: number;
+  /** The CRC-32 of the command when it was indexed. Only for etcd, whose records cannot be verified one by one. */
+  readonly commandCrc?: number | undefined;
   /** Set if a later entry has replaced this one. Only foreign logs retain such entries. */
   readonly isOverwritten?: true;
   /** The locations of the earlier parts, if this entry is the last part of a command that spans several entries. */
@@ -82,6 +84,7 @@ interface DamagedRow {
 /** Locates every entry and damaged range in a log. An entry takes 8 bytes of memory: its command stays on disk. */
 export class RowIndex {
   readonly #offsets = createNumberColumn();
+  readonly #commandCrcs = createNumberColumn();
   /**
    * Each row's Raft index minus its row number, modulo 2^64, which is constant while indexes are consecutive. A damaged
    * row repeats the preceding index, so that binary search still works.
@@ -162,12 +165,18 @@ export class RowIndex {
   /** An entry that the selection skips (`isShown` is false) gets no row, but can still overwrite earlier entries. */
   addForeignEntry(
     entry: Position & { readonly offset: number },
-    { isShown, earlierParts }: { readonly isShown: boolean } & Pick<IndexedEntry, 'earlierParts'>,
+    {
+      isShown,
+      earlierParts,
+      commandCrc,
+    }: { readonly isShown: boolean } & Pick<IndexedEntry, 'earlierParts' | 'commandCrc'>,
   ): void {
     this.#overwrites.observe(this.rowCount, entry.index);
     if (isShown && earlierParts !== undefined) this.#earlierParts.set(this.rowCount, earlierParts);
     if (isShown) this.#addEntryRow(entry.offset, entry);
     else this.skipEntry();
+    // Preceding rows of damage get the same value, as padding.
+    while (commandCrc !== undefined && this.#commandCrcs.length < this.rowCount) this.#commandCrcs.push(commandCrc);
   }
 
   #addEntryRow(offset: number, position: Position): void {
@@ -196,6 +205,7 @@ export class RowIndex {
     for (const listener of this.truncateListeners) listener(rowCount);
     if (rowCount === 0) this.#overwrites = new OverwriteTracker();
     this.#offsets.truncate(rowCount);
+    this.#commandCrcs.truncate(rowCount);
     this.#indexShifts.truncate(rowCount);
     this.#successor.index = Number.NaN;
     this.#terms.truncate(rowCount);
@@ -228,7 +238,10 @@ export class RowIndex {
     const index = this.#getIndex(row);
     const isOverwritten = this.#overwrites.isOverwritten(row, index);
     const earlierParts = this.#earlierParts.get(row);
-    const entry = { type: 'entry', segment, offset, index, term } as const;
+    const entry: IndexedEntry =
+      row < this.#commandCrcs.length
+        ? { type: 'entry', segment, offset, index, term, commandCrc: this.#commandCrcs.at(row) }
+        : { type: 'entry', segment, offset, index, term };
     // Comparing logs calls this for every entry, and spreading is slow.
     if (!isOverwritten && earlierParts === undefined) return entry;
     return { ...entry, ...(isOverwritten && { isOverwritten }), ...(earlierParts && { earlierParts }) };

@@ -108,7 +108,7 @@ it("follows etcd's next WAL file, damage, a repair and a purge", async () => {
   writeFileSync(second, bytes);
   await expectSameAsNew(view, directory, 'next file');
   expect(view.frame).toContain('created: "vvvvvvvvvv"');
-  writeFileSync(second, bytes.with(offset + 8, 0xff));
+  writeFileSync(second, bytes.with(Buffer.from(bytes).indexOf('vvv', offset), 0xff));
   await expectSameAsNew(view, directory, 'damage');
   writeFileSync(second, bytes);
   await expectSameAsNew(view, directory, 'repair');
