@@ -83,8 +83,9 @@ export const INSPECTOR_KEY_HELP: readonly KeyHelp[] = [
 export const TABLE_KEY_HELP: readonly KeyHelp[] = [
   ['n N', 'next or previous difference between the logs'],
   ['e E', 'next or previous conflict or damage'],
+  ['/', 'search all logs; n N then repeat the search, until Esc'],
   ['← →', 'select a log'],
-  ['Enter', 'open the selected log alone, to search it or see its state; q returns'],
+  ['Enter', 'open the selected log alone, to filter it or see its state; q returns'],
   [':', 'go to an index'],
   ...INSPECTOR_KEY_HELP.filter(([keys]) => /^(?:↑|PgUp|g G|t T|f$|J K|m |Ctrl-Z|\?|q)/.test(keys)),
 ];
