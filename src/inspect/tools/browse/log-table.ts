@@ -93,9 +93,9 @@ export class LogTable {
     for (const [i, { indexer }] of columns.entries()) {
       try {
         for await (const excerpt of readEntryExcerpts(shown.flatMap((row) => rows.findEntry(row, i) ?? [])))
-          if (decodeRowEntry(excerpt) === undefined) indexer.invalidate?.();
+          if (decodeRowEntry(excerpt) === undefined) indexer.invalidate();
       } catch {
-        indexer.invalidate?.();
+        indexer.invalidate();
       }
     }
   }
