@@ -7,9 +7,11 @@ import { readDescribedRows } from '../../../../src/cli/tui/inspector/table/table
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
 import { SecretMasker } from '../../../../src/inspect/log/entry/secrets.ts';
 import { LogIndexer } from '../../../../src/inspect/log/index/log-indexer.ts';
+import { readRowContents } from '../../../../src/inspect/log/index/row-content.ts';
 import { locateLog } from '../../../../src/inspect/log/locate.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { KeyHistoryLoader } from '../../../../src/inspect/tools/history/key-history-loader.ts';
+import { EXCERPT_BYTES_MAX } from '../../../../src/lib/limits.ts';
 import { createPrng, nextUint32 } from '../../../../src/lib/prng.ts';
 import { FRAME_FIELD_OFFSETS } from '../../../../src/logfmt/frame.ts';
 import { createCluster } from '../../../../src/operate/local/cluster-file.ts';
@@ -117,12 +119,14 @@ it("follows etcd's next WAL file, damage, a repair and a purge", async () => {
 });
 
 it('notices a damaged size in a long file', async () => {
-  const contents = ['a', 'b'.repeat(200_000), 'c', 'd'].map((text) => [1, text] as const);
+  const contents = ['a', 'b'.repeat(EXCERPT_BYTES_MAX), 'c', 'd'].map((text) => [1, text] as const);
   const directory = await writeNode({ path: temporaryDirectory() }, 'node', contents, { committed: 4 });
-  const view = await openView(directory);
+  const indexer = new LogIndexer(await locateLog(directory));
+  await indexer.update();
   const path = join(directory, segmentName(1));
-  writeFileSync(path, readFileSync(path).with(FRAME_FIELD_OFFSETS.size + 2, 2));
-  await expectSameAsNew(view, directory, 'damage');
+  writeFileSync(path, readFileSync(path).with(FRAME_FIELD_OFFSETS.size + 3, 1));
+  const rows = [0, 1].map((row) => indexer.rows.getRow(row));
+  expect((await readRowContents(rows, new SecretMasker(true))).map(({ type }) => type)).toEqual(['changed', 'entry']);
 });
 
 it('calls an effect unknown if the replay ends before the entry', async () => {
