@@ -1,5 +1,6 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
+import { FRAME_HEADER_BYTES } from '../../../src/logfmt/frame.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { writeNode } from '../../support/node-files.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -114,4 +115,19 @@ it.each([
   const { stdout, stderr, ...ended } = await raft(['log', 'inspect', ...args], { cwd: temporaryDirectory() });
   expect(stdout + stderr).toMatch(message);
   expect(ended.code).toBe(code);
+});
+
+it('one log shows a damaged size before a large entry, and still answers keys', async () => {
+  const entries = ['first', 'x'.repeat(300_000), 'third', 'fourth'].map((value) => [1, `put a ${value}`] as const);
+  const node = await writeNode({ path: temporaryDirectory() }, 'node1', entries, { committed: 4 });
+  const terminal = inspect(node, ['--follow']);
+  await terminal.shows(/no damage.*xxx.*fourth/s);
+  const file = `${node}/log/00000000000000000001.log`;
+  const bytes = await readFile(file);
+  bytes[FRAME_HEADER_BYTES - 1] = 1;
+  await writeFile(file, bytes, { flag: 'r+' });
+  terminal.type('gGksGsg');
+  await terminal.shows(/1 damaged range/);
+  terminal.type('q');
+  expect(await terminal.left()).toMatchObject({ code: 0 });
 });
