@@ -10,11 +10,16 @@ import type { LogLocation, SegmentFile } from '../locate.ts';
 import { readFileSize } from '../progress.ts';
 import { ForeignTailReader, type TailItem } from './tail.ts';
 
+/** Restarts for unreadable rows are this many full scans apart, so that a search or a replay can finish in between. */
+const RESTART_SPACING = 20;
+
 /** Records where each entry and damaged range is in a growing log of etcd, Consul, Nomad or Vault. */
 export class ForeignIndexer implements Indexer {
   readonly rows = new RowIndex();
   readonly #rewrites = new RewriteDetector();
   readonly #selection: IndexerOptions['selection'];
+  #hasUnreadableRow = false;
+  #nextRestartAtMs: number | undefined;
   #tailReader: ForeignTailReader;
   #selector: Selector | undefined;
   /** The row counts without trailing damage, which may be a write in progress. The next update drops later rows. */
@@ -37,7 +42,7 @@ export class ForeignIndexer implements Indexer {
   }
 
   invalidate(): void {
-    this.#rewrites.hasUnreadableRow = true;
+    this.#hasUnreadableRow = true;
   }
 
   get location(): LogLocation {
@@ -50,8 +55,15 @@ export class ForeignIndexer implements Indexer {
 
   async update({ signal, onProgress }: UpdateOptions = {}): Promise<boolean> {
     const location = (await this.location.relocate?.()) ?? this.location;
+    const startedAtMs = performance.now();
+    // An append-only format can repeat indexes. The others use bbolt, which moves healthy entries with every write.
+    if (location.segments[0].format?.canIndexesRepeat === true || startedAtMs >= (this.#nextRestartAtMs ?? 0)) {
+      this.#rewrites.hasUnreadableRow = this.#hasUnreadableRow;
+      this.#hasUnreadableRow = false;
+    }
     let isChanged = await this.#rewrites.shouldRestart(location.segments);
     if (isChanged) {
+      this.#nextRestartAtMs = undefined;
       this.#tailReader = new ForeignTailReader(location);
       this.#resetRows();
     }
@@ -64,6 +76,7 @@ export class ForeignIndexer implements Indexer {
       if (signal?.aborted === true) break;
     }
     if (!isChanged) return false;
+    this.#nextRestartAtMs ??= startedAtMs + RESTART_SPACING * (performance.now() - startedAtMs);
     await this.#rewrites.watchDamage(this.rows);
     const { committedThrough } = this;
     // The database is read only once, because a running server changes it.
