@@ -45,9 +45,9 @@ export function rejectSetting(view: ClusterView, argv: readonly unknown[]): void
   const words = argv.flatMap((each) => String(each).split('='));
   const isNode = (word: string) =>
     /[:,]/.test(word) || findNode([...view.known, ...view.remembered], word) !== undefined;
-  const [name = '', value = ''] = words;
-  if (words.length > 2 || !/^[a-z]/i.test(name) || words.some(isNode)) return;
-  const hasValue = argv.length === 2 && /^(\d[\d.]*[a-z]{0,3}|true|false|on|off)$/i.test(value);
+  const [name = '', value = ''] = [words[0], words.at(-1)];
+  if (!/^[a-z]/i.test(name) || words.some(isNode)) return;
+  const hasValue = words.length > 1 && /^(\d[\d.]*[a-z]{0,3}|true|false|on|off)$/i.test(value);
   if (!hasValue && !/timeout|heartbeat|interval|level/i.test(name)) return;
   const timeout = { 'election-timeout-ms': 'MS' };
   throw createUsageError(

@@ -10,7 +10,7 @@ it('config set tells a setting from an unknown member', async () => {
     return stderr;
   };
 
-  for (const line of ['election-timeout 500', 'heartbeat=50ms', 'snapshots off'])
+  for (const line of ['election-timeout 500', 'heartbeat=50ms', 'snapshots off', 'entries=500', 'election timeout 500'])
     expect(await refuse(line)).toMatch(/sets the members.*raft cluster up --election-timeout-ms/s);
   for (const line of ['1 2 3', 'Node1', 'node1 nod2']) {
     const message = await refuse(line);
