@@ -63,6 +63,7 @@ async function readMembers(
     best.rows.members.findChange(BigInt(INDEX_MAX))?.configuration ??
     (await readNewestSnapshotInfo(best.log.name))?.configuration.configuration;
   if (nodes === undefined) return undefined;
+  for (const { rows } of columns) for (const { id, name } of nodes) rows.members.names.set(id, name);
   const memberIds: readonly string[] =
     configuration === undefined ? [] : listAllMembers(configuration).map(({ id }) => id);
   const isRemoved = ({ log, rows }: TableColumn) => {
@@ -84,8 +85,7 @@ async function openAddedColumns({ columns }: LogTable, cluster: string | undefin
     const log = await findLog(name, dir, () => {}).catch(() => undefined);
     if (log !== undefined) added.push(new TableColumn({ name, ...log }));
   }
-  if (added.length > 0)
-    for (const { log, rows } of [...columns, ...added]) await loadMemberNames(log.location, rows.members);
+  for (const { log, rows } of added) await loadMemberNames(log.location, rows.members);
   return added;
 }
 
@@ -105,8 +105,8 @@ export async function createLogTable(logs: readonly NamedLog[]): Promise<LogTabl
 /** Yields the text of the table in pieces. A row with a conflict ends with the versions that did not win. */
 export async function* formatLogTable(table: LogTable, secrets: SecretMasker): AsyncGenerator<string, void> {
   await table.update();
-  if (table.failure !== undefined) throw table.failure;
   const { rows, columns } = table;
+  for (const { failure } of columns) if (failure !== undefined) throw failure;
   const layout = computeTableLayout(rows, shortenNames(columns.map(({ log }) => log.name)), Number.POSITIVE_INFINITY);
   const format = (lines: readonly Line[]) =>
     lines.map((each) => `${escapeControlCharacters(toPlainText(each))}\n`).join('');

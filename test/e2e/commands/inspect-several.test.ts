@@ -89,7 +89,10 @@ it('--all follows the members, and opens without a missing directory', async () 
   const open = () => inspect(cluster.dir, ['--all', '--follow'], { columns: 100 });
   const terminal = open();
   await terminal.shows(/2 logs/);
+  const single = inspect((await cluster.node('node1')).dataDir, ['--follow']);
+  await single.shows(/no damage/);
   await cluster.do('cluster add node3');
+  await single.shows(/add node3/);
   await terminal.shows(/3 logs.*node2 +node3.*add node3/s);
   await cluster.do('config set node1 node3');
   await terminal.shows(/removed: \(node2\)/);
@@ -130,4 +133,17 @@ it('one log shows a damaged size before a large entry, and still answers keys', 
   await terminal.shows(/1 damaged range/);
   terminal.type('q');
   expect(await terminal.left()).toMatchObject({ code: 0 });
+});
+
+it('the cursor returns to its entry when a rejoined node has it again', async () => {
+  const parent = { path: temporaryDirectory() };
+  const write = (length: number) => writeNode(parent, 'node1', Array(length).fill([1, 'put a 1']), { committed: 1 });
+  const terminal = inspect(await write(5), []);
+  await terminal.shows(/5 entries/);
+  terminal.type('4G');
+  await terminal.shows(/Entry 4,/);
+  await write(1);
+  await terminal.shows(/Entry 4 is no longer/);
+  await write(6);
+  await terminal.shows(/6 entries.*Entry 4,/s);
 });

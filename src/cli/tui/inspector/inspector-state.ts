@@ -66,7 +66,9 @@ export type KeyChangeJump = 'next change' | 'previous change';
 /** Where the cursor was when the log dropped rows to index them again, and the search that this interrupted. */
 interface HeldCursor extends Pick<InspectorState, 'cursor' | 'listTop'> {
   readonly bookmark: Bookmark;
-  readonly search?: RunningSearch;
+  readonly search?: RunningSearch | undefined;
+  /** Whether the log has ended before the entry since. */
+  readonly isAwaited?: boolean;
   /** Whether indexing has finished since. */
   readonly isIndexed: boolean;
 }

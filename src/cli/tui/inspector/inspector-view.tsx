@@ -9,7 +9,7 @@ import { groupDigits } from '../../../lib/text/format.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { Page, Panel, Screen } from '../screen/components.tsx';
 import { INSPECTOR_KEY_HELP, type KeyHelp, renderKeys, TABLE_KEY_HELP } from '../screen/keys.ts';
-import { type Line, line, PANEL_FRAME, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
+import { fitLine, type Line, line, PANEL_FRAME, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
 import { buildHelpPage, measurePage, type PageText } from '../screen/page-view.ts';
 import { measureText } from '../screen/text-width.ts';
 import { renderNamedMembers } from './describe-entry.ts';
@@ -232,7 +232,11 @@ export function renderStatusBar(
   const statusRight = activity === '' ? [] : line(activity, 'note');
   if (message !== undefined && readError === undefined)
     return { status: line(message, 'note'), statusRight: measureText(message) <= room ? statusRight : [] };
-  return { status: readError === undefined ? renderKeyHints(room) : line(readError, 'fatal'), statusRight };
+  if (readError === undefined) return { status: renderKeyHints(room), statusRight };
+  // An error can last, so a message gets a part of the line.
+  const note =
+    message && fitLine(line(` ${message}`, 'note'), Math.min(measureText(message) + 1, Math.floor(size.columns / 3)));
+  return { status: line(readError, 'fatal'), statusRight: note || statusRight };
 }
 
 function renderKeyBar(state: InspectorState, { log, entryEffect }: InspectorData, columns: number): Line {

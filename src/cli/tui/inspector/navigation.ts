@@ -136,8 +136,12 @@ export function restoreCursor(
   const released = { ...state, search, heldCursor: undefined };
   if (state.isFollowing) return released;
   // A row of damage that disappears, such as a torn tail, is no loss.
-  const shown = (held.bookmark.isDamage ? undefined : message) ?? state.message;
-  return { ...released, cursor: row, listTop: Math.max(0, held.listTop + shift), message: shown };
+  const shown = (held.bookmark.isDamage ? undefined : message) ?? (held.isAwaited ? undefined : state.message);
+  // After a rejoin, the log is empty at first, and then gets the entry back.
+  const isAwaited =
+    !held.bookmark.isDamage && held.bookmark.index > (createBookmark(log.rowCount - 1, log)?.index ?? 0n);
+  const heldCursor = isAwaited ? { ...held, search: undefined, isAwaited } : undefined;
+  return { ...released, heldCursor, cursor: row, listTop: Math.max(0, held.listTop + shift), message: shown };
 }
 
 /** Keeps the cursor on its index when one list of rows replaces another. */

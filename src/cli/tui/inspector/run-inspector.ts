@@ -11,6 +11,7 @@ import { findRowByTime, type TimeMatch } from '../../../inspect/tools/browse/fin
 import { findNearestMatch } from '../../../inspect/tools/browse/search.ts';
 import { prioritize, throttleBackgroundRuns } from '../../../inspect/tools/history/background-run.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
+import { INDEX_MAX } from '../../../lib/limits.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import type { SuggestedFlags } from '../../../lib/text/suggestion.ts';
 import type { MachineType } from '../../../raft/create-machine.ts';
@@ -149,7 +150,13 @@ class Inspector {
     await loadMemberNames(this.#request.location, this.#indexer.rows.members);
     // The names in a log of hashicorp/raft take another pass over it, so they wait until all of it is indexed.
     let areNamesPending = this.#request.location.segments[0].format?.loadServerNames !== undefined;
+    const { members } = this.#indexer.rows;
+    let namedIndex = 0;
     const onEvent = async (event: InspectorEvent) => {
+      // A node that was added since the start has no name yet.
+      const changedIndex = members.findChange(BigInt(INDEX_MAX))?.index ?? 0;
+      if (changedIndex !== namedIndex) await loadMemberNames(this.#indexer.location, members);
+      namedIndex = changedIndex;
       await this.#handleEvent(event);
       if (!areNamesPending || this.#state.progress !== undefined) return;
       areNamesPending = false;
@@ -295,8 +302,10 @@ export async function keepIndexed(
     } catch (error) {
       // The error may be transient, such as a renamed file, so report it and keep polling.
       if (!(error instanceof RaftError)) throw error;
+      // A compaction can delete a file during a read. The next update no longer lists it.
+      if (didLastUpdateFail || error.code !== 'no-such-file')
+        await onEvent({ type: 'read-failed', reason: error.message });
       didLastUpdateFail = true;
-      await onEvent({ type: 'read-failed', reason: error.message });
     }
     await sleep(pollMs, signal);
   }
