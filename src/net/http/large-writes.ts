@@ -21,7 +21,7 @@ export class LargeWrites {
     this.#connections = connections;
   }
 
-  /** Calls `start` when it is this write's turn, or never if its connection breaks first. */
+  /** Calls `start` when it is this write's turn, unless its connection was reset. A half-close does not count. */
   add(request: IncomingMessage, response: ServerResponse, bytes: number, start: () => void): void {
     const client = request.headers[HEADERS.client] || request.socket;
     const writes = this.#waiting.get(client) ?? [];
