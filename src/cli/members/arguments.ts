@@ -49,13 +49,12 @@ export function rejectSetting(view: ClusterView, argv: readonly unknown[]): void
   if (!/^[a-z]/i.test(name) || words.some(isNode)) return;
   const hasValue = words.length > 1 && /^(\d[\d.]*[a-z]{0,3}|true|false|on|off)$/i.test(value);
   if (!hasValue && !/timeout|heartbeat|interval|level/i.test(name)) return;
-  const timeout = { 'election-timeout-ms': 'MS' };
   throw createUsageError(
     `This command sets the members of the cluster, not settings such as "${name}". Its nodes are ${formatKnownNames(view)}. Nothing was changed.`,
     [
       view.isLocal
-        ? `Timeouts are set at the start: ${suggest('cluster down')} && ${suggest('cluster up', [timeout])}`
-        : `Timeouts are set when each node starts: ${suggest('node run', [{ 'data-dir': 'DIR', ...timeout }])}`,
+        ? `Timeouts are set at the start: ${suggest('cluster down')} && ${suggest('cluster up', [{ 'election-timeout-ms': 'MS' }])}`
+        : `Timeouts are set when each node starts: ${suggest('node run', [{ 'data-dir': 'DIR', 'election-timeout-ms': 'MS' }])}`,
       suggest('node run', [{ help: true }], "lists a node's settings"),
     ],
   );
