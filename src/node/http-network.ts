@@ -3,9 +3,11 @@ import { HttpForwarder } from '../client/forward.ts';
 import { fetchNodeIdentity } from '../client/node-identity.ts';
 import { NodeProbe } from '../client/node-probe.ts';
 import type { NodeProbeResult } from '../client/protocol/probe-result.ts';
+import { fetchStored } from '../client/stored-log.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { MEMBERS_MAX } from '../lib/limits.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
+import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import type { HostOptions } from '../net/http/host-guard.ts';
 import { HttpServer } from '../net/http/http-server.ts';
 import { HEADERS } from '../net/http/paths.ts';
@@ -27,6 +29,7 @@ import type { PeerAddress } from '../raft/model/configuration.ts';
 import { toCodeStatus, toMachineCode } from '../raft/model/machine-versions.ts';
 import type { Connection, IdentifiedNode, Network, NetworkNode } from '../raft/ports.ts';
 import type { Server } from '../raft/server.ts';
+import { STORED } from '../raft/service.ts';
 import type { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { createFormat1PeerGuard } from '../raft/transport/format-1-peers.ts';
 import { createIdRoute, createPeerRoutes, HttpWire } from '../raft/transport/http-wire.ts';
@@ -46,6 +49,9 @@ const CLOSE_GRACE_MS = 1_000;
 
 /** Timeout for fetching a peer's status on behalf of a client. It is shorter than that client's own timeout. */
 const PEER_PROBE_TIMEOUT_MS = 1_500;
+
+/** How long a member may be silent while this node relays its files. */
+const RELAY_TIMEOUT_MS = 5_000;
 
 export interface HttpNetworkOptions
   extends Pick<PeerTransportOptions, 'machine' | 'logger' | 'moved' | 'dataDir'>,
@@ -81,6 +87,7 @@ export class HttpNetwork implements Network {
   readonly #traffic = new TrafficTable(systemClock);
   #listenPromise: Promise<string> | undefined;
   #listenUrl: string | undefined;
+  #relayAgents: HttpAgents | undefined;
   #forwarder: HttpForwarder | undefined;
   /** Returns the URL of a member: null if it has none, undefined if the id is unknown. */
   #findMemberUrl: (id: NodeId) => string | null | undefined = () => undefined;
@@ -196,6 +203,7 @@ export class HttpNetwork implements Network {
     await this.#httpServer.close(CLOSE_GRACE_MS);
     await this.#forwarder?.close();
     this.#peerProbe.close();
+    this.#relayAgents?.destroy();
   }
 
   /** Peers use the address in the cluster's configuration, even if the node advertises another one, or none. */
@@ -215,8 +223,18 @@ export class HttpNetwork implements Network {
   #buildClientRoutes({ self, commands, versions, timeouts }: NetworkNode) {
     const { machine, version, tls, healed, getWaitReason } = this.#options;
     const { clusterId, incarnation } = self;
+    const agents = new HttpAgents({ keepAlive: true }, tls?.credentials, new ExpectedCluster(clusterId));
+    this.#relayAgents = agents;
+    const relayOptions = { timeoutMs: RELAY_TIMEOUT_MS, headers: { [HEADERS.forwarded]: '1' } };
     return createClientRoutes({
       service: this.#raftServer,
+      stored: {
+        id: self.id,
+        incarnation,
+        getService: () => this.#raftServer[STORED],
+        relay: (id, path, signal) =>
+          fetchStored({ server: this.#requireRelayUrl(id), agents }, path, { ...relayOptions, signal }),
+      },
       probePeer: (id) => this.#probePeer(id),
       checkDisk: () => this.#raftServer.checkDisk(),
       getCertificateValidity: () => tls?.credentials.validity,
@@ -264,6 +282,16 @@ export class HttpNetwork implements Network {
     const url = this.#getUrlIfAllowed(memberUrl);
     if (url === undefined) return Promise.resolve({ type: 'unreachable', reason: 'there is no connection to it' });
     return this.#peerProbe.fetchReport(url, { timeoutMs: PEER_PROBE_TIMEOUT_MS });
+  }
+
+  /** The address comes from this node's configuration, never from a request. */
+  #requireRelayUrl(idText: string): string {
+    const id = parseNodeId(idText);
+    const memberUrl = id === undefined ? undefined : this.#findMemberUrl(id);
+    if (memberUrl === undefined) throw new RaftError('bad-request', `There is no member with the id "${idText}".`);
+    const url = this.#getUrlIfAllowed(memberUrl);
+    if (url !== undefined) return url;
+    throw new RaftError('unreachable', `Node ${this.#raftServer.id} has no connection to node ${id}.`);
   }
 
   async #listen(): Promise<string> {

@@ -70,6 +70,8 @@ export interface SnapshotStore {
   scrub(pause: () => Promise<void>): Promise<boolean>;
   /** Whether the snapshot's file exists, even if it is damaged. Optional for backward compatibility. */
   exists?(index: LogIndex): Promise<boolean>;
+  /** Lists the files whose metadata is intact, oldest first. Optional for backward compatibility. */
+  list?(): Promise<readonly { readonly index: LogIndex; readonly term: Term; readonly bytes: number }[]>;
   /** Reads a chunk of a snapshot file: short at the end of the file, and empty if the snapshot does not exist. */
   read(index: LogIndex, offset: number, length: number): Promise<Uint8Array>;
   /** Writes a chunk of a snapshot file that the leader is sending. */

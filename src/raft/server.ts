@@ -40,12 +40,13 @@ import type {
   ReservationResult,
   ServiceStatus,
   StateSnapshot,
+  StoredLogService,
   TransferResult,
   TypedQuery,
   UpgradeResult,
   Watch,
 } from './service.ts';
-import { LOCAL, READ_TYPED } from './service.ts';
+import { LOCAL, READ_TYPED, STORED } from './service.ts';
 import type { ChangeSelector } from './state-machine.ts';
 import type { ServiceStats } from './stats.ts';
 
@@ -180,6 +181,11 @@ export class Server implements RaftService {
   /** Internal, for `startNode`. */
   get [LOCAL](): LocalService {
     return this.#requireRunning().localCalls;
+  }
+
+  /** Internal, for the HTTP routes. */
+  get [STORED](): StoredLogService {
+    return this.#requireRunning().storedLog;
   }
 
   async readIndex(options: RequestOptions = {}): Promise<LogIndex> {

@@ -176,6 +176,29 @@ export interface LogPage {
   readonly valueHash?: number | undefined;
 }
 
+/** The key of a server's `StoredLogService`. It is a symbol because the service is internal. */
+export const STORED = Symbol('stored');
+
+export interface StoredLogService {
+  /** Reads entries from `from`, or from the first one. They belong to the log that `view` describes. */
+  readPage(from: LogIndex): Promise<{ view: StoredLogView; entries: readonly Entry[] }>;
+  /** Reads a part of a snapshot file. Errors: `compacted`. */
+  readSnapshot(index: LogIndex, offset: number): Promise<Uint8Array>;
+}
+
+/** A node's durable log at one moment. */
+export interface StoredLogView {
+  readonly term: number;
+  /** The node's own, at most `lastIndex`. It says nothing about entries of an earlier view that were uncommitted. */
+  readonly commitIndex: number;
+  readonly firstIndex: number;
+  readonly lastIndex: number;
+  /** The term of the entry before the page. Undefined if the log lacks that entry, or a snapshot covers it. */
+  readonly previousTerm: number | undefined;
+  /** The snapshot files that the log continues, oldest first. */
+  readonly snapshots: readonly { readonly index: number; readonly term: number; readonly bytes: number }[];
+}
+
 export interface ReservationRequest {
   /** The node to be stopped. */
   readonly id: NodeId;

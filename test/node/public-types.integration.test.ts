@@ -55,7 +55,11 @@ function listUnexportedTypes(): readonly string[] {
     if (ts.isHeritageClause(node) && node.token === ts.SyntaxKind.ImplementsKeyword) return;
     // These symbols are not exported, so users cannot reach the members.
     const isMember = ts.isClassElement(node) || ts.isPropertySignature(node);
-    if (isMember && ['[ATTACH]', '[LOCAL]', '[READ_TYPED]', '[SENDER]'].includes(node.name?.getText() ?? '')) return;
+    if (
+      isMember &&
+      ['[ATTACH]', '[LOCAL]', '[READ_TYPED]', '[SENDER]', '[STORED]'].includes(node.name?.getText() ?? '')
+    )
+      return;
     const symbol = ts.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined;
     const type = symbol && resolve(symbol);
     if (type !== undefined && isOurNamedType(type) && !reached.has(type)) {

@@ -14,7 +14,8 @@ export interface StreamOptions {
   readonly headersTimeoutMs: number;
   /** The stream fails if its reader waits this long for data, in milliseconds. */
   readonly idleTimeoutMs: number;
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 export interface StreamResponse {
@@ -23,6 +24,8 @@ export interface StreamResponse {
   readLines(): AsyncIterable<string>;
   /** Yields the bytes of the body as they arrive. Throws if the connection breaks or is idle for too long. */
   readChunks(): AsyncIterable<Uint8Array>;
+  /** Returns the whole body. Also throws if it is longer than `RESPONSE_BYTES_MAX`. */
+  readBody(): Promise<Uint8Array>;
   close(): void;
 }
 
@@ -52,6 +55,7 @@ export async function openStream(agents: HttpAgents, options: StreamOptions): Pr
     headers,
     readLines: () => streamLines(response, idleTimeoutMs),
     readChunks: () => streamChunks(response, idleTimeoutMs),
+    readBody: () => bufferBody(response, idleTimeoutMs),
     close: () => response.destroy(),
   };
 }
@@ -61,7 +65,8 @@ function requestHeaders(agents: HttpAgents, options: StreamOptions): Promise<Inc
   return new Promise((resolve, reject) => {
     const agent = agents.findAgent(server);
     if (agent === undefined) throw createTlsConnectError(server, { reason: 'it needs a certificate' });
-    const request = openRequest(`${server}${path}`, { agent, headers: agents.expectedCluster?.headers, signal });
+    const headers = { ...agents.expectedCluster?.headers, ...options.headers };
+    const request = openRequest(`${server}${path}`, { agent, headers, signal });
     const timer = setTimeout(() => request.destroy(createIdleTimeoutError(headersTimeoutMs)), headersTimeoutMs);
     // `on`, not `once`: a destroyed request may emit another error, which would crash the process without a listener.
     request.on('error', (error: NodeJS.ErrnoException) => {

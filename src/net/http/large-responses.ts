@@ -19,6 +19,9 @@ const RESERVED_BYTES_BY_PATH: ReadonlyMap<string, number> = new Map([
   [PATHS.watch, 0],
   // Decoded entries are larger than their frames.
   [PATHS.log, 4 * LOG_PAGE_BYTES_MAX],
+  [PATHS.storedLog, 4 * LOG_PAGE_BYTES_MAX],
+  // A relay holds a part twice while it joins the chunks.
+  [PATHS.storedSnapshot, 2 * LOG_PAGE_BYTES_MAX],
   // A download holds a view of the state until it ends.
   [PATHS.snapshot, 32 * 1024 * 1024],
 ]);

@@ -24,6 +24,9 @@ export const PATHS = {
   queryBatch: '/raft/batch/queries',
   snapshot: '/raft/snapshot',
   log: '/raft/log',
+  /** Both serve what a member has on its disk, committed or not. */
+  storedLog: '/raft/stored/log',
+  storedSnapshot: '/raft/stored/snapshot',
   /** Reserves the right to stop a node, so that concurrent operators do not break the quorum. */
   reserve: '/raft/reserve',
   readIndex: '/raft/readindex',
@@ -51,6 +54,8 @@ export const HEADERS = {
   commitIndex: 'raft-commit-index',
   stateHash: 'raft-state-hash',
   valueHash: 'raft-value-hash',
+  /** `StoredLogView` as JSON, with the member's ID and incarnation. */
+  logView: 'raft-log-view',
   /** This and the next three headers identify a command within its client session, to deduplicate retries. */
   session: 'raft-session',
   sequence: 'raft-sequence',

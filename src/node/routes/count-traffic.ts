@@ -15,6 +15,8 @@ const READ_PATHS: readonly string[] = [
   PATHS.watch,
   PATHS.log,
   PATHS.snapshot,
+  PATHS.storedLog,
+  PATHS.storedSnapshot,
 ];
 
 /** Returns a route that also records its reads or writes in `table`. */

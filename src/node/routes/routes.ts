@@ -43,10 +43,12 @@ import { type CallerOptions, type CallerRequest, toCallerOptions } from './calle
 import { createCommandsRoute } from './commands-route.ts';
 import { createItemRoutes, type ItemStore } from './item-routes.ts';
 import { METRICS_CONTENT_TYPE, renderPrometheusMetrics } from './metrics.ts';
+import { createStoredRoutes, type StoredRoutesOptions } from './stored-routes.ts';
 import { handleWatch } from './watch-route.ts';
 
 export interface ClientRoutesOptions {
   readonly service: RaftService;
+  readonly stored?: StoredRoutesOptions;
   /** Default: `READY_TIMEOUT_MS`. */
   readonly readyTimeoutMs?: number;
   /** Fetches another member's status and statistics. Returns undefined if no member has this id. */
@@ -114,6 +116,7 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
     createGetRoute(PATHS.snapshot, 'read', (request) => handleSnapshot(service, toOptionsWithSignal(request))),
     ...createKvRoutes(options),
     createGetRoute(PATHS.log, 'read', (request) => handleLog(service, requireSameCluster(node.clusterId, request))),
+    ...createStoredRoutes(options.stored, (request) => requireSameCluster(node.clusterId, request)),
     createGetRoute(PATHS.stats, 'read', async () => {
       await options.checkDisk?.();
       return buildJsonResponse(200, buildNodeReport(options));

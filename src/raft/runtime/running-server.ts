@@ -1,16 +1,9 @@
 import { assertNever } from '../../lib/assert.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import {
-  APPEND_BYTES_MAX,
-  APPEND_ENTRIES_MAX,
-  LOG_PAGE_BYTES_MAX,
-  MACHINE_STATE_BYTES_MAX,
-  SNAPSHOT_LOG_BYTES_MIN,
-} from '../../lib/limits.ts';
+import { MACHINE_STATE_BYTES_MAX, SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limits.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { TurnQueue } from '../../lib/turn-queue.ts';
-import { getFrameBytes } from '../../logfmt/frame.ts';
 import { ATTACH, type CommandSet, type MachineHost, type MachineService } from '../built-in-machine.ts';
 import type { CommittedRange, CoreEvent, Outcome, OutgoingMessage } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
@@ -41,6 +34,7 @@ import { PendingRequests } from './pending-requests.ts';
 import { getLeaderHint } from './rejection-errors.ts';
 import type { ServerOptions } from './server-options.ts';
 import { SharedReads } from './shared-reads.ts';
+import { readEntries, StoredLog } from './stored-log.ts';
 import { buildServerStatus, describeCoreEvent, describeOutdatedData } from './telemetry/server-status.ts';
 import type { StateHashes } from './telemetry/state-hashes.ts';
 import type { StatsRecorder } from './telemetry/stats-recorder.ts';
@@ -71,6 +65,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly requests: ClientRequests;
   readonly machineService: MachineService;
   readonly localCalls: LocalCalls;
+  readonly storedLog: StoredLog;
   readonly watches: Watches;
   readonly clusterLevel: ClusterLevel;
   readonly #deps: RunningServerDeps;
@@ -128,6 +123,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       stateBytesMax: this.#stateBytesMax,
     });
     this.localCalls = new LocalCalls({ ...sharedDeps, requests: this.requests });
+    this.storedLog = new StoredLog(core, storage);
     this.watches = new Watches({
       ...sharedDeps,
       machine: options.machine,
@@ -240,28 +236,15 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const { lastApplied } = this.#applier;
     const hashAtLastApplied = from > lastApplied ? undefined : await this.#tryHash();
     const commitIndex = core.leaderId === null ? null : logIndex(Math.max(core.commitIndex, core.leaderCommit));
-    const entries: Entry[] = [];
-    let nextIndex: number = from;
     // Beyond `durableIndex`, the disk may still contain entries from a former leader.
-    const countRemaining = () => Math.min(lastApplied, core.durableIndex) - nextIndex + 1;
-    for (let bytes = 0; countRemaining() > 0 && bytes < LOG_PAGE_BYTES_MAX; ) {
-      const batch = await store.read(
-        logIndex(nextIndex),
-        APPEND_BYTES_MAX,
-        Math.min(APPEND_ENTRIES_MAX, countRemaining()),
-      );
-      if (batch.length === 0) break;
-      for (const entry of batch) bytes += getFrameBytes(entry);
-      entries.push(...batch);
-      nextIndex += batch.length;
-    }
+    const entries = await readEntries(store, from, () => Math.min(lastApplied, core.durableIndex));
     if (entries.length === 0 && from < store.firstIndex())
       throw new RaftError(
         'compacted',
         `A snapshot has replaced entry ${from}. The log begins at ${store.firstIndex()}.`,
       );
     // The hash describes the state at `lastApplied`, so only the page that ends at that index carries the hash.
-    const hash = nextIndex > lastApplied ? hashAtLastApplied : undefined;
+    const hash = from + entries.length > lastApplied ? hashAtLastApplied : undefined;
     if (machine.commandSet === undefined) return { entries, commitIndex, stateHash: hash };
     return { entries, commitIndex, stateHash: undefined, valueHash: hash };
   }

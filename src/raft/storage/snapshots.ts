@@ -2,7 +2,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { checkSnapshot, encodeSnapshot, type ReadFile, readSnapshot, readSnapshotInfo } from '../../logfmt/snapshot.ts';
-import { INDEX_ZERO, type LogIndex } from '../model/brands.ts';
+import { INDEX_ZERO, type LogIndex, type Term } from '../model/brands.ts';
 import type { Snapshot, SnapshotInfo } from '../model/snapshot.ts';
 import type { SavedSnapshot, SaveOptions, SnapshotStore } from '../ports.ts';
 import type { Disk, DiskFile } from './disk.ts';
@@ -66,6 +66,18 @@ export class SnapshotFiles implements SnapshotStore {
       if (info !== undefined) return info;
     }
     return undefined;
+  }
+
+  async list(): Promise<{ index: LogIndex; term: Term; bytes: number }[]> {
+    const files = [];
+    for (const index of await this.#listIndexes()) {
+      const described = await this.#readFile(getSnapshotPath(index), async (read, file) => {
+        const info = await readSnapshotInfo(read);
+        return info && { index, term: info.term, bytes: await file.size() };
+      });
+      if (described !== undefined) files.push(described);
+    }
+    return files;
   }
 
   /** If a crash interrupted the installation of a leader's snapshot, returns that snapshot's metadata. */

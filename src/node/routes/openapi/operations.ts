@@ -65,6 +65,8 @@ const CONSISTENCY_PARAMETER = defineQueryParameter(
   enumeration('linearizable', 'stale'),
 );
 
+const MEMBER_PARAMETER = defineQueryParameter('member', 'The id of the member. Default: this node.');
+
 const READER_PARAMETERS: readonly OperationParameter[] = [
   defineHeaderParameter(
     HEADERS.client,
@@ -278,6 +280,26 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     parameters: [defineQueryParameter('from', 'The first index. Default: 1.', integer)],
     response: BYTES_CONTENT,
     errors: ['bad-request', 'compacted'],
+  },
+  'GET /raft/stored/log': {
+    id: 'getStoredLog',
+    tag: 'cluster',
+    summary: "Download a member's entries, committed or not. The header `raft-log-view` describes its log.",
+    parameters: [MEMBER_PARAMETER, defineQueryParameter('from', 'The first index. Default: the oldest.', integer)],
+    response: BYTES_CONTENT,
+    errors: ['bad-request', 'unreachable', 'unsupported', 'damaged'],
+  },
+  'GET /raft/stored/snapshot': {
+    id: 'getStoredSnapshot',
+    tag: 'cluster',
+    summary: "Download a part of one of a member's snapshot files.",
+    parameters: [
+      MEMBER_PARAMETER,
+      { ...defineQueryParameter('index', 'The index of the snapshot, from `raft-log-view`.', integer), required: true },
+      defineQueryParameter('offset', 'The first byte. Default: 0.', integer),
+    ],
+    response: BYTES_CONTENT,
+    errors: ['bad-request', 'unreachable', 'unsupported', 'compacted'],
   },
   'GET /raft/status': {
     id: 'getStatus',

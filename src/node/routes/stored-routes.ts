@@ -1,0 +1,51 @@
+// The routes through which log tools read a member's disk. Any node answers: it relays to the member if necessary.
+
+import { RaftError } from '../../lib/errors.ts';
+import { encodeFrames } from '../../logfmt/frame.ts';
+import { HEADERS, PATHS } from '../../net/http/paths.ts';
+import { createGetRoute, type Route, type RouteRequest, type RouteResponse } from '../../net/http/route.ts';
+import { logIndex } from '../../raft/model/brands.ts';
+import type { StoredLogService } from '../../raft/service.ts';
+
+type Answer = Pick<RouteResponse, 'body' | 'headers'>;
+
+export interface StoredRoutesOptions {
+  readonly id: string;
+  readonly incarnation: string;
+  getService(): StoredLogService;
+  /** Sends a GET request to another member. Throws if `id` names none. */
+  relay(id: string, path: string, signal: AbortSignal): Promise<Answer>;
+}
+
+export function createStoredRoutes(
+  options: StoredRoutesOptions | undefined,
+  requireSameCluster: (request: RouteRequest) => void,
+): readonly Route[] {
+  const createRoute = (path: string, read: (node: StoredRoutesOptions, query: URLSearchParams) => Promise<Answer>) =>
+    createGetRoute(path, 'read', async (request) => {
+      requireSameCluster(request);
+      if (options === undefined) throw new RaftError('unsupported', 'This node does not serve its files.');
+      const { query, headers, signal } = request;
+      const id = query.get('member') ?? options.id;
+      if (id !== options.id && headers[HEADERS.forwarded] !== undefined)
+        throw new RaftError('unreachable', `Node ${options.id} answers at the address of node ${id}.`);
+      const answer = await (id === options.id ? read(options, query) : options.relay(id, `${path}?${query}`, signal));
+      return { status: 200, contentType: 'application/octet-stream', ...answer };
+    });
+  return [
+    createRoute(PATHS.storedLog, async ({ id, incarnation, getService }, query) => {
+      const { view, entries } = await getService().readPage(logIndex(parseInteger(query, 'from', '1')));
+      const headers = { [HEADERS.logView]: JSON.stringify({ id, incarnation, ...view }) };
+      return { body: encodeFrames(entries), headers };
+    }),
+    createRoute(PATHS.storedSnapshot, async ({ getService }, query) => ({
+      body: await getService().readSnapshot(logIndex(parseInteger(query, 'index')), parseInteger(query, 'offset', '0')),
+    })),
+  ];
+}
+
+function parseInteger(query: URLSearchParams, name: string, defaultText = ''): number {
+  const text = query.get(name) ?? defaultText;
+  if (/^\d{1,15}$/.test(text)) return Number(text);
+  throw new RaftError('bad-request', `"${name}" must be a whole number, not "${text}".`);
+}
