@@ -1,8 +1,12 @@
 import type { RaftError } from '../../lib/errors.ts';
 import { createReadError, isNotFoundError, isPermissionError } from '../../lib/fs-errors.ts';
+import { findOriginalName } from '../../lib/sys/temp-copy.ts';
 
 /** Creates the error for a log that cannot be read: `no-such-file`, `not-permitted` or `disk-failed`. */
 export function createUnreadableLogError(path: string, cause: unknown): RaftError {
+  const original = findOriginalName(path);
+  if (original !== undefined)
+    return createReadError(`a file in the temporary copy of ${original}`, cause, ['Try again.']);
   return createReadError(path, cause, [suggestFix(path, cause)]);
 }
 

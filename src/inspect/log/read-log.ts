@@ -77,8 +77,9 @@ export function buildScanOptions(location: LogLocation, segment: SegmentFile, co
   };
 }
 
-export function hasSnapshotBeforeLog({ segments: [{ firstIndex = 1n }], snapshotIndex = 0n }: LogLocation): boolean {
-  return firstIndex > 1n && firstIndex <= snapshotIndex + 1n;
+export function hasSnapshotBeforeLog({ segments, snapshotIndex = 0n, isStaged }: LogLocation): boolean {
+  const [{ firstIndex = 1n }] = segments;
+  return firstIndex > 1n && (isStaged ?? firstIndex <= snapshotIndex + 1n);
 }
 
 /** Returns what the next segment must start with, given the scan result of the current one. */

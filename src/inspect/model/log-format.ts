@@ -43,6 +43,11 @@ export interface LogLocation {
   readonly snapshotIndex?: bigint;
   /** Set if `segments` omits the first segments of the log, because the user's filter selects nothing in them. */
   readonly omitsEarlierSegments?: true;
+  /**
+   * Set for a temporary copy of a backup or of a remote log. Its `path` is only a name, and it may begin at any index
+   * without a snapshot.
+   */
+  readonly isStaged?: true;
   /** Finds the current files of a foreign log in a directory, where a running server adds and deletes some. */
   readonly relocate?: () => Promise<LogLocation>;
   /** Set if the log is on another disk, as with etcd's --wal-dir: where it would be in the data directory. */
