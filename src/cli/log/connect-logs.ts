@@ -1,0 +1,45 @@
+// Import this lazily: a command that reads a local log must not load the network code.
+
+import type { NodeStatus } from '../../client/protocol/schema.ts';
+import { StoredLogClient } from '../../client/stored-log.ts';
+import {
+  assertOneCluster,
+  collectStatuses,
+  fetchServerReport,
+  findClientRejection,
+  getFirstContactGraceMs,
+  rejectOtherCluster,
+} from '../../client/survey.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { HttpAgents } from '../../net/http/agents.ts';
+import type { TargetCluster } from '../../operate/target-cluster.ts';
+import type { ServerFlags } from '../cluster/cluster-flags.ts';
+import { findCluster } from '../cluster/find-cluster.ts';
+
+export interface LogConnection {
+  readonly cluster: TargetCluster & { readonly clusterId: string };
+  /** Of the node that answered first. One that has a leader is preferred if it is about as fast. */
+  readonly status: NodeStatus;
+  readonly client: StoredLogClient;
+}
+
+/** Connects to the cluster of `--server`. Needs no leader. Errors: `unreachable`, `not-permitted`, `configuration`. */
+export async function connectToLogs(flags: ServerFlags): Promise<LogConnection> {
+  const target = await findCluster(flags);
+  const agents = new HttpAgents({}, target.credentials);
+  const grace = new AbortController();
+  const reports = await Promise.all(
+    target.servers.map(async (server) => {
+      const report = await fetchServerReport(agents, server, CLIENT_TIMEOUT_MS, grace.signal);
+      if (report.type === 'status') setTimeout(() => grace.abort(), getFirstContactGraceMs(CLIENT_TIMEOUT_MS)).unref();
+      return report;
+    }),
+  );
+  const statuses = collectStatuses(reports);
+  const status = statuses.find(({ leaderId }) => leaderId !== null) ?? statuses[0];
+  if (status === undefined)
+    throw findClientRejection(reports)?.error ?? reports.find((report) => report.type !== 'status')?.error;
+  assertOneCluster(reports.map((report) => rejectOtherCluster(report, status.clusterId)));
+  const cluster = { ...target, clusterId: status.clusterId, choice: undefined };
+  return { cluster, status, client: new StoredLogClient(cluster) };
+}

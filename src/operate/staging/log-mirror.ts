@@ -1,0 +1,148 @@
+import type { StoredLogClient, StoredLogPage } from '../../client/stored-log.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import type { StagedLog } from './staged-log.ts';
+
+/** The first half of them ask for the oldest snapshot, and the rest for the newest, which the member keeps longest. */
+const SNAPSHOT_ATTEMPTS_MAX = 4;
+
+export interface MirrorOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** How long the member may be silent. */
+  readonly timeoutMs?: number | undefined;
+  /** Counts entries for `update`, and bytes for `fetchSnapshot`. */
+  readonly onProgress?: ((done: number, total: number) => void) | undefined;
+}
+
+type LogSource = Pick<StoredLogClient, 'fetchPage' | 'openSnapshot'>;
+
+/**
+ * Keeps a staged log equal to one member's own log, including its uncommitted entries. Errors: those of the client and
+ * the staged log, and `configuration` once the member has another data directory.
+ */
+export class LogMirror {
+  readonly staged: StagedLog;
+  readonly #client: LogSource;
+  readonly #member: { readonly id: string; readonly name: string };
+  /** The terms of the staged entries from the commit index on, by index. */
+  readonly #terms = new Map<number, number>();
+  #commitIndex = 0;
+  #view: Omit<StoredLogPage, 'entries'> | undefined;
+  #updating: Promise<void> | undefined;
+
+  constructor(client: LogSource, member: { readonly id: string; readonly name: string }, staged: StagedLog) {
+    this.#client = client;
+    this.#member = member;
+    this.staged = staged;
+  }
+
+  /** What the member last reported about its log. */
+  get view(): Omit<StoredLogPage, 'entries'> | undefined {
+    return this.#view;
+  }
+
+  /** The staged entries are known to be committed up to this index. */
+  get commitIndex(): number {
+    return this.#commitIndex;
+  }
+
+  /** Fetches at least what the member has now, but does not chase later writes. Concurrent calls share one update. */
+  update(options: MirrorOptions = {}): Promise<void> {
+    this.#updating ??= this.#fetchEntries(options).finally(() => (this.#updating = undefined));
+    return this.#updating;
+  }
+
+  /**
+   * Fetches the snapshot that a replay starts from, if it needs one. Call it after `update`: with the entries in hand,
+   * only the snapshot has to outlast its download. Also throws `compacted`, if none does.
+   */
+  async fetchSnapshot({ signal, timeoutMs = CLIENT_TIMEOUT_MS, onProgress }: MirrorOptions = {}): Promise<void> {
+    const { staged } = this;
+    const options = { signal, timeoutMs };
+    for (let attempt = 1; (staged.snapshotIndex ?? 0) + 1 < staged.firstIndex; attempt++) {
+      if (attempt > SNAPSHOT_ATTEMPTS_MAX)
+        throw new RaftError('compacted', `${this.#member.name} keeps no snapshot long enough to download it.`, {
+          suggestions: ["Run the command on a backup, or on the node's host."],
+        });
+      const indexMin = attempt * 2 > SNAPSHOT_ATTEMPTS_MAX ? this.#view?.snapshots.at(-1)?.index : 0;
+      const file = await this.#client.openSnapshot(this.#member.id, options, indexMin);
+      if (file === undefined) continue;
+      try {
+        if (file.index > this.#commitIndex) await this.update(options);
+        if (file.index <= this.#commitIndex) await staged.writeSnapshot(file.index, trackProgress(file, onProgress));
+      } catch (error) {
+        if (toRaftError(error).code !== 'compacted') throw error;
+        await this.update(options);
+      }
+    }
+  }
+
+  async #fetchEntries({ signal, timeoutMs = CLIENT_TIMEOUT_MS, onProgress }: MirrorOptions): Promise<void> {
+    const { staged } = this;
+    // Compacted entries are dropped one update late, so that a reader gets to see all that was fetched.
+    staged.dropBefore(Math.min(this.#view?.firstIndex ?? 1, staged.lastIndex));
+    let endIndex = Number.POSITIVE_INFINITY;
+    for (let from = staged.lastIndex + 1; ; ) {
+      const page = await this.#client.fetchPage(this.#member.id, from, { signal, timeoutMs });
+      this.#recordView(page);
+      if (!this.#continuesStaged(page, from)) {
+        // Even committed entries can go: a compaction or a snapshot from the leader drops them, and so may a repair.
+        if (from <= this.#commitIndex + 1) this.#restartAt(page.firstIndex);
+        const requested = Math.max(from, page.firstIndex);
+        from = this.#commitIndex + 1;
+        if (from !== requested) continue;
+      }
+      this.#merge(page, from);
+      from += page.entries.length;
+      endIndex = Math.min(endIndex, page.lastIndex);
+      onProgress?.(from - staged.firstIndex, endIndex + 1 - staged.firstIndex);
+      if (from > Math.max(endIndex, staged.lastIndex)) return;
+    }
+  }
+
+  #recordView({ entries: _, ...view }: StoredLogPage): void {
+    if (this.#view !== undefined && view.incarnation !== this.#view.incarnation)
+      throw new RaftError('configuration', `${this.#member.name} has a new data directory, so its log has changed.`, {
+        suggestions: ['Run the command again.'],
+      });
+    this.#view = view;
+  }
+
+  /** Whether the staged entries before `from` belong to the page's log. One equal term proves that (§5.3). */
+  #continuesStaged({ firstIndex, lastIndex, previousTerm }: StoredLogPage, from: number): boolean {
+    if (from < firstIndex || from > lastIndex + 1) return false;
+    const term = this.#terms.get(from - 1);
+    return term === undefined || previousTerm === undefined ? from - 1 <= this.#commitIndex : term === previousTerm;
+  }
+
+  #restartAt(firstIndex: number): void {
+    this.staged.reset(firstIndex);
+    this.#terms.clear();
+    this.#commitIndex = firstIndex - 1;
+  }
+
+  /** Acts like a follower that receives AppendEntries: only the entries that the page vouches for become committed. */
+  #merge({ entries, lastIndex, commitIndex }: StoredLogPage, from: number): void {
+    const { staged } = this;
+    const conflict = entries.find(({ index, term }) => term !== this.#terms.get(index));
+    staged.truncateFrom(conflict?.index ?? lastIndex + 1);
+    staged.append(entries.slice(staged.lastIndex + 1 - from));
+    this.#commitIndex = Math.max(this.#commitIndex, Math.min(commitIndex, from - 1 + entries.length));
+    staged.setCommitIndex(this.#commitIndex);
+    for (const { index, term } of entries) this.#terms.set(index, term);
+    for (const index of this.#terms.keys())
+      if (index < this.#commitIndex || index > staged.lastIndex) this.#terms.delete(index);
+  }
+}
+
+async function* trackProgress(
+  { chunks, bytes }: { readonly chunks: AsyncIterable<Uint8Array>; readonly bytes: number },
+  onProgress: MirrorOptions['onProgress'],
+): AsyncIterable<Uint8Array> {
+  let doneBytes = 0;
+  for await (const chunk of chunks) {
+    doneBytes += chunk.length;
+    onProgress?.(doneBytes, bytes);
+    yield chunk;
+  }
+}
