@@ -120,6 +120,13 @@ const REQUESTS: readonly (readonly [request: string, status: number, init?: Requ
   ['POST /raft/upgrade', 200],
   ['GET /raft/log', 200],
   ['GET /raft/log?from=0', 400],
+  ['GET /raft/stored/log', 200],
+  ['GET /raft/stored/log?from=x', 400],
+  ['GET /raft/stored/log?member=2', 200],
+  ['GET /raft/stored/log?member=2', 502, { headers: { 'raft-forwarded': '1' } }],
+  ['GET /raft/stored/log?member=9', 400],
+  ['GET /raft/stored/snapshot', 400],
+  ['GET /raft/stored/snapshot?member=2&index=1', 410],
   ['POST /raft/reserve', 400, { body: '{}' }],
   ['POST /raft/configuration', 400, { body: '{}' }],
   ['POST /raft/setconfiguration', 400, { body: '{}' }],
@@ -140,6 +147,12 @@ it('a node answers each request as it says', async () => {
   expect(await answers.ask(node.url, 'POST /raft/setconfiguration', { body: peers })).toBe(200);
   const stop = JSON.stringify({ id: '2', ttlMs: 1_000, owner: 'ann' });
   expect(await answers.ask(node.url, 'POST /raft/reserve', { body: stop })).toBe(200);
+  const { index } = await eventually('the node has a snapshot', async () => {
+    await fetch(`${node.url}/kv/large`, { method: 'PUT', body: 'x'.repeat(1_000_000) });
+    const { headers } = await fetch(`${node.url}/raft/stored/log?from=1000000`);
+    return JSON.parse(headers.get('raft-log-view') ?? '').snapshots[0];
+  });
+  expect(await answers.ask(other.url, `GET /raft/stored/snapshot?member=1&index=${index}`)).toBe(200);
   // On a busy machine, the other node may not take over in time.
   await eventually('another node leads', async () => {
     const status = await answers.ask(node.url, 'POST /raft/transfer', { body: '{"target":"2"}' });
