@@ -12,13 +12,15 @@ import {
 import { type LogLocation, openHistory } from '../../inspect/log/locate.ts';
 import type { DoubtBasis } from '../../inspect/model/history.ts';
 import { throwIfNotALog } from '../../inspect/open/require-log.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { BaseCommand } from '../base-command.ts';
 import { explainFutureTime } from '../flags/future-time.ts';
 import { addBackups } from './backup-flag.ts';
+import { chooseLog } from './choose-log.ts';
+import type { ChosenLog, LogUse, OpenedLog, SourceFlags } from './chosen-log.ts';
 import type { EncryptionFlag } from './encryption-flag.ts';
 import { findEtcdDatabase, findLog, type ResolvedLog } from './find-log.ts';
-import { chooseLogFinder, type WalDirFlag } from './wal-dir-flag.ts';
+import { chooseLogFinder } from './wal-dir-flag.ts';
 
 /** The flag of commands whose output preserves the exact bytes. Secrets are shown by default. */
 export const maskFlag = {
@@ -56,6 +58,21 @@ export abstract class LogCommand extends BaseCommand {
       this.noteText([future.message, ...future.suggestions.map(this.renderSuggestions)].join('\n'));
   }
 
+  /** Decides where the log of a command that reads a single one comes from. Pass the result to `openLog`. */
+  protected async chooseLog(argument: string | undefined, use: LogUse): Promise<ChosenLog> {
+    const name = await chooseLog(argument, { ...use, note: this.note });
+    return { name, args: [name] };
+  }
+
+  /** Stages the log, or else finds its files: with `find`, or by default as `requirePast` does. */
+  protected async openLog({ name, stage }: ChosenLog, flags: SourceFlags, find?: typeof findLog): Promise<OpenedLog> {
+    if (stage === undefined)
+      return await (find ? this.requireLog(name, flags.dir, find) : this.requirePast(name, flags));
+    for (const flag of ['backup', 'wal-dir'] as const)
+      if (flags[flag] !== undefined) throw createUsageError(`--${flag} works only with etcd.`);
+    return await stage();
+  }
+
   /** Finds the log that an argument names. Throws `damaged` for a file that is not a log, and warns of a blank one. */
   protected async requireLog(name: string, clusterDir: string | undefined, find = findLog): Promise<ResolvedLog> {
     const log = await find(name, clusterDir, this.note);
@@ -66,10 +83,7 @@ export abstract class LogCommand extends BaseCommand {
   }
 
   /** Like `requireLog`, but also accepts a database or backup of etcd, and adds the files of `--backup`. */
-  protected async requirePast(
-    name: string,
-    flags: WalDirFlag & { readonly dir?: string | undefined; readonly backup?: readonly string[] | undefined },
-  ): Promise<ResolvedLog> {
+  protected async requirePast(name: string, flags: SourceFlags): Promise<ResolvedLog> {
     const log = (await findEtcdDatabase(name)) ?? (await this.requireLog(name, flags.dir, chooseLogFinder(flags)));
     await this.checkSources(log.location, 'headers');
     return { ...log, location: await addBackups(log.location, flags.backup) };

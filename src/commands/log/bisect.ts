@@ -5,7 +5,6 @@ import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { formatKvValue } from '../../cli/log/change-lines.ts';
-import { chooseLog } from '../../cli/log/choose-log.ts';
 import { logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
@@ -14,7 +13,7 @@ import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../c
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import type { InspectRow } from '../../inspect/log/entry/output-rows.ts';
-import { getIndexName, type IndexName } from '../../inspect/log/locate.ts';
+import { getIndexName, type IndexName, type LogLocation } from '../../inspect/log/locate.ts';
 import { createLogProgress } from '../../inspect/log/progress.ts';
 import { qualifyKey } from '../../inspect/model/foreign-entry.ts';
 import {
@@ -25,6 +24,7 @@ import {
   compileBisectCondition,
 } from '../../inspect/tools/history/bisect.ts';
 import { bisectLargeLog, isLargeHistory } from '../../inspect/tools/history/bisect-large.ts';
+import { bisectRanges } from '../../inspect/tools/history/bisect-ranges.ts';
 import { RaftError } from '../../lib/errors.ts';
 
 export class LogBisect extends LogCommand {
@@ -60,27 +60,29 @@ defineMachine.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogBisect);
-    const log = await chooseLog(args.log, {
+    const log = await this.chooseLog(args.log, {
       command: 'log bisect',
       args: [{ when: flags.when }],
       flags,
-      note: this.note,
+      replay: 'history',
     });
     const machine = await loadReplayMachine(flags.machine);
-    const { location, writerStatus } = await this.requirePast(log, flags);
+    const { location, writerStatus, earlierRanges = [], damage } = await this.openLog(log, flags);
     throwIfForeignLog(location, machine);
     const masker = this.createMasker(flags);
     const members = this.jsonEnabled() ? undefined : await loadMemberNames(location);
-    const result = await withThroughputBar('Replaying', async ({ update }) => {
-      const options = { writerStatus, members, progress: await createLogProgress(location, update) };
-      if (machine !== undefined) return await bisectMachineLog(location, flags.when, { ...options, machine });
-      const condition = await compileBisectCondition(flags.when);
-      const bisect = (await isLargeHistory(location)) ? bisectLargeLog : bisectLog;
-      return await bisect(createLogSource(location), condition, { ...options, secrets: masker });
-    });
+    const bisectRange = (range: LogLocation) =>
+      withThroughputBar('Replaying', async ({ update }) => {
+        const options = { writerStatus, members, progress: await createLogProgress(range, update) };
+        if (machine !== undefined) return await bisectMachineLog(range, flags.when, { ...options, machine });
+        const condition = await compileBisectCondition(flags.when);
+        const bisect = (await isLargeHistory(range)) ? bisectLargeLog : bisectLog;
+        return await bisect(createLogSource(range), condition, { ...options, secrets: masker });
+      });
+    const result = await bisectRanges([...earlierRanges, location], bisectRange);
     await this.checkSources(location);
     for (const gapNote of result.gaps) this.note(gapNote);
-    if (result.type === 'none') throw createNoMatchError(result, getIndexName(location));
+    if (result.type === 'none') throw damage ?? createNoMatchError(result, getIndexName(location));
     const { row, revision, changes, keys } = result;
     this.printResult({ ...row, revision: revision?.toString(), change: changes[0] ?? null, changes, keys }, () =>
       [...formatMatch(row, revision), ...changes.map(formatKeyChange)].join('\n'),

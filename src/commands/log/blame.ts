@@ -7,7 +7,6 @@ import { keyArgument } from '../../cli/kv/kv.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { createNoChangeError, explainSwappedArguments } from '../../cli/log/blame-errors.ts';
 import { formatKvValue, isForeignChange, KeyChangeRenderer } from '../../cli/log/change-lines.ts';
-import { chooseLog } from '../../cli/log/choose-log.ts';
 import { encryptionFlag, loadKeyring } from '../../cli/log/encryption-flag.ts';
 import { logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
@@ -16,10 +15,11 @@ import { readAuditLog } from '../../inspect/etcd/history/audit-log.ts';
 import { KeyAudit } from '../../inspect/etcd/kubernetes/key-audit.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import { buildCommitField } from '../../inspect/log/known-commit.ts';
+import type { LogLocation } from '../../inspect/log/locate.ts';
 import { createLogProgress } from '../../inspect/log/progress.ts';
 import { formatLockChange } from '../../inspect/log/replay/lock-changes.ts';
 import { valueToText } from '../../inspect/model/key-state.ts';
-import { readKeyHistory } from '../../inspect/tools/history/blame.ts';
+import { type KeyHistory, readKeyHistory } from '../../inspect/tools/history/blame.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 
@@ -60,10 +60,15 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
     const { args, flags } = await this.parse(LogBlame);
     const { key } = args;
     let hasFoundChange = false;
-    const request = { command: 'log blame', args: [key], flags, note: this.note } as const;
-    const logName = await chooseLog(args.log, { ...request, codeIfMissing: 'no-such-file' });
-    const { location, writerStatus } = await this.requirePast(logName, flags).catch(async (error: unknown) => {
-      throw await explainSwappedArguments(error, key, logName, flags);
+    const request = { command: 'log blame', args: [key], flags, replay: 'history' } as const;
+    const log = await this.chooseLog(args.log, { ...request, codeIfMissing: 'no-such-file' });
+    const {
+      location,
+      writerStatus,
+      earlierRanges = [],
+      damage,
+    } = await this.openLog(log, flags).catch(async (error: unknown) => {
+      throw await explainSwappedArguments(error, key, log.name, flags);
     });
     const masker = this.createMasker(flags);
     const keyring = await loadKeyring(flags);
@@ -71,37 +76,43 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
     let unnamedCount = 0;
     let lastIndex = 0n;
     const commitIndex = await this.readKnownCommitIndex(location);
-    const history = await withThroughputBar('Replaying', async (bar) => {
-      const progress = await createLogProgress(location, bar.update);
-      const keyHistory = await readKeyHistory(createLogSource(location), key, {
-        writerStatus,
-        progress,
-        secrets: masker,
-        decrypt: keyring?.decryptSelected,
+    const printChanges = (range: LogLocation, beforeGap: KeyHistory | undefined) =>
+      withThroughputBar('Replaying', async (bar) => {
+        const progress = await createLogProgress(range, bar.update);
+        const keyHistory = await readKeyHistory(createLogSource(range), key, {
+          writerStatus,
+          progress,
+          secrets: masker,
+          decrypt: keyring?.decryptSelected,
+        });
+        await this.checkSources(range);
+        if (keyHistory.note) this.note(keyHistory.note);
+        else if (keyHistory.startIndex > 0n && beforeGap === undefined)
+          this.note(`A snapshot has replaced the log up to index ${keyHistory.startIndex}. Earlier changes are gone.`);
+        if (keyHistory.indexAfterLastGap !== undefined)
+          this.note(
+            `Entries are missing before index ${keyHistory.indexAfterLastGap}. Their changes are unknown. To check for damage: ${suggest('log verify', log.args)}`,
+          );
+        if (beforeGap !== undefined) this.noteText(describeChangeInGap(key, beforeGap, keyHistory));
+        const renderer = new KeyChangeRenderer(process.stdout.columns);
+        for await (const change of keyHistory.changes) {
+          bar.clear();
+          const write = isForeignChange(change) ? change.getKubernetesWrite?.() : undefined;
+          const sender = write && isForeignChange(change) ? audit?.findUser(write, change) : undefined;
+          if (write !== undefined && sender === undefined) unnamedCount++;
+          lastIndex = BigInt(change.index);
+          const added = { ...buildCommitField(lastIndex, commitIndex), ...(audit && { audit: sender ?? null }) };
+          if (this.jsonEnabled()) await this.writeJson({ ...change, ...added });
+          else await this.write(renderer.render(change, sender));
+          // A change that the state machine rejected is listed, but does not count.
+          hasFoundChange ||= change.refusal == null;
+        }
+        return keyHistory;
       });
-      await this.checkSources(location);
-      if (keyHistory.note) this.note(keyHistory.note);
-      else if (keyHistory.startIndex > 0n)
-        this.note(`A snapshot has replaced the log up to index ${keyHistory.startIndex}. Earlier changes are gone.`);
-      if (keyHistory.indexAfterLastGap !== undefined)
-        this.note(
-          `Entries are missing before index ${keyHistory.indexAfterLastGap}. Their changes are unknown. To check for damage: ${suggest('log verify', [logName])}`,
-        );
-      const renderer = new KeyChangeRenderer(process.stdout.columns);
-      for await (const change of keyHistory.changes) {
-        bar.clear();
-        const write = isForeignChange(change) ? change.getKubernetesWrite?.() : undefined;
-        const sender = write && isForeignChange(change) ? audit?.findUser(write, change) : undefined;
-        if (write !== undefined && sender === undefined) unnamedCount++;
-        lastIndex = BigInt(change.index);
-        const added = { ...buildCommitField(lastIndex, commitIndex), ...(audit && { audit: sender ?? null }) };
-        if (this.jsonEnabled()) await this.writeJson({ ...change, ...added });
-        else await this.write(renderer.render(change, sender));
-        // A change that the state machine rejected is listed, but does not count.
-        hasFoundChange ||= change.refusal == null;
-      }
-      return keyHistory;
-    });
+    let previous: KeyHistory | undefined;
+    for (const range of earlierRanges) previous = await printChanges(range, previous);
+    const history = await printChanges(location, previous);
+    if (damage !== undefined) throw damage;
     this.warnIfUncommitted(lastIndex, commitIndex);
     if (unnamedCount > 0 && audit !== undefined)
       this.note(`The audit log does not prove who made ${pluralize(unnamedCount, 'change')}.`);
@@ -120,7 +131,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
       );
     }
     if (currentItem === undefined && heldLocks.length > 0) return;
-    if (currentItem === undefined) throw await createNoChangeError(location, logName, key, flags);
+    if (currentItem === undefined) throw await createNoChangeError(location, log.name, key, flags);
     this.printResult(currentItem, () =>
       escapeLineIfTty(
         `"${key}" was last written at index ${currentItem.index}: ${formatKvValue(valueToText(currentItem.value))}`,
@@ -137,4 +148,12 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
     }
     return audit;
   }
+}
+
+/** Call this before reading the changes of `after`, while it still has the state of its snapshot. */
+function describeChangeInGap(key: string, before: KeyHistory, after: KeyHistory): string | undefined {
+  const item = after.getFinalState();
+  if (item?.index === before.getFinalState()?.index) return undefined;
+  const change = item ? `set to ${formatKvValue(valueToText(item.value))} at index ${item.index},` : 'deleted';
+  return `"${key}" was ${change} in the gap that ends at index ${after.startIndex}.`;
 }

@@ -1,7 +1,6 @@
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { chooseLog } from '../../cli/log/choose-log.ts';
-import { defineLogArgument } from '../../cli/log/find-log.ts';
+import { defineLogArgument, findLog } from '../../cli/log/find-log.ts';
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeNoMatch, selectionFlags } from '../../cli/log/selection-flags.ts';
@@ -33,8 +32,8 @@ data directory that stores its log in segment files, every object also names its
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogDump);
-    const log = await chooseLog(args.log, { command: 'log dump', flags, note: this.note });
-    const { location, writerStatus } = await this.requireLog(log, flags.dir);
+    const log = await this.chooseLog(args.log, { command: 'log dump', flags, replay: 'none' });
+    const { location, writerStatus } = await this.openLog(log, flags, findLog);
     const selection = await resolveSelection(location, flags, this.note);
     const matchCount = new MatchCount();
     const masker = this.createMasker(flags, /* isForPrograms */ true);

@@ -5,7 +5,6 @@ import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { requireRedirectedOutput } from '../../cli/io/binary-streams.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
-import { chooseLog } from '../../cli/log/choose-log.ts';
 import { defineLogArgument, findLog, findNativeLog } from '../../cli/log/find-log.ts';
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
@@ -60,7 +59,7 @@ pass a data directory or --committed.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogExport);
-    const log = await chooseLog(args.log, { command: 'log export', flags, note: this.note });
+    const log = await this.chooseLog(args.log, { command: 'log export', flags, replay: 'none' });
     const { format, committed: committedIndex, 'escape-formulas': escapesFormulas } = flags;
     const outputPath = flags.output === STDIO_PATH ? undefined : flags.output;
     if (format === 'original' && describeSelection(flags) !== undefined)
@@ -71,12 +70,8 @@ pass a data directory or --committed.`;
       throw createUsageError('--committed needs --format original. For other formats, use --to INDEX.');
     if (format !== 'csv' && escapesFormulas) throw createUsageError('--escape-formulas needs --format csv.');
     if (outputPath === undefined && (format === 'original' || format === 'parquet'))
-      requireRedirectedOutput(`--format ${format}`, suggest('log export', [log, { format, output: 'FILE' }]));
-    const { location, writerStatus } = await this.requireLog(
-      log,
-      flags.dir,
-      format === 'original' ? findNativeLog : findLog,
-    );
+      requireRedirectedOutput(`--format ${format}`, suggest('log export', [...log.args, { format, output: 'FILE' }]));
+    const { location, writerStatus } = await this.openLog(log, flags, format === 'original' ? findNativeLog : findLog);
     const selection = await resolveSelection(location, flags, this.note);
     const masker = this.createMasker(flags, /* isForPrograms */ true);
     const counters: ExportCounters = { entries: 0, problems: 0, nonCommands: 0, formulas: 0 };

@@ -5,7 +5,6 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { canUseFullScreen } from '../../cli/io/terminal.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
-import { chooseLog } from '../../cli/log/choose-log.ts';
 import { isClusterDirectory, isStreamOrArchive, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
@@ -27,6 +26,7 @@ import type { SecretMasker } from '../../inspect/log/entry/secrets.ts';
 import { MatchCount, Selector } from '../../inspect/log/entry/selection.ts';
 import { isPastCommitIndex, type KnownCommitIndex } from '../../inspect/log/known-commit.ts';
 import { getIndexName, type LogLocation } from '../../inspect/log/locate.ts';
+import { requireLogMachine } from '../../inspect/log/log-machine.ts';
 import { startReplay } from '../../inspect/log/replay/replay.ts';
 import { tailLog } from '../../inspect/log/tail-log.ts';
 import { createUsageError } from '../../lib/errors.ts';
@@ -82,23 +82,29 @@ the same logs as raft log diff, which also has the JSON output.`;
     const isFullScreen = canUseFullScreen() && !this.jsonEnabled();
     // Ink, the terminal UI library, is slow to load, so it loads only if needed, and while the log is being opened.
     const inspectorModule = isFullScreen ? import('../../cli/tui/inspector/run-inspector.ts') : undefined;
-    const log = await chooseLog(args.log, { command: 'log inspect', flags, note: this.note });
-    if (flags.follow && (await isStreamOrArchive(log)))
+    const log = await this.chooseLog(args.log, {
+      command: 'log inspect',
+      flags,
+      replay: isFullScreen ? 'on-demand' : 'none',
+    });
+    if (flags.follow && !log.stage && (await isStreamOrArchive(log.name)))
       throw createUsageError('--follow does not work with standard input or an archive.', [
-        suggest('log inspect', [log], 'shows the whole log'),
+        suggest('log inspect', log.args, 'shows the whole log'),
       ]);
-    const { location, writerStatus } = await this.requirePast(log, flags);
+    const { location, writerStatus } = await this.openLog(log, flags);
     const selection = await resolveSelection(location, flags, this.note);
     const machine = await loadReplayMachine(flags.machine, isFullScreen);
     throwIfForeignLog(location, machine);
     // Starting a replay throws if the machine does not match the log. Fail now, not when the user opens the state view.
-    if (machine !== undefined) await startReplay(location, { machine });
+    // A staged log may not have its snapshot yet.
+    if (machine !== undefined)
+      await (log.stage ? requireLogMachine(location, machine.name) : startReplay(location, { machine }));
     if (inspectorModule !== undefined) {
       const { runInspector } = await inspectorModule;
       const selectionLabel = describeSelection(flags);
       const selectionOptions = selectionLabel === undefined ? {} : { selection, selectionLabel };
       const sourceFlags = { 'wal-dir': flags['wal-dir'], backup: flags.backup };
-      const request = { location, sourceFlags, writerStatus, machine, ...selectionOptions, name: log };
+      const request = { location, sourceFlags, writerStatus, machine, ...selectionOptions, name: log.name };
       const exit = await runInspector({ ...request, isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
       noteUntimedEntries(selection, this.note);
       return exit === 'interrupted' ? this.exit(getSignalExitCode('SIGINT')) : undefined;

@@ -4,7 +4,7 @@ import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
-import { chooseLog } from '../../cli/log/choose-log.ts';
+import type { ChosenLog } from '../../cli/log/chosen-log.ts';
 import { encryptionFlag, loadKeyring } from '../../cli/log/encryption-flag.ts';
 import { defineLogArgument, getReadablePath } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
@@ -104,7 +104,7 @@ defineMachine.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogState);
-    const log = await chooseLog(args.log, { command: 'log state', flags, note: this.note });
+    const log = await this.chooseLog(args.log, { command: 'log state', flags, replay: 'state' });
     const machine = await loadReplayMachine(flags.machine);
     if (machine !== undefined) return await this.#printMachineState(log, flags, machine);
     const { prefix = '', value: requestedKey } = flags;
@@ -115,7 +115,8 @@ defineMachine.`;
     if (requestedKey !== undefined) return await this.#writeValue(findItem(requestedKey, allItems), flags, keyring);
     const masker = this.createMasker(flags);
     const matchingItems = allItems.filter((item) => hasPrefix(item, prefix));
-    if (flags.undecodable && this.isUnconfirmed && allItems.length === 0) throw createUncheckedError(log, [log]);
+    if (flags.undecodable && this.isUnconfirmed && allItems.length === 0)
+      throw createUncheckedError(log.name, log.args);
     const check = flags.undecodable ? findUndecodable(matchingItems, keyring) : undefined;
     const selectedItems = check?.items ?? matchingItems;
     if (flags.format === 'yaml') return await this.#writeYaml(selectedItems, flags, keyring);
@@ -143,23 +144,24 @@ defineMachine.`;
     }
     if (!this.jsonEnabled()) await this.write(renderObjects(selectedObjects));
     if (allItems.length + objects.length === 0 && state.rows?.size)
-      this.note(`To see what else the backup contains: ${suggest('log stats', [log])}`);
+      this.note(`To see what else the backup contains: ${suggest('log stats', log.args)}`);
     this.warnIfSecretsShown(flags, masker);
     keyring?.throwIfEncrypted();
   }
 
-  async #readKeys(log: string, flags: StateFlags): Promise<KeyState & { readonly commitFields: object }> {
+  async #readKeys(log: ChosenLog, flags: StateFlags): Promise<KeyState & { readonly commitFields: object }> {
     const { at, revision, backup, prefix = '', value: key } = flags;
     const needsValue = (each: string) => (key === undefined ? each.startsWith(prefix) : each === key);
     // The last state in a database or backup of another system, such as etcd, can be read without a replay.
     const isLastState = (at ?? revision ?? backup) === undefined;
-    const fileState = isLastState
-      ? await readStateFileKeys(await getReadablePath(log), needsValue, log, key)
-      : undefined;
+    const fileState =
+      isLastState && !log.stage
+        ? await readStateFileKeys(await getReadablePath(log.name), needsValue, log.name, key)
+        : undefined;
     this.markUnconfirmed(fileState?.doubts);
     if (fileState !== undefined) return { ...fileState, commitFields: { committedThrough: fileState.index } };
     return await this.#replay(log, flags, async (location, options) => {
-      const query = { ...options, at, revision, needsValue };
+      const query = { ...options, revision, needsValue };
       if (flags.undecodable && isLastState) return await readServedState(location, query);
       return key === undefined ? readStateAt(location, query) : readKeyAt(location, key, query);
     });
@@ -180,14 +182,14 @@ defineMachine.`;
     if (!hasWritten) throw new RaftError('answered-no', 'There is no object to print.');
   }
 
-  async #printMachineState(log: string, flags: StateFlags, machine: MachineType): Promise<void> {
+  async #printMachineState(log: ChosenLog, flags: StateFlags, machine: MachineType): Promise<void> {
     if (flags.prefix !== undefined || flags.value !== undefined)
       throw createUsageError('--prefix and --value work only with the key-value store.', ['Use --json and jq.']);
-    if ((await readStateFileKeys(await getReadablePath(log), () => false, log)) !== undefined)
-      throw createForeignDataError(`${log} is a database of etcd, Consul, Nomad or Vault`, machine);
+    if (!log.stage && (await readStateFileKeys(await getReadablePath(log.name), () => false, log.name)) !== undefined)
+      throw createForeignDataError(`${log.name} is a database of etcd, Consul, Nomad or Vault`, machine);
     const { index, term, content, commitFields } = await this.#replay(log, flags, (location, options) => {
       throwIfForeignLog(location, machine);
-      return readMachineState(location, { ...options, at: flags.at, machine });
+      return readMachineState(location, { ...options, machine });
     });
     const intro = index === 0n ? 'before the first entry' : `after index ${index} (term ${term})`;
     this.printResult({ type: 'state', index, term, machine: machine.name, ...commitFields, ...content }, () =>
@@ -196,11 +198,11 @@ defineMachine.`;
   }
 
   async #replay<State extends { readonly index: bigint; readonly note?: string | undefined }>(
-    log: string,
+    log: ChosenLog,
     { at, ...flags }: StateFlags,
-    readState: (location: LogLocation, options: ReplayReadOptions) => Promise<State>,
+    readState: (location: LogLocation, options: ReplayReadOptions & Pick<StateFlags, 'at'>) => Promise<State>,
   ) {
-    const { location, writerStatus } = await this.requirePast(log, flags);
+    const { location, writerStatus, indexAtTime } = await this.openLog(log, flags);
     this.note(describeTimeFlags({ at }));
     const committedThrough = await createLogSource(location).readCommitIndex();
     const commitIndex = await readKnownCommitIndex(location, committedThrough);
@@ -209,7 +211,12 @@ defineMachine.`;
       isSuspect = true;
     };
     const state = await withThroughputBar('Replaying', async ({ update }) =>
-      readState(location, { writerStatus, onDamage, progress: await createLogProgress(location, update) }),
+      readState(location, {
+        at: indexAtTime ?? at,
+        writerStatus,
+        onDamage,
+        progress: await createLogProgress(location, update),
+      }),
     ).finally(() => this.checkSources(location));
     await this.warnIfDamaged(location, isSuspect);
     this.note(state.note);

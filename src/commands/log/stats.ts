@@ -1,8 +1,8 @@
 import * as Flags from '@oclif/core/flags';
+import type { InferredFlags } from '@oclif/core/interfaces';
 import { prose } from '../../cli/base-command.ts';
 import { countFlag, dirFlags } from '../../cli/flags/flags.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
-import { chooseLog } from '../../cli/log/choose-log.ts';
 import { defineLogArgument, getReadablePath } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
@@ -59,27 +59,9 @@ backup, counts rows by type or key prefix.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogStats);
-    const log = await chooseLog(args.log, { command: 'log stats', flags, note: this.note });
-    const file = await getReadablePath(log);
-    // For a state file (a database or backup of another system, such as etcd), only the disk usage is reported.
-    const stateFileUsage = await withThroughputBar('Measuring', ({ update }) => measureStateFile(file, update, flags));
-    const noteIgnoredFilters = () => {
-      if (Object.keys(selectionFlags).some((name) => name in flags))
-        this.note('Filters are ignored: this is not a log.');
-    };
-    if (stateFileUsage !== undefined) {
-      noteIgnoredFilters();
-      this.markUnconfirmed(stateFileUsage.doubts);
-      const space = { ...stateFileUsage, file: log };
-      return this.printResult({ space }, () => renderSpaceReport(space));
-    }
-    const { index = 0n, term, rows } = (await readStateFileKeys(file, () => false)) ?? {};
-    if (rows !== undefined) {
-      noteIgnoredFilters();
-      const backup = { file: log, index, term, groups: listGroupsBySize(rows) };
-      return this.printResult({ backup }, () => renderBackupStats(log, index, backup.groups));
-    }
-    const { location, writerStatus } = await this.requireLog(log, flags.dir, chooseLogFinder(flags));
+    const log = await this.chooseLog(args.log, { command: 'log stats', flags, replay: 'none' });
+    if (!log.stage && (await this.#reportStateFile(log.name, flags))) return;
+    const { location, writerStatus } = await this.openLog(log, flags, chooseLogFinder(flags));
     const selection = await resolveSelection(location, flags, this.note);
     // Nobody expects secrets in statistics, so previews are masked in JSON too.
     const masker = this.createMasker(flags, /* isForPrograms */ false);
@@ -108,5 +90,29 @@ backup, counts rows by type or key prefix.`;
       return space === undefined ? statsText : `${statsText}\n\n${renderSpaceReport(space)}`;
     });
     noteUntimedEntries(selection, this.note);
+  }
+
+  /** Reports the disk usage of another system's database or backup. Returns false for any other file. */
+  async #reportStateFile(log: string, flags: InferredFlags<typeof LogStats.flags>): Promise<boolean> {
+    const file = await getReadablePath(log);
+    const stateFileUsage = await withThroughputBar('Measuring', ({ update }) => measureStateFile(file, update, flags));
+    const noteIgnoredFilters = () => {
+      if (Object.keys(selectionFlags).some((name) => name in flags))
+        this.note('Filters are ignored: this is not a log.');
+    };
+    if (stateFileUsage !== undefined) {
+      noteIgnoredFilters();
+      this.markUnconfirmed(stateFileUsage.doubts);
+      const space = { ...stateFileUsage, file: log };
+      this.printResult({ space }, () => renderSpaceReport(space));
+      return true;
+    }
+    const { index = 0n, term, rows } = (await readStateFileKeys(file, () => false)) ?? {};
+    if (rows !== undefined) {
+      noteIgnoredFilters();
+      const backup = { file: log, index, term, groups: listGroupsBySize(rows) };
+      this.printResult({ backup }, () => renderBackupStats(log, index, backup.groups));
+    }
+    return rows !== undefined;
   }
 }

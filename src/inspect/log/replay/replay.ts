@@ -295,6 +295,10 @@ function createMissingStartError(location: LogLocation, firstIndex: bigint): Raf
   return new RaftError(
     'unsupported',
     `${location.path} begins with index ${firstIndex}, so the state before that is unknown.`,
-    { suggestions: ['Use the whole data directory, or a later index.'] },
+    {
+      suggestions: [
+        location.isStaged ? 'Use a later index, or a backup.' : 'Use the whole data directory, or a later index.',
+      ],
+    },
   );
 }

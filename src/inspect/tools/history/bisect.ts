@@ -65,12 +65,14 @@ interface BisectMiss {
   readonly type: 'none';
   readonly lastIndex: bigint;
   readonly wasAlwaysTrue: boolean;
-  /** Whether the condition was true in the initial state, or in a state restored from a snapshot. */
-  readonly heldBefore: boolean;
 }
 
-/** `gaps` has one sentence for each gap in the replayed state, such as missing entries. */
-export type BisectResult = (BisectMatch | BisectMiss) & { readonly gaps: readonly string[] };
+export type BisectResult = (BisectMatch | BisectMiss) & {
+  /** Whether the condition was true in the initial state, or in a state restored from a snapshot. */
+  readonly heldBefore: boolean;
+  /** One sentence for each gap in the replayed state, such as missing entries. */
+  readonly gaps: readonly string[];
+};
 
 /** Parses a condition for `bisectLog`. Errors: `usage`. */
 export function compileBisectCondition(text: string): Promise<Expression<ConditionVariables>> {
@@ -129,6 +131,7 @@ export async function bisectLog(
           revision: effect.revision,
           changes,
           keys: state.size,
+          heldBefore,
           gaps: describeGaps(replay.gaps),
         };
       }
@@ -175,7 +178,7 @@ export async function bisectMachineLog(
     members?.observeItem(segmentItem);
     const isTrue = evaluate(new EntryVariables(frame));
     if (isTrue && !wasTrue)
-      return { type: 'found', row: toInspectRow(segmentItem, { members }), changes: [], keys: null, gaps };
+      return { type: 'found', row: toInspectRow(segmentItem, { members }), changes: [], keys: null, heldBefore, gaps };
     wasTrue = isTrue;
     lastIndex = frame.index;
   }

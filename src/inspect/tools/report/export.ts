@@ -137,9 +137,11 @@ function createIncompleteLogError(location: LogLocation, lastValidIndex: bigint,
       ? 'does not begin with a valid entry of index 1'
       : `is only valid up to index ${lastValidIndex}`;
   return new RaftError('damaged', `${location.path} ${problem}, but the export needs entries up to ${throughIndex}.`, {
-    suggestions: [
-      suggest('log verify', [location.path], 'lists the damage'),
-      suggest('log repair', [location.path], 'shows what can be done'),
-    ],
+    suggestions: location.isStaged
+      ? ['Choose another --format.']
+      : [
+          suggest('log verify', [location.path], 'lists the damage'),
+          suggest('log repair', [location.path], 'shows what can be done'),
+        ],
   });
 }
