@@ -81,11 +81,11 @@ export abstract class BaseCommand extends Command {
   #setClusterFlags(clusterFlags: ServerFlags): void {
     const { flags } = this.ctor;
     const hasServerVariable = getServerEnvVar(clusterFlags) !== undefined;
-    // A command without a `--server` flag ignores `RAFT_SERVER`. Add an explicit `--dir` to the commands that it
-    // suggests, so that they ignore the variable too.
-    const acceptsOnlyDir = 'dir' in flags && !('server' in flags);
+    const readsVariable = flags.server !== undefined && !('ignoresVariable' in flags.server);
+    // If a command ignores `RAFT_SERVER`, the commands that it suggests get an explicit `--dir`, to ignore it too.
+    const acceptsOnlyDir = 'dir' in flags && !readsVariable;
     this.#clusterFlags = acceptsOnlyDir && hasServerVariable ? { dir: DEFAULT_CLUSTER_DIR } : clusterFlags;
-    this.#isSelectedByAddress = clusterFlags.server !== undefined || ('server' in flags && hasServerVariable);
+    this.#isSelectedByAddress = clusterFlags.server !== undefined || (readsVariable && hasServerVariable);
   }
 
   protected override async finally(error: Error | undefined): Promise<void> {

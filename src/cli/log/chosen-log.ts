@@ -2,11 +2,12 @@ import type { SelectionRequest } from '../../inspect/log/entry/selection.ts';
 import type { LogLocation } from '../../inspect/log/locate.ts';
 import type { RaftError } from '../../lib/errors.ts';
 import type { CommandName, SuggestedArgs } from '../../lib/text/suggestion.ts';
+import type { ServerFlags } from '../cluster/cluster-flags.ts';
 import type { ResolvedLog } from './find-log.ts';
+import type { LiveLog } from './live-log.ts';
 import type { WalDirFlag } from './wal-dir-flag.ts';
 
-export interface SourceFlags extends WalDirFlag {
-  readonly dir?: string | undefined;
+export interface SourceFlags extends WalDirFlag, ServerFlags {
   readonly backup?: readonly string[] | undefined;
 }
 
@@ -37,6 +38,8 @@ export interface ChosenLog {
 }
 
 export interface OpenedLog extends ResolvedLog {
+  /** Set if the log is a copy from a running node. */
+  readonly live?: LiveLog | undefined;
   /** The parts of a backup before `location`, oldest first. A gap follows each, so each needs its own replay. */
   readonly earlierRanges?: readonly LogLocation[];
   /** The index for the time in `--at`, if only the entries around it were staged. */

@@ -4,7 +4,6 @@ import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { StoredLogClient } from '../../client/stored-log.ts';
 import {
   assertOneCluster,
-  collectStatuses,
   fetchServerReport,
   findClientRejection,
   getFirstContactGraceMs,
@@ -20,6 +19,8 @@ export interface LogConnection {
   readonly cluster: TargetCluster & { readonly clusterId: string };
   /** Of the node that answered first. One that has a leader is preferred if it is about as fast. */
   readonly status: NodeStatus;
+  /** The address at which that node answered. */
+  readonly server: string;
   readonly client: StoredLogClient;
 }
 
@@ -35,11 +36,12 @@ export async function connectToLogs(flags: ServerFlags): Promise<LogConnection> 
       return report;
     }),
   );
-  const statuses = collectStatuses(reports);
-  const status = statuses.find(({ leaderId }) => leaderId !== null) ?? statuses[0];
-  if (status === undefined)
+  const answers = reports.filter((report) => report.type === 'status');
+  const answer = answers.find(({ status }) => status.leaderId !== null) ?? answers[0];
+  if (answer === undefined)
     throw findClientRejection(reports)?.error ?? reports.find((report) => report.type !== 'status')?.error;
+  const { server, status } = answer;
   assertOneCluster(reports.map((report) => rejectOtherCluster(report, status.clusterId)));
   const cluster = { ...target, clusterId: status.clusterId, choice: undefined };
-  return { cluster, status, client: new StoredLogClient(cluster) };
+  return { cluster, status, server, client: new StoredLogClient(cluster) };
 }

@@ -20,6 +20,7 @@ import { chooseLog } from './choose-log.ts';
 import type { ChosenLog, LogUse, OpenedLog, SourceFlags } from './chosen-log.ts';
 import type { EncryptionFlag } from './encryption-flag.ts';
 import { findEtcdDatabase, findLog, type ResolvedLog } from './find-log.ts';
+import { describeIgnoredServer } from './server-flags.ts';
 import { chooseLogFinder } from './wal-dir-flag.ts';
 
 /** The flag of commands whose output preserves the exact bytes. Secrets are shown by default. */
@@ -60,6 +61,9 @@ export abstract class LogCommand extends BaseCommand {
 
   /** Decides where the log of a command that reads a single one comes from. Pass the result to `openLog`. */
   protected async chooseLog(argument: string | undefined, use: LogUse): Promise<ChosenLog> {
+    if (use.flags.server !== undefined)
+      return await (await import('./remote-log.ts')).chooseRemoteLog(argument, use, this.noteText);
+    if (argument === undefined) this.noteText(describeIgnoredServer(use.command, this.argv, use.flags));
     const name = await chooseLog(argument, { ...use, note: this.note });
     return { name, args: [name] };
   }

@@ -10,6 +10,7 @@ import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
+import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import type { InspectRow } from '../../inspect/log/entry/output-rows.ts';
@@ -56,6 +57,7 @@ defineMachine.`;
     ...walDirFlag,
     ...secretsFlags,
     ...dirFlags,
+    ...logServerFlags,
   };
 
   async run(): Promise<void> {

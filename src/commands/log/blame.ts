@@ -10,6 +10,7 @@ import { formatKvValue, isForeignChange, KeyChangeRenderer } from '../../cli/log
 import { encryptionFlag, loadKeyring } from '../../cli/log/encryption-flag.ts';
 import { logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
+import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { readAuditLog } from '../../inspect/etcd/history/audit-log.ts';
 import { KeyAudit } from '../../inspect/etcd/kubernetes/key-audit.ts';
@@ -54,6 +55,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
     ...encryptionFlag,
     ...secretsFlags,
     ...dirFlags,
+    ...logServerFlags,
   };
 
   async run(): Promise<void> {

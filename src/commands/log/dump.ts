@@ -4,6 +4,7 @@ import { defineLogArgument, findLog } from '../../cli/log/find-log.ts';
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeNoMatch, selectionFlags } from '../../cli/log/selection-flags.ts';
+import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { dumpLog } from '../../inspect/log/entry/output-rows.ts';
 import { MatchCount } from '../../inspect/log/entry/selection.ts';
 
@@ -28,7 +29,7 @@ data directory that stores its log in segment files, every object also names its
   ];
 
   static override args = defineLogArgument();
-  static override flags = { ...maskFlag, ...selectionFlags, ...dirFlags };
+  static override flags = { ...maskFlag, ...selectionFlags, ...dirFlags, ...logServerFlags };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogDump);

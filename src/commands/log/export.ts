@@ -9,6 +9,7 @@ import { defineLogArgument, findLog, findNativeLog } from '../../cli/log/find-lo
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createIndexFlag, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
+import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { readCommitHint } from '../../inspect/log/commit-hint.ts';
 import type { LogLocation } from '../../inspect/log/locate.ts';
 import { createLogProgress } from '../../inspect/log/progress.ts';
@@ -55,6 +56,7 @@ pass a data directory or --committed.`;
     ...maskFlag,
     ...selectionFlags,
     ...dirFlags,
+    ...logServerFlags,
   };
 
   async run(): Promise<void> {

@@ -5,6 +5,7 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { canUseFullScreen } from '../../cli/io/terminal.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
+import type { OpenedLog } from '../../cli/log/chosen-log.ts';
 import { isClusterDirectory, isStreamOrArchive, logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
@@ -12,6 +13,7 @@ import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
+import { describeIgnoredServer, logServerFlags } from '../../cli/log/server-flags.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { MemberHistory } from '../../inspect/log/entry/members.ts';
 import {
@@ -48,6 +50,7 @@ the same logs as raft log diff, which also has the JSON output.`;
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',
     '<%= config.bin %> <%= command.id %> node1 --follow',
+    '<%= config.bin %> <%= command.id %> --follow --server host-a:7600',
     '<%= config.bin %> <%= command.id %> node1 node2 node3',
     '<%= config.bin %> <%= command.id %> --all --follow',
     '<%= config.bin %> <%= command.id %> ./node1 --from 100 --to 199',
@@ -70,6 +73,7 @@ the same logs as raft log diff, which also has the JSON output.`;
     ...secretsFlags,
     ...selectionFlags,
     ...dirFlags,
+    ...logServerFlags,
   };
 
   readonly #members = new MemberHistory();
@@ -91,7 +95,8 @@ the same logs as raft log diff, which also has the JSON output.`;
       throw createUsageError('--follow does not work with standard input or an archive.', [
         suggest('log inspect', log.args, 'shows the whole log'),
       ]);
-    const { location, writerStatus } = await this.openLog(log, flags);
+    const { location, writerStatus, live } = await this.openLog(log, flags);
+    using _ = live;
     const selection = await resolveSelection(location, flags, this.note);
     const machine = await loadReplayMachine(flags.machine, isFullScreen);
     throwIfForeignLog(location, machine);
@@ -104,7 +109,7 @@ the same logs as raft log diff, which also has the JSON output.`;
       const selectionLabel = describeSelection(flags);
       const selectionOptions = selectionLabel === undefined ? {} : { selection, selectionLabel };
       const sourceFlags = { 'wal-dir': flags['wal-dir'], backup: flags.backup };
-      const request = { location, sourceFlags, writerStatus, machine, ...selectionOptions, name: log.name };
+      const request = { location, live, sourceFlags, writerStatus, machine, ...selectionOptions, name: log.name };
       const exit = await runInspector({ ...request, isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
       noteUntimedEntries(selection, this.note);
       return exit === 'interrupted' ? this.exit(getSignalExitCode('SIGINT')) : undefined;
@@ -120,7 +125,9 @@ the same logs as raft log diff, which also has the JSON output.`;
       if (selection.hasTimeRange) for await (const _ of readSelectedItems(location, { writerStatus, selection }));
       noteUntimedEntries(selection, this.note);
       const selector = new Selector(selection, location, { isFollowing: true });
-      return await this.#printAndFollow(location, selector, masker, () => this.warnIfSecretsShown(flags, masker));
+      return await this.#printAndFollow({ location, live }, selector, masker, () =>
+        this.warnIfSecretsShown(flags, masker),
+      );
     }
     const matchCount = new MatchCount();
     const options = { writerStatus, selection, matches: matchCount, secrets: masker, ...this.#rowOptions };
@@ -141,6 +148,7 @@ the same logs as raft log diff, which also has the JSON output.`;
     if (flags.all && !names.every(isClusterDirectory))
       throw createUsageError('--all shows a whole cluster. Omit it, or the names of the logs.');
     if (flags.follow && !canUseFullScreen()) throw createUsageError('--follow needs a terminal to show several logs.');
+    if (names.length === 0) this.noteText(describeIgnoredServer('log inspect', this.argv, flags));
     const { formatLogTable, openLogTable } = await import('../../cli/log/log-table.ts');
     const { dir } = flags;
     const table = await openLogTable(names, {
@@ -166,20 +174,29 @@ the same logs as raft log diff, which also has the JSON output.`;
   }
 
   async #printAndFollow(
-    location: LogLocation,
+    { location, live }: Pick<OpenedLog, 'location' | 'live'>,
     selector: Selector,
     masker: SecretMasker,
     warnIfSecretsShown: () => void,
   ): Promise<void> {
-    // The commit index was read at the start, so it does not apply to entries that arrive later.
-    for await (const event of tailLog(location, { onCaughtUp: () => (this.#commitIndex = undefined) })) {
-      // The node has truncated its log, to replace entries.
+    const onCaughtUp = async () => {
+      // The commit index was read at the start, so it does not apply to entries that arrive later.
+      this.#commitIndex = undefined;
+      this.noteText(await live?.poll());
+    };
+    let nextIndex = 1n;
+    for await (const event of tailLog(location, { onCaughtUp })) {
       if (event.type === 'cut') {
+        const { name, firstIndex = 1n } = event.segment;
+        const where = location.isStaged ? 'its log' : `${name} at offset ${event.offset}`;
         this.note(
-          `The node truncated ${event.segment.name} at offset ${event.offset}. The entries below replace the removed ones.`,
+          firstIndex > nextIndex
+            ? `The node compacted entries ${nextIndex} to ${firstIndex - 1n} before they could be read.`
+            : `The node truncated ${where}. The entries below replace the removed ones.`,
         );
         continue;
       }
+      if (event.item.type === 'entry') nextIndex = event.item.frame.index + 1n;
       this.#members.observeItem(event);
       const { isShown, shouldStop } = selector.evaluate(event.item);
       const hasWarned = masker.hasShownSecret;

@@ -10,6 +10,7 @@ import { formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { listPeerLogs } from '../../cli/log/most-committed-node.ts';
 import { formatRepairedFile, formatRepairLoss, type RepairLoss, renderRepairPlan } from '../../cli/log/repair-lines.ts';
+import { refusedServerFlags, requireLocalFiles } from '../../cli/log/server-flags.ts';
 import { findDamage } from '../../inspect/log/find-damage.ts';
 import { getDataDirectory } from '../../inspect/log/locate.ts';
 import { findLocalDonor, previewRepair, type RepairRequest, repairLog } from '../../inspect/tools/repair/log-repair.ts';
@@ -49,10 +50,12 @@ pass --apply while a node is using the log.`;
       helpValue: 'LOG',
     }),
     ...dirFlags,
+    ...refusedServerFlags,
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogRepair);
+    this.note(requireLocalFiles('log repair', args.log, flags));
     const names =
       flags.apply || flags.from !== undefined
         ? [requireNamedLog(args.log, flags)]

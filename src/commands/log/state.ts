@@ -15,6 +15,7 @@ import {
   throwIfForeignLog,
 } from '../../cli/log/replay-machine.ts';
 import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
+import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { formatItemLine, formatStateHeading, renderObjects, toJsonItem } from '../../cli/log/state-lines.ts';
 import {
   createUncheckedError,
@@ -100,6 +101,7 @@ defineMachine.`;
     ...encryptionFlag,
     ...secretsFlags,
     ...dirFlags,
+    ...logServerFlags,
   };
 
   async run(): Promise<void> {

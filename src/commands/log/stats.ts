@@ -8,6 +8,7 @@ import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
+import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { renderBackupStats, renderLogStats, renderSpaceReport } from '../../cli/log/stats-lines.ts';
 import { chooseLogFinder, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
@@ -55,6 +56,7 @@ backup, counts rows by type or key prefix.`;
     ...selectionFlags,
     ...walDirFlag,
     ...dirFlags,
+    ...logServerFlags,
   };
 
   async run(): Promise<void> {

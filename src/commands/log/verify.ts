@@ -13,6 +13,7 @@ import {
   toLogSummaryJson,
   toStateFileJson,
 } from '../../cli/log/log-lines.ts';
+import { refusedServerFlags, requireLocalFiles } from '../../cli/log/server-flags.ts';
 import { chooseLogFinder, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import type { StateFileCheck } from '../../inspect/log/log-source.ts';
@@ -45,10 +46,16 @@ directory, a final object says whether the server would start, in fields such as
   static override args = defineLogArgument('A snapshot, database or backup file');
 
   /** `--threads` is ignored, but older scripts may pass it. One thread is fast enough. */
-  static override flags = { threads: integerFlag({ hidden: true, min: 1, max: 4 }), ...walDirFlag, ...dirFlags };
+  static override flags = {
+    threads: integerFlag({ hidden: true, min: 1, max: 4 }),
+    ...walDirFlag,
+    ...dirFlags,
+    ...refusedServerFlags,
+  };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogVerify);
+    this.note(requireLocalFiles('log verify', args.log, flags));
     const names = await chooseLogs(args.log, { command: 'log verify', flags, note: this.note });
     const verify = async (name: string) => {
       const stateFile = await verifyStateFile(name);

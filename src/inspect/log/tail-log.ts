@@ -8,7 +8,7 @@ export interface TailLogOptions {
   readonly signal?: AbortSignal;
   readonly pollMs?: number;
   /** Called whenever all that the log has so far has been yielded. */
-  readonly onCaughtUp?: () => void;
+  readonly onCaughtUp?: () => Promise<void> | void;
 }
 
 /** The default polling interval: responsive for a user, and negligible load for the node. */
@@ -29,7 +29,7 @@ export async function* tailLog(
       if (isAborted()) return;
       yield event;
     }
-    onCaughtUp?.();
+    await onCaughtUp?.();
     await sleep(pollMs, signal);
   }
 }

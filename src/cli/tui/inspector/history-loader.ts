@@ -14,6 +14,7 @@ import {
   type KeyHistoryResult,
 } from '../../../inspect/tools/history/key-history-loader.ts';
 import type { SuggestedArgs } from '../../../lib/text/suggestion.ts';
+import type { LiveLog } from '../../log/live-log.ts';
 import { formatObject, formatUndeleteCommand } from './etcd-text.ts';
 import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';
 import { findRow, isSameRow } from './list-view.ts';
@@ -42,6 +43,7 @@ export interface EntryEffect {
 interface EffectLoaderOptions extends KeyHistoryLoaderOptions {
   /** The arguments with which another command reads the same files. */
   readonly logArguments: SuggestedArgs;
+  readonly live?: LiveLog | undefined;
 }
 
 const NO_KEY_EFFECT: EntryEffect = {
@@ -76,6 +78,7 @@ export class EntryEffectLoader {
   readonly #log: TruncatableLog;
   readonly #historyLoader: KeyHistoryLoader;
   readonly #logArguments: SuggestedArgs;
+  readonly #live: LiveLog | undefined;
   readonly #isEtcd: boolean;
   readonly #rootFinder = new RootFinder();
   /** A large object is too slow to format on each redraw. */
@@ -99,6 +102,7 @@ export class EntryEffectLoader {
     this.#indexer = indexer;
     const source = createLogSource(indexer.location);
     this.#logArguments = options.logArguments;
+    this.#live = options.live;
     this.#isEtcd = source.system === 'etcd';
     this.#historyLoader = new KeyHistoryLoader(
       { replay: (request) => createLogSource(indexer.location).replay(request) },
@@ -145,7 +149,11 @@ export class EntryEffectLoader {
     // The user presses `o` to cycle through the keys that the entry writes. `storeKeyPosition` counts the presses.
     const operation = operations[state.storeKeyPosition % operations.length];
     if (row.type === 'damage' || operation === undefined) return this.#stopLoading() ?? NO_KEY_EFFECT;
-    const history = this.#historyLoader.query({ key: operation.key, index: row.index }, this.#findLastEntryIndex());
+    const reason = this.#live?.requestSnapshot(this.#indexer.location);
+    const history: KeyHistoryResult =
+      reason !== undefined
+        ? { type: 'unavailable', reason }
+        : this.#historyLoader.query({ key: operation.key, index: row.index }, this.#findLastEntryIndex());
     return {
       operation,
       keyPosition: operations.indexOf(operation) + 1,

@@ -16,6 +16,7 @@ import { sleep } from '../../../lib/sys/sleep.ts';
 import type { SuggestedFlags } from '../../../lib/text/suggestion.ts';
 import type { MachineType } from '../../../raft/create-machine.ts';
 import { parseTime } from '../../flags/time-flag.ts';
+import type { LiveLog } from '../../log/live-log.ts';
 import { loadMemberNames } from '../../log/member-names.ts';
 import { copyToClipboard, getTerminalSize } from '../screen/full-screen.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
@@ -41,6 +42,8 @@ import { KvStateLoader } from './state-loader.ts';
 export interface InspectRequest extends IndexerOptions {
   readonly location: LogLocation;
   readonly name: string;
+  /** Set if the log is a copy from another host. */
+  readonly live?: LiveLog | undefined;
   /** The flags with which another command reads the same files. */
   readonly sourceFlags?: SuggestedFlags;
   /** The machine whose state is shown. Default: the key-value store. */
@@ -101,12 +104,14 @@ class Inspector {
     this.#kvStateLoader = new KvStateLoader(this.#indexer, {
       logName: request.name,
       machine: request.machine,
+      live: request.live,
       onUpdate: () => this.#redraw(),
     });
     const { writerStatus, isFollowing, areSecretsMasked } = request;
     this.#effectLoader = new EntryEffectLoader(this.#indexer, this.#indexer.rows, {
       areSecretsMasked,
       writerStatus,
+      live: request.live,
       logArguments: [request.name, request.sourceFlags ?? {}],
       onUpdate: () => this.#redraw(),
     });
@@ -148,6 +153,9 @@ class Inspector {
   async #startIndexing(): Promise<void> {
     const { signal } = this.#abortController;
     await loadMemberNames(this.#request.location, this.#indexer.rows.members);
+    void this.#request.live?.keepCurrent((message) =>
+      message === undefined ? this.#redraw() : this.#dispatch({ type: 'message-shown', message }),
+    );
     // The names in a log of hashicorp/raft take another pass over it, so they wait until all of it is indexed.
     let areNamesPending = this.#request.location.segments[0].format?.loadServerNames !== undefined;
     const { members } = this.#indexer.rows;
@@ -170,8 +178,15 @@ class Inspector {
 
   #handleResize(): void {
     this.#dispatch({ type: 'resized', size: getTerminalSize() });
-    this.#drawnView = buildInspectorView(this.#state, this.#collectData());
+    this.#drawnView = this.#buildView(this.#collectData());
     this.#screen.canvas.clearAndRedraw(renderInspectorScreen(this.#drawnView));
+  }
+
+  #buildView(data: InspectorData): InspectorView {
+    return buildInspectorView(
+      { ...this.#state, readError: this.#request.live?.problem ?? this.#state.readError },
+      data,
+    );
   }
 
   #collectData(): InspectorData {
@@ -263,7 +278,7 @@ class Inspector {
     if (indexOrMessage !== undefined) return this.#dispatch({ type: 'jump-target-found', indexOrMessage });
     const screenMetrics = measureScreen(this.#state, data);
     if (!isDeepStrictEqual(screenMetrics, this.#state.screenMetrics)) this.#reduce({ type: 'drawn', screenMetrics });
-    const view = buildInspectorView(this.#state, data);
+    const view = this.#buildView(data);
     if (!isDeepStrictEqual(view, this.#drawnView)) this.#screen.canvas.draw(renderInspectorScreen(view));
     this.#drawnView = view;
   }

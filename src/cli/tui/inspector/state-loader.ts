@@ -7,6 +7,7 @@ import {
   type TimelineOptions,
 } from '../../../inspect/tools/history/state-timeline.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
+import type { LiveLog } from '../../log/live-log.ts';
 import { areRowsLoaded, computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 import { findRow } from './list-view.ts';
 
@@ -17,17 +18,19 @@ const PREVIEW_DETAIL_ROWS_MIN = 28;
 /** During a replay, a preview keeps showing the `previous` state, so that its panel does not blink. */
 export type KvState = StateLookupResult & { readonly previous?: StateLookupResult | undefined };
 
+type LoaderOptions = TimelineOptions & { readonly live?: LiveLog | undefined };
+
 /** Provides the key-value state after the selected entry. */
 export class KvStateLoader {
   readonly #indexer: Indexer;
   readonly #rows: RowLookup;
-  readonly #options: TimelineOptions;
+  readonly #options: LoaderOptions;
   /** Replays the log to compute the state after any entry. */
   #timeline: StateTimeline | undefined;
   #snapshotIndex = 0n;
   #lastPreview: StateLookupResult | undefined;
 
-  constructor(indexer: Indexer, options: TimelineOptions) {
+  constructor(indexer: Indexer, options: LoaderOptions) {
     this.#indexer = indexer;
     this.#rows = indexer.rows;
     indexer.rows.truncateListeners.add((keptCount) => {
@@ -69,8 +72,9 @@ export class KvStateLoader {
       const command = suggest('log state', [this.#options.logName, { [flag]: row.index }]);
       return { type: 'refused', reason: `For etcd, Consul, Nomad and Vault, run:\n${command}` };
     }
-    const damageMessage = this.#describeEarlierDamage(inspectorState.cursor);
-    if (damageMessage !== undefined) return { type: 'refused', reason: damageMessage };
+    const reason =
+      this.#describeEarlierDamage(inspectorState.cursor) ?? this.#options.live?.requestSnapshot(this.#indexer.location);
+    if (reason !== undefined) return { type: 'refused', reason };
     const { snapshotIndex = 0n } = this.#indexer.location;
     if (snapshotIndex !== this.#snapshotIndex) this.close();
     this.#snapshotIndex = snapshotIndex;
