@@ -25,9 +25,9 @@ import { STDIO_PATH } from '../flags/parse-values.ts';
 import { requireRedirectedInput } from '../io/binary-streams.ts';
 
 /** Defines the LOG argument. `otherInputs` names what a command reads besides logs, as the subject of a sentence. */
-export function defineLogArgument(otherInputs?: string) {
+export function defineLogArgument(otherInputs?: string, { readsBackups = true } = {}) {
   const sentences = [
-    'A log file (optionally gzipped or zipped; - for standard input), a raft, etcd, Consul, Nomad or Vault data directory, a cluster directory, or a local node name.',
+    `A log file (optionally gzipped or zipped; - for standard input), a raft, etcd, Consul, Nomad or Vault data directory, a cluster directory, ${readsBackups ? 'a backup directory, ' : ''}or a local node name.`,
     ...(otherInputs === undefined ? [] : [`${otherInputs} also works.`]),
     'Default: the local cluster or, in a terminal, the server installed on this host.',
   ];
@@ -129,7 +129,7 @@ async function locateLogOrExplain(path: string, clusterDir: string | undefined):
     const { code, message } = toRaftError(error);
     if (code !== 'no-such-file') throw error;
     await throwIfLogLost(path);
-    if ((await listBackup(path).catch(() => undefined))?.incarnations.length)
+    if (await isBackupDirectory(path))
       throw new RaftError(code, `${path} is a backup directory, not a log.`, {
         suggestions: [suggest('backup verify', [path]), ...suggestReadingKeys(path)],
       });
@@ -191,6 +191,13 @@ export async function findLocalCluster(dir: string | undefined): Promise<Cluster
   if (clusterDir === undefined) return undefined;
   const { readCluster } = await import('../../operate/local/cluster-file.ts');
   return await readCluster(clusterDir);
+}
+
+/** Snapshots alone do not make a backup: those of a node have the same names. */
+export async function isBackupDirectory(path: string): Promise<boolean> {
+  const backup = await listBackup(path).catch(() => undefined);
+  if (backup === undefined || backup.incarnations.length + backup.entriesFiles.length === 0) return false;
+  return (await locateAnyLog(path).catch(() => undefined)) === undefined;
 }
 
 export function isClusterDirectory(path: string): boolean {

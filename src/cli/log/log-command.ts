@@ -19,7 +19,7 @@ import { addBackups } from './backup-flag.ts';
 import { chooseLog } from './choose-log.ts';
 import type { ChosenLog, LogUse, OpenedLog, SourceFlags } from './chosen-log.ts';
 import type { EncryptionFlag } from './encryption-flag.ts';
-import { findEtcdDatabase, findLog, type ResolvedLog } from './find-log.ts';
+import { findEtcdDatabase, findLog, isBackupDirectory, type ResolvedLog } from './find-log.ts';
 import { describeIgnoredServer } from './server-flags.ts';
 import { chooseLogFinder } from './wal-dir-flag.ts';
 
@@ -65,7 +65,9 @@ export abstract class LogCommand extends BaseCommand {
       return await (await import('./remote-log.ts')).chooseRemoteLog(argument, use, this.noteText);
     if (argument === undefined) this.noteText(describeIgnoredServer(use.command, this.argv, use.flags));
     const name = await chooseLog(argument, { ...use, note: this.note });
-    return { name, args: [name] };
+    if (!(await isBackupDirectory(name))) return { name, args: [name] };
+    const { stageBackup } = await import('./stage-backup.ts');
+    return { name, args: [name], stage: () => stageBackup(name, use, this.note) };
   }
 
   /** Stages the log, or else finds its files: with `find`, or by default as `requirePast` does. */

@@ -122,8 +122,12 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
       this.note('Kubernetes records users only in its audit log. To see who made each change, add --audit-log FILE.');
     this.warnIfSecretsShown(flags, masker);
     keyring?.throwIfEncrypted();
-    if (hasFoundChange) return;
-    // No replayed entry changed the key, but a value or a held lock may date from before the replay began.
+    if (!hasFoundChange && !this.#printUnchanged(key, history))
+      throw await createNoChangeError(location, log.name, key, flags);
+  }
+
+  /** Prints a value or held locks that date from before the replay began. Returns false if there are none. */
+  #printUnchanged(key: string, history: KeyHistory): boolean {
     const currentItem = history.getFinalState();
     const heldLocks = history.listHeldLocks();
     for (const lock of heldLocks) {
@@ -132,13 +136,13 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
         escapeLineIfTty(`${formatted.key} is held by ${formatted.after}`),
       );
     }
-    if (currentItem === undefined && heldLocks.length > 0) return;
-    if (currentItem === undefined) throw await createNoChangeError(location, log.name, key, flags);
+    if (currentItem === undefined) return heldLocks.length > 0;
     this.printResult(currentItem, () =>
       escapeLineIfTty(
         `"${key}" was last written at index ${currentItem.index}: ${formatKvValue(valueToText(currentItem.value))}`,
       ),
     );
+    return true;
   }
 
   async #readAuditLogs(paths: readonly string[], key: string): Promise<KeyAudit> {

@@ -43,7 +43,7 @@ directory, a final object says whether the server would start, in fields such as
     '<%= config.bin %> <%= command.id %> etcd-snapshot.zip',
   ];
 
-  static override args = defineLogArgument('A snapshot, database or backup file');
+  static override args = defineLogArgument('A snapshot, database or backup file', { readsBackups: false });
 
   /** `--threads` is ignored, but older scripts may pass it. One thread is fast enough. */
   static override flags = {

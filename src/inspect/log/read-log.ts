@@ -51,7 +51,8 @@ export async function* readLog(
     if (missingEntriesProblem !== undefined)
       yield { segment, item: { type: 'problem', problem: missingEntriesProblem } };
     options.onScanned?.(step.value);
-    continuity = advanceContinuity(continuity, step.value);
+    // A gap between staged segments is one in a backup, and is not damage.
+    continuity = location.isStaged ? {} : advanceContinuity(continuity, step.value);
   }
 }
 
@@ -68,7 +69,7 @@ export function buildScanOptions(location: LogLocation, segment: SegmentFile, co
   const isLastSegment = segment === location.segments.at(-1);
   const mustStartAtOne =
     location.kind === 'directory' && location.omitsEarlierSegments !== true && !hasSnapshotBeforeLog(location);
-  const firstIndex = mustStartAtOne ? 1n : segment.firstIndex;
+  const firstIndex = mustStartAtOne && !location.isStaged ? 1n : segment.firstIndex;
   return {
     // Only the log's `last` segment may have a torn tail. `location.end` is `earlier` if that segment is left out.
     segmentPosition: isLastSegment ? location.end : 'earlier',

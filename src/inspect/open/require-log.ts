@@ -22,7 +22,7 @@ export async function throwIfNotALog(location: LogLocation): Promise<void> {
   }
 }
 
-/** The log tools cannot read raft's own backups and snapshots, but they can read a data directory restored from one. */
+/** Every log tool can read a data directory that was restored from one of raft's own backups or snapshots. */
 export function suggestReadingKeys(path: string): readonly string[] {
   return [
     'To read its keys, restore it to a scratch directory. This starts no node:',

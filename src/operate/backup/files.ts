@@ -94,6 +94,19 @@ export async function readEntriesFile(file: EntriesFile): Promise<EntryBatch> {
   return { ...header, entries, frames };
 }
 
+/** Throws `damaged` unless the file continues the history that has reached a position. */
+export function requireContinuation(
+  file: EntriesFile,
+  { after, entries }: Pick<EntryBatch, 'after' | 'entries'>,
+  { clusterId, index, term }: ClusterLogPosition,
+): void {
+  if (after.clusterId !== clusterId)
+    throw createDamagedFileError(file, `belongs to another cluster, ${after.clusterId}`);
+  // The file must agree on the term at the current position, which is either within the file or just before it.
+  if ((entries[index - file.first] ?? after).term !== term)
+    throw createDamagedFileError(file, `does not follow entry ${index} of term ${term}`);
+}
+
 export async function readEntriesHeader(file: EntriesFile): Promise<EntriesHeader> {
   return (await decompressEntriesFile(file, HEADER_BYTES_MAX)).header;
 }
@@ -217,7 +230,7 @@ async function writeBackupFile(
   }
 }
 
-function rethrowAsReadError({ path }: { readonly path: string }): (cause: unknown) => never {
+export function rethrowAsReadError({ path }: { readonly path: string }): (cause: unknown) => never {
   return (cause) => {
     throw cause instanceof RaftError ? cause : createReadError(path, cause);
   };

@@ -14,7 +14,13 @@ import { decodeConfigurationEntry } from '../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { EntriesFile } from './directory.ts';
-import { createDamagedFileError, type EntryBatch, getEntryTimeMs, MachineNeededError } from './files.ts';
+import {
+  createDamagedFileError,
+  type EntryBatch,
+  getEntryTimeMs,
+  MachineNeededError,
+  requireContinuation,
+} from './files.ts';
 
 const MACHINE_MISMATCH_HINT = '. The code in --machine may differ from what the nodes run, or be nondeterministic';
 
@@ -77,12 +83,8 @@ export class BackupReplay {
    * Throws `damaged` if the file belongs to another history.
    */
   apply(file: EntriesFile, { after, entries, stateHash, valueHash }: EntryBatch, throughIndex = file.last): boolean {
-    const { clusterId, index, term } = this.#info;
-    if (after.clusterId !== clusterId)
-      throw createDamagedFileError(file, `belongs to another cluster, ${after.clusterId}`);
-    // The file must agree on the term at the current position, which is either within the file or just before it.
-    if ((entries[index - file.first] ?? after).term !== term)
-      throw createDamagedFileError(file, `does not follow entry ${index} of term ${term}`);
+    const { index } = this.#info;
+    requireContinuation(file, { after, entries }, this.#info);
     if (valueHash !== undefined) this.#twin = undefined;
     for (const entry of entries.slice(index - after.index, throughIndex - after.index)) {
       if (entry.term < this.#info.term)

@@ -105,14 +105,14 @@ async function replayToNextHash(replay: BackupReplay, { entriesFiles }: RestoreC
  * no entry is later. Throws `compacted` if entries are missing at that time, `damaged` if they may be in a damaged
  * file, and `usage` if the clock was set back across that time.
  */
-export async function findBackupIndexAt(backup: BackupListing, timeMs: number): Promise<number> {
+export async function findBackupIndexAt(backup: BackupListing, timeMs: number, indexFlag = '--index'): Promise<number> {
   let firstDamageError: RaftError | undefined;
   for (let remainingBackup = backup; ; ) {
     const search = new TimeSearch(timeMs);
     const failure = await feedTimestamps(search, listRestoreChains(remainingBackup), getLastBackupIndex(backup));
     if (failure === undefined) {
-      // `--index` is the flag that the error suggests if the time is ambiguous.
-      const index = search.findIndex('--index');
+      // `indexFlag` is the flag that the error suggests if the time is ambiguous.
+      const index = search.findIndex(indexFlag);
       if (index === undefined)
         throw firstDamageError ?? createNotInBackupError(backup, `at ${formatZonedTime(timeMs)}`);
       return Number(index);
@@ -167,13 +167,13 @@ async function readEntryTimes(
   });
 }
 
-function withVerifyAdvice({ dir }: BackupListing, { message }: RaftError): RaftError {
+export function withVerifyAdvice({ dir }: BackupListing, { message }: RaftError): RaftError {
   return new RaftError('damaged', message, {
     suggestions: [suggest('backup verify', [dir], 'shows what can be restored')],
   });
 }
 
-function createNotInBackupError({ dir }: BackupListing, pointDescription: string): RaftError {
+export function createNotInBackupError({ dir }: BackupListing, pointDescription: string): RaftError {
   return new RaftError('compacted', `${dir} does not have the state ${pointDescription}.`, {
     suggestions: [suggest('backup list', [dir], 'shows what can be restored')],
   });

@@ -161,7 +161,13 @@ class BackupVerifier {
  * entries that the backup could not fetch. From the start on, every entry must be in a file or a gap, and there must
  * be a snapshot at the start and at the end of each gap.
  */
-function describeMissingFiles({ dir, snapshots, entriesFiles, startMarkers, gaps }: BackupListing): readonly string[] {
+export function describeMissingFiles({
+  dir,
+  snapshots,
+  entriesFiles,
+  startMarkers,
+  gaps,
+}: BackupListing): readonly string[] {
   const startIndex = (startMarkers.at(-1) ?? snapshots[0])?.index ?? 0;
   const problems = [startIndex, ...gaps.map(({ last }) => last)]
     .filter((requiredIndex) => requiredIndex >= startIndex && !snapshots.some(({ index }) => index === requiredIndex))

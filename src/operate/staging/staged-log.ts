@@ -13,6 +13,7 @@ import { computeJsonChecksum, encodeJsonFile } from '../../logfmt/json-file.ts';
 import { encodeCommitHint } from '../../logfmt/records.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import type { Entry } from '../../raft/model/entry.ts';
+import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 import {
   COMMIT_FILE,
   getIncomingSnapshotPath,
@@ -87,6 +88,12 @@ export class StagedLog {
     for (const entry of entries) segment.append(getFrameBytes(entry));
   }
 
+  /** Leaves a gap before `index`. Readers list the entries on both sides of it, but cannot replay across it. */
+  skipTo(index: number): void {
+    if (this.lastIndex < this.firstIndex) this.reset(index);
+    else this.#startSegment(index);
+  }
+
   /** Removes the entry at `index` and all later ones. */
   truncateFrom(index: number): void {
     if (index > this.lastIndex) return;
@@ -124,16 +131,18 @@ export class StagedLog {
   }
 
   /** Verifies a snapshot file, which then replaces the staged one. Also throws `damaged`, and any error of `chunks`. */
-  async writeSnapshot(index: number, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async writeSnapshot(index: number, chunks: AsyncIterable<Uint8Array>): Promise<SnapshotInfo> {
     const incoming = getIncomingSnapshotPath(logIndex(index));
     try {
       this.#appendTo(incoming, EMPTY_BYTES);
       for await (const chunk of chunks) this.#appendTo(incoming, chunk);
-      if ((await verifySnapshotFile(join(this.dir, incoming)))?.index !== index)
+      const info = await verifySnapshotFile(join(this.dir, incoming));
+      if (info?.index !== index)
         throw new RaftError('damaged', `The snapshot of ${this.#name} at index ${index} is damaged.`);
       this.#removeSnapshot();
       this.#change(incoming, (path) => renameSync(path, join(this.dir, getSnapshotPath(logIndex(index)))));
       this.#snapshotIndex = index;
+      return info;
     } finally {
       this.#change(incoming, (path) => rmSync(path, { force: true }));
     }

@@ -52,6 +52,10 @@ it('restores and recovers a defined machine, with commands that work as printed'
   const up = await raft(['cluster', 'up', '--restore', backup, '--dir', join(directory, 'new'), '--base-port', '0']);
   expect(up.stderr).toMatch(/"queue"\. Nothing was created\.\n {2}Specify its state machine: --machine FILE\n$/);
   expect((await raft(['snapshot', 'inspect', backup, '--machine', FILE])).stdout).toMatch(/ok, the state of .*"queue"/);
+  expect((await raft(['log', 'state', backup])).stderr).toContain('needs --machine FILE');
+  expect((await raft(['log', 'state', backup, '--machine', FILE])).stdout).toMatch(/\ba\b.*\bb\b.*\bc\b/s);
+  const bisect = await raft(['log', 'bisect', backup, '--machine', FILE, '--when', 'size(state.jobs) == 2']);
+  expect(bisect.stdout).toMatch(/add.*"b"/);
 
   const url = await unusedUrl();
   const restore = ['snapshot', 'restore', backup, '--peers', `1=${url}`, '--output', join(directory, 'restored')];

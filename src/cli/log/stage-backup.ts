@@ -1,0 +1,85 @@
+// Opens a directory of `raft backup` as a log, and tells the user what it covers.
+
+import { createUsageError } from '../../lib/errors.ts';
+import { formatZonedTime } from '../../lib/sys/format-time.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
+import { type BackupContents, type RestorePoint, readBackupContents } from '../../operate/backup/contents.ts';
+import { type BackupListing, withBackupListing } from '../../operate/backup/directory.ts';
+import { createNotInBackupError, withVerifyAdvice } from '../../operate/backup/state-at.ts';
+import { describeMissingFiles } from '../../operate/backup/verify.ts';
+import { BackupStager } from '../../operate/staging/backup-stager.ts';
+import {
+  type BackupWindow,
+  findRangeWindow,
+  findSelectionWindow,
+  findStateWindow,
+} from '../../operate/staging/backup-window.ts';
+import { formatMibPerSecond, withPollingProgressBar } from '../io/progress-bar.ts';
+import type { LogUse, OpenedLog } from './chosen-log.ts';
+
+/** Errors: `usage`; `compacted` or `damaged` if the backup lacks a state that is needed; those of `StagedLog`. */
+export async function stageBackup(dir: string, use: LogUse, note: (text: string) => void): Promise<OpenedLog> {
+  const { replay, flags } = use;
+  if (flags.follow)
+    throw createUsageError('--follow does not work with a backup.', [
+      suggest('log inspect', [dir], 'shows what it has now'),
+    ]);
+  const [backup, contents, window] = await withBackupListing(
+    dir,
+    async (listing) => [listing, await readBackupContents(listing), await findWindow(listing, use)] as const,
+  );
+  for (const line of describeCoverage(contents)) note(line);
+  const stager = new BackupStager(dir, window);
+  const getProgress = () => ({ done: stager.stagedBytes, total: undefined });
+  await withPollingProgressBar('Unpacking', { getProgress, describeRate: formatMibPerSecond }, () =>
+    stager.stage({ isForReplay: replay !== 'none' }),
+  );
+  const errors = [...stager.damage.values()];
+  const damage = errors[0] && withVerifyAdvice(backup, errors[0]);
+  const ranges = await Promise.all(stager.logs.map((log) => log.locate()));
+  const location = ranges.at(-1);
+  const missingEnd =
+    stager.logs.at(-1)?.lastIndex === window.last
+      ? undefined
+      : (damage ?? createNotInBackupError(backup, `after index ${window.last}`));
+  if (location === undefined || (replay === 'state' && missingEnd)) throw missingEnd;
+  const lost = describeLostEntries(contents, stager.gaps);
+  const problems = [...errors.map(({ message }) => message), ...lost, ...describeMissingFiles(backup)];
+  if (problems.length > 0) note([...problems, `To check the backup: ${suggest('backup verify', [dir])}`].join('\n'));
+  if (replay === 'on-demand' && Math.max(ranges.length, contents.ranges.length) > 1)
+    note('The viewer shows one range at a time. To choose another, add --from, --to, --since or --until.');
+  return {
+    location,
+    writerStatus: 'none',
+    earlierRanges: ranges.slice(0, -1),
+    indexAtTime: flags.at instanceof Date ? BigInt(window.last) : undefined,
+    damage: replay === 'history' ? (missingEnd ?? (lost.length > 0 ? damage : undefined)) : undefined,
+  };
+}
+
+function findWindow(backup: BackupListing, { replay, flags }: LogUse) {
+  if (replay === 'state') return findStateWindow(backup, flags.at);
+  return replay === 'on-demand' ? findRangeWindow(backup, flags) : findSelectionWindow(backup, flags);
+}
+
+function* describeCoverage({ dir, ranges, lastIndex }: BackupContents): Generator<string, void> {
+  for (const [i, { from, to }] of ranges.entries()) {
+    yield `The backup ${dir} covers ${formatPoint(from)} to ${formatPoint(to)}.`;
+    const gapEnd = ranges[i + 1]?.from.index ?? lastIndex;
+    if (gapEnd > to.index) yield `It has a gap from index ${to.index + 1} to ${gapEnd}.`;
+  }
+}
+
+/** Describes the gaps that the file names did not show: a file was damaged, or was pruned meanwhile. */
+function describeLostEntries({ ranges }: BackupContents, gaps: readonly BackupWindow[]): readonly string[] {
+  return gaps.flatMap((gap) =>
+    ranges.flatMap(({ from, to }) => {
+      const [after, last] = [Math.max(gap.after, from.index), Math.min(gap.last, to.index)];
+      return after < last ? `The entries from index ${after + 1} to ${last} had to be skipped.` : [];
+    }),
+  );
+}
+
+function formatPoint({ index, time }: RestorePoint): string {
+  return time === null ? `index ${index}` : `index ${index} (${formatZonedTime(Date.parse(time))})`;
+}
