@@ -120,8 +120,13 @@ class ResumableWatch {
   /** The failures of the current pass over the servers. Cleared when the pass ends or the watch makes progress. */
   readonly #passFailures: ServerFailure[] = [];
   #nextServerPosition = 0;
-  /** The leader's URL from the last server's error, to be tried next. */
+  /** The server to try next: the leader that the last server named, or a follower that can relay to it. */
   #leaderHint: string | undefined;
+  /**
+   * Whether a follower may start the watch. The leader learns of commits first, so with several addresses, the watch
+   * first looks for the leader among them.
+   */
+  #allowsRelay: boolean;
   #hasTriedProvisionalServer = false;
   #failedPassCount = 0;
   /** The members' URLs, from the last heartbeat line of the watch stream, or else from a server's status. */
@@ -131,6 +136,7 @@ class ResumableWatch {
     this.#client = client;
     this.#options = options;
     this.#signal = signal;
+    this.#allowsRelay = client.servers.length === 1;
     this.#timeoutMs = readTimeoutMs('timeoutMs', options.timeoutMs) ?? client.timeoutMs;
     this.#nextIndex = readNumber('from', options.from);
     this.#keyOrPrefixParams = buildWatchQuery(options, this.#nextIndex);
@@ -216,6 +222,7 @@ class ResumableWatch {
   #openWatchStream(server: string): Promise<StreamResponse> {
     const query = new URLSearchParams(this.#keyOrPrefixParams);
     if (this.#nextIndex !== undefined) query.set('from', String(this.#nextIndex));
+    else if (this.#allowsRelay) query.set('relay', 'true');
     // `together` lets the server send several changes with the same index (one transaction).
     if (this.#client.allowsBatches) query.set('together', 'true');
     return openStream(this.#client.agents, {
@@ -300,6 +307,11 @@ class ResumableWatch {
     this.#passFailures.push(failure);
     this.#notifyIfStalled(error);
     this.#leaderHint = this.#findLeaderHint(error);
+    if (error.code === 'not-leader' && !this.#allowsRelay) {
+      this.#allowsRelay = true;
+      // Only the members may be able to reach an address that the client was not given.
+      if (!this.#client.servers.includes(this.#leaderHint ?? '')) this.#leaderHint = this.#passFailures.pop()?.server;
+    }
     if (this.#leaderHint !== undefined || this.#passFailures.length < this.#listCandidateServers().length) return;
     const pauseMs = RECONNECT_BACKOFF_MS[Math.min(this.#failedPassCount++, RECONNECT_BACKOFF_MS.length - 1)] ?? 0;
     this.#throwIfPassIsFatal(pauseMs);

@@ -127,7 +127,7 @@ export interface RaftService {
    * Watches the state machine's changes. Each is delivered once, in log order. Any node can serve a watch, even
    * before it has applied the entry at `options.from`. Errors: `unsupported` if the state machine does not support
    * watches, `compacted` if the history no longer reaches back to `from`, `too-many`, and `not-leader` or `no-leader`
-   * if `from` is omitted and this node is not the leader.
+   * if `from` is omitted and this node is not the leader (but see `options.relay`).
    */
   watch(selector: ChangeSelector, options?: OpenWatchOptions): Promise<Watch>;
   /**
@@ -284,6 +284,11 @@ export interface OpenWatchOptions extends RequestOptions {
    * that resumes at the next index after each change could miss the entry's other changes.
    */
   readonly together?: boolean;
+  /**
+   * Without `from`, lets a follower fetch the start index from the leader. It still refuses the watch if it cannot
+   * reach the leader or catch up promptly.
+   */
+  readonly relay?: boolean;
 }
 
 /** An open watch. It counts toward the node's limit until it is closed. */

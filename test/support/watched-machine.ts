@@ -12,8 +12,18 @@ export class WatchedMachine {
   readonly watches: Watches;
   readonly core: { role: 'leader' | 'follower' } = { role: 'leader' };
   leader: LeaderHint | undefined = { id: nodeId('1') };
+  /** The leader's read index, if this node is behind. */
+  leaderIndex: LogIndex | undefined;
+  /** Runs when a watch waits for entries. The wait times out unless this applies them. */
+  catchUp = () => {};
   readonly #machine: StateMachine;
-  readonly #applier: { lastApplied: LogIndex } = { lastApplied: INDEX_ZERO };
+  readonly #applier = {
+    lastApplied: INDEX_ZERO,
+    waitUntilApplied: async (index: LogIndex): Promise<void> => {
+      this.catchUp();
+      if (this.#applier.lastApplied < index) throw new Error('Timed out.');
+    },
+  };
 
   constructor(options: { readonly limits?: Partial<HistoryLimits>; readonly machine?: StateMachine } = {}) {
     this.#machine = options.machine ?? new KvMachine(new KvHistory(options.limits));
@@ -23,7 +33,7 @@ export class WatchedMachine {
       core: this.core,
       applier: this.#applier,
       getLeader: () => this.leader,
-      readIndex: async () => this.#applier.lastApplied,
+      readIndex: async () => this.leaderIndex ?? this.#applier.lastApplied,
     });
   }
 

@@ -35,6 +35,7 @@ export async function handleWatch(
   const watch = await service.watch(parseSelector(query), {
     signal,
     together,
+    relay: query.get('relay') === 'true',
     ...(startIndex === undefined ? {} : { from: startIndex }),
   });
   if (signal.aborted || isHeadRequest) watch.close();

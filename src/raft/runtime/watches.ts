@@ -1,4 +1,4 @@
-import { type LeaderHint, RaftError } from '../../lib/errors.ts';
+import { getErrorMessage, type LeaderHint, RaftError } from '../../lib/errors.ts';
 import { WATCH_HEARTBEAT_MS, WATCHES_MAX } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { CoreState } from '../core/state.ts';
@@ -12,7 +12,7 @@ export interface WatchesDeps {
   readonly machine: StateMachine;
   readonly clock: Clock;
   readonly core: Pick<CoreState, 'role'>;
-  readonly applier: Pick<Applier, 'lastApplied'>;
+  readonly applier: Pick<Applier, 'lastApplied' | 'waitUntilApplied'>;
   getLeader(): LeaderHint | undefined;
   /** Returns a log index at or above that of every command acknowledged before the call (dissertation 6.4). */
   readIndex(options: OpenWatchOptions): Promise<LogIndex>;
@@ -46,7 +46,7 @@ export class Watches {
     this.#openingCount++;
     try {
       // Index 0 precedes the first entry, so a watch from 0 starts at 1.
-      const from = logIndex(Math.max(1, options.from ?? (await this.#fetchStartIndex(options))));
+      const from = logIndex(Math.max(1, options.from ?? (await this.#fetchStartIndex(history, options))));
       if (this.#isStopped) throw createStoppingError();
       if (from <= applier.lastApplied && from < history.oldestIndex)
         throw createCompactedError(from, history.oldestIndex);
@@ -74,10 +74,25 @@ export class Watches {
     for (const watch of this.#openWatches) watch.stop();
   }
 
-  /** Returns the index after the last acknowledged command. Throws on a follower, which may be behind. */
-  async #fetchStartIndex(options: OpenWatchOptions): Promise<LogIndex> {
-    if (this.#deps.core.role !== 'leader') throw createWatchNeedsLeaderError(this.#deps.getLeader());
-    return logIndex((await this.#deps.readIndex(options)) + 1);
+  /** Returns the index after the last acknowledged command, which only the leader knows. */
+  async #fetchStartIndex(history: ChangeHistory, options: OpenWatchOptions): Promise<number> {
+    const { core, applier, getLeader, readIndex } = this.#deps;
+    if (core.role === 'leader') return (await readIndex(options)) + 1;
+    if (options.relay !== true || getLeader() === undefined) throw createWatchNeedsLeaderError(getLeader());
+    // Both waits end before the client gives up on this node, so that it learns the reason and the leader's address.
+    const limits = { ...options, timeoutMs: WATCH_HEARTBEAT_MS };
+    try {
+      const index = await readIndex(limits);
+      // A client resumes after the index of the first heartbeat, which is at most the last applied one.
+      await applier.waitUntilApplied(index, { ...limits, signal: options.signal });
+      // A snapshot may have taken this node past the read index. A client would not retry after `compacted`.
+      if (index + 1 < history.oldestIndex) throw createCompactedError(logIndex(index + 1), history.oldestIndex);
+      return index + 1;
+    } catch (error) {
+      options.signal?.throwIfAborted();
+      const message = `This node could not catch up with the leader: ${getErrorMessage(error)}`;
+      throw createWatchNeedsLeaderError(getLeader(), message);
+    }
   }
 }
 
@@ -209,8 +224,10 @@ function createCompactedError(from: LogIndex, oldestIndex: LogIndex): RaftError 
   );
 }
 
-function createWatchNeedsLeaderError(leader: LeaderHint | undefined): RaftError {
-  const message = 'Only the leader can start a watch without an index, and this node is not the leader.';
+function createWatchNeedsLeaderError(
+  leader: LeaderHint | undefined,
+  message = 'Only the leader can start a watch without an index, and this node is not the leader.',
+): RaftError {
   return new RaftError(leader === undefined ? 'no-leader' : 'not-leader', message, {
     suggestions: ['Use the leader, or give a start index, which any node can serve.'],
     ...(leader === undefined ? {} : { leader }),

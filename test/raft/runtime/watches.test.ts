@@ -136,6 +136,27 @@ describe('a watch of a server', () => {
     await server.watches.open(EVERYTHING, { from: logIndex(1) });
   });
 
+  it('with relay, starts on a follower only once that has applied the read index', async () => {
+    const server = new WatchedMachine();
+    server.core.role = 'follower';
+    server.leaderIndex = logIndex(3);
+    const open = () => server.watches.open(EVERYTHING, { relay: true });
+    await expect(open()).rejects.toMatchObject({ code: 'not-leader', leader: { id: '1' } });
+    server.catchUp = () => server.fill(3);
+    expect(await (await open()).next()).toMatchObject({ changes: [], index: 3 });
+    server.catchUp = () => server.fill(5);
+    expect(await nextIndexes(await open(), 2)).toEqual([4, 5]);
+    server.leader = undefined;
+    await expect(open()).rejects.toMatchObject({ code: 'no-leader' });
+  });
+
+  it('with relay, names the leader if the history has moved past the read index', async () => {
+    const server = new WatchedMachine({ limits: { changesMax: 2 } });
+    server.core.role = 'follower';
+    server.catchUp = () => server.fill(9);
+    await expect(server.watches.open(EVERYTHING, { relay: true })).rejects.toMatchObject({ code: 'not-leader' });
+  });
+
   it('is refused where too many are open, until one is closed', async () => {
     const server = new WatchedMachine();
     const opened = await Promise.all(Array.from({ length: WATCHES_MAX }, () => server.watches.open(EVERYTHING, {})));

@@ -257,7 +257,8 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     parameters: [
       defineQueryParameter('key', 'The key to watch. Set either `key` or `prefix`.'),
       defineQueryParameter('prefix', 'The key prefix to watch. Set either `key` or `prefix`.'),
-      defineQueryParameter('from', 'The first index to report. Required on all nodes but the leader.', integer),
+      defineQueryParameter('from', 'The first index to report. A follower requires `from` or `relay`.', integer),
+      defineQueryParameter('relay', 'Set to `true` to let a follower fetch the start index from the leader.'),
       defineQueryParameter(
         'together',
         'Set to `true` to accept several changes with the same index. All but the last have the field `more`.',
