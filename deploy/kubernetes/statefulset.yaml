@@ -12,7 +12,7 @@ spec:
   podManagementPolicy: Parallel
   # A rollout ignores the disruption budget, and would delete a ready pod while another is down. A partition above
   # every ordinal prevents that and, unlike OnDelete, works with `kubectl rollout status`.
-  # To apply a change to the template, see docs/guides/upgrade.md.
+  # To apply a change to the template, run ./rollout: see docs/guides/upgrade.md.
   updateStrategy:
     type: RollingUpdate
     rollingUpdate:

@@ -1,82 +1,96 @@
-// Runs the manifests and the upgrade guide against the real StatefulSet controller. There is no kubelet, so the test
-// sets the status of the pods, and decides the result of `kubectl exec`.
+// Runs the manifests and the rollout script against the real StatefulSet controller, with a real node for each pod.
 
 import { execFileSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { createClient } from '../../src/client/client.ts';
 import { blocksOf, readDocument } from '../docs/markdown.ts';
 import { eventually } from '../support/eventually.ts';
-import { requireReleaseHistory } from '../support/old-release.ts';
+import { loadRelease, requireReleaseHistory } from '../support/old-release.ts';
 import { startEtcd } from './etcd.ts';
 import { runScript } from './etcd-shell.ts';
 import { startControlPlane } from './kube.ts';
+import { createLocalPods } from './local-pods.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const RELEASE_0_4_0 = 'ece0def8';
 const WAIT_MS = 180_000;
 
-it('only the steps of the upgrade guide replace a pod, even in an installation of 0.4.0', async (context) => {
-  requireReleaseHistory(context);
-  const shell = await startControlPlane(await startEtcd(context), context, '', ['statefulset']);
-  const run = (script: string) => runScript(script, shell);
-  const listPods = async (field: string) =>
-    (await run(`kubectl get pods -o jsonpath='{.items[*].${field}}'`)).split(' ');
-  const listImages = () => listPods('spec.containers[0].image');
-  /** The controller reports a generation only after it has deleted any pod that it wants to replace. */
-  const waitForController = (readyCount: number) =>
-    eventually(
-      'the controller has seen every change',
-      async () => {
-        const { metadata, status } = JSON.parse(await run('kubectl get statefulset/raft -o json'));
-        return (status.observedGeneration === metadata.generation && status.readyReplicas === readyCount) || undefined;
-      },
-      WAIT_MS,
-    );
-  const markReady = (pod: string) =>
-    run(`kubectl wait --for=create --timeout=3m pod/${pod}
-      kubectl patch pod/${pod} --subresource status \\
-        --patch '{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"True"}]}}'`);
-  const guide = readDocument('docs/guides/upgrade.md').split('\n## Kubernetes\n')[1] ?? '';
-  const [begin = '', replace = '', finish = ''] = blocksOf(guide).map(({ text }) => text);
-  const replacePod = (pod: string, mayStopCode: number) =>
-    run(`kubectl() { if [ "$1" = exec ]; then return ${mayStopCode}; fi; command kubectl "$@"; }
-      ${replace.replace('raft-2', pod)}`);
+const listDeletedPods = (output: string) => [...output.matchAll(/^pod "(.*)" deleted/gm)].map(([, pod]) => pod);
 
+it('only the rollout script replaces pods: forward and back, and after failures', async (context) => {
+  requireReleaseHistory(context);
+  const { program: oldProgram } = await loadRelease('0.5.0');
+  const shell = await startControlPlane(await startEtcd(context), context, '', ['statefulset']);
+  const pods = await createLocalPods(shell, { latest: oldProgram, old: oldProgram, new: join(ROOT, 'bin/run.js') });
+  using client = createClient({ servers: pods.urls, timeoutMs: WAIT_MS });
+  const run = (script: string) => runScript(script, shell);
+  const kubectl = (args: string) => run(`kubectl -n raft ${args}`);
+  const listPods = async (field: string) => (await kubectl(`get pods -o jsonpath='{.items[*].${field}}'`)).split(' ');
+  const listTags = async () => (await listPods('spec.containers[0].image')).map((image) => image.split(':')[1]);
+  const waitForPods = () => eventually('all pods are ready', async () => (await pods.sync()) || undefined, WAIT_MS);
+  const guide = readDocument('docs/guides/upgrade.md').split('\n## Kubernetes\n')[1] ?? '';
+  const [command = ''] = blocksOf(guide).map(({ text }) => text);
+  const rollOut = (tag: string, env = {}) =>
+    pods.run(`sed -i 's/newTag: .*/newTag: ${tag}/' deploy/kubernetes/kustomization.yaml\n${command}`, env);
+  const impatient = { ROLLOUT_TIMEOUT_SECONDS: '10' };
+
+  // The manifests of 0.4.0 have no partition. Changing such an installation while a pod is down replaces no pod.
   const archive = join(shell.cwd, 'old.tar');
   execFileSync('git', ['archive', '--prefix=old/', '--output', archive, RELEASE_0_4_0, 'deploy'], { cwd: ROOT });
   cpSync(join(ROOT, 'deploy'), join(shell.cwd, 'deploy'), { recursive: true });
-  await run(`tar -xf old.tar
-    kubectl create namespace raft
-    kubectl config set-context --current --namespace raft
-    kubectl wait --for=create --timeout=3m serviceaccount/default
-    kubectl apply -k old/deploy/kubernetes`);
-  for (const pod of ['raft-1', 'raft-2']) await markReady(pod);
-  await waitForController(2);
+  await run('tar -xf old.tar; kubectl create namespace raft');
+  await kubectl('wait --for=create --timeout=3m serviceaccount/default');
+  await kubectl('apply -k old/deploy/kubernetes');
+  for (const pod of ['raft-1', 'raft-2']) {
+    await kubectl(`wait --for=create --timeout=3m pod/${pod}`);
+    await pods.markReady(pod);
+  }
+  await kubectl(`wait --timeout=3m statefulset/raft --for=jsonpath='{.status.readyReplicas}'=2`);
   const uids = await listPods('metadata.uid');
-  const [oldImage] = await listImages();
-
-  for (const change of ['kubectl apply -k deploy/kubernetes', 'kubectl rollout restart statefulset/raft', begin]) {
-    await run(change);
-    await run(`kubectl wait --timeout=3m statefulset/raft \\
-      --for=jsonpath='{.status.observedGeneration}'=$(kubectl get statefulset/raft -o jsonpath='{.metadata.generation}')`);
+  for (const change of ['apply -k deploy/kubernetes', 'rollout restart statefulset/raft']) {
+    await kubectl(change);
+    // The controller reports a generation only after it has deleted any pod that it wants to replace.
+    const generation = await kubectl(`get statefulset/raft -o jsonpath='{.metadata.generation}'`);
+    await kubectl(`wait --timeout=3m statefulset/raft --for=jsonpath='{.status.observedGeneration}'=${generation}`);
     expect(await listPods('metadata.uid')).toEqual(uids);
   }
-  await expect(replacePod('raft-2', 3)).rejects.toThrow('failed');
+  await expect(run('deploy/kubernetes/rollout old/deploy/kubernetes')).rejects.toThrow('Nothing was changed.');
+  await waitForPods();
+  await client.put('key', 'before');
+
+  // Another operator is about to stop a node.
+  await pods.run('raft-0 node may-stop 3 --reserve 10m --wait 3m; raft-0 leader transfer 3');
+  await expect(rollOut('new', impatient)).rejects.toThrow('Do not stop');
+  await pods.run('raft-0 node may-stop 3 --release');
+
+  // The script is killed while it holds a reservation. In the next run, leadership moves from raft-2 to raft-0.
+  await expect(rollOut('new', { BEFORE_DELETE: 'kill -KILL $PPID; exit' })).rejects.toThrow('may stop');
   expect(await listPods('metadata.uid')).toEqual(uids);
+  const output = await rollOut('new', { BEFORE_DELETE: '[ $3 != pod/raft-1 ] || pod-bin/raft-0 leader transfer 1' });
+  expect(listDeletedPods(output)).toEqual(['raft-1', 'raft-2', 'raft-0']);
+  expect(await listTags()).toEqual(['new', 'new', 'new']);
+  expect(listDeletedPods(await rollOut('new'))).toEqual([]);
 
-  for (const pod of ['raft-0', 'raft-2', 'raft-1']) {
-    await replacePod(pod, 0);
-    await markReady(pod);
-  }
-  await waitForController(3);
-  await run(finish);
-  const images = await listImages();
-  expect(images).toHaveLength(3);
-  expect(images).not.toContain(oldImage);
+  // A broken image costs one pod. If that is evicted, it returns to the revision of the last complete rollout.
+  await pods.run('raft-0 node may-stop 2 --wait 3m; raft-0 leader transfer 3');
+  await expect(rollOut('broken', impatient)).rejects.toThrow('raft-1 is not ready after 10 seconds');
+  await kubectl('delete pod/raft-1');
+  await waitForPods();
+  expect(await listTags()).toEqual(['new', 'new', 'new']);
 
-  // A pod that is evicted later must not return to the old version.
-  await run('kubectl delete pod/raft-1');
-  await markReady('raft-1');
-  expect(await listImages()).toEqual(images);
-}, 600_000);
+  // Another tool resets the update strategy, so the pod does not get the new template.
+  const reset = `kubectl apply -k deploy/kubernetes
+    kubectl $1 wait --timeout=3m statefulset/raft --for=jsonpath='{.status.observedGeneration}'=$(
+      kubectl $1 get statefulset/raft -o jsonpath='{.metadata.generation}')`;
+  await expect(rollOut('old', { BEFORE_DELETE: reset })).rejects.toThrow('raft-1 came back outdated');
+
+  // A rollback begins with the pod that cannot start.
+  await expect(rollOut('broken', impatient)).rejects.toThrow('raft-1 is not ready');
+  expect(await listTags()).toEqual(['new', 'broken', 'new']);
+  await pods.run('raft-0 leader transfer 1');
+  expect(listDeletedPods(await rollOut('old'))).toEqual(['raft-1', 'raft-2', 'raft-0']);
+  expect(await listTags()).toEqual(['old', 'old', 'old']);
+  expect(await client.get('key')).toBe('before');
+}, 900_000);
