@@ -2,6 +2,7 @@ import { isTransientClusterError } from '../../client/coordination/kv-connection
 import type { LogLocation } from '../../inspect/log/locate.ts';
 import { TAIL_POLL_INTERVAL_MS } from '../../inspect/log/tail-log.ts';
 import { toRaftError } from '../../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import type { LogMirror, MirrorOptions } from '../../operate/staging/log-mirror.ts';
 
@@ -42,7 +43,7 @@ export class LiveLog {
     const wasLost = this.problem !== undefined;
     if (wasLost) await sleep(RETRY_MS, signal);
     try {
-      await this.#mirror.update({ signal });
+      await this.#mirror.update({ signal, timeoutMs: CLIENT_TIMEOUT_MS });
       this.problem = undefined;
       return wasLost ? 'Reconnected.' : undefined;
     } catch (error) {

@@ -4,9 +4,8 @@ import { NodeProbe } from '../../client/node-probe.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
-import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { LogMirror, type MirrorOptions } from '../../operate/staging/log-mirror.ts';
+import { FETCH_SILENCE_MS_MAX, LogMirror, type MirrorOptions } from '../../operate/staging/log-mirror.ts';
 import { StagedLog } from '../../operate/staging/staged-log.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import { ProgressBar, withThroughputBar } from '../io/progress-bar.ts';
@@ -73,8 +72,9 @@ async function fetchAcknowledged(
 }
 
 async function findMember(connection: LogConnection, nameOrId: string): Promise<NodeStatus> {
-  const statuses = await Promise.all(connection.status.members.map(({ id }) => fetchMemberStatus(connection, id)));
-  const answering = statuses.flatMap((status) => (status === undefined ? [] : { ...status, url: '' }));
+  const { members } = connection.status;
+  const statuses = await Promise.all(members.map(({ id }) => fetchMemberStatus(connection, id)));
+  const answering = statuses.flatMap((status, i) => (status ? { ...status, url: members[i]?.url ?? '' } : []));
   const node = findNode(answering, nameOrId);
   if (node !== undefined) return node;
   throw createUsageError(`With --server, LOG names a node, but no node "${nameOrId}" answers.`, [
@@ -85,7 +85,7 @@ async function findMember(connection: LogConnection, nameOrId: string): Promise<
 async function fetchMemberStatus({ cluster, server, status }: LogConnection, id: string, signal?: AbortSignal) {
   if (id === status.id) return status;
   const probe = new NodeProbe(cluster.credentials);
-  const result = await probe.fetchReportVia(server, id, { timeoutMs: CLIENT_TIMEOUT_MS, signal });
+  const result = await probe.fetchReportVia(server, id, { timeoutMs: FETCH_SILENCE_MS_MAX, signal });
   probe.close();
   return result?.type === 'report' && result.report.status.id === id ? result.report.status : undefined;
 }

@@ -1,7 +1,9 @@
 import type { StoredLogClient, StoredLogPage } from '../../client/stored-log.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import type { StagedLog } from './staged-log.ts';
+
+/** Long, so that one stall of a tunnel does not waste a download. */
+export const FETCH_SILENCE_MS_MAX = 30_000;
 
 /** The first half of them ask for the oldest snapshot, and the rest for the newest, which the member keeps longest. */
 const SNAPSHOT_ATTEMPTS_MAX = 4;
@@ -56,7 +58,7 @@ export class LogMirror {
    * Fetches the snapshot that a replay starts from, if it needs one. Call it after `update`: with the entries in hand,
    * only the snapshot has to outlast its download. Also throws `compacted`, if none does.
    */
-  async fetchSnapshot({ signal, timeoutMs = CLIENT_TIMEOUT_MS, onProgress }: MirrorOptions = {}): Promise<void> {
+  async fetchSnapshot({ signal, timeoutMs = FETCH_SILENCE_MS_MAX, onProgress }: MirrorOptions = {}): Promise<void> {
     const { staged } = this;
     const options = { signal, timeoutMs };
     for (let attempt = 1; (staged.snapshotIndex ?? 0) + 1 < staged.firstIndex; attempt++) {
@@ -77,7 +79,7 @@ export class LogMirror {
     }
   }
 
-  async #fetchEntries({ signal, timeoutMs = CLIENT_TIMEOUT_MS, onProgress }: MirrorOptions): Promise<void> {
+  async #fetchEntries({ signal, timeoutMs = FETCH_SILENCE_MS_MAX, onProgress }: MirrorOptions): Promise<void> {
     const { staged } = this;
     // Compacted entries are dropped one update late, so that a reader gets to see all that was fetched.
     staged.dropBefore(Math.min(this.#view?.firstIndex ?? 1, staged.lastIndex));
