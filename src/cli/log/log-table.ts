@@ -15,12 +15,12 @@ import { listAllMembers } from '../../raft/model/configuration.ts';
 import { withThroughputBar } from '../io/progress-bar.ts';
 import {
   computeTableLayout,
+  formatLegend,
   readDescribedRows,
   renderCommitLine,
   renderTableHeading,
   renderTableRow,
   shortenNames,
-  TABLE_LEGEND,
 } from '../tui/inspector/table/table-lines.ts';
 import { type Line, line, measureLine, toPlainText } from '../tui/screen/line.ts';
 import { listLogs } from './choose-log.ts';
@@ -124,5 +124,5 @@ export async function* formatLogTable(table: LogTable, secrets: SecretMasker): A
     }
     yield format(lines);
   }
-  yield format([...commitLines, line(TABLE_LEGEND)]);
+  yield format([...commitLines, line(formatLegend(rows))]);
 }

@@ -10,7 +10,7 @@ import { capCommitIndex, LogCursor } from '../../log/log-cursor.ts';
 import type { ServerLog } from '../report/diff.ts';
 
 /** Why a log has no entry at an index. */
-export type Absence = 'missing' | 'compacted' | 'damaged';
+export type Absence = 'missing' | 'compacted' | 'damaged' | 'unknown';
 
 /** The row of a log's entry at an index, or why it has none. */
 export type Cell = number | Absence;
@@ -27,7 +27,9 @@ export class TableColumn {
   readonly indexer: Indexer;
   readonly rows: RowIndex;
   failure: RaftError | undefined;
-  #wasUnreadable = false;
+  /** Why the log, a copy of another host's, is out of date. Its entries then prove nothing, and are not compared. */
+  unknownReason: string | undefined;
+  #comparedAbsence: Absence | undefined;
   #repeatedIndex: bigint | undefined;
   #comparedRowCount = 0;
   /** The number of compared rows that the indexer has not removed since. */
@@ -42,20 +44,25 @@ export class TableColumn {
     });
   }
 
+  /** What every cell shows, if the log cannot be compared. */
+  get #absence(): Absence | undefined {
+    return this.unknownReason === undefined ? this.failure && 'missing' : 'unknown';
+  }
+
   get committedThrough(): bigint {
-    return this.failure ? 0n : capCommitIndex(this.indexer.committedThrough, this.#repeatedIndex);
+    return this.#absence ? 0n : capCommitIndex(this.indexer.committedThrough, this.#repeatedIndex);
   }
 
   async update(options: UpdateOptions): Promise<boolean> {
-    const result = await this.indexer.update(options).catch(toRaftError);
+    const result = this.unknownReason === undefined && (await this.indexer.update(options).catch(toRaftError));
     this.failure = typeof result === 'boolean' ? undefined : result;
     return result === true;
   }
 
   /** Returns the lowest index at which the log may have changed since `markCompared`, if any. */
   findChangedIndex(): bigint | undefined {
-    if (this.#wasUnreadable) return this.failure ? undefined : 0n;
-    if (this.failure) return 0n;
+    if (this.#absence !== this.#comparedAbsence) return 0n;
+    if (this.#absence) return undefined;
     const { rows } = this;
     const unchanged = this.#unchangedRowCount;
     if (unchanged === this.#comparedRowCount && unchanged === rows.rowCount) return undefined;
@@ -72,7 +79,7 @@ export class TableColumn {
 
   /** Opens a cursor at the entry after `previousRow`, which is the row of an entry or -1. */
   async openCursor(previousRow: number): Promise<ColumnCursor> {
-    const firstRow = this.failure ? this.rows.rowCount : Math.max(0, previousRow);
+    const firstRow = this.#absence ? this.rows.rowCount : Math.max(0, previousRow);
     const position = { row: firstRow - 1, previousRow };
     const log = { ...this.log, progress: () => void position.row++ };
     const entries = await LogCursor.openItems(log, readRowItems(this.rows, firstRow), 0n);
@@ -83,7 +90,7 @@ export class TableColumn {
   }
 
   markCompared({ entries }: ColumnCursor): void {
-    this.#wasUnreadable = this.failure !== undefined;
+    this.#comparedAbsence = this.#absence;
     this.#repeatedIndex = entries.repeatedIndex;
     this.#comparedRowCount = this.rows.rowCount;
     this.#unchangedRowCount = this.rows.rowCount;
@@ -96,7 +103,7 @@ export class TableColumn {
 
   getCell({ entries, position }: ColumnCursor, index: bigint): Cell {
     if (entries.current?.index === index) return position.row;
-    if (this.failure) return 'missing';
+    if (this.#absence) return this.#absence;
     const damage = this.rows.findNextFatalDamage(position.previousRow);
     const hasEnded = entries.current === undefined;
     const isDamaged = damage !== undefined && (hasEnded || damage.row < position.row);

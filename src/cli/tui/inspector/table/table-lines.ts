@@ -28,9 +28,10 @@ const ABSENCES: Readonly<Record<Absence, { readonly sign: string; readonly text:
   missing: { sign: '·', text: 'not in', style: 'dim' },
   compacted: { sign: '~', text: 'compacted in', style: 'dim' },
   damaged: { sign: 'x', text: 'damaged in', style: 'alarm' },
+  unknown: { sign: '-', text: 'unknown in', style: 'note' },
 };
 
-export const TABLE_LEGEND = '! conflict  ? commit unknown  · missing  ~ compacted  x damaged';
+const LEGEND = '! conflict  ? commit unknown  · missing  ~ compacted  x damaged';
 
 const VERDICT_LABELS: Readonly<Record<TableVersion['verdict'], Span>> = {
   committed: span('committed', 'healthy'),
@@ -46,6 +47,10 @@ const ENTRY_COLUMNS_MIN = 16;
 
 /** A narrower pane is tall, so the logs of each version get a line of their own. */
 const ONE_LINE_COLUMNS_MIN = 70;
+
+export function formatLegend({ runs }: TableRows): string {
+  return runs[0]?.cells.includes('unknown') ? `${LEGEND}  - unknown` : LEGEND;
+}
 
 /** Drops the directories that all names start or end with, as in `raft-data/node1` and `node1/member/wal`. */
 export function shortenNames(paths: readonly string[]): readonly string[] {

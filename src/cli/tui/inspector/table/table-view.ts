@@ -3,7 +3,7 @@
 import type { TableMembers } from '../../../../inspect/tools/browse/log-table.ts';
 import type { TableRows } from '../../../../inspect/tools/browse/table-rows.ts';
 import { getKeyName, type Key, type KeyHelp, renderKeys } from '../../screen/keys.ts';
-import { type Line, line, PANEL_FRAME, span } from '../../screen/line.ts';
+import { type Line, line, PANEL_FRAME, span, wrapToLines } from '../../screen/line.ts';
 import { measureText } from '../../screen/text-width.ts';
 import { reduceInspector } from '../inspector-reducer.ts';
 import { computeInspectorLayout, type InspectorEvent, type InspectorState } from '../inspector-state.ts';
@@ -12,11 +12,11 @@ import { jumpIfFound, jumpRememberingOrigin, setCursor } from '../navigation.ts'
 import {
   computeTableLayout,
   type DescribedRow,
+  formatLegend,
   renderCommitLine,
   renderTableHeading,
   renderTableRow,
   renderVersions,
-  TABLE_LEGEND,
 } from './table-lines.ts';
 
 export interface TableData {
@@ -104,7 +104,10 @@ export function buildTableView(
   const selected = data.visibleRows[cursor - listTop];
   const logs = isWide ? renderLogs(state, data).slice(0, Math.floor(detailRows / 2)) : [];
   const logsPanel = { title: line('Logs', 'bold'), children: logs, height: logs.length + PANEL_FRAME.rows };
-  const versions = selected === undefined ? [] : renderVersions(selected, data.names, detailColumns);
+  const versions = [
+    ...(selected === undefined ? [] : renderVersions(selected, data.names, detailColumns)),
+    ...listUnknown(data).flatMap(({ name, reason }) => wrapToLines(`${name}: ${reason}`, detailColumns, 'note')),
+  ];
   const detailTopMax = Math.max(0, versions.length - detailRows + (isWide ? logsPanel.height : 0));
   const detail = {
     title: line(selected === undefined ? 'No entry' : `Entry ${selected.index}`, 'bold'),
@@ -113,8 +116,8 @@ export function buildTableView(
   };
   const list = {
     title: renderTitle(data),
-    titleRight: describeFaults(data.rows),
-    footer: line(TABLE_LEGEND, 'dim'),
+    titleRight: describeFaults(data),
+    footer: line(formatLegend(data.rows), 'dim'),
     children: renderTable(state, data),
     ...(isWide ? { width: listColumns + PANEL_FRAME.columns } : { height: listRows + 2 + PANEL_FRAME.rows }),
   };
@@ -149,17 +152,30 @@ function renderTable(state: InspectorState, { rows, names, visibleRows }: TableD
   ];
 }
 
-function renderTitle({ names, members }: TableData): Line {
+/** Lists the current members whose logs could not be fetched. */
+function listUnknown({ names, members }: TableData): readonly { name: string; reason: string }[] {
+  return names.flatMap((name, i) => {
+    const reason = members?.unknownReasons?.[i];
+    return reason === undefined || members?.removedColumns.includes(i) ? [] : { name, reason };
+  });
+}
+
+function renderTitle(data: TableData): Line {
+  const { names, members } = data;
+  const unknownNames = listUnknown(data).map(({ name }) => name);
+  const unknown = unknownNames.length === 0 ? '' : `, unknown: ${unknownNames.join(' ')}`;
   const { removedColumns = [], missingNames = [] } = members ?? {};
   const removed = removedColumns.length === 0 ? '' : `, removed: ${removedColumns.map((i) => names[i]).join(' ')}`;
   const missing = missingNames.length === 0 ? '' : `, no log: ${missingNames.join(' ')}`;
-  return line(`${names.length} logs${missing}${removed}`, 'bold');
+  return line(`${names.length} logs${unknown}${missing}${removed}`, 'bold');
 }
 
-function describeFaults(rows: TableRows): Line {
+function describeFaults(data: TableData): Line {
+  const { rows } = data;
   const row = rows.findNextDamage(-1);
   const gap = row === undefined ? rows.findGap() : undefined;
   if (gap !== undefined) return line(`no log has index ${gap.from} to ${gap.to}`, 'note');
+  if (row === undefined && listUnknown(data).length > 0) return line('not all compared', 'note');
   if (row === undefined) return line(`no conflict${rows.isComplete ? '' : ' so far'}`, 'healthy');
   const { index, versions } = rows.at(row);
   return versions.length > 1
@@ -167,7 +183,7 @@ function describeFaults(rows: TableRows): Line {
     : line(`first damage at index ${index}`, 'fatal');
 }
 
-function renderLogs({ selectedLog }: InspectorState, { rows, names }: TableData): readonly Line[] {
+function renderLogs({ selectedLog }: InspectorState, { rows, names, members }: TableData): readonly Line[] {
   const table = [
     ['', 'first', 'last', 'commit'],
     ...rows.logs.map(({ first, last, committedThrough }, i) =>
@@ -178,9 +194,10 @@ function renderLogs({ selectedLog }: InspectorState, { rows, names }: TableData)
   return table.map((cells, row) => {
     const text = cells.map((cell, i) => (i === 0 ? cell.padEnd(widths[i] ?? 0) : cell.padStart(widths[i] ?? 0)));
     const { standing = 'unknown' } = rows.logs[row - 1] ?? {};
+    const isBlank = standing === 'unknown' && members?.unknownReasons?.[row - 1] === undefined;
     return [
       span(`${text.join('  ')}  `, row === 0 ? 'dim' : row - 1 === selectedLog ? 'bold' : 'plain'),
-      span(standing === 'unknown' ? '' : standing, standing === 'diverged' ? 'removed' : 'dim'),
+      span(isBlank ? '' : standing, standing === 'diverged' ? 'removed' : 'dim'),
     ];
   });
 }
@@ -189,10 +206,12 @@ function renderLogs({ selectedLog }: InspectorState, { rows, names }: TableData)
 export function describeReplacement(before: TableRows, after: TableRows, names: readonly string[]): string | undefined {
   for (const { from, versions } of before.runs.filter((run) => run.versions.length > 1)) {
     const match = after.findRowByIndex(from);
-    const now = match?.isExact === true ? after.at(match.row).versions : [];
+    if (match?.isExact !== true) continue;
+    const { versions: now, cells } = after.at(match.row);
     const dropped = versions.find(({ term }) => now.length > 0 && now.every((version) => version.term !== term));
-    if (dropped !== undefined)
-      return `${dropped.columns.map((column) => names[column]).join(', ')} replaced entry ${from} of term ${dropped.term}.`;
+    const columns = dropped?.columns.filter((column) => cells[column] !== 'unknown') ?? [];
+    if (dropped !== undefined && columns.length > 0)
+      return `${columns.map((column) => names[column]).join(', ')} replaced entry ${from} of term ${dropped.term}.`;
   }
   return undefined;
 }
