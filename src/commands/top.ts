@@ -73,10 +73,11 @@ addresses, but no keys or values.`;
         if (canUseFullScreen() && !this.jsonEnabled() && !flags.once) {
           // Imported lazily, because Ink is slow to load.
           const { runTop } = await import('../cli/tui/top/run-top.ts');
-          const { localCluster } = targetCluster;
+          const { localCluster, foreignPoller, servers } = targetCluster;
           const actions = localCluster === undefined || flags['read-only'] ? undefined : createTopActions(localCluster);
           const nodeFiles = localCluster && createLocalNodeFiles(localCluster);
-          exitReason = await runTop({ samples: overviews, intervalMs, actions, nodeFiles });
+          const serverFlags = foreignPoller ? undefined : { server: servers, tls: flags.tls };
+          exitReason = await runTop({ samples: overviews, intervalMs, actions, nodeFiles, serverFlags });
         } else if (isRecording && !this.jsonEnabled()) {
           this.note('Recording until Ctrl-C.');
           // Consuming the generator does the recording.

@@ -1,10 +1,9 @@
 // Text output of `raft log diff`. Indexes are decimal strings, as in the JSON output. A log's `standing` is how it
 // compares with the newest log.
 
-import type { NamedLog } from '../../inspect/log/log-cursor.ts';
-import { readLogIdentity } from '../../inspect/log/node-identity.ts';
 import type { DiffEntry, DiffLogSummary, DiffRange, DiffSummary } from '../../inspect/tools/report/diff.ts';
 import type { DeposedEntries } from '../../inspect/tools/report/log-standing.ts';
+import type { RaftErrorCode } from '../../lib/errors.ts';
 import { maxBigInt } from '../../lib/math.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 
@@ -16,6 +15,18 @@ export const ALONE_WARNING =
 
 /** Returns what the text calls a log. */
 export type LogNamer = (log: string) => string;
+
+/** A member whose log could not be fetched. */
+export interface UnknownLog {
+  readonly log: string;
+  readonly id: string;
+  readonly code: RaftErrorCode;
+  readonly reason: string;
+}
+
+export function describeUnknownLog({ log, reason }: UnknownLog): string {
+  return `${log}: unknown. ${reason}`;
+}
 
 export function renderDiffEntry(
   { index, versions, ended, unreadable, isConflict }: DiffEntry,
@@ -44,7 +55,11 @@ function renameLogs(summary: DiffSummary, getName: LogNamer): DiffSummary {
   };
 }
 
-export function renderDiffSummary(original: DiffSummary, getName: LogNamer = String): string {
+export function renderDiffSummary(
+  original: DiffSummary,
+  getName: LogNamer = String,
+  unknown: readonly UnknownLog[] = [],
+): string {
   const summary = renameLogs(original, getName);
   const { logs, ranges, rangesLeftOut, conflicts, split } = summary;
   if (logs.length === 1) return [...logs.map(describeLog), ALONE_WARNING].join('\n');
@@ -52,8 +67,12 @@ export function renderDiffSummary(original: DiffSummary, getName: LogNamer = Str
   const width = Math.max(...rangeLabels.map(({ length }) => length));
   return [
     ...logs.map(describeLog),
+    ...unknown.map(describeUnknownLog),
     '',
-    describeAgreement(summary),
+    describeAgreement(
+      summary,
+      unknown.length === 0 ? 'logs' : `${logs.length} fetched logs (of ${logs.length + unknown.length})`,
+    ),
     ...ranges.map((range, position) => `  ${(rangeLabels[position] ?? '').padEnd(width)}  ${describeDiffRange(range)}`),
     ...(rangesLeftOut === 0 ? [] : [`  and ${rangesLeftOut} more`]),
     '',
@@ -78,11 +97,11 @@ function describeLog({ log, first, last, entries, problems, committedThrough, ne
   return `${log}: ${range}${committed}${damage}${state}`;
 }
 
-function describeAgreement(summary: DiffSummary): string {
+function describeAgreement(summary: DiffSummary, subject: string): string {
   const { logs, divergeAt, agreeThrough, notCompared } = summary;
   if (logs.every(({ first }) => first === null)) return 'No log has any entries.';
   const isPartial = notCompared > 0 || logs.some(({ problems }) => problems > 0);
-  const agreement = isPartial ? 'The readable parts of the logs agree' : 'The logs agree';
+  const agreement = isPartial ? `The readable parts of the ${subject} agree` : `The ${subject} agree`;
   if (divergeAt === null)
     return agreeThrough === null ? 'No entry is readable in every log, so nothing was compared.' : `${agreement}.`;
   if (logs.some(({ first, newerState }) => first === null && newerState !== null)) return 'No entry is in all logs:';
@@ -140,8 +159,10 @@ function findHighestIndex(indexes: readonly (string | null)[]): bigint {
 }
 
 /** Adds the JSON keys of older releases for scripts, except the keys whose values depend on the set of voters. */
-export async function addLegacyDiffKeys(summary: DiffSummary, logs: readonly NamedLog[]): Promise<object> {
-  const identities = await Promise.all(logs.map(({ location }) => readLogIdentity(location)));
+export function addLegacyDiffKeys(
+  summary: DiffSummary,
+  identities: readonly ({ readonly id: string; readonly clusterId: string } | undefined)[],
+): object {
   const lastIndex = findHighestIndex(summary.logs.map(({ last }) => last));
   return {
     ...summary,

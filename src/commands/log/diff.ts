@@ -1,6 +1,7 @@
 import { basename, dirname } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
+import type { ServerFlags } from '../../cli/cluster/cluster-flags.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
@@ -21,11 +22,13 @@ import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { separateCommandBlocks } from '../../cli/log/log-lines.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { renderRecovery } from '../../cli/log/recovery-lines.ts';
+import { describeIgnoredServer, logServerFlags } from '../../cli/log/server-flags.ts';
 import { chooseLogFinder, type WalDirFlag, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { MemberHistory } from '../../inspect/log/entry/members.ts';
 import type { SecretMasker } from '../../inspect/log/entry/secrets.ts';
 import { findDamage, formatDamageWarning } from '../../inspect/log/find-damage.ts';
 import { loadServerNames } from '../../inspect/log/names.ts';
+import { readLogIdentity } from '../../inspect/log/node-identity.ts';
 import { createCombinedProgress } from '../../inspect/log/progress.ts';
 import type { RecoveryChoice } from '../../inspect/model/recovery.ts';
 import { type DiffSummary, diffLogs, isNothingCompared, type ServerLog } from '../../inspect/tools/report/diff.ts';
@@ -46,6 +49,9 @@ not comparable, such as older segments that do not overlap. With --alone, it is 
 damaged to use as they are, even if the output shows how to rescue them. It is 78 for data from different clusters.
 Safe to run on live nodes.
 
+With --server, compares the members of a running cluster, even without a leader. A member that cannot be fetched is
+unknown, and the exit code is then 3.
+
 With --keys, lists the keys that differ between two members or two points in time. Either side can also be a backup of
 etcd, Consul, Nomad or Vault. To choose a point, write PATH@INDEX, PATH@TIME or, for etcd, PATH@rev:N. Otherwise,
 members of the same raft cluster are compared at their newest common committed index, and members of the same etcd
@@ -53,6 +59,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
 
   static override usage = [
     'log diff [LOGS...] [--entries]',
+    'log diff --server URL [NODES...] [--entries]',
     'log diff --alone DIR',
     'log diff --keys A B [--prefix PREFIX] [--backup FILE...]',
   ];
@@ -88,18 +95,21 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     // Older scripts may pass this flag. It is ignored, because the results hold for any number of voters.
     voters: integerFlag({ hidden: true, min: 1, max: MEMBERS_MAX }),
     ...dirFlags,
+    ...logServerFlags,
   };
 
   #getName: LogNamer = String;
 
   async run(): Promise<void> {
     const { args, argv, flags } = await this.parse(LogDiff);
+    if (flags.server !== undefined) return await this.#compareMembers(argv.map(String), flags);
     if (flags['wal-dir'] !== undefined && countDirectories(argv.map(String)) > 1)
       throw createUsageError('--wal-dir names the log of one data directory.', [
         "To compare several members, put each log in a copy's member/wal.",
       ]);
     if (flags.keys) return await this.#compareKeys(argv.map(String), flags);
     if (flags.backup !== undefined) throw createUsageError('--backup needs --keys.');
+    if (argv.length === 0 && !flags.alone) this.noteText(describeIgnoredServer('log diff', this.argv, flags));
     const requireLog = (name: string) => this.requireLog(name, flags.dir, chooseLogFinder(flags));
     const given = argv.length > 1 ? argv.map(String) : [args.logs];
     const compared = await openComparedLogs(given, { flags, note: this.note, requireLog });
@@ -119,6 +129,28 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     await this.#printSummary(compared, summary, await chooseRecoverySource(servers, summary, compared.namesWithoutLog));
   }
 
+  /** Gives no recovery advice: that needs the members' files, including those of members that do not answer. */
+  async #compareMembers(
+    names: readonly string[],
+    flags: KeysFlags & ServerFlags & { entries: boolean },
+  ): Promise<void> {
+    const localFlag = ['keys', 'alone', 'backup', 'wal-dir'].find((name) => name in flags);
+    if (localFlag !== undefined)
+      throw createUsageError(`--${localFlag} reads files on this host, so it cannot be used with --server.`, [
+        "Run it on the node's host, or on copies of the data directories.",
+      ]);
+    const { fetchMemberLogs, listFetchedLogs } = await import('../../cli/log/member-logs.ts');
+    using cluster = await fetchMemberLogs(flags, names);
+    const { logs, identities, unknown } = await listFetchedLogs(cluster);
+    const summary = await this.#compare(logs, flags.entries ? this.createMasker(flags) : undefined, cluster.names);
+    if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');
+    const recovery = { continueWith: null, newerButDamaged: [], withoutLog: [] };
+    const json = { ...addLegacyDiffKeys(summary, identities), ...recovery, unknownLogs: unknown };
+    this.printResult(json, () => renderDiffSummary(summary, String, unknown));
+    const failureCode = findFailureCode(summary) ?? (unknown.length > 0 ? 'answered-no' : undefined);
+    if (failureCode !== undefined) this.exit(getExitCode(failureCode));
+  }
+
   async #printSummary(compared: ComparedLogs, summary: DiffSummary, recoveryChoice: RecoveryChoice): Promise<void> {
     const { logs, namesWithoutLog, failure, onlyName, walDirectory } = compared;
     const isAlone = onlyName !== undefined;
@@ -128,7 +160,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
     if (failure !== undefined) throw new RaftError(failure.code, failure.message, { suggestions });
     const json = {
       // The summary, plus the deprecated keys that scripts may still read.
-      ...(await addLegacyDiffKeys(summary, logs)),
+      ...addLegacyDiffKeys(summary, await Promise.all(logs.map(({ location }) => readLogIdentity(location)))),
       continueWith: recoveryChoice.newerServers.length === 0 ? (recoveryChoice.best ?? null) : null,
       newerButDamaged: recoveryChoice.newerServers,
       withoutLog: namesWithoutLog,
@@ -160,9 +192,14 @@ cluster at their newest common revision. The exit code is 3 if there are differe
   }
 
   /** Compares the logs. If `masker` is given, also prints the entries that differ, with their secrets masked. */
-  async #compare(logs: readonly ServerLog[], masker: SecretMasker | undefined): Promise<DiffSummary> {
+  async #compare(
+    logs: readonly ServerLog[],
+    masker: SecretMasker | undefined,
+    names?: ReadonlyMap<string, string>,
+  ): Promise<DiffSummary> {
     const locations = logs.map(({ location }) => location);
     const members = masker === undefined || this.jsonEnabled() ? undefined : new MemberHistory();
+    for (const [id, name] of names ?? []) members?.names.set(id, name);
     if (members !== undefined)
       for (const location of locations) await loadServerNames(location, await loadMemberNames(location, members));
     return await withThroughputBar('Comparing', async (bar) => {

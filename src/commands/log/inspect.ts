@@ -61,7 +61,7 @@ the same logs as raft log diff, which also has the JSON output.`;
   static override args = logArgument;
 
   static override flags = {
-    all: Flags.boolean({ description: 'Show the logs of all nodes of the local cluster side by side.' }),
+    all: Flags.boolean({ description: 'Show the logs of all nodes of the cluster side by side.' }),
     follow: Flags.boolean({
       char: 'f',
       description:
@@ -140,7 +140,10 @@ the same logs as raft log diff, which also has the JSON output.`;
   async #showSideBySide(names: readonly string[], flags: InferredFlags<typeof LogInspect.flags>): Promise<void> {
     if (this.jsonEnabled())
       throw createUsageError('Several logs side by side have no JSON output.', [
-        suggest('log diff', [...names, { entries: true, json: true }]),
+        suggest('log diff', [
+          ...names,
+          { entries: true, json: true, server: flags.server?.join(','), tls: flags.tls?.join(',') },
+        ]),
       ]);
     const singleLogFlags = Object.keys({ ...selectionFlags, ...backupFlag, ...walDirFlag, ...replayMachineFlag });
     const singleLogFlag = singleLogFlags.find((name) => name in flags);
@@ -148,6 +151,7 @@ the same logs as raft log diff, which also has the JSON output.`;
     if (flags.all && !names.every(isClusterDirectory))
       throw createUsageError('--all shows a whole cluster. Omit it, or the names of the logs.');
     if (flags.follow && !canUseFullScreen()) throw createUsageError('--follow needs a terminal to show several logs.');
+    if (flags.server !== undefined) return await this.#showMembers(names, flags);
     if (names.length === 0) this.noteText(describeIgnoredServer('log inspect', this.argv, flags));
     const { formatLogTable, openLogTable } = await import('../../cli/log/log-table.ts');
     const { dir } = flags;
@@ -163,6 +167,18 @@ the same logs as raft log diff, which also has the JSON output.`;
     }
     const { runTable } = await import('../../cli/tui/inspector/table/run-table.ts');
     const exit = await runTable(table, { isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
+    if (exit === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
+  }
+
+  async #showMembers(names: readonly string[], flags: InferredFlags<typeof LogInspect.flags>): Promise<void> {
+    if (!canUseFullScreen()) {
+      const { formatRemoteTable } = await import('../../cli/log/member-logs.ts');
+      for await (const text of formatRemoteTable(flags, names, this.createMasker(flags), this.note))
+        await this.write(text);
+      return;
+    }
+    const { inspectMembers } = await import('../../cli/tui/inspector/remote-views.ts');
+    const exit = await inspectMembers(flags, names, { isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
     if (exit === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
   }
 

@@ -7,6 +7,7 @@ import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { TopNodeActions } from '../../../operate/local/node-actions.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
+import type { ServerFlags } from '../../cluster/cluster-flags.ts';
 import type { LocalNodeFiles } from '../../node/local-node-files.ts';
 import { type InspectorExit, runInspector } from '../inspector/run-inspector.ts';
 import { runTable } from '../inspector/table/run-table.ts';
@@ -25,6 +26,8 @@ export interface TopRequest {
   readonly actions?: TopNodeActions | undefined;
   /** Access to the nodes' logs and process output. Only a local cluster has it. */
   readonly nodeFiles?: LocalNodeFiles | undefined;
+  /** Where to fetch the logs from, without `nodeFiles`. */
+  readonly serverFlags?: ServerFlags | undefined;
 }
 
 export type TopExit = Exclude<TopState['exitReason'], undefined | 'inspect' | 'inspect-all'>;
@@ -73,8 +76,9 @@ class TopScreen {
   constructor(request: TopRequest) {
     this.#request = request;
     this.#timeline = new Timeline(request);
-    const { actions, nodeFiles } = request;
-    const capabilities = { canChangeCluster: actions !== undefined, isLocal: nodeFiles !== undefined };
+    const { actions, nodeFiles, serverFlags } = request;
+    const canOpenLogs = (nodeFiles ?? serverFlags) !== undefined;
+    const capabilities = { canChangeCluster: actions !== undefined, isLocal: nodeFiles !== undefined, canOpenLogs };
     this.#state = createTopState(getTerminalSize(), capabilities);
   }
 
@@ -101,11 +105,16 @@ class TopScreen {
     const nodeName = this.#getSelectedNodeName();
     let message: TopState['message'];
     try {
-      const { nodeFiles } = this.#request;
-      if (nodeFiles === undefined) return undefined;
-      if (showsAll) return await runTable(await nodeFiles.openAllLogs(), { isFollowing: true, areSecretsMasked: true });
+      const { nodeFiles, serverFlags } = this.#request;
+      const options = { isFollowing: showsAll, areSecretsMasked: true };
+      if (nodeFiles === undefined) {
+        const { inspectMembers } = await import('../inspector/remote-views.ts');
+        const id = findSelectedNode(this.#state, this.#overview ?? EMPTY_OVERVIEW)?.id ?? nodeName;
+        return serverFlags && (await inspectMembers(serverFlags, showsAll ? [] : [id], options));
+      }
+      if (showsAll) return await runTable(await nodeFiles.openAllLogs(), options);
       const log = await nodeFiles.locateLog(nodeName);
-      return await runInspector({ ...log, name: nodeName, isFollowing: false, areSecretsMasked: true });
+      return await runInspector({ ...log, name: nodeName, ...options });
     } catch (error) {
       message = { text: toRaftError(error).message, isFailure: true };
       return undefined;

@@ -126,7 +126,7 @@ function handleGeneralKey(state: TopState, key: Key, overview: ClusterOverview):
     case 'i':
       return openOutputOrLog(state, key, overview);
     case 'a': {
-      if (state.isLocal) return { ...state, exitReason: 'inspect-all' };
+      if (state.canOpenLogs) return { ...state, exitReason: 'inspect-all' };
       const text = `Copy the data directories to one host, and run: ${suggest('log inspect', ['DIR', 'DIR'])}`;
       return { ...state, message: { text, isFailure: false } };
     }
@@ -157,14 +157,14 @@ function handleGeneralKey(state: TopState, key: Key, overview: ClusterOverview):
   }
 }
 
-/** Opens the node's process output (`l`) or Raft log (`i`). For a remote node, shows the command to run there. */
+/** Opens the node's process output (`l`) or Raft log (`i`). If that needs its host, shows the command to run there. */
 function openOutputOrLog(state: TopState, key: Key, overview: ClusterOverview): TopState {
   const node = findSelectedNode(state, overview);
   const wantsOutput = getKeyName(key) === 'l';
   if (node === undefined) return state;
   if (state.isLocal && wantsOutput)
     return clampPageScroll({ ...state, page: { type: 'output', top: Number.POSITIVE_INFINITY }, filter: '' }, overview);
-  if (state.isLocal) return { ...state, exitReason: 'inspect' };
+  if (state.canOpenLogs && !wantsOutput) return { ...state, exitReason: 'inspect' };
   // `system` is set only for an etcd cluster.
   const program = overview.system === undefined ? 'raft' : 'etcd';
   const command = wantsOutput ? `journalctl -u ${program} -n 100` : suggest('log inspect', [`/var/lib/${program}`]);

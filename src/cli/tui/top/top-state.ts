@@ -30,6 +30,8 @@ export interface TopState {
   readonly canChangeCluster: boolean;
   /** Whether the files of the nodes are on this host. */
   readonly isLocal: boolean;
+  /** False for etcd and for a recording. */
+  readonly canOpenLogs: boolean;
   /** The address of the selected node. If it is undefined or no longer listed, the first node is selected. */
   readonly selectedUrl: string | undefined;
   readonly sort: SortKey;
@@ -68,14 +70,17 @@ export type TopEvent =
       readonly result: StatusMessage;
     };
 
+type Capabilities = Pick<TopState, 'canChangeCluster'> & Partial<Pick<TopState, 'isLocal' | 'canOpenLogs'>>;
+
 export function createTopState(
   size: TerminalSize,
-  { canChangeCluster, isLocal = canChangeCluster }: { readonly canChangeCluster: boolean; readonly isLocal?: boolean },
+  { canChangeCluster, isLocal = canChangeCluster, canOpenLogs = isLocal }: Capabilities,
 ): TopState {
   return {
     size,
     canChangeCluster,
     isLocal,
+    canOpenLogs,
     selectedUrl: undefined,
     sort: 'name',
     isPaused: false,

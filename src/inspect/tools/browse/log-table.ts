@@ -22,6 +22,8 @@ export interface TableMembers {
   readonly removedColumns: readonly number[];
   /** The names of the nodes that have no column, because their log cannot be opened. */
   readonly missingNames: readonly string[];
+  /** The current name of each column, if that can change. */
+  readonly names?: readonly string[];
   /** For each column, its `unknownReason`. Absent for logs on this host. */
   readonly unknownReasons?: readonly (string | undefined)[];
 }

@@ -25,7 +25,12 @@ import { buildTableView, describeReplacement, reduceTable } from './table-view.t
 /** Drawing reads only one copy of each entry. The others are checked for new damage this often. */
 const CHECK_INTERVAL_MS = 500;
 
-type TableOptions = Pick<InspectRequest, 'isFollowing' | 'areSecretsMasked'>;
+export type ViewOptions = Pick<InspectRequest, 'isFollowing' | 'areSecretsMasked' | 'startIndex'>;
+
+interface TableOptions extends ViewOptions {
+  /** Shows one log alone. Default: the inspector, on the column's files. */
+  readonly inspectColumn?: (column: number, options: ViewOptions) => Promise<InspectorExit>;
+}
 
 /** Shows logs side by side until the user quits. Needs a terminal, whose settings it always restores. */
 export async function runTable(table: LogTable, options: TableOptions): Promise<InspectorExit> {
@@ -65,7 +70,7 @@ class TableScreen {
 
   get #names(): readonly string[] {
     const { columns, members } = this.#table;
-    const names = shortenNames(columns.map(({ log }) => log.name));
+    const names = members.names?.slice(0, columns.length) ?? shortenNames(columns.map(({ log }) => log.name));
     return names.map((name, i) => (members.removedColumns.includes(i) ? `(${name})` : name));
   }
 
@@ -112,7 +117,9 @@ class TableScreen {
     const column = this.#table.columns[selectedLog];
     const log = column && { ...column.log, location: column.indexer.location };
     const startIndex = isFollowing || cursor >= this.#rows.rowCount ? undefined : this.#rows.at(cursor).index;
-    return log && (await runInspector({ ...log, ...this.#options, isFollowing, startIndex }));
+    const { inspectColumn, areSecretsMasked } = this.#options;
+    const options = { areSecretsMasked, isFollowing, startIndex };
+    return log && (await (inspectColumn?.(selectedLog, options) ?? runInspector({ ...log, ...options })));
   }
 
   #handleResize(): void {

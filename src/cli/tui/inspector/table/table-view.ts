@@ -87,6 +87,7 @@ function handleTableKey(state: InspectorState, key: Key, rows: TableRows): Inspe
     case 'right':
       return { ...state, selectedLog: Math.min(rows.logs.length - 1, selectedLog + 1) };
     case 'enter':
+      if (rows.runs[0]?.cells[selectedLog] === 'unknown') return { ...state, message: 'This log cannot be fetched.' };
       return { ...state, isOpeningLog: true };
     default:
       if (!SINGLE_LOG_KEYS.has(name)) return undefined;

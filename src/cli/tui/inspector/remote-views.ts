@@ -1,0 +1,27 @@
+// Runs the inspector on the members of a cluster that is reached by its addresses.
+
+import { requirePresent } from '../../../lib/assert.ts';
+import type { MirroredMember } from '../../../operate/staging/cluster-mirror.ts';
+import type { ServerFlags } from '../../cluster/cluster-flags.ts';
+import { LiveLog } from '../../log/live-log.ts';
+import { createRemoteTable, fetchMemberLogs, locateMemberLog } from '../../log/member-logs.ts';
+import { type InspectorExit, runInspector } from './run-inspector.ts';
+import { runTable, type ViewOptions } from './table/run-table.ts';
+
+/** Shows the named members, or all. If one is named, it shows that log alone. */
+export async function inspectMembers(
+  flags: ServerFlags,
+  names: readonly string[],
+  options: ViewOptions,
+): Promise<InspectorExit> {
+  using cluster = await fetchMemberLogs(flags, names, true);
+  const inspectOne = async (chosen: MirroredMember | undefined, view: ViewOptions) => {
+    const member = requirePresent(chosen, 'the selected member');
+    using live = new LiveLog(member.mirror);
+    const sourceFlags = { server: flags.server?.join(','), tls: flags.tls?.join(',') };
+    return await runInspector({ ...(await locateMemberLog(member)), ...view, live, sourceFlags });
+  };
+  if (names.length === 1) return await inspectOne(cluster.members[0], options);
+  const { table, shown } = await createRemoteTable(cluster);
+  return await runTable(table, { ...options, inspectColumn: (column, view) => inspectOne(shown[column], view) });
+}
