@@ -40,6 +40,8 @@ export interface ChosenLog {
 export interface OpenedLog extends ResolvedLog {
   /** Set if the log is a copy from a running node. */
   readonly live?: LiveLog | undefined;
+  /** Replaces the log's name in the viewer, which hides the notes on standard error. */
+  readonly title?: string | undefined;
   /** The parts of a backup before `location`, oldest first. A gap follows each, so each needs its own replay. */
   readonly earlierRanges?: readonly LogLocation[];
   /** The index for the time in `--at`, if only the entries around it were staged. */

@@ -5,11 +5,13 @@ import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { type BackupContents, type RestorePoint, readBackupContents } from '../../operate/backup/contents.ts';
 import { type BackupListing, withBackupListing } from '../../operate/backup/directory.ts';
+import { createDamagedFileError } from '../../operate/backup/files.ts';
 import { createNotInBackupError, withVerifyAdvice } from '../../operate/backup/state-at.ts';
 import { describeMissingFiles } from '../../operate/backup/verify.ts';
 import { BackupStager } from '../../operate/staging/backup-stager.ts';
 import {
   type BackupWindow,
+  chooseViewedRange,
   findRangeWindow,
   findSelectionWindow,
   findStateWindow,
@@ -30,6 +32,10 @@ export async function stageBackup(dir: string, use: LogUse, note: (text: string)
   );
   for (const line of describeCoverage(contents)) note(line);
   const stager = new BackupStager(dir, window);
+  // The contents omit the snapshots that proved to be damaged.
+  for (const file of backup.snapshots)
+    if (!contents.snapshots.includes(file.index))
+      stager.damage.set(file.path, createDamagedFileError(file, 'is damaged'));
   const getProgress = () => ({ done: stager.stagedBytes, total: undefined });
   await withPollingProgressBar('Unpacking', { getProgress, describeRate: formatMibPerSecond }, () =>
     stager.stage({ isForReplay: replay !== 'none' }),
@@ -37,7 +43,7 @@ export async function stageBackup(dir: string, use: LogUse, note: (text: string)
   const errors = [...stager.damage.values()];
   const damage = errors[0] && withVerifyAdvice(backup, errors[0]);
   const ranges = await Promise.all(stager.logs.map((log) => log.locate()));
-  const location = ranges.at(-1);
+  const location = ranges.at(replay === 'on-demand' ? chooseViewedRange(flags) : -1);
   const missingEnd =
     stager.logs.at(-1)?.lastIndex === window.last
       ? undefined
@@ -46,10 +52,12 @@ export async function stageBackup(dir: string, use: LogUse, note: (text: string)
   const lost = describeLostEntries(contents, stager.gaps);
   const problems = [...errors.map(({ message }) => message), ...lost, ...describeMissingFiles(backup)];
   if (problems.length > 0) note([...problems, `To check the backup: ${suggest('backup verify', [dir])}`].join('\n'));
-  if (replay === 'on-demand' && Math.max(ranges.length, contents.ranges.length) > 1)
+  const hasGaps = lost.length > 0 || contents.ranges[0]?.to.index !== contents.lastIndex;
+  if (replay === 'on-demand' && hasGaps)
     note('The viewer shows one range at a time. To choose another, add --from, --to, --since or --until.');
   return {
     location,
+    title: hasGaps ? `${dir} (one range of a backup with gaps)` : undefined,
     writerStatus: 'none',
     earlierRanges: ranges.slice(0, -1),
     indexAtTime: flags.at instanceof Date ? BigInt(window.last) : undefined,

@@ -95,7 +95,7 @@ the same logs as raft log diff, which also has the JSON output.`;
       throw createUsageError('--follow does not work with standard input or an archive.', [
         suggest('log inspect', log.args, 'shows the whole log'),
       ]);
-    const { location, writerStatus, live } = await this.openLog(log, flags);
+    const { location, writerStatus, live, title: name = log.name } = await this.openLog(log, flags);
     using _ = live;
     const selection = await resolveSelection(location, flags, this.note);
     const machine = await loadReplayMachine(flags.machine, isFullScreen);
@@ -109,7 +109,7 @@ the same logs as raft log diff, which also has the JSON output.`;
       const selectionLabel = describeSelection(flags);
       const selectionOptions = selectionLabel === undefined ? {} : { selection, selectionLabel };
       const sourceFlags = { 'wal-dir': flags['wal-dir'], backup: flags.backup };
-      const request = { location, live, sourceFlags, writerStatus, machine, ...selectionOptions, name: log.name };
+      const request = { location, live, sourceFlags, writerStatus, machine, ...selectionOptions, name };
       const exit = await runInspector({ ...request, isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
       noteUntimedEntries(selection, this.note);
       return exit === 'interrupted' ? this.exit(getSignalExitCode('SIGINT')) : undefined;

@@ -39,13 +39,18 @@ export async function findSelectionWindow(backup: BackupListing, selection: Sele
   return { after: Math.max(first, Number(from)) - 1, last: Math.min(last, Number(to)) };
 }
 
-/** A window without a gap: the first selected range if the selection has a start, and otherwise the last. */
+/** The viewer shows the first range if the selection has a start, and otherwise the last. */
+export function chooseViewedRange({ from, since }: SelectionRequest): 0 | -1 {
+  return (from ?? since) === undefined ? -1 : 0;
+}
+
+/** Like `findSelectionWindow`, but within one range between gaps. */
 export async function findRangeWindow(backup: BackupListing, selection: SelectionRequest): Promise<BackupWindow> {
   const { after, last } = await findSelectionWindow(backup, selection);
   const chains = listRestoreChains(backup).filter(
     (chain) => Math.max(chain.snapshot.index, after) < Math.min(chain.last, last),
   );
-  const chain = chains.at((selection.from ?? selection.since) === undefined ? -1 : 0);
+  const chain = chains.at(chooseViewedRange(selection));
   if (chain === undefined) return await findStateWindow(backup, undefined);
   return { after: Math.max(chain.snapshot.index, after), last: Math.min(chain.last, last) };
 }

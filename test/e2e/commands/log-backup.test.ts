@@ -2,6 +2,7 @@ import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
+import { getBackupSnapshotPath } from '../../../src/operate/backup/directory.ts';
 import { SampleBackup, toSampleTime } from '../../operate/staging/sample-backup.ts';
 import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
@@ -71,6 +72,8 @@ it('reports damage, and never passes off an older state as the latest', async ()
   const dump = await log('dump', dir);
   expect(listIndexes(dump)).toEqual([4, 5, 9, 10]);
   expect(dump.stderr).toMatch(/is damaged.*11 to 12 had to be skipped.*file is missing.*raft backup verify/s);
+  writeFileSync(getBackupSnapshotPath(dir, 1), 'junk');
+  expect((await log('dump', dir)).stderr).toContain('1.snapshot is damaged');
 });
 
 it('refuses to follow, verify or repair a backup', async () => {
@@ -86,6 +89,7 @@ it('shows the selected range in the viewer', async () => {
   const terminal = new PtyTerminal(['log', 'inspect', dir, '--from', '4'], { columns: 120, rows: 30, env: { TMPDIR } });
   onTestFinished(() => terminal.close());
   expect(await terminal.shows(/put "n" = "5"/)).not.toContain('"9"');
+  await terminal.shows(/one range of a backup with gaps/);
   terminal.type('s');
   await terminal.shows(/after index 4/i);
   terminal.signal('SIGTERM');
