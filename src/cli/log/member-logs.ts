@@ -83,12 +83,14 @@ export async function createRemoteTable(cluster: ClusterMirror) {
   table.columns = await syncColumns();
   table.rows = new TableRows([], table.columns, false);
   table.openAddedColumns = () => cluster.refresh().then(syncColumns);
-  table.readMembers = async () => ({
+  const readMembers = async () => ({
     names: shown.map(({ name }) => name),
     removedColumns: shown.flatMap(({ isRemoved }, i) => (isRemoved ? i : [])),
     missingNames: [],
     unknownReasons: columns.map(({ unknownReason }) => unknownReason),
   });
+  table.readMembers = readMembers;
+  table.members = await readMembers();
   return { table, shown };
 }
 

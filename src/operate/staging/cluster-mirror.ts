@@ -15,6 +15,7 @@ const POLL_INTERVAL_MS = 1_000;
 
 /** How long a live view waits for a member after the fastest one has answered. */
 const GRACE_MS_MIN = 1_000;
+const GRACE_STEP_MS = 50;
 
 const PENDING = new RaftError('unreachable', 'Waiting for its log.');
 const SILENT = new RaftError('unreachable', 'The node does not answer, directly or through another one.');
@@ -81,10 +82,13 @@ export class ClusterMirror implements Disposable {
     const startedAtMs = performance.now();
     const fetches = this.#startFetches();
     const done = new AbortController();
-    const waitForOthers = async (fetch: Promise<boolean>) =>
-      (await fetch)
-        ? sleep(Math.max(GRACE_MS_MIN, performance.now() - startedAtMs), done.signal)
-        : Promise.all(fetches);
+    const waitForOthers = async (fetch: Promise<boolean>) => {
+      if (!(await fetch)) return void (await Promise.all(fetches));
+      const graceMs = Math.max(GRACE_MS_MIN, performance.now() - startedAtMs);
+      // In steps, so that a stall of this process, such as a slow write, does not count against the members.
+      for (let ms = 0; ms < graceMs && !done.signal.aborted; ms += GRACE_STEP_MS)
+        await sleep(GRACE_STEP_MS, done.signal);
+    };
     await Promise.race([Promise.all([this.#firstOverview, ...fetches]), ...fetches.map(waitForOthers)]);
     done.abort();
   }
