@@ -9,7 +9,11 @@ import {
 } from '../../../../src/cli/tui/inspector/inspector-state.ts';
 import { renderInspectorScreen } from '../../../../src/cli/tui/inspector/inspector-view.tsx';
 import { readDescribedRows, shortenNames } from '../../../../src/cli/tui/inspector/table/table-lines.ts';
-import { buildTableView, reduceTable } from '../../../../src/cli/tui/inspector/table/table-view.ts';
+import {
+  buildTableView,
+  describeReplacement,
+  reduceTable,
+} from '../../../../src/cli/tui/inspector/table/table-view.ts';
 import { renderRows } from '../../../../src/cli/tui/screen/canvas.ts';
 import { SecretMasker } from '../../../../src/inspect/log/entry/secrets.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
@@ -209,4 +213,24 @@ it('does not call logs free of conflicts if they have no entry in common', async
     ['11122222', { committed: 8, first: 7 }],
   ]);
   expect(await show(paths)).toContain('no log has index 4 to 6');
+});
+
+it('draws no conclusion from a log while it is unknown', async () => {
+  await using dir = await TempDir.make();
+  const table = await openTable(
+    await writeNodes(dir, [
+      ['12', { committed: 2 }],
+      ['11', { committed: 1 }],
+    ]),
+  );
+  const update = async (unknownReason?: string) => {
+    for (const column of table.columns.slice(1)) column.unknownReason = unknownReason;
+    await table.update();
+    return table.rows;
+  };
+  const [before, during, after] = [await update(), await update('It is down.'), await update()];
+  expect(during.at(1).cells).toEqual([1, 'unknown']);
+  expect(during.logs[1]).toMatchObject({ standing: 'unknown', committedThrough: 0n });
+  expect(describeReplacement(before, during, ['node1', 'node2'])).toBeUndefined();
+  expect(after.runs).toEqual(before.runs);
 });
