@@ -156,13 +156,13 @@ export class HttpForwarder implements Forwarder {
     request: MembershipRequest,
     signal: AbortSignal,
   ): Promise<MembershipResult> {
-    const response = await this.#postAdminRequest(leader, PATHS.configuration, toMembershipJson(request), signal);
+    const response = await this.postAdminRequest(leader, PATHS.configuration, toMembershipJson(request), signal);
     return parseIndexResponse(response);
   }
 
   /** Errors: those of `RaftService.transferLeadership`. */
   async transferLeadership(leader: NodeId, target: NodeId | null, signal: AbortSignal): Promise<TransferResult> {
-    const response = await this.#postAdminRequest(leader, PATHS.transfer, { target }, signal);
+    const response = await this.postAdminRequest(leader, PATHS.transfer, { target }, signal);
     return parseTransferResponse(response);
   }
 
@@ -170,7 +170,8 @@ export class HttpForwarder implements Forwarder {
     return requireCommandResponse(leader, await this.#post(leader, request));
   }
 
-  async #postAdminRequest(leader: NodeId, path: string, json: unknown, signal: AbortSignal): Promise<Uint8Array> {
+  /** Returns the leader's response. The caller must have checked that its client has the role `admin`. */
+  async postAdminRequest(leader: NodeId, path: string, json: unknown, signal: AbortSignal): Promise<Uint8Array> {
     const body = encodeUtf8(JSON.stringify(json));
     const exchange = await this.#post(leader, { path, body, signal, timeoutMs: MEMBERSHIP_CHANGE_WAIT_MS_MAX });
     if (exchange.type === 'failed') {

@@ -228,6 +228,7 @@ export class HttpNetwork implements Network {
     const relayOptions = { timeoutMs: RELAY_TIMEOUT_MS, headers: { [HEADERS.forwarded]: '1' } };
     return createClientRoutes({
       service: this.#raftServer,
+      forwarder: this.#forwarder,
       stored: {
         id: self.id,
         incarnation,

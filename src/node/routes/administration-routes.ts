@@ -1,11 +1,13 @@
+import type { HttpForwarder } from '../../client/forward.ts';
 import {
   parseMembershipRequest,
   parseReservationRequest,
   parseSetConfigurationRequest,
   parseTransferRequest,
 } from '../../client/protocol/admin-json.ts';
-import { getHttpStatus, toRaftError } from '../../lib/errors.ts';
+import { getHttpStatus, RaftError, toRaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import { tryParseJsonBytes } from '../../net/http/json.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import {
   buildJsonResponse,
@@ -14,23 +16,40 @@ import {
   type RouteResponse,
   TEXT_CONTENT_TYPE,
 } from '../../net/http/route.ts';
+import { nodeId } from '../../raft/model/brands.ts';
 import type { RaftService, RequestOptions } from '../../raft/service.ts';
 
 /** `toRequestOptions` may throw to reject a request. */
 export function createAdministrationRoutes(
   service: RaftService,
   toRequestOptions: (request: RouteRequest) => RequestOptions,
+  forwarder: HttpForwarder | undefined,
 ): readonly Route[] {
   const createPostRoute = (
     path: string,
-    handle: (body: Uint8Array, options: RequestOptions) => Promise<RouteResponse>,
+    handle: (body: Uint8Array, options: RequestOptions, request: RouteRequest) => Promise<RouteResponse>,
   ): Route => ({
     method: 'POST',
     path,
     role: 'admin',
     bodyBytesMax: SMALL_BODY_BYTES_MAX,
-    handle: (request) => handle(request.body, toRequestOptions(request)),
+    handle: (request) => handle(request.body, toRequestOptions(request), request),
   });
+  /** A follower answers `not-leader`, unless the request has `relay=true`. */
+  const createLeaderRoute = <T>(
+    path: string,
+    parse: (body: Uint8Array) => T,
+    run: (json: T, options: RequestOptions) => Promise<unknown>,
+  ): Route =>
+    createPostRoute(path, async (body, options, { query, signal }) => {
+      const json = parse(body);
+      const { role, leaderId } = service.status();
+      if (role === 'leader' || query.get('relay') !== 'true' || forwarder === undefined)
+        return buildJsonResponse(200, await run(json, options));
+      if (leaderId === null) throw new RaftError('no-leader', 'This node knows no leader. Nothing was changed.');
+      const response = await forwarder.postAdminRequest(nodeId(leaderId), path, json, signal);
+      return buildJsonResponse(200, tryParseJsonBytes(response));
+    });
   return [
     createPostRoute(PATHS.configuration, async (body, options) =>
       buildJsonResponse(200, await service.changeConfiguration(parseMembershipRequest(body), options)),
@@ -39,11 +58,12 @@ export function createAdministrationRoutes(
     createPostRoute(PATHS.transfer, async (body, options) =>
       buildJsonResponse(200, await service.transferLeadership(parseTransferRequest(body), options)),
     ),
-    // Reserves the right to stop a node. The request is not forwarded: only the leader accepts it.
-    createPostRoute(PATHS.reserve, async (body, options) =>
-      buildJsonResponse(200, await service.reserveStop(parseReservationRequest(body), options)),
+    createLeaderRoute(PATHS.reserve, parseReservationRequest, (json, options) => service.reserveStop(json, options)),
+    createLeaderRoute(
+      PATHS.upgrade,
+      () => ({}),
+      (_, options) => service.finishUpgrade(options),
     ),
-    createPostRoute(PATHS.upgrade, async (_, options) => buildJsonResponse(200, await service.finishUpgrade(options))),
   ];
 }
 

@@ -1,5 +1,6 @@
 // The HTTP routes for clients and operators. The routes for messages between nodes are in the transport.
 
+import type { HttpForwarder } from '../../client/forward.ts';
 import {
   parseSessionHeaders,
   requireSessionHeaders,
@@ -48,6 +49,7 @@ import { handleWatch } from './watch-route.ts';
 
 export interface ClientRoutesOptions {
   readonly service: RaftService;
+  readonly forwarder?: HttpForwarder | undefined;
   readonly stored?: StoredRoutesOptions;
   /** Default: `READY_TIMEOUT_MS`. */
   readonly readyTimeoutMs?: number;
@@ -112,7 +114,7 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
   return [
     ...frequentRoutes,
     createCommandsRoute(service, toOptions),
-    ...createAdministrationRoutes(service, toOptionsWithSignal),
+    ...createAdministrationRoutes(service, toOptionsWithSignal, options.forwarder),
     createGetRoute(PATHS.snapshot, 'read', (request) => handleSnapshot(service, toOptionsWithSignal(request))),
     ...createKvRoutes(options),
     createGetRoute(PATHS.log, 'read', (request) => handleLog(service, requireSameCluster(node.clusterId, request))),

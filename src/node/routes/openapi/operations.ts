@@ -65,6 +65,8 @@ const CONSISTENCY_PARAMETER = defineQueryParameter(
   enumeration('linearizable', 'stale'),
 );
 
+const RELAY_PARAMETER = defineQueryParameter('relay', 'Set to `true` to let a follower forward this to the leader.');
+
 const MEMBER_PARAMETER = defineQueryParameter('member', 'The id of the member. Default: this node.');
 
 const READER_PARAMETERS: readonly OperationParameter[] = [
@@ -354,14 +356,16 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'POST /raft/upgrade': {
     id: 'finishUpgrade',
     tag: 'cluster',
-    summary: 'Finish an upgrade. Only the leader accepts this.',
+    summary: 'Finish an upgrade. A follower requires `relay`.',
+    parameters: [RELAY_PARAMETER],
     response: toJsonContent(schemas.upgradeResult),
-    errors: ['not-leader', 'unreachable', 'unsupported', 'machine-error', 'outcome-unknown'],
+    errors: ['no-leader', 'not-leader', 'unreachable', 'unsupported', 'machine-error', 'outcome-unknown'],
   },
   'POST /raft/reserve': {
     id: 'reserveStop',
     tag: 'cluster',
-    summary: 'Reserve permission to stop a node. Only the leader accepts this.',
+    summary: 'Reserve permission to stop a node. A follower requires `relay`.',
+    parameters: [RELAY_PARAMETER],
     body: toJsonContent(schemas.reservationRequest),
     response: toJsonContent(schemas.reservationResult),
     errors: [...LEADER_ERRORS, 'bad-request', 'usage', 'unsupported', 'outcome-unknown'],
