@@ -118,7 +118,7 @@ export interface RaftClient extends Coordination {
   finishUpgrade(options?: CallOptions): Promise<UpgradeResult>;
   /**
    * Acquires the exclusive permission to stop a node, so that concurrent restarts cannot cause a loss of quorum: see
-   * `RaftService.reserveStop`. The leader must be in `servers`.
+   * `RaftService.reserveStop`.
    */
   reserveStop(request: ReservationRequest, options?: CallOptions): Promise<ReservationResult>;
   /** Finds the current leader. Errors: `no-leader`, `unreachable`. */

@@ -9,6 +9,7 @@ import type { ClusterAccess } from './fetch-statuses.ts';
 import {
   chooseWriteServer,
   computeResponseCounts,
+  dropStrayReports,
   fetchServerReport,
   findReportedMemberUrls,
   getFirstContactGraceMs,
@@ -47,8 +48,9 @@ export async function* fetchClusterSnapshot(
       const isFirstContact = cluster.id === undefined;
       const graceMs = isFirstContact ? getFirstContactGraceMs(timeoutMs) : 0;
       const urls = [...new Set([...servers, ...memberUrls])];
-      const reports = await cluster.survey(() => surveyServers(urls, fetchReport, graceMs));
-      const counts = computeResponseCounts(reports, { servers, members: memberUrls });
+      const allReports = await cluster.survey(() => surveyServers(urls, fetchReport, graceMs));
+      const reports = dropStrayReports(allReports, servers);
+      const counts = computeResponseCounts(allReports, { servers, members: memberUrls });
       deadline.recordResponseCounts(counts);
       memberUrls = findReportedMemberUrls(reports) ?? memberUrls;
       throwIfNotRetryable(reports, { nodeCount: counts.asked, isFirstContact });

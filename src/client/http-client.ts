@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { hostname, uptime } from 'node:os';
 import { inspect } from 'node:util';
 import { encodeUtf8, toBytes } from '../lib/bytes.ts';
-import { createNotUpgradedError, createUsageError, type RaftError } from '../lib/errors.ts';
+import { createNotUpgradedError, createUsageError, RaftError } from '../lib/errors.ts';
 import {
   CLIENT_CONNECTIONS_MAX,
   CLIENT_TIMEOUT_MS,
@@ -55,6 +55,7 @@ import {
 } from './protocol/admin-json.ts';
 import { buildSessionHeaders } from './protocol/command-headers.ts';
 import type { NodeStatus, WatchEvent } from './protocol/schema.ts';
+import { fetchRelayedStatus } from './relayed-status.ts';
 import { Router } from './router.ts';
 import { fetchServerReport, listNodesBelowLevel, type ServerReport } from './survey.ts';
 import { CallBatcher } from './transport/call-batcher.ts';
@@ -89,7 +90,7 @@ interface CommandPostRequest extends CommandSeries {
  * Creates a client that uses only `node:http`, for callers that send few commands and queries. `createClient` needs less
  * CPU time per request, but takes a few hundred requests to make up for loading undici. The caller closes `choice`.
  */
-export function createLightClient(options: ClientOptions, choice?: ClusterChoice): RaftClient {
+export function createLightClient(options: HttpClientOptions, choice?: ClusterChoice): RaftClient {
   return new HttpClient(options, undefined, choice);
 }
 
@@ -101,6 +102,8 @@ export function getClusterMachineName(client: RaftClient): string | undefined {
 export interface HttpClientOptions extends ClientOptions {
   /** Retries even if no server listens. For the client inside a node, which reopens its port when it stops waiting. */
   readonly waitsWhileDown?: boolean;
+  /** Makes `leader` accept only the leader's own answer. For a node that joins, which must reach the leader itself. */
+  readonly isDirectOnly?: boolean;
 }
 
 export class HttpClient extends Coordinator implements RaftClient {
@@ -166,6 +169,14 @@ export class HttpClient extends Coordinator implements RaftClient {
       statusTimeoutMs: this.#statusTimeoutMs,
       waitsWhileDown: () => options.waitsWhileDown === true && !this.closed.aborted,
       fetchReport: (...request) => this.#fetchReport(...request),
+      closeIdleConnections: () => this.#agents.closeIdleConnections(),
+      fetchRelayed: async (relays, id, deadline) => {
+        if (options.isDirectOnly) return undefined;
+        // A relayed status takes two requests.
+        const timeoutMs = Math.min(2 * this.#statusTimeoutMs, deadline.getRemainingMs());
+        const access = { credentials, clusterId: this.#cluster.id };
+        return await fetchRelayedStatus(relays, id, { ...access, timeoutMs, signal: deadline.signal });
+      },
     });
   }
 
@@ -347,15 +358,34 @@ export class HttpClient extends Coordinator implements RaftClient {
   ): Promise<T> {
     const body = encodeUtf8(JSON.stringify(json));
     const deadline = this.#createDeadline(options);
+    const needsLeader = path === PATHS.reserve || path === PATHS.upgrade;
+    // Each attempt gets a new connection, so that a load balancer can pick another node.
+    const headers = { connection: 'close' };
+    let query = '';
+    /** The server that would not forward the latest attempt. */
+    let oldServer: string | undefined;
     return retryUntilDone(callKind, deadline, async () => {
       // Another program may have taken the cached server's address, and this request could not be repeated.
       const server = await this.#router.surveyForWriteServer(deadline);
-      if (server === undefined || deadline.isExpired) return undefined;
-      const request = { path, body, timeoutMs: deadline.getRemainingMs() };
+      if (deadline.isExpired) return undefined;
+      // A last attempt that runs out of time would turn a certain refusal into an unknown outcome.
+      if (oldServer !== undefined && deadline.getRemainingMs() < this.#statusTimeoutMs) return undefined;
+      oldServer = undefined;
+      if (server === undefined) return undefined;
+      const request = { path: path + query, headers, body, timeoutMs: deadline.getRemainingMs() };
       const exchange = await postToServer(this.#agents, server, request, deadline);
-      return this.#router.record(server, exchange, deadline, () =>
+      const outcome = this.#router.record(server, exchange, deadline, () =>
         classifyAdminResult(server, exchange, parseResult, callKind === 'upgrade'),
       );
+      if (needsLeader && outcome.type === 'again' && outcome.error?.code === 'not-leader') {
+        if (query !== '') oldServer = server;
+        // The next survey looks for the leader at its own address. If that fails, a follower has to forward.
+        query = '?relay=true';
+      }
+      return outcome;
+    }).catch((error: unknown) => {
+      const hasTimedOut = error instanceof RaftError && error.code === 'no-leader';
+      throw hasTimedOut && oldServer !== undefined ? createNotForwardedError(oldServer) : error;
     });
   }
 
@@ -490,6 +520,14 @@ async function enterWindow(
   const server = await findServer(false);
   if (server === undefined || window.tryEnter(slot)) return server;
   return (await window.wait(slot)) ? await findServer(true) : undefined;
+}
+
+function createNotForwardedError(server: string): RaftError {
+  return new RaftError(
+    'no-leader',
+    `The leader cannot be reached from this host, and ${server} does not forward this request. Nothing was changed.`,
+    { suggestions: ['Use an address that leads to the leader, or upgrade the nodes to a release after 0.5.0.'] },
+  );
 }
 
 function requireStrings<Fields extends object>(fields: Fields): Fields {

@@ -8,6 +8,7 @@ import {
   chooseWriteServer,
   collectStatuses,
   computeResponseCounts,
+  dropStrayReports,
   findLeaderReport,
   findLeaderUrl,
   findReportedMemberUrls,
@@ -16,6 +17,7 @@ import {
   isDown,
   isOneCluster,
   isRejection,
+  listAnsweringServers,
   requireClientAccepted,
   type ServerReport,
   surveyServers,
@@ -44,6 +46,9 @@ interface RouterDeps {
   waitsWhileDown(): boolean;
   /** Never rejects. */
   fetchReport(server: string, timeoutMs: number, signal?: AbortSignal): Promise<ServerReport>;
+  /** Fetches a member's status through one of `relays`. Never rejects. */
+  fetchRelayed?(relays: readonly string[], id: string, deadline: Deadline): Promise<ServerReport | undefined>;
+  closeIdleConnections?(): void;
 }
 
 /** Chooses the server for each call of a client. It finds the leader by a "survey": a status request to every server. */
@@ -200,7 +205,10 @@ export class Router {
     this.#highestAppliedIndex = getHighestAppliedIndex(reports);
     this.#machineName = findMachineName(reports) ?? this.#machineName;
     this.#recordLeadership(reports, this.#lastServer);
-    return { reports, counts, isFirstContact };
+    // A load balancer keeps a connection on one node, which may be the only one without a leader.
+    const mayBeBalanced = reports.some(({ type, server }) => type === 'status' && !this.#memberUrls.includes(server));
+    if (mayBeBalanced && findLeaderUrl(reports) === undefined) this.#deps.closeIdleConnections?.();
+    return { reports: dropStrayReports(reports, this.#deps.servers), counts, isFirstContact };
   }
 
   /** If `usedServer` is silent, the calls may have waited for it instead of a busy leader. */
@@ -218,15 +226,19 @@ export class Router {
       this.#leaderSeenAtMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Fetches the status of a leader that is not in `servers`, at the URL that the other nodes report. */
+  /** Fetches the status of a leader that is not in `servers`, at the URL that the others report, or through them. */
   async #fetchLeaderReport(reports: readonly ServerReport[], deadline: Deadline): Promise<ServerReport | undefined> {
     const url = findLeaderUrl(reports);
     if (url === undefined) return undefined;
-    return this.#deps.fetchReport(
+    const report = await this.#deps.fetchReport(
       url,
       Math.min(this.#deps.statusTimeoutMs, deadline.getRemainingMs()),
       deadline.signal,
     );
+    const id = collectStatuses(reports).find(({ leaderUrl }) => leaderUrl === url)?.leaderId;
+    // A port-forward to another member may listen at the leader's address.
+    if (id == null || (report.type === 'status' && report.status.id === id)) return report;
+    return (await this.#deps.fetchRelayed?.(listAnsweringServers(reports), id, deadline)) ?? report;
   }
 
   /** Whether `server` is unresponsive while another node is the leader. */

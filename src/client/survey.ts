@@ -246,6 +246,22 @@ export function findReportedMemberUrls(reports: readonly ServerReport[]): readon
   return findNewestConfigStatus(collectStatuses(reports))?.members.flatMap(({ url }) => url ?? []);
 }
 
+export function listAnsweringServers(reports: readonly ServerReport[]): readonly string[] {
+  return reports.filter(({ type }) => type === 'status').map(({ server }) => server);
+}
+
+/**
+ * Drops the rejections at advertised addresses if one of the user's `servers` returned a status. Outside the cluster's
+ * network, those addresses may belong to anything.
+ */
+export function dropStrayReports(
+  reports: readonly ServerReport[],
+  servers: readonly string[],
+): readonly ServerReport[] {
+  if (!listAnsweringServers(reports).some((server) => servers.includes(server))) return reports;
+  return reports.filter((report) => servers.includes(report.server) || !isRejection(report));
+}
+
 export function collectStatuses(reports: readonly ServerReport[]): readonly NodeStatus[] {
   return reports.flatMap((report) => (report.type === 'status' ? report.status : []));
 }

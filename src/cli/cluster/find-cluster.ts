@@ -19,7 +19,11 @@ const printedTrustWarnings = new Set<string>();
 export async function findCluster(flags: ServerFlags): Promise<TargetCluster> {
   const cluster = await resolveCluster(flags);
   if (cluster.credentials !== undefined) printPlaintextWarning(cluster.servers);
-  return { ...cluster, choice: new ClusterChoice(cluster, printWarning) };
+  return {
+    ...cluster,
+    allowsRelay: cluster.localCluster === undefined,
+    choice: new ClusterChoice(cluster, printWarning),
+  };
 }
 
 export function printPlaintextWarning(urls: readonly string[]): void {

@@ -107,12 +107,20 @@ export async function resolveMemberAddress(view: ClusterView, text: string): Pro
 
 /** Queries the node at `url` for its id. If it is down, looks up `url` among the known nodes. */
 async function fetchNodeId(view: ClusterView, url: string): Promise<PeerAddress['id']> {
+  // The cluster has just reached these members. On this host, their addresses may lead to other nodes.
+  const relayed = view.answers.some(({ isRelayed }) => isRelayed) ? view.leader?.members : undefined;
+  const reached = relayed?.find(
+    (each) => each.url === url && view.answers.some(({ status }) => status?.id === each.id),
+  );
+  if (reached !== undefined) return nodeId(reached.id);
   try {
     return (await fetchNodeIdentity(url, view.credentials)).id;
   } catch (error) {
     const member = [...(view.membersSource?.members ?? []), ...view.known].find((each) => each.url === url);
     const isDown = error instanceof RaftError && error.code === 'unreachable';
-    if (!isDown || member === undefined) throw error;
-    return nodeId(member.id);
+    if (!isDown) throw error;
+    if (member !== undefined) return nodeId(member.id);
+    const suggestions = [...error.suggestions, `If only the cluster can reach the node, give its id too: ID=${url}`];
+    throw new RaftError(error.code, error.message, { suggestions });
   }
 }

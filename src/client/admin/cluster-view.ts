@@ -15,7 +15,14 @@ import { NodeProbe } from '../node-probe.ts';
 import { compareNodes } from '../protocol/compare-nodes.ts';
 import { findLeaderNamedByQuorum, findLeaderWithQuorum, findNewestConfigStatus } from '../protocol/leadership.ts';
 import type { NodeStatus } from '../protocol/schema.ts';
-import { assertOneCluster, collectStatuses, findClientRejection, type ServerReport } from '../survey.ts';
+import { fetchRelayedStatus } from '../relayed-status.ts';
+import {
+  assertOneCluster,
+  collectStatuses,
+  findClientRejection,
+  listAnsweringServers,
+  type ServerReport,
+} from '../survey.ts';
 
 /** Where and how to reach the nodes of a cluster. */
 export interface ClusterEndpoints {
@@ -29,17 +36,21 @@ export interface ClusterEndpoints {
   readonly choice?: ClusterChoice | undefined;
   /** Undefined without TLS. */
   readonly credentials: Credentials | undefined;
+  /** Whether members may supply the status of those that this host cannot reach. Never for a node that is to join. */
+  readonly allowsRelay?: boolean;
 }
 
 export interface StatusResponse {
   readonly url: string;
   /** Undefined if the node returned no status in time. */
   readonly status: NodeStatus | undefined;
+  /** Whether the node at `url` fetched the status from another member. */
+  readonly isRelayed?: boolean;
 }
 
 /** The status responses of all nodes, and the leader and members derived from them. */
 export interface ClusterView {
-  /** One response for each address that was queried. */
+  /** One response for each address that was queried, and one for each relayed status. */
   readonly answers: readonly StatusResponse[];
   /** Set only if no node returned a status: the error if all nodes are down, or if a node rejects this client. */
   readonly rejectionError?: RaftError | undefined;
@@ -63,6 +74,7 @@ export interface ClusterView {
 
 const LEADER_POLL_MS = 100;
 const CONTACTS_TIMEOUT_MS = 1_000;
+const RELAY_TIMEOUT_MS = 1_500;
 
 /** Fetches the status of all nodes, and repeats for up to `waitMs` until there is a leader. */
 export async function fetchClusterView(targetCluster: ClusterEndpoints, waitMs: number): Promise<ClusterView> {
@@ -70,8 +82,9 @@ export async function fetchClusterView(targetCluster: ClusterEndpoints, waitMs: 
   for (;;) {
     const reports = await fetchAllReports(targetCluster);
     const rejection = findClientRejection(reports);
+    const relayed = targetCluster.allowsRelay ? await fetchRelayedResponses(reports, targetCluster) : [];
     const view: ClusterView = {
-      ...buildClusterView(reports.map(toStatusResponse), targetCluster.localCluster?.nodes ?? []),
+      ...buildClusterView([...reports.map(toStatusResponse), ...relayed], targetCluster.localCluster?.nodes ?? []),
       rejectionError: rejection?.error,
       isLocal: targetCluster.localCluster !== undefined,
       credentials: targetCluster.credentials,
@@ -83,15 +96,35 @@ export async function fetchClusterView(targetCluster: ClusterEndpoints, waitMs: 
   }
 }
 
+/** Asks the nodes that responded for the status of the other members, unless `reports` already prove a leader. */
+async function fetchRelayedResponses(
+  reports: readonly ServerReport[],
+  { credentials }: ClusterEndpoints,
+): Promise<readonly StatusResponse[]> {
+  const statuses = collectStatuses(reports);
+  const source = findNewestConfigStatus(statuses);
+  if (source === undefined || findLeaderWithQuorum(statuses) !== undefined) return [];
+  const relays = listAnsweringServers(reports);
+  const options = { credentials, clusterId: source.clusterId, timeoutMs: RELAY_TIMEOUT_MS };
+  const missing = source.members.filter(({ id }) => statuses.every((status) => status.id !== id));
+  const relayed = await Promise.all(missing.map(({ id }) => fetchRelayedStatus(relays, id, options)));
+  return relayed.flatMap((report) => (report ? { ...toStatusResponse(report), isRelayed: true } : []));
+}
+
 /** Asks the nodes that responded for the names of those that did not. A configuration contains no names. */
 async function fetchRememberedNodes(view: ClusterView): Promise<readonly KnownNode[]> {
   const unnamed = view.known.filter(({ name }) => name === null);
   if (unnamed.length === 0) return [];
-  const urls = view.answers.filter(({ status }) => status !== undefined).map(({ url }) => url);
   const probe = new NodeProbe(view.credentials);
-  const results = await Promise.all(urls.map((url) => probe.fetchReport(url, { timeoutMs: CONTACTS_TIMEOUT_MS })));
+  const options = { timeoutMs: CONTACTS_TIMEOUT_MS };
+  const results = await Promise.all(
+    view.answers.map(
+      ({ url, status, isRelayed }) =>
+        status && (isRelayed ? probe.fetchReportVia(url, status.id, options) : probe.fetchReport(url, options)),
+    ),
+  );
   probe.close();
-  const contactsByPeer = results.map((result) => (result.type === 'report' && result.report.stats.contacts) || []);
+  const contactsByPeer = results.map((result) => (result?.type === 'report' && result.report.stats.contacts) || []);
   return unnamed.flatMap((node) => {
     const [name, ...others] = contactsByPeer.flatMap((all) => all.findLast(({ id }) => id === node.id)?.name ?? []);
     // Peers disagree if one has missed a rename. A name that is a number could be mistaken for another node's id.
@@ -166,9 +199,9 @@ export function describeMissingLeader(view: ClusterView): string {
 }
 
 /** Returns options for a client of all nodes that responded, which may include nodes that the user did not list. */
-export function toClientOptions({ answers: responses, membersSource, credentials }: ClusterView): ClientOptions {
-  const servers = responses.filter(({ status }) => status !== undefined).map(({ url }) => url);
-  return { servers, credentials, clusterId: membersSource?.clusterId };
+export function toClientOptions({ answers: responses, membersSource, credentials }: ClusterView) {
+  const servers = responses.filter(({ status, isRelayed }) => status !== undefined && !isRelayed).map(({ url }) => url);
+  return { servers, credentials, clusterId: membersSource?.clusterId } satisfies ClientOptions;
 }
 
 /** Fetches the status of the configured servers, and then of the other members that they report. */

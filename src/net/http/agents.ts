@@ -28,6 +28,12 @@ export class HttpAgents {
     return url.startsWith('https:') ? this.#httpsAgent : this.#httpAgent;
   }
 
+  /** Makes the next request connect again, so that a load balancer can pick another node. */
+  closeIdleConnections(): void {
+    for (const agent of [this.#httpAgent, this.#httpsAgent])
+      for (const socket of Object.values(agent?.freeSockets ?? {}).flat()) socket?.destroy();
+  }
+
   destroy(): void {
     this.#httpAgent.destroy();
     this.#httpsAgent?.destroy();

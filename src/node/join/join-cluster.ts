@@ -160,6 +160,7 @@ export class ClusterJoin {
       servers: [...new Set([...servers, ...listUrls(view)])],
       clusterId: identity.clusterId,
       credentials,
+      isDirectOnly: true,
     });
   }
 

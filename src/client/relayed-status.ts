@@ -1,0 +1,33 @@
+import type { ClientOptions } from './client-types.ts';
+import { NodeProbe } from './node-probe.ts';
+import type { ServerReport } from './survey.ts';
+
+interface RelayOptions extends Pick<ClientOptions, 'credentials' | 'clusterId'> {
+  /** For all attempts together. */
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Fetches a member's status through one of `relays`, which becomes the report's `server`. Never rejects. */
+export async function fetchRelayedStatus(
+  relays: readonly string[],
+  id: string,
+  { credentials, clusterId, timeoutMs, signal }: RelayOptions,
+): Promise<Extract<ServerReport, { type: 'status' }> | undefined> {
+  const deadlineMs = performance.now() + timeoutMs;
+  const probe = new NodeProbe(credentials);
+  try {
+    // Ask twice, because a load balancer may pick a node that is down or cut off.
+    for (const server of [...relays, ...relays]) {
+      const remainingMs = deadlineMs - performance.now();
+      if (remainingMs <= 0) break;
+      const result = await probe.fetchReportVia(server, id, { timeoutMs: remainingMs, signal });
+      const status = result?.type === 'report' ? result.report.status : undefined;
+      // A relay returns the report of whichever node has the member's address.
+      if (status?.id === id && status.clusterId === clusterId) return { server, type: 'status', status };
+    }
+    return undefined;
+  } finally {
+    probe.close();
+  }
+}
