@@ -127,9 +127,12 @@ export class BackupSource {
         page instanceof RaftError ? page : this.#findStalenessError(server, page, from, requirements.throughIndex);
       if (failure !== undefined) {
         failures.push(failure);
-        this.#servers = [...this.#servers.filter((other) => other !== server), server];
+        this.#servers = this.#servers.toSorted((a, b) => Number(a === server) - Number(b === server));
       }
-      if (page instanceof RaftError || !isPageUsable(page, requirements, failure !== undefined)) continue;
+      if (page instanceof RaftError || !isPageUsable(page, requirements, failure !== undefined)) {
+        this.#agents.closeIdleConnections();
+        continue;
+      }
       if (performance.now() - startedAtMs < READ_TIMEOUT_MS.min) this.#readTimeoutMs = READ_TIMEOUT_MS.min;
       return page;
     }
@@ -196,11 +199,15 @@ function ignoreCompactedOrUnsupported(error: unknown): undefined {
   if (code !== 'compacted' && code !== 'unsupported') throw error;
 }
 
-/** Orders the servers for reading: followers, then the leader (which is busiest), then unresponsive nodes. */
+/**
+ * Orders the servers for reading: followers, then the leader (which is busiest), then unresponsive nodes. A relay takes
+ * the place of each member that answered through it, because it may be a load balancer that leads to all of them.
+ */
 function rankServers({ answers, known }: ClusterView): string[] {
   const rank = ({ status }: (typeof answers)[number]) => (status === undefined ? 2 : Number(status.role === 'leader'));
+  const unresponsive = known.filter(({ id }) => answers.every(({ status }) => status?.id !== id));
   return answers
-    .filter(({ url, status }) => status !== undefined || known.some((node) => node.url === url))
+    .filter(({ url, status }) => status !== undefined || unresponsive.some((node) => node.url === url))
     .sort((a, b) => rank(a) - rank(b))
     .map(({ url }) => url);
 }

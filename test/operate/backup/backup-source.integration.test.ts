@@ -66,6 +66,16 @@ it.each([
   expect(page?.frames).toEqual(encodeFrames(buildEntries('ab').slice(1)));
 });
 
+it('a backup reconnects to a load balancer that has picked a node without a leader', async () => {
+  let firstSocket: unknown;
+  const source = await sourceOf((request, response) => {
+    firstSocket ??= request.socket;
+    (request.socket === firstSocket ? serving('', { hasLeader: false }) : serving('a'))(request, response);
+  });
+  await expect(source.readPage(5)).rejects.toMatchObject({ code: 'no-leader' });
+  expect((await source.readPage(5)).entries).toHaveLength(1);
+});
+
 it('a backup takes the earliest clock of the nodes', async () => {
   const showing =
     (timeMs: number): RequestListener =>
