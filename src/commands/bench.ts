@@ -3,6 +3,7 @@ import { findCluster, withClient } from '../cli/cluster/find-cluster.ts';
 import { countFlag, integerFlag, secondsFlag, serverFlags, sizeFlag } from '../cli/flags/flags.ts';
 import { withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { BenchmarkProgress, describeLeaderLoss, renderBenchmarkResult } from '../cli/trials/benchmark-report.ts';
+import type { RaftClient } from '../client/client-types.ts';
 import { requireMachine } from '../client/http-client.ts';
 import { createUsageError } from '../lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
@@ -13,6 +14,7 @@ const DEFAULT_CONNECTIONS = 64;
 const DEFAULT_DURATION_MS = 10_000;
 const DEFAULT_VALUE_BYTES = 128;
 const DEFAULT_KEY_COUNT = 10_000;
+const LEADER_TIMEOUT_MS = 2_000;
 
 export class Bench extends BaseCommand {
   static override summary = 'Measure the throughput and latency of a cluster.';
@@ -53,11 +55,12 @@ bench/1 and so on stay in the store. With --rate, latency includes the wait for 
   async run(): Promise<void> {
     const { flags } = await this.parse(Bench);
     const { credentials } = await findCluster(flags);
-    const { url, name: leaderName } = await withClient(flags, (client) => client.leader());
-    if (url === null) throw createUsageError('The leader has no address.');
-    if (flags.server === undefined && !isLoopbackUrl(url))
+    const { url, leaderName, machine, isDetour } = await withClient(flags, (client) => this.#findTarget(client));
+    // A port-forward on this host may lead to production too.
+    if (flags.server === undefined && (isDetour || !isLoopbackUrl(url)))
       throw createUsageError(`The leader is on another host. To measure it, add --server ${url}`);
-    requireMachine('kv', (await withClient(flags, (client) => client.status(url))).machine);
+    requireMachine('kv', machine);
+    if (isDetour) this.note(`The leader's own address is out of reach, so this measures the path through ${url}.`);
     const settings = {
       url,
       connections: flags.connections ?? DEFAULT_CONNECTIONS,
@@ -77,7 +80,7 @@ bench/1 and so on stay in the store. With --rate, latency includes the wait for 
     // A short second run measures the best throughput of one connection (`optimum` in JSON).
     const singleConnectionProgress = new BenchmarkProgress(LIMIT_MEASUREMENT_MS);
     const singleConnectionLimit =
-      leaderLossWarning === undefined
+      leaderLossWarning === undefined && !isDetour
         ? await this.#runWithProgress('Measuring one connection', singleConnectionProgress, mainProgress, () =>
             measureSingleConnectionLimit(options, singleConnectionProgress.recordResponse),
           )
@@ -85,6 +88,18 @@ bench/1 and so on stay in the store. With --rate, latency includes the wait for 
     this.printResult({ leader: leaderName, ...settings, ...result, optimum: singleConnectionLimit }, () =>
       renderBenchmarkResult(options, result, singleConnectionLimit),
     );
+  }
+
+  /** Chooses the leader's own address, or else a given one that answers. */
+  async #findTarget(client: RaftClient) {
+    const { url, name: leaderName } = await client.leader();
+    try {
+      return { url, leaderName, machine: (await client.status(url, { timeoutMs: LEADER_TIMEOUT_MS })).machine };
+    } catch (error) {
+      const report = (await client.statusAll()).find((each) => each.type === 'status');
+      if (report === undefined) throw error;
+      return { url: report.server, leaderName, machine: report.status.machine, isDetour: true };
+    }
   }
 
   /** Runs `work` with a progress bar. On a signal, reports how far the main benchmark got, and exits. */
