@@ -140,7 +140,10 @@ async function checkAndReserve(
   if (ttlMs === undefined) return { id, name, index: null };
   const holder = reservations.get(id);
   const isShared = holder !== undefined && canShareWith?.(holder.owner) === true;
-  const { index, ...unavailableNodes } = await client.reserveStop({ id: nodeId(id), ttlMs, owner, isShared });
+  // The leader may wait twice for a voter that is down, each time for up to two election timeouts.
+  const timeoutMs = CLIENT_TIMEOUT_MS + 4 * (observation.leader?.stats.electionTimeoutMs ?? 0);
+  const request = { id: nodeId(id), ttlMs, owner, isShared };
+  const { index, ...unavailableNodes } = await client.reserveStop(request, { timeoutMs });
   if (index !== null) return { id, name, index };
   if (!isShared && unavailableNodes.reserved.includes(id))
     throw new RaftError('quorum-at-risk', `${name} is already reserved for a stop.`, {
