@@ -87,7 +87,12 @@ async function measureLogs(size: Size): Promise<void> {
   await using cluster = await Cluster.create('raft', { prefix: PROBE_PREFIX });
   await cluster.start();
   await fill(cluster, size);
+  await measureLogCommands(cluster, size, 'full log');
   await saveSnapshots(cluster);
+  await measureLogCommands(cluster, size, 'compacted');
+}
+
+async function measureLogCommands(cluster: Cluster, size: Size, phase: string): Promise<void> {
   const leader = await waitFor(() => cluster.waitForLeader());
   let isWriting = true;
   const writing = (async () => {
@@ -105,7 +110,7 @@ async function measureLogs(size: Size): Promise<void> {
     const seconds = getSeconds();
     await sleep(1_000);
     printRow([
-      name,
+      `${phase}: ${name}`,
       (await takePause()).toFixed(0),
       (await cluster.fetchStatus(leader)).term - term,
       firstRows,
@@ -117,10 +122,7 @@ async function measureLogs(size: Size): Promise<void> {
     try {
       await waitFor(async () => /size\/|busy/.test(terminal.text), 20);
       markFirstRows();
-      await waitFor(
-        async () => /no conflict/.test(terminal.text) && !/indexing|fetching|unknown/.test(terminal.text),
-        20,
-      );
+      await waitFor(async () => /no conflict/.test(terminal.text) && !/so far/.test(terminal.text), 20);
       terminal.type('q');
       await terminal.left();
     } finally {
