@@ -15,6 +15,9 @@ import type { TargetCluster } from '../../operate/target-cluster.ts';
 import type { ServerFlags } from '../cluster/cluster-flags.ts';
 import { findCluster } from '../cluster/find-cluster.ts';
 
+const ATTEMPTS_MAX = 5;
+const RETRY_WINDOW_MS = 1_000;
+
 export interface LogConnection {
   readonly cluster: TargetCluster & { readonly clusterId: string };
   /** Of the node that answered first. One that has a leader is preferred if it is about as fast. */
@@ -31,7 +34,10 @@ export async function connectToLogs(flags: ServerFlags): Promise<LogConnection> 
   const grace = new AbortController();
   const reports = await Promise.all(
     target.servers.map(async (server) => {
-      const report = await fetchServerReport(agents, server, CLIENT_TIMEOUT_MS, grace.signal);
+      const report = await retryQuickFailure(
+        () => fetchServerReport(agents, server, CLIENT_TIMEOUT_MS, grace.signal),
+        (result) => result.type !== 'status' && result.error.code === 'unreachable' && !grace.signal.aborted,
+      );
       if (report.type === 'status') setTimeout(() => grace.abort(), getFirstContactGraceMs(CLIENT_TIMEOUT_MS)).unref();
       return report;
     }),
@@ -44,4 +50,13 @@ export async function connectToLogs(flags: ServerFlags): Promise<LogConnection> 
   assertOneCluster(reports.map((report) => rejectOtherCluster(report, status.clusterId)));
   const cluster = { ...target, clusterId: status.clusterId, choice: undefined };
   return { cluster, status, server, client: new StoredLogClient(cluster) };
+}
+
+/** A load balancer may still send some connections to a dead node, so one failure says little about its address. */
+export async function retryQuickFailure<T>(request: () => Promise<T>, hasFailed: (result: T) => boolean): Promise<T> {
+  const deadlineMs = performance.now() + RETRY_WINDOW_MS;
+  for (let attempt = 1; ; attempt++) {
+    const result = await request();
+    if (!hasFailed(result) || attempt === ATTEMPTS_MAX || performance.now() > deadlineMs) return result;
+  }
 }

@@ -35,12 +35,12 @@ async function compact(
   while (readFirstIndex(node) <= index) await write();
 }
 
-/** Opens an HTTP proxy that lists the requests, and holds each one until `intercept` has finished. */
+/** Opens an HTTP proxy that lists the requests, and holds each one until `intercept` has finished or says `drop`. */
 async function openProxy({ url }: RealNode, intercept: (path: string) => unknown = () => {}) {
   const paths: string[] = [];
   const server = createServer(async ({ url: path = '' }, response) => {
     paths.push(path);
-    await intercept(path);
+    if ((await intercept(path)) === 'drop') return void response.destroy();
     get(url + path, (answer) => answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers))).on(
       'error',
       () => response.destroy(),
@@ -149,6 +149,17 @@ describe('a store that has compacted its log several times', () => {
 
     expect(await run(leader.name)).toMatchObject({ code: 0, stderr: expect.stringContaining(`of ${leader.name} via`) });
     expect(await run('./data')).toMatchObject({ code: 2, stderr: expect.stringContaining('node1, node2, node3') });
+  });
+
+  it.for(['/raft/status', '/raft/peer'])('asks again if a balancer sends %s to a dead node', async (route) => {
+    const { node } = await findFollower();
+    let count = 0;
+    const { flag } = await openProxy(node, (path) => path.startsWith(route) && count++ < 2 && 'drop');
+
+    expect(await raft(['log', 'stats', flag])).toMatchObject({
+      code: 0,
+      stderr: expect.not.stringContaining('no contact'),
+    });
   });
 
   it('includes what the leader has acknowledged, although the follower did not have it at first', async () => {
