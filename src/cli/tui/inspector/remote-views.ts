@@ -19,7 +19,13 @@ export async function inspectMembers(
     const member = requirePresent(chosen, 'the selected member');
     using live = new LiveLog(member.mirror);
     const sourceFlags = { server: flags.server?.join(','), tls: flags.tls?.join(',') };
-    return await runInspector({ ...(await locateMemberLog(member)), ...view, live, sourceFlags });
+    return await runInspector({
+      ...(await locateMemberLog(member)),
+      ...view,
+      live,
+      sourceFlags,
+      memberNames: cluster.names,
+    });
   };
   if (names.length === 1) return await inspectOne(cluster.members[0], options);
   const { table, shown } = await createRemoteTable(cluster);

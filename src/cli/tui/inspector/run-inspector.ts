@@ -44,6 +44,8 @@ export interface InspectRequest extends IndexerOptions {
   readonly name: string;
   /** Set if the log is a copy from another host. */
   readonly live?: LiveLog | undefined;
+  /** Names by ID that the log's files do not have. */
+  readonly memberNames?: ReadonlyMap<string, string>;
   /** The flags with which another command reads the same files. */
   readonly sourceFlags?: SuggestedFlags;
   /** The machine whose state is shown. Default: the key-value store. */
@@ -165,6 +167,7 @@ class Inspector {
       const changedIndex = members.findChange(BigInt(INDEX_MAX))?.index ?? 0;
       if (changedIndex !== namedIndex) await loadMemberNames(this.#indexer.location, members);
       namedIndex = changedIndex;
+      for (const [id, name] of this.#request.memberNames ?? []) members.names.set(id, name);
       await this.#handleEvent(event);
       if (!areNamesPending || this.#state.progress !== undefined) return;
       areNamesPending = false;
