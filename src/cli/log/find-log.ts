@@ -130,8 +130,12 @@ async function locateLogOrExplain(path: string, clusterDir: string | undefined):
     if (code !== 'no-such-file') throw error;
     await throwIfLogLost(path);
     if (await isBackupDirectory(path))
-      throw new RaftError(code, `${path} is a backup directory, not a log.`, {
-        suggestions: [suggest('backup verify', [path]), ...suggestReadingKeys(path)],
+      throw new RaftError(code, `${path} is a backup directory, which this command cannot read.`, {
+        suggestions: [
+          suggest('backup verify', [path]),
+          suggest('log inspect', [path], 'shows its entries'),
+          ...suggestReadingKeys(path),
+        ],
       });
     const isCluster = isClusterDirectory(path);
     const nodeNames = (await findLocalCluster(isCluster ? path : clusterDir))?.nodes.map((node) => node.name) ?? [];

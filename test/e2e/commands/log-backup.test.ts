@@ -80,7 +80,10 @@ it('refuses to follow, verify or repair a backup', async () => {
   const { dir } = await createBackupWithGap();
   expect((await log('inspect', dir, '--follow')).stderr).toContain('--follow does not work with a backup');
   for (const command of ['verify', 'repair'])
-    expect(await log(command, dir)).toMatchObject({ code: 66, stderr: expect.stringContaining('raft backup verify') });
+    expect(await log(command, dir)).toMatchObject({
+      code: 66,
+      stderr: expect.stringMatching(/raft backup verify.*raft log inspect/s),
+    });
 });
 
 it('shows the selected range in the viewer', async () => {
