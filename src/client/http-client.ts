@@ -170,12 +170,9 @@ export class HttpClient extends Coordinator implements RaftClient {
       waitsWhileDown: () => options.waitsWhileDown === true && !this.closed.aborted,
       fetchReport: (...request) => this.#fetchReport(...request),
       closeIdleConnections: () => this.#agents.closeIdleConnections(),
-      fetchRelayed: async (relays, id, deadline) => {
+      fetchRelayed: async (relays, id, timeoutMs, signal) => {
         if (options.isDirectOnly) return undefined;
-        // A relayed status takes two requests.
-        const timeoutMs = Math.min(2 * this.#statusTimeoutMs, deadline.getRemainingMs());
-        const access = { credentials, clusterId: this.#cluster.id };
-        return await fetchRelayedStatus(relays, id, { ...access, timeoutMs, signal: deadline.signal });
+        return await fetchRelayedStatus(relays, id, { credentials, clusterId: this.#cluster.id, timeoutMs, signal });
       },
     });
   }

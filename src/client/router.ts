@@ -1,3 +1,4 @@
+import { sleep } from '../lib/sys/sleep.ts';
 import type { ExchangeResult } from '../net/http/exchange.ts';
 import { UNNAMED_MACHINE } from '../raft/machine/machine-name.ts';
 import type { ClusterChoice } from './cluster-choice.ts';
@@ -31,6 +32,8 @@ const SURVEY_TIMEOUT_STEP_MS = 20;
 /** A leader that does not return its status within this time may have been replaced. */
 const LEADER_PROBE_TIMEOUT_MS = 250;
 
+const SUCCESSOR_POLL_MS = 50;
+
 interface SurveyResult {
   readonly reports: readonly ServerReport[];
   readonly counts: ResponseCounts;
@@ -47,7 +50,12 @@ interface RouterDeps {
   /** Never rejects. */
   fetchReport(server: string, timeoutMs: number, signal?: AbortSignal): Promise<ServerReport>;
   /** Fetches a member's status through one of `relays`. Never rejects. */
-  fetchRelayed?(relays: readonly string[], id: string, deadline: Deadline): Promise<ServerReport | undefined>;
+  fetchRelayed?(
+    relays: readonly string[],
+    id: string,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<ServerReport | undefined>;
   closeIdleConnections?(): void;
 }
 
@@ -238,7 +246,29 @@ export class Router {
     const id = collectStatuses(reports).find(({ leaderUrl }) => leaderUrl === url)?.leaderId;
     // A port-forward to another member may listen at the leader's address.
     if (id == null || (report.type === 'status' && report.status.id === id)) return report;
-    return (await this.#deps.fetchRelayed?.(listAnsweringServers(reports), id, deadline)) ?? report;
+    const relays = listAnsweringServers(reports);
+    // A relayed status takes two requests.
+    const timeoutMs = Math.min(2 * this.#deps.statusTimeoutMs, deadline.getRemainingMs());
+    const done = new AbortController();
+    // A hung leader keeps the relay waiting too, which must not delay the search for its successor.
+    const relayed = Promise.race([
+      this.#deps.fetchRelayed?.(relays, id, timeoutMs, done.signal),
+      this.#waitForSuccessor(reports, done.signal),
+    ]);
+    const result = await deadline.raceCancellation(relayed);
+    done.abort();
+    return result ?? report;
+  }
+
+  /** Waits until a server that answered in `reports` names the leader of a later term. */
+  async #waitForSuccessor(reports: readonly ServerReport[], signal: AbortSignal): Promise<undefined> {
+    const getLeaderTerm = (all: readonly ServerReport[]) =>
+      Math.max(...collectStatuses(all).map(({ leaderId, term }) => (leaderId === null ? 0 : term)));
+    const fetchReport = (server: string) => this.#deps.fetchReport(server, this.#deps.statusTimeoutMs, signal);
+    for (await sleep(SUCCESSOR_POLL_MS, signal); !signal.aborted; await sleep(SUCCESSOR_POLL_MS, signal)) {
+      const latest = await Promise.all(listAnsweringServers(reports).map(fetchReport));
+      if (getLeaderTerm(latest) > getLeaderTerm(reports)) return;
+    }
   }
 
   /** Whether `server` is unresponsive while another node is the leader. */

@@ -9,18 +9,25 @@ import { RaftError } from '../../src/lib/errors.ts';
 import { IDLE_STATUS } from '../raft/transport/nodes.ts';
 
 /** Creates the router for three nodes, of which those in `up` answer that node 1 leads. */
-function createRouter(up: readonly string[]) {
+function createRouter(up: readonly string[], fetchRelayed = async () => undefined) {
   const servers = ['1', '2', '3'];
-  const common = { clusterId: 'c', leaderId: '1', members: servers.map((id) => ({ id, url: id, part: 'voter' })) };
+  const common = {
+    clusterId: 'c',
+    leaderId: '1',
+    leaderUrl: '1',
+    term: 1,
+    members: servers.map((id) => ({ id, url: id, part: 'voter' })),
+  };
   const fetchReport = vi.fn(async (server: string): Promise<ServerReport> => {
-    const status = { ...IDLE_STATUS, ...common, id: server, role: server === '1' ? 'leader' : 'follower' };
+    const status = { ...IDLE_STATUS, ...common, id: server, role: server === common.leaderId ? 'leader' : 'follower' };
     return up.includes(server)
       ? { server, type: 'status', status: status as unknown as NodeStatus }
       : { server, type: 'silent', isRefused: false, error: new RaftError('unreachable', 'It is silent.') };
   });
   const cluster = new ClusterChoice({ servers, clusterId: 'c' });
   const deps = { servers, cluster, hasClusterId: true, statusTimeoutMs: 500, waitsWhileDown: () => false };
-  return { router: new Router({ ...deps, fetchReport }), fetchReport, deadline: new Deadline(60_000, undefined) };
+  const router = new Router({ ...deps, fetchReport, fetchRelayed });
+  return { router, common, fetchReport, deadline: new Deadline(60_000, undefined) };
 }
 
 it.each([
@@ -52,4 +59,13 @@ it.each([
   expect(router.isServing(deadline)).toBe(isServing);
   await router.findWriteServer(deadline);
   expect(fetchReport).toHaveBeenCalledTimes(isServing ? 0 : 3);
+});
+
+it('stops waiting for the relayed status of a hung leader once it has a successor', async () => {
+  const { router, common, deadline } = createRouter(['2', '3'], () => {
+    Object.assign(common, { leaderId: '2', leaderUrl: '2', term: 2 });
+    return new Promise(() => {});
+  });
+  expect(await router.findLeader(deadline)).toMatchObject({ server: '1', type: 'silent' });
+  expect(await router.findLeader(deadline)).toMatchObject({ server: '2', type: 'status' });
 });
