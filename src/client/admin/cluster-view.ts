@@ -90,8 +90,14 @@ export async function fetchClusterView(targetCluster: ClusterEndpoints, waitMs: 
       credentials: targetCluster.credentials,
     };
     const isFinal = view.leader !== undefined || rejection?.isFinal === true;
-    if (isFinal || performance.now() + LEADER_POLL_MS > deadlineMs)
-      return waitMs === 0 ? view : { ...view, remembered: await fetchRememberedNodes(view) };
+    if (isFinal || performance.now() + LEADER_POLL_MS > deadlineMs) {
+      if (waitMs === 0) return view;
+      // The others may have elected a successor while a relay was waiting for a hung leader.
+      const mayBeOutdated = targetCluster.allowsRelay && view.unresponsiveLeaderId !== undefined;
+      const latest = mayBeOutdated ? await fetchClusterView({ ...targetCluster, allowsRelay: false }, 0) : view;
+      const result = latest.leader === undefined ? view : latest;
+      return { ...result, remembered: await fetchRememberedNodes(result) };
+    }
     await delay(LEADER_POLL_MS);
   }
 }
