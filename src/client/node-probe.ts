@@ -16,6 +16,9 @@ import { classifyProbeFailure, describeProxyStatus } from './transport/response-
 /** A generous limit: a typical report is about 10 KB. */
 const REPORT_BYTES_MAX = 4 * 1024 * 1024;
 
+/** A load balancer drops a connection that it has given to a dead node. The next one may reach another node. */
+const ATTEMPTS_MAX = 4;
+
 type ProbeOptions = Pick<ExchangeRequest, 'timeoutMs' | 'signal'>;
 
 /**
@@ -71,9 +74,16 @@ export class NodeProbe {
     this.#agents.destroy();
   }
 
-  #httpGet(url: string, path: string, options: ProbeOptions): Promise<ExchangeResult> {
-    const request = { method: 'GET', path, headers: {}, responseBytesMax: REPORT_BYTES_MAX } as const;
-    return sendHttpRequest(this.#agents, url, { ...request, ...options });
+  async #httpGet(url: string, path: string, { timeoutMs, ...options }: ProbeOptions): Promise<ExchangeResult> {
+    const request = { ...options, method: 'GET', path, headers: {}, responseBytesMax: REPORT_BYTES_MAX } as const;
+    const deadlineMs = performance.now() + timeoutMs;
+    for (let attempt = 1, remainingMs = timeoutMs; ; attempt++) {
+      const exchange = await sendHttpRequest(this.#agents, url, { ...request, timeoutMs: remainingMs });
+      const wasDropped =
+        exchange.type === 'failed' && exchange.cause === 'connection' && exchange.code === 'ECONNRESET';
+      remainingMs = Math.floor(deadlineMs - performance.now());
+      if (!wasDropped || attempt === ATTEMPTS_MAX || remainingMs < timeoutMs / 2) return exchange;
+    }
   }
 }
 

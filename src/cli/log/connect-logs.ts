@@ -53,7 +53,7 @@ export async function connectToLogs(flags: ServerFlags): Promise<LogConnection> 
 }
 
 /** A load balancer may still send some connections to a dead node, so one failure says little about its address. */
-export async function retryQuickFailure<T>(request: () => Promise<T>, hasFailed: (result: T) => boolean): Promise<T> {
+async function retryQuickFailure<T>(request: () => Promise<T>, hasFailed: (result: T) => boolean): Promise<T> {
   const deadlineMs = performance.now() + RETRY_WINDOW_MS;
   for (let attempt = 1; ; attempt++) {
     const result = await request();

@@ -10,7 +10,7 @@ import { StagedLog } from '../../operate/staging/staged-log.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import { ProgressBar, withThroughputBar } from '../io/progress-bar.ts';
 import type { ChosenLog, LogUse, OpenedLog } from './chosen-log.ts';
-import { connectToLogs, type LogConnection, retryQuickFailure } from './connect-logs.ts';
+import { connectToLogs, type LogConnection } from './connect-logs.ts';
 import { LiveLog } from './live-log.ts';
 import { describeSelection } from './selection-flags.ts';
 
@@ -85,10 +85,7 @@ async function findMember(connection: LogConnection, nameOrId: string): Promise<
 async function fetchMemberStatus({ cluster, server, status }: LogConnection, id: string, signal?: AbortSignal) {
   if (id === status.id) return status;
   const probe = new NodeProbe(cluster.credentials);
-  const result = await retryQuickFailure(
-    () => probe.fetchReportVia(server, id, { timeoutMs: FETCH_SILENCE_MS_MAX, signal }),
-    (answer) => answer === undefined && !signal?.aborted,
-  );
+  const result = await probe.fetchReportVia(server, id, { timeoutMs: FETCH_SILENCE_MS_MAX, signal });
   probe.close();
   return result?.type === 'report' && result.report.status.id === id ? result.report.status : undefined;
 }

@@ -224,7 +224,7 @@ it('keeps its safety checks while a node is down', async () => {
   await expectRefusal(`node rejoin --data-dir ${other.dataDir}`, 'the leader, does not answer');
   await expectRefusal(`member remove ${follower.name}`, 'no majority');
   await balanced.check('backup kept --once');
-  await balanced.check(`node may-stop ${other.name}`);
+  for (let i = 0; i < 3; i++) await balanced.check(`node may-stop ${other.name}`);
   await balanced.check(`member remove ${other.name} --dry-run`);
   await check(`member remove ${other.name}`);
   await cluster.kill(leader);
