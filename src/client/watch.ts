@@ -122,11 +122,8 @@ class ResumableWatch {
   #nextServerPosition = 0;
   /** The server to try next: the leader that the last server named, or a follower that can relay to it. */
   #leaderHint: string | undefined;
-  /**
-   * Whether a follower may start the watch. The leader learns of commits first, so with several addresses, the watch
-   * first looks for the leader among them.
-   */
-  #allowsRelay: boolean;
+  /** Whether a follower may start the watch. The leader learns of commits first, so it is preferred. */
+  #allowsRelay = false;
   #hasTriedProvisionalServer = false;
   #failedPassCount = 0;
   /** The members' URLs, from the last heartbeat line of the watch stream, or else from a server's status. */
@@ -136,7 +133,6 @@ class ResumableWatch {
     this.#client = client;
     this.#options = options;
     this.#signal = signal;
-    this.#allowsRelay = client.servers.length === 1;
     this.#timeoutMs = readTimeoutMs('timeoutMs', options.timeoutMs) ?? client.timeoutMs;
     this.#nextIndex = readNumber('from', options.from);
     this.#keyOrPrefixParams = buildWatchQuery(options, this.#nextIndex);
@@ -181,6 +177,19 @@ class ResumableWatch {
   async #fetchMemberUrls(server: string): Promise<void> {
     const report = await fetchServerReport(this.#client.agents, server, WATCH_HEARTBEAT_MS, this.#signal);
     this.#memberUrls = findReportedMemberUrls([report]) ?? [];
+  }
+
+  /** Outside the cluster's network, the address that a follower names may lead nowhere, or to another cluster. */
+  async #canReachLeader(follower: string): Promise<boolean> {
+    const { agents, servers } = this.#client;
+    if (this.#leaderHint === undefined) return false;
+    if (servers.includes(this.#leaderHint)) return true;
+    // Most of the time must be left for a start through the follower.
+    const timeoutMs = Math.ceil(this.#getAttemptTimeoutMs() / 4);
+    const [own, other] = await Promise.all(
+      [follower, this.#leaderHint].map((server) => fetchServerReport(agents, server, timeoutMs, this.#signal)),
+    );
+    return own?.type === 'status' && other?.type === 'status' && own.status.clusterId === other.status.clusterId;
   }
 
   #chooseServer(): string {
@@ -309,8 +318,7 @@ class ResumableWatch {
     this.#leaderHint = this.#findLeaderHint(error);
     if (error.code === 'not-leader' && !this.#allowsRelay) {
       this.#allowsRelay = true;
-      // Only the members may be able to reach an address that the client was not given.
-      if (!this.#client.servers.includes(this.#leaderHint ?? '')) this.#leaderHint = this.#passFailures.pop()?.server;
+      if (!(await this.#canReachLeader(failure.server))) this.#leaderHint = this.#passFailures.pop()?.server;
     }
     if (this.#leaderHint !== undefined || this.#passFailures.length < this.#listCandidateServers().length) return;
     const pauseMs = RECONNECT_BACKOFF_MS[Math.min(this.#failedPassCount++, RECONNECT_BACKOFF_MS.length - 1)] ?? 0;

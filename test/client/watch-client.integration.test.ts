@@ -6,7 +6,6 @@ import type { WatchNotice, WatchOptions } from '../../src/client/watch.ts';
 import { assert } from '../../src/lib/assert.ts';
 import { WATCH_HEARTBEAT_MS } from '../../src/lib/limits.ts';
 import { EchoMachine } from '../../src/raft/machine/echo-machine.ts';
-import { logIndex } from '../../src/raft/model/brands.ts';
 import { fakeService, identity, startNode, type TestNode } from '../raft/transport/nodes.ts';
 import { eventually } from '../support/eventually.ts';
 import { WatchedMachine } from '../support/watched-machine.ts';
@@ -131,9 +130,8 @@ async function fakeServer(listener: (response: ServerResponse, url: string) => v
 
 // Some of these wait for seconds until a client leaves a silent server, so they wait together.
 describe.concurrent('a client that watches', () => {
-  it.for([1, 2])('starts through %i followers without contacting the advertised address', async (count) => {
-    let contacts = 0;
-    const url = await fakeServer(() => contacts++);
+  it.for([1, 2])('starts through %i followers if the advertised address is silent', async (count) => {
+    const url = await fakeServer(() => {});
     const nodes = await Promise.all(['2', '3'].slice(0, count).map((id) => new Node(id).start()));
     for (const { machine } of nodes) {
       machine.core.role = 'follower';
@@ -144,7 +142,6 @@ describe.concurrent('a client that watches', () => {
     expect(await listener.watching()).toMatchObject({ from: 2 });
     applyAll(nodes, 'put a 2');
     expect(await listener.indexes(1)).toEqual([2]);
-    expect(contacts).toBe(0);
   });
 
   it('prefers the leader if that is in the list', async () => {
@@ -153,9 +150,8 @@ describe.concurrent('a client that watches', () => {
     expect(await listener.watching()).toMatchObject({ server: leader.url });
   });
 
-  it('goes to a leader that is not in the list if the follower cannot catch up', async () => {
+  it('is told what comes after now, which the leader says, also where it is not in the list', async () => {
     const nodes = await twoNodes();
-    nodes[1].machine.leaderIndex = logIndex(3);
     applyAll(nodes, 'put a 1', 'put b 2');
     const listener = new Listener([nodes[1].url], { key: 'a' });
     expect(await listener.watching()).toEqual({ type: 'watching', server: nodes[0].url, from: 3 });

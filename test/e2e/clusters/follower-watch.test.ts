@@ -6,7 +6,7 @@ import { eventually } from '../../support/eventually.ts';
 import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { RealCluster, STEADY_LEADER } from '../../support/real-cluster.ts';
 
-it('a watch without an index starts on a follower, or on the leader if the follower runs 0.5.0', async (context) => {
+it('a watch without an index prefers a leader of 0.5.0, and a new follower can relay to it', async (context) => {
   requireReleaseHistory(context);
   const { program } = await loadRelease('0.5.0');
   const cluster = await RealCluster.start(3, undefined, { ...STEADY_LEADER, program });
@@ -34,7 +34,12 @@ it('a watch without an index starts on a follower, or on the leader if the follo
   await cluster.stop(follower);
   cluster.restart(follower);
   await cluster.leader();
-  // On a slow host, the follower may refer a watch to the leader.
-  await eventually('the follower serves it', async () => (await watchNextWrite()) === follower.url || undefined);
+  // On a slow host, either start may time out in favor of the other.
+  await eventually('the leader serves it', async () => (await watchNextWrite()) === leader.url || undefined);
+  await eventually('the follower serves it', async () => {
+    const response = await fetch(`${follower.url}/raft/watch?key=key&relay=true`);
+    await response.body?.cancel();
+    return response.ok || undefined;
+  });
   expect((await fetch(`${follower.url}/raft/watch?key=key`)).status).toBe(421);
 });
