@@ -16,6 +16,7 @@ import {
 } from './election.ts';
 import { receiveAppendEntries, receiveInstallSnapshot } from './follower.ts';
 import type { Input } from './inputs.ts';
+import { assertInvariants } from './invariants.ts';
 import { trimWindow } from './log.ts';
 import { advanceMembershipChange, receiveMembershipChange } from './membership-change.ts';
 import { isRequest, type Message, type Request, type TimeoutNowResponse } from './messages.ts';
@@ -32,7 +33,9 @@ import { receiveTransferRequest } from './transfer.ts';
 /** Processes one input, and returns what the runtime must do. No other code changes the state. */
 export function step(state: CoreState, input: Input): Effects {
   const draft = createDraft(state);
+  const { currentTerm, votedFor, commitIndex } = state;
   dispatch(draft, input);
+  assertInvariants({ currentTerm, votedFor, commitIndex }, draft);
   const effects = buildEffects(draft);
   trimWindow(state.log, state.options.limits.windowBytesMax, state.durableIndex);
   return effects;
@@ -62,7 +65,8 @@ function dispatch(draft: Draft, input: Input): void {
       for (const pendingPersist of draft.state.pendingPersists) pendingPersist.sinceMs = draft.state.nowMs;
       return;
     case 'snapshotReceived':
-      return installSnapshot(draft, input.snapshot);
+      // This node may have won an election while it verified the file.
+      return draft.state.role === 'leader' ? undefined : installSnapshot(draft, input.snapshot);
     case 'snapshotsSuperseded':
       return restartSnapshotTransfers(draft, input.snapshot);
     case 'snapshotSaved':
