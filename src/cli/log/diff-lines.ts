@@ -84,7 +84,7 @@ export function renderDiffSummary(
     ...(conflicts === 0
       ? []
       : [
-          `!! The logs conflict at ${pluralize(conflicts, 'index', 'indexes')}: they have different entries of the same term, or different committed entries. A log is damaged or belongs to another cluster.`,
+          `!! The logs conflict at ${pluralize(conflicts, 'index', 'indexes')}: they have different entries of the same term, or different committed entries. A node was restored from a copy, or a log is damaged or belongs to another cluster. Either side may be right.`,
         ]),
   ].join('\n');
 }

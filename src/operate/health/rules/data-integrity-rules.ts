@@ -19,6 +19,12 @@ const SAVE_AND_RESTORE_SUGGESTIONS: readonly Suggestion[] = [
   `If the files do not come back, start a new cluster from the backup: ${suggest('snapshot restore', [{ help: true }])}`,
 ];
 
+const KEEP_ONE_SIDE_SUGGESTIONS: readonly Suggestion[] = [
+  `To keep the majority's data, stop the nodes that differ, and rejoin each: ${suggest('node rejoin', [{ 'data-dir': 'DIR' }])}`,
+  `To keep another node's data, stop all nodes, and run on that one: ${suggest('recover apply', ['DIR'])}`,
+  'Then repeat the writes that only the other side had.',
+];
+
 const PREVIOUS_CODE_SUGGESTION =
   "If the machine's code has changed without a new version, deploy the previous code on all nodes.";
 
@@ -31,6 +37,15 @@ const CHOOSE_STATE_SUGGESTIONS: readonly Suggestion[] = [
   `While that node leads and all members run, rejoin those that still differ, one at a time: ${suggest('node rejoin', [{ help: true }])}`,
   `If a command is not deterministic, correct it and start a new cluster from the saved state instead: ${suggest('snapshot restore', [{ help: true }])}`,
 ];
+
+/** The advice if replicas have diverged. It picks no side: a single node may hold the only copy of a write. */
+export function suggestDivergenceRemedy(keepOneSide = KEEP_ONE_SIDE_SUGGESTIONS): readonly Suggestion[] {
+  return [
+    'Either side may be right, even a single node. One cause is a node that was restored from a copy.',
+    `First copy every node's data directory, and compare the copies: ${suggest('log diff', ['DIR', 'DIR', { entries: true }])}`,
+    ...keepOneSide,
+  ];
+}
 
 /** Reports that too many voters are outdated to ever elect a leader, as after a rollback of all nodes. */
 export function findOutdatedMajority({ leader, nodes, membershipSource }: Observation): readonly Finding[] {
@@ -171,7 +186,7 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
   const subject = hasSingleOutlier
     ? `The ${noun} of ${formatNodeNames(outliers)} differs from that of the others`
     : `The ${noun}s of ${formatNodeNames(outliers)} differ`;
-  const message = `${subject}: a command between entries ${firstSuspectIndex} and ${lastSuspectIndex} gave different results on different nodes.`;
+  const message = `${subject}: a command between entries ${firstSuspectIndex} and ${lastSuspectIndex} gave different results, or is not the same in all logs.`;
   const dumpSuggestion = {
     localCommand: suggest(
       'log dump',
@@ -184,14 +199,10 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
       'shows these commands',
     ),
   };
-  const rejoinSuggestion = {
-    localCommand: suggest('node rejoin', [outlier?.name ?? 'NODE'], 'copies the log again'),
-    fallbackText: suggest('node rejoin', [{ 'data-dir': 'DIR' }], `on ${outlier?.name}: copies the log again`),
-  };
-  const suggestions: Suggestion[] = [dumpSuggestion];
   const isDefinedMachine = nodes.some(({ report }) => report?.stats.machineNowMs !== undefined);
-  if (isDefinedMachine) suggestions.push(...(isResponseOnly ? [PREVIOUS_CODE_SUGGESTION] : CHOOSE_STATE_SUGGESTIONS));
-  else if (hasSingleOutlier) suggestions.push(rejoinSuggestion);
+  const definedMachineSteps = isResponseOnly ? [PREVIOUS_CODE_SUGGESTION] : CHOOSE_STATE_SUGGESTIONS;
+  const steps = isDefinedMachine ? definedMachineSteps : KEEP_ONE_SIDE_SUGGESTIONS;
+  const suggestions = suggestDivergenceRemedy([dumpSuggestion, ...steps]);
   return [{ code: 'states-differ', nodes: outliers, message, suggestions }];
 }
 

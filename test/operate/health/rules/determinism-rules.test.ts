@@ -33,6 +33,11 @@ it('a node of a defined machine is not discarded for being in the minority', () 
   expect(problem?.suggestions.join()).not.toContain('node3');
 });
 
+it('a store in the minority is copied and compared before either side is discarded', () => {
+  const [problem] = findProblems({ differences: [{ id: nodeId('3'), ...RANGE }] });
+  expect(problem?.suggestions.join()).toMatch(/^Either side.*restored.*First copy.*log diff.*rejoin.*recover apply/);
+});
+
 it('different responses are not called different states', () => {
   const [problem] = findProblems({ differences: [{ id: nodeId('3'), ...RANGE, isResponseOnly: true }] });
   expect(problem?.message).toMatch(/^The response of node3 differs.*entries 5 and 9/);
