@@ -7,6 +7,7 @@ import { toDefinedType } from '../../raft/create-machine.ts';
 import { DefinedMachine } from '../../raft/defined/defined-machine.ts';
 import { decodeDefinedSnapshot } from '../../raft/defined/defined-snapshot.ts';
 import type { UntypedDefinition } from '../../raft/defined/definition.ts';
+import { COPY_ADVICE, listFlattenedPaths } from '../../raft/defined/lost-collections.ts';
 import { copyState } from '../../raft/defined/migrate-state.ts';
 import { generateTokens } from '../../raft/defined/state-tokens.ts';
 import { formatValue, parseValue } from '../../raft/defined/value-json.ts';
@@ -49,9 +50,13 @@ export class MachinePair {
       machine.restore(snapshot);
       machine.migrateToNewest();
     }
+    // A migration calls `state()` only to learn its shape.
+    this.#runs = this.#runs.filter(({ handler }) => handler.kind !== 'state');
     this.#saved = this.#checkStates();
     const missing = this.#running.listMissingFields().map((field) => JSON.stringify(field));
     if (missing.length > 0) warn(`The loaded state lacks ${missing.join(', ')} of state(). Let migrate set it.`);
+    for (const path of listFlattenedPaths(definition.state(), this.#running.state))
+      warn(`After the migration, ${path} is {} instead of a Map or Set. ${COPY_ADVICE}`);
   }
 
   get hasLastCommandChangedState(): boolean {
@@ -165,7 +170,7 @@ export class MachinePair {
   }
 }
 
-function warn(message: string): void {
+export function warn(message: string): void {
   process.emitWarning(message, 'RaftWarning');
 }
 

@@ -25,7 +25,7 @@ import {
   summarizeCode,
   type UntypedDefinition,
 } from './definition.ts';
-import { copyState, type LoadMigrated, migrateState } from './migrate-state.ts';
+import { copyState, type LoadMigrated, type MigrationMode, migrateState } from './migrate-state.ts';
 import {
   type Call,
   encodeResult,
@@ -155,7 +155,7 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
 
   *tryMigration(): Steps<void> {
     const upgrade = this.#upgrade;
-    if (upgrade !== undefined) upgrade.load ??= yield* this.#migrate(upgrade.prepared.version, true);
+    if (upgrade !== undefined) upgrade.load ??= yield* this.#migrate(upgrade.prepared.version, 'trial');
   }
 
   *migrateAhead(command: Uint8Array): Steps<void> {
@@ -170,7 +170,8 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
 
   /** Migrates to the newest version and enables its commands, for a machine without a log. Errors: `machine-error`. */
   migrateToNewest(): void {
-    this.#migrateTo({ version: getVersion(this.#newest), names: Object.keys(this.#newest.commands) });
+    const version = getVersion(this.#newest);
+    this.#migrateTo({ version, names: Object.keys(this.#newest.commands) }, runSteps(this.#migrate(version, 'test')));
   }
 
   apply(index: LogIndex, command: Uint8Array, _level?: number, timeMs = 0): Uint8Array {
@@ -284,8 +285,8 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     this.#state = load();
   }
 
-  #migrate(version: number, isTrial = false): Steps<LoadMigrated> {
-    return migrateState(this.#state, { from: this.version, target: requireVersion(this.#newest, version), isTrial });
+  #migrate(version: number, mode: MigrationMode = 'committed'): Steps<LoadMigrated> {
+    return migrateState(this.#state, { from: this.version, target: requireVersion(this.#newest, version), mode });
   }
 
   #switchTo(definition: UntypedDefinition, enabledNames: readonly string[], state: unknown): void {

@@ -8,6 +8,7 @@ import { hashInteger, INITIAL_HASH } from '../../lib/hash.ts';
 import { runSteps, type Steps } from '../../lib/steps.ts';
 import { describeMachine } from '../machine/machine-name.ts';
 import { getVersion, listVersions, type UntypedDefinition } from './definition.ts';
+import { prepareLossCheck } from './lost-collections.ts';
 import { StateBuilder } from './state-builder.ts';
 import { generateTokens, type Token } from './state-tokens.ts';
 import { COST_PER_STEP, getTokenCost, hashToken } from './value-hash.ts';
@@ -18,6 +19,9 @@ const LONG_STRING_TAG = 'string';
 
 /** Returns the migrated state. Drop the old one first, so that the heap need not hold both. */
 export type LoadMigrated = () => unknown;
+
+/** A committed migration is never checked for lost data: its log must replay as it always did. */
+export type MigrationMode = 'committed' | 'trial' | 'test';
 
 /**
  * Copies a state through the snapshot encoding. Nodes in one process then share no objects, even if the user's code
@@ -33,16 +37,17 @@ export function copyState(state: unknown): unknown {
  */
 export function* migrateState(
   state: unknown,
-  { from, target, isTrial = false }: { from: number; target: UntypedDefinition; isTrial?: boolean },
+  { from, target, mode }: { from: number; target: UntypedDefinition; mode: MigrationMode },
 ): Steps<LoadMigrated> {
   const versions = listVersions(target).filter((each) => getVersion(each) > from && each.migrate !== undefined);
+  const isTrial = mode === 'trial';
   let current = target;
   function* runMigrations(): Steps<unknown> {
     let result = state;
     for (current of versions) {
       // Two assignments, so that the result of one `migrate` is freed before the next one runs.
       result = yield* copyInSteps(result);
-      result = requireState(current.migrate?.call(undefined, result));
+      result = runMigrate(current, result, mode);
     }
     return result;
   }
@@ -70,10 +75,13 @@ function createLoader(migrated: unknown): LoadMigrated {
   return () => migrated;
 }
 
-function requireState(result: unknown): unknown {
+function runMigrate(definition: UntypedDefinition, old: unknown, mode: MigrationMode): unknown {
+  const checkLoss = mode === 'committed' ? undefined : prepareLossCheck(old, definition);
+  const result = definition.migrate?.call(undefined, old);
   // A promise cannot be stored. If it later rejects, it must not crash the process.
   if (types.isPromise(result)) result.catch(() => {});
   if (typeof result !== 'object' || result === null) throw new Error('migrate must return the new state.');
+  checkLoss?.(result);
   return result;
 }
 
