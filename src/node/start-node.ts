@@ -25,7 +25,7 @@ import { createMachineWatches, type MachineWatches } from './machine-watches.ts'
 import type { NodeOptions, RunningNode } from './open-node.ts';
 import { chooseOwnUrl, upgradeScheme } from './own-address.ts';
 import { runNode } from './run-node.ts';
-import { resolveStartOptions, type StartNodeOptions } from './start-options.ts';
+import { listMisspelledOptions, resolveStartOptions, type StartNodeOptions } from './start-options.ts';
 import type { StartupSettings } from './startup-settings.ts';
 import type { WaitReason } from './wait-reason.ts';
 
@@ -113,8 +113,10 @@ export function startNode(
 ): Promise<StartedNode>;
 export async function startNode(options: StartNodeOptions & { readonly machine?: unknown }): Promise<StartedNode> {
   const machineType = toMachineType(options?.machine);
+  const logger = createSafeLogger(options?.logger ?? STDERR_LOGGER);
+  for (const warning of [...listMisspelledOptions(options ?? {}), ...(machineType.warnings ?? [])])
+    logger.warn(warning);
   const { seeds, ...settings } = await resolveStartOptions(options ?? {}, machineType.name);
-  const logger = createSafeLogger(options.logger ?? STDERR_LOGGER);
   const leadership = new Leadership(logger);
   const nodeOptions: NodeOptions = {
     ...settings,

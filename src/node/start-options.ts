@@ -16,6 +16,7 @@ import { hashText, INITIAL_HASH } from '../lib/hash.ts';
 import type { Logger } from '../lib/logger.ts';
 import { type Scheme, splitAddresses } from '../lib/node-url.ts';
 import { readInteger } from '../lib/number-option.ts';
+import { listMisspelledKeys } from '../lib/text/misspelled-keys.ts';
 import { parseAllowedHosts } from '../net/http/host-guard.ts';
 import { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
@@ -94,6 +95,16 @@ export interface StartNodeOptions {
    * process unless the program has accessed the node's `stopped` promise.
    */
   readonly onFailure?: ((error: RaftError) => void) | undefined;
+}
+
+const OPTION_NAMES = [
+  ...['machine', 'dataDir', 'listen', 'advertise', 'peers', 'autoJoin', 'join', 'learner'],
+  ...['id', 'name', 'tls', 'acceptPlain', 'insecure', 'allowedHosts', 'denyFile', 'clusterId'],
+  ...['electionTimeoutMs', 'heartbeatMs', 'keepDamaged', 'signal', 'logger', 'onFailure'],
+];
+
+export function listMisspelledOptions(options: object): string[] {
+  return listMisspelledKeys(options, OPTION_NAMES, 'startNode');
 }
 
 const formatOption: SettingFormatter = (flag, value) => {

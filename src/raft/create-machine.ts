@@ -2,6 +2,7 @@ import { getErrorMessage, RaftError } from '../lib/errors.ts';
 import type { BuiltInMachine } from './built-in-machine.ts';
 import { DefinedMachine } from './defined/defined-machine.ts';
 import { assertDefinition, listVersions, type UntypedDefinition } from './defined/definition.ts';
+import { listDefinitionWarnings } from './defined/definition-warnings.ts';
 import { type HandlerWrapper, wrapHandlers } from './defined/wrap-handlers.ts';
 import { KvMachine } from './kv/kv-machine.ts';
 import { EchoMachine } from './machine/echo-machine.ts';
@@ -14,6 +15,8 @@ export interface MachineType {
   readonly name: string;
   /** Set for a machine from `defineMachine`. */
   readonly definition?: UntypedDefinition;
+  /** Likely mistakes in `definition`, which a node logs when it starts. */
+  readonly warnings?: readonly string[];
   /**
    * Despite its name, `BuiltInMachine` fits any machine: it only adds optional hooks to `StateMachine`. Only a defined
    * machine uses `wrap`.
@@ -51,7 +54,7 @@ export function toDefinedType(definition: unknown): Required<MachineType> {
     const message = `state() of the machine "${definition.name}" is unusable: ${getErrorMessage(error)}`;
     throw new RaftError('usage', message, { cause: error });
   }
-  return { name: definition.name, definition, create };
+  return { name: definition.name, definition, warnings: listDefinitionWarnings(definition), create };
 }
 
 export function toStateMachine(apply: StateMachine['apply'] | StateMachine): StateMachine {

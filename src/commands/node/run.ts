@@ -252,6 +252,7 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
     });
     const logger = createSafeLogger(this.#createLogger(flags['output-file']));
     if (plaintextWarning !== undefined) logger.warn(plaintextWarning);
+    for (const warning of machine?.warnings ?? []) logger.warn(warning);
     for (const name of listUnknownVariables(NodeRun.flags, process.env))
       logger.warn(`${name} is not a setting, and is ignored.`);
     const stopController = new AbortController();

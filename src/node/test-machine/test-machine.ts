@@ -3,17 +3,19 @@ import type { MachineCaller } from '../../client/machine-client.ts';
 import { concatBytes } from '../../lib/bytes.ts';
 import { createUsageError, isError, RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
+import { listMisspelledKeys } from '../../lib/text/misspelled-keys.ts';
 import { decodeSnapshot } from '../../logfmt/snapshot.ts';
 import { DefinedMachine } from '../../raft/defined/defined-machine.ts';
 import { decodeDefinedSnapshot } from '../../raft/defined/defined-snapshot.ts';
 import { assertDefinition, getTimers, listVersions, type MachineDefinition } from '../../raft/defined/definition.ts';
+import { listDefinitionWarnings } from '../../raft/defined/definition-warnings.ts';
 import { decodeResponse, encodeCall, encodeResult } from '../../raft/defined/protocol.ts';
 import { describeMismatch, findSnapshotMachine, UNNAMED_MACHINE } from '../../raft/machine/machine-name.ts';
 import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import { INDEX_ZERO, logIndex } from '../../raft/model/brands.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import { validateClientCommand } from '../../raft/runtime/validation.ts';
-import { MachinePair, type Send } from './machine-pair.ts';
+import { MachinePair, type Send, warn } from './machine-pair.ts';
 
 /** How often timers may run at one time. A command may do only part of the work, but must finish it eventually. */
 const TIMER_RUNS_MAX = 10_000;
@@ -51,6 +53,8 @@ export function testMachine<State, Commands, Queries>(
 ): TestMachine<State, Commands, Queries>;
 export function testMachine(machine: unknown, options?: TestMachineOptions): TestMachine<unknown, object, object> {
   assertDefinition(machine);
+  listDefinitionWarnings(machine).forEach(warn);
+  listMisspelledKeys(options ?? {}, ['snapshot'], 'testMachine').forEach(warn);
   const start = options?.snapshot === undefined ? undefined : readStart(options.snapshot, machine.name);
   const pair = new MachinePair(machine, start?.machineSnapshot);
   // Without a snapshot, the initial states of earlier versions are all that `migrate` can be checked on.
