@@ -40,7 +40,7 @@ export {
 } from './node/start-node.ts';
 export type { StartNodeOptions } from './node/start-options.ts';
 export { type TestMachine, type TestMachineOptions, testMachine } from './node/test-machine/test-machine.ts';
-export type { CoreEvent, Role } from './raft/core/effects.ts';
+export type { CoreEvent, LogConflict, Role } from './raft/core/effects.ts';
 export {
   type AllowUndefined,
   type CommandContext,
@@ -119,6 +119,7 @@ export type {
   Latencies,
   Latency,
   LinkStats,
+  LogConflictStats,
   MemberIds,
   PeerStats,
   ProcessStats,

@@ -1,4 +1,4 @@
-import type { CoreEvent, Role } from './core/effects.ts';
+import type { CoreEvent, LogConflict, Role } from './core/effects.ts';
 import type { LogIndex, NodeId, Term } from './model/brands.ts';
 import type { LockSummary } from './model/lock.ts';
 
@@ -35,6 +35,7 @@ export interface ServiceStats {
   readonly machineNowMs?: number;
   /** The peers whose state machine has diverged from this node's. */
   readonly differences: readonly StateDifference[];
+  readonly logConflict?: LogConflictStats;
   readonly replayMismatch?: ReplayMismatch;
   readonly unsavableState?: UnsavableState;
   /** Per-second throughput and commit latency for the last minute, oldest first. */
@@ -173,6 +174,14 @@ export interface StateDifference {
   readonly through: LogIndex;
   /** Set if responses in this range differed, and the states are not known to. */
   readonly isResponseOnly?: boolean;
+}
+
+/** The first conflict that this node saw. It is reported until the operator acts. */
+export interface LogConflictStats extends LogConflict {
+  /** The subdirectory of the data directory with a copy of the log and snapshots. Set once the copy is complete. */
+  readonly copy?: string;
+  /** Why the last attempt to copy failed. Without a copy, the node refuses a leader's snapshot. */
+  readonly copyFailure?: string;
 }
 
 /** After a restart, a defined machine gave other results for the entries in (`after`, `through`] than at first. */

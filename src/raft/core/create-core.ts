@@ -64,6 +64,7 @@ export function createCore(options: CoreOptions, restored: RestoredCoreState): C
     dataConfirmations: restored.mayBeOldCopy === true ? new Map() : null,
     role: 'follower',
     leaderId: null,
+    termLeaderId: null,
     commitIndex: restored.commitIndex,
     leaderCommit: INDEX_ZERO,
     reportedCommitIndex: INDEX_ZERO,

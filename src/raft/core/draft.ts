@@ -2,7 +2,7 @@ import { type LogIndex, logIndex, type NodeId } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import { createConfigurationEvent, recordConfigurations, rollBackConfigurations } from './configuration-log.ts';
-import type { CoreEvent, Effects, Halt, HardState, Outcome, OutgoingMessage } from './effects.ts';
+import type { Effects, Halt, HardState, Outcome, OutgoingMessage, StepEvent } from './effects.ts';
 import type { LogRead } from './inputs.ts';
 import { appendToLog, getWindowRange, truncateFrom } from './log.ts';
 import type { Message } from './messages.ts';
@@ -20,7 +20,7 @@ export interface Draft {
   hardStateChanged: boolean;
   readonly outcomes: Outcome[];
   readonly logReads: LogRead[];
-  readonly events: CoreEvent[];
+  readonly events: StepEvent[];
   halt: Halt | null;
 }
 

@@ -122,7 +122,7 @@ export interface Effects {
   /** Entries to read from the log store and return as `logRead` inputs. */
   readonly logReads: readonly LogRead[];
   /** Events for logs and status displays. */
-  readonly events: readonly CoreEvent[];
+  readonly events: readonly StepEvent[];
   /** If set, the node must stop before it acknowledges anything else. */
   readonly halt: Halt | null;
 }
@@ -132,6 +132,19 @@ export interface Halt {
   readonly reason: 'unknown-entry-kind';
   readonly message: string;
 }
+
+/** Proof that the log of `leaderId`, which leads `term`, has forked from this node's. */
+export interface LogConflict {
+  readonly leaderId: NodeId;
+  readonly term: Term;
+  /** An entry that this node has committed, and that the leader lacks. The logs may also differ earlier. */
+  readonly index?: LogIndex;
+  /** Set instead of `index` if another node, possibly this one, has led the same term. */
+  readonly otherLeaderId?: NodeId;
+}
+
+/** A `conflict` repeats with each request that shows it. `CoreEvent` is a released type, so it cannot grow. */
+export type StepEvent = CoreEvent | { readonly type: 'conflict'; readonly conflict: LogConflict };
 
 /** An event that the runtime logs. Some events also require an action. */
 export type CoreEvent =

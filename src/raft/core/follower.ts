@@ -6,6 +6,7 @@ import { adoptLeaderCommit } from './commit.ts';
 import { isWaitingForDisk } from './disk-timing.ts';
 import { appendEntries, type Draft, reply, truncateLog } from './draft.ts';
 import { getFirstIndexOfTermAt, getTermAt } from './log.ts';
+import { findCommittedConflict } from './log-conflict.ts';
 import type { AppendEntries, AppendEntriesResponse, Conflict, InstallSnapshot } from './messages.ts';
 import { isLowOnSpace } from './proposals.ts';
 import { becomeFollower } from './roles.ts';
@@ -49,7 +50,10 @@ export function receiveInstallSnapshot(draft: Draft, from: NodeId, requestId: nu
   const { lastIncludedIndex: snapshotIndex, lastIncludedTerm, offset, data } = request;
   const hasValidIndexAndTerm = snapshotIndex > 0 && lastIncludedTerm > 0 && lastIncludedTerm <= request.term;
   const success =
-    hasValidIndexAndTerm && acceptLeader(draft, request) && hasCommittedEntry(state, snapshotIndex, lastIncludedTerm);
+    hasValidIndexAndTerm &&
+    acceptLeader(draft, request) &&
+    checkCommittedOrReport(draft, request) &&
+    hasCommittedEntry(state, snapshotIndex, lastIncludedTerm);
   if (success) adoptLeaderCommit(draft, snapshotIndex, snapshotIndex);
   const { currentTerm: term } = state;
   const receivedBytes = offset + data.length;
@@ -59,9 +63,11 @@ export function receiveInstallSnapshot(draft: Draft, from: NodeId, requestId: nu
 /** Follows the sender if it leads the current or a newer term. Returns false if the request must be rejected. */
 function acceptLeader(draft: Draft, { term, leaderId }: AppendEntries | InstallSnapshot): boolean {
   const { state } = draft;
-  // There cannot be a second leader in one term (§5.2), so such a request is refused.
-  const isSecondLeader = term === state.currentTerm && state.role === 'leader';
-  if (term < state.currentTerm || isSecondLeader) return false;
+  if (term < state.currentTerm) return false;
+  // A term has only one leader (§5.2), unless a voter has forgotten its vote.
+  if (term === state.currentTerm && state.termLeaderId !== null && state.termLeaderId !== leaderId)
+    draft.events.push({ type: 'conflict', conflict: { leaderId, term, otherLeaderId: state.termLeaderId } });
+  if (term === state.currentTerm && state.role === 'leader') return false;
   becomeFollower(draft, term, leaderId, term > state.currentTerm ? 'newer-term' : 'leader-found');
   resetElectionTimer(state);
   state.leaderContactMs = state.nowMs;
@@ -72,15 +78,21 @@ function acceptLeader(draft: Draft, { term, leaderId }: AppendEntries | InstallS
   return true;
 }
 
+/** Reports a conflict and returns false if the request contradicts a committed entry. */
+function checkCommittedOrReport(draft: Draft, request: AppendEntries | InstallSnapshot): boolean {
+  const index = findCommittedConflict(draft.state, request);
+  if (index === undefined) return true;
+  draft.events.push({ type: 'conflict', conflict: { leaderId: request.leaderId, term: request.term, index } });
+  return false;
+}
+
 function acceptEntries(draft: Draft, request: AppendEntries): AppendEntriesResponse {
   const { state } = draft;
   const conflict = findConflict(state, request);
-  if (conflict !== undefined) return createAppendRejection(state, conflict);
+  if (!checkCommittedOrReport(draft, request) || conflict !== undefined) return createAppendRejection(state, conflict);
   const existingCount = countExistingEntries(state, request.entries);
   const newEntries = request.entries.slice(existingCount);
   const firstNewIndex = newEntries[0]?.index;
-  // Overwriting a committed entry would violate Leader Completeness (§5.4.3).
-  if (firstNewIndex !== undefined && firstNewIndex <= state.commitIndex) return createAppendRejection(state);
   if (!checkSupportedOrHalt(draft, newEntries)) return createAppendRejection(state);
   if (firstNewIndex !== undefined && firstNewIndex <= state.log.lastIndex) truncateLog(draft, firstNewIndex);
   appendEntries(draft, newEntries);

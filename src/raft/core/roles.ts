@@ -30,11 +30,13 @@ export function becomeFollower(draft: Draft, newTerm: Term, leaderId: NodeId | n
     state.termsWithoutCommit++;
     state.votedFor = null;
     state.leaderId = null;
+    state.termLeaderId = null;
     draft.hardStateChanged = true;
   }
   if (state.role !== 'follower') enterRole(draft, 'follower', describeStepDown(reason));
   if (leaderId !== state.leaderId) {
     state.leaderId = leaderId;
+    state.termLeaderId ??= leaderId;
     state.leaderContactMs = null;
     if (leaderId !== null) draft.events.push({ type: 'leader', leaderId, term: state.currentTerm });
   }
@@ -85,6 +87,7 @@ export function becomeCandidate(draft: Draft, reason: CampaignReason): void {
   state.votedFor = state.options.id;
   draft.hardStateChanged = true;
   state.leaderId = null;
+  state.termLeaderId = null;
   state.leaderContactMs = null;
   enterRole(
     draft,
@@ -106,6 +109,7 @@ export function becomeLeader(draft: Draft): void {
   const { state } = draft;
   enterRole(draft, 'leader', 'a majority voted for it');
   state.leaderId = state.options.id;
+  state.termLeaderId = state.options.id;
   draft.events.push({ type: 'leader', leaderId: state.options.id, term: state.currentTerm });
   state.ballot = null;
   // Winning overrides any earlier sign that this node was removed, or that its newer log keeps others from winning.

@@ -231,6 +231,8 @@ export interface CoreState {
   // Volatile state.
   role: Role;
   leaderId: NodeId | null;
+  /** The first leader seen in the current term. Unlike `leaderId`, it outlasts an election timeout or a step-down. */
+  termLeaderId: NodeId | null;
   commitIndex: LogIndex;
   /** The highest commit index received from a leader, which may be beyond the end of this node's log. */
   leaderCommit: LogIndex;

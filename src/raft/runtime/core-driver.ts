@@ -1,5 +1,5 @@
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import type { CommittedRange, CoreEvent, Outcome, OutgoingMessage, Persist } from '../core/effects.ts';
+import type { CommittedRange, Outcome, OutgoingMessage, Persist, StepEvent } from '../core/effects.ts';
 import type { Input, LogRead, Proposal } from '../core/inputs.ts';
 import type { CoreState } from '../core/state.ts';
 import { step } from '../core/step.ts';
@@ -19,7 +19,7 @@ export interface DriverHandlers {
   onOutcome(outcome: Outcome): void;
   /** Returns the number of committed but unapplied entries, and the state of the disk, for each tick of the core. */
   getBackpressure(): Backpressure;
-  onEvent(event: CoreEvent): void;
+  onEvent(event: StepEvent): void;
   /** Reports that the node must stop: its disk failed, or it cannot safely continue. Called at most once. */
   onFailure(reason: RaftError): void;
 }

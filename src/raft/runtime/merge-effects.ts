@@ -2,13 +2,13 @@
 
 import type {
   CommittedRange,
-  CoreEvent,
   Effects,
   Halt,
   HardState,
   Outcome,
   OutgoingMessage,
   Persist,
+  StepEvent,
 } from '../core/effects.ts';
 import type { LogRead } from '../core/inputs.ts';
 import type { LogIndex } from '../model/brands.ts';
@@ -20,7 +20,7 @@ export interface EffectsBatch {
   committed: CommittedRange | null;
   readonly outcomes: Outcome[];
   readonly logReads: LogRead[];
-  readonly events: CoreEvent[];
+  readonly events: StepEvent[];
   halt: Halt | null;
 }
 

@@ -5,7 +5,7 @@ import { MACHINE_STATE_BYTES_MAX, SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limit
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { TurnQueue } from '../../lib/turn-queue.ts';
 import { ATTACH, type CommandSet, type MachineHost, type MachineService } from '../built-in-machine.ts';
-import type { CommittedRange, CoreEvent, Outcome, OutgoingMessage } from '../core/effects.ts';
+import type { CommittedRange, LogConflict, Outcome, OutgoingMessage, StepEvent } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
 import { decodeResponse } from '../defined/protocol.ts';
 import { ApplyError } from '../machine/apply-error.ts';
@@ -83,6 +83,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly #queries: TurnQueue;
   #timers: Timers | undefined;
   #machineVersion: number | undefined;
+  #logConflict: LogConflict | undefined;
   #cancelPeriodicTasks: readonly (() => void)[] = [];
 
   constructor(deps: RunningServerDeps) {
@@ -273,6 +274,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       electionTimeoutMs: core.options.electionTimeoutMsMin,
       differences: stateHashes.differences,
       ...this.#deps.determinism?.getStats(core.snapshot?.index ?? 0),
+      ...(this.#logConflict && { logConflict: this.#logConflict }),
       watches: this.watches.count,
       ...this.machineService.getStats(),
       ...(machine.commandSet && { machineNowMs: machine.commandSet.nowMs }),
@@ -301,7 +303,11 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     };
   }
 
-  onEvent(event: CoreEvent): void {
+  onEvent(event: StepEvent): void {
+    if (event.type === 'conflict') {
+      this.#logConflict ??= event.conflict;
+      return;
+    }
     const { options, recorder, connection, requestStop } = this.#deps;
     options.logger.info(describeCoreEvent(event));
     recorder.recordCoreEvent(event);

@@ -1,6 +1,6 @@
 import { decodeUtf8, startsWith } from '../../../src/lib/bytes.ts';
 import { getLatestConfiguration, isConfigurationCommitted } from '../../../src/raft/core/configuration-log.ts';
-import type { ChangeRefusal, CoreEvent, Effects, Outcome, Persist } from '../../../src/raft/core/effects.ts';
+import type { ChangeRefusal, Effects, Outcome, Persist, StepEvent } from '../../../src/raft/core/effects.ts';
 import type { Message } from '../../../src/raft/core/messages.ts';
 import type { CoreState } from '../../../src/raft/core/state.ts';
 import type { Configuration, Member } from '../../../src/raft/model/configuration.ts';
@@ -137,7 +137,7 @@ function describeCommand(command: Uint8Array): string {
   return `marked ${decodeUtf8(command.subarray(ENTRY_MARK.length))}`;
 }
 
-function describeEvent(event: CoreEvent): string {
+function describeEvent(event: StepEvent): string {
   switch (event.type) {
     case 'role': {
       const transferText = event.transferTarget === undefined ? '' : ` (transferring to ${event.transferTarget})`;
@@ -147,6 +147,12 @@ function describeEvent(event: CoreEvent): string {
       return `sees leader ${event.leaderId} in term ${event.term}`;
     case 'outdated':
       return `is outdated, as ${event.by} remembers`;
+    case 'conflict': {
+      const { leaderId, term, index, otherLeaderId } = event.conflict;
+      return index === undefined
+        ? `reports leaders ${otherLeaderId} and ${leaderId} in term ${term}`
+        : `reports that leader ${leaderId} lacks committed entry ${index}`;
+    }
     case 'caughtUp':
       return `has caught up past ${event.index}`;
     case 'configuration':

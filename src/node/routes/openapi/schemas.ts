@@ -182,6 +182,16 @@ const serviceStats = object<ServiceStats>({
   locks: optional(object({ count: integer, first: array(lockState) })),
   electionTimeoutMs: optional(number),
   differences: array(object({ id: string, after: integer, through: integer, isResponseOnly: optional(boolean) })),
+  logConflict: optional(
+    object({
+      leaderId: string,
+      term: integer,
+      index: optional(integer),
+      otherLeaderId: optional(string),
+      copy: optional(string),
+      copyFailure: optional(string),
+    }),
+  ),
   replayMismatch: optional(object({ after: integer, through: integer, isInSnapshot: boolean })),
   unsavableState: optional(object({ index: integer, reason: string })),
   history: object({ commandsPerSecond: array(number), commitP99Ms: array(nullable(number)) }),

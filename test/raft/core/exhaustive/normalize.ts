@@ -24,7 +24,7 @@ export function normalize(core: CoreState): void {
   reset(core, { prng: copy(PRNG), nextRequestId: 1, termsWithoutCommit: 0 });
   // These matter only for responses to clients, which the search does not check.
   reset(core, { proposals: [], pendingProposalBytes: 0, leaderCommit: INDEX_ZERO });
-  if (core.role !== 'leader') reset(core, { termStartIndex: INDEX_ZERO, leaderId: null });
+  if (core.role !== 'leader') reset(core, { termStartIndex: INDEX_ZERO, leaderId: null, termLeaderId: null });
   if (core.abstainThrough === 0) reset(core, { startTerm: TERM_ZERO });
   // The oldest unfinished write becomes number 1.
   const finished = core.lastPersistSequence - core.pendingPersists.length;

@@ -1,0 +1,32 @@
+// Detects requests that Raft rules out unless a node has lost votes or entries, such as one restored from a copy.
+
+import { type LogIndex, logIndex, type Term } from '../model/brands.ts';
+import { getTermAt } from './log.ts';
+import type { AppendEntries, InstallSnapshot } from './messages.ts';
+import type { CoreState } from './state.ts';
+
+/**
+ * Returns a committed index at which the sender's log provably differs from this node's, against Leader Completeness
+ * (§5.4.3). The logs may also differ earlier. The request must not be from an earlier term.
+ */
+export function findCommittedConflict(
+  state: CoreState,
+  request: AppendEntries | InstallSnapshot,
+): LogIndex | undefined {
+  if (request.type === 'installSnapshot')
+    return findContradictedIndex(state, request.lastIncludedIndex, request.lastIncludedTerm);
+  let conflictIndex = findContradictedIndex(state, request.prevLogIndex, request.prevLogTerm);
+  for (const { index, term } of request.entries) {
+    if (conflictIndex !== undefined || index > state.commitIndex) break;
+    conflictIndex = findContradictedIndex(state, index, term);
+  }
+  return conflictIndex;
+}
+
+/** Terms never decrease along a log, so the nearest committed entry also bounds a compacted or a later one. */
+function findContradictedIndex({ log, commitIndex }: CoreState, index: LogIndex, term: Term): LogIndex | undefined {
+  const nearestIndex = logIndex(Math.min(Math.max(index, log.baseIndex), commitIndex));
+  const nearestTerm = getTermAt(log, nearestIndex) ?? term;
+  if (index <= nearestIndex && term > nearestTerm) return index;
+  return index >= nearestIndex && term < nearestTerm ? nearestIndex : undefined;
+}
