@@ -133,6 +133,8 @@ export type {
   ServiceStats,
   StateDifference,
   StateSize,
+  TimerProblem,
+  TimerStats,
   Totals,
   TransferAttempt,
   UnsavableState,

@@ -252,6 +252,28 @@ tests:
               summary: Nodes of kv have different states since entry 2097152.
               action: raft status
 
+  - name: a timer is broken for a while, and the command of another throws once
+    interval: 1m
+    input_series:
+      - { series: 'raft_failing_timers{job="shop", instance="a"}', values: 1x5 0x10 }
+      - { series: 'raft_failing_timers{job="queue", instance="b"}', values: 0x15 }
+      - { series: 'raft_timer_errors_total{job="queue", instance="b"}', values: 0 0 1x13 }
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: RaftTimerFails
+        exp_alerts:
+          - exp_labels: { job: shop, severity: warning }
+            exp_annotations:
+              summary: A timer of shop is broken or overdue, or its command throws.
+              action: Run `raft status`, and search the leader's log for "The timer".
+          - exp_labels: { job: queue, severity: warning }
+            exp_annotations:
+              summary: A timer of queue is broken or overdue, or its command throws.
+              action: Run `raft status`, and search the leader's log for "The timer".
+      - eval_time: 10m
+        alertname: RaftTimerFails
+        exp_alerts: []
+
   - name: a replay differs in one cluster, and the state of another cannot be saved
     interval: 5s
     input_series:

@@ -165,6 +165,16 @@ groups:
           summary: After a restart, the log of {{ $labels.job }} gave different results than at first.
           action: raft status
 
+      # The counter catches a command that throws only now and then.
+      - alert: RaftTimerFails
+        expr: max by (job) (raft_failing_timers) > 0 or max by (job) (increase(raft_timer_errors_total[5m])) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A timer of {{ $labels.job }} is broken or overdue, or its command throws.
+          action: Run `raft status`, and search the leader's log for "The timer".
+
       - alert: RaftStateUnsavable
         expr: max by (job) (raft_is_state_unsavable) == 1
         labels:

@@ -33,6 +33,8 @@ export interface ServiceStats {
   readonly locks?: LockSummary;
   /** The `now` of a defined machine's last command, as Unix time. An older node may omit it. */
   readonly machineNowMs?: number;
+  /** Set for a defined machine. An older node may omit it. */
+  readonly timers?: TimerStats;
   /** The peers whose state machine has diverged from this node's. */
   readonly differences: readonly StateDifference[];
   readonly logConflict?: LogConflictStats;
@@ -197,6 +199,20 @@ export interface UnsavableState {
   readonly index: LogIndex;
   /** Begins with the path of the value. */
   readonly reason: string;
+}
+
+export interface TimerStats {
+  /** How many commands that this node's timers sent have thrown since it started. */
+  readonly commandErrors: number;
+  /** At most one for each timer. Empty unless this node is the leader. */
+  readonly problems: readonly TimerProblem[];
+}
+
+export interface TimerProblem {
+  readonly name: string;
+  /** `broken`: the timer returns no valid time. `overdue`: it stays due. `threw`: its last command threw. */
+  readonly kind: 'broken' | 'overdue' | 'threw';
+  readonly message: string;
 }
 
 export interface History {

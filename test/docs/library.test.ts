@@ -22,6 +22,13 @@ it('the queue gives a job to another worker if it is not finished in ten seconds
   expect([await queries.waiting(), await commands.take()]).toEqual([1, { id: 1, payload: 'mail' }]);
 });
 
+it("the queue's timer finds the earliest of a million deadlines, of which one is NaN", () => {
+  const state = queue.state();
+  for (let id = 0; id < 1_000_000; id++) state.deadlines.set(id, 5_000 + id);
+  state.deadlines.set(7, Number.NaN);
+  expect(queue.timers.retry?.(state)).toBe(5_000);
+});
+
 it('the program with createServer says what a machine without snapshots costs', () => {
   const program = blocksOf(LIBRARY).find(({ language }) => language === 'js')?.text;
   expect(program).toMatch(/Without `snapshot` .* keeps its entire log/);

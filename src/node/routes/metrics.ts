@@ -112,6 +112,10 @@ function renderMachineMetrics(status: NodeStatus, stats: ServiceStats): readonly
     renderGauge('raft_machine_newest_version', 'Newest version of the defined machine that this node has.', [
       [status.commands === undefined ? null : getNewestVersion(toMachineCode(status))],
     ]),
+    renderGauge('raft_failing_timers', 'On the leader, timers that are broken or overdue, or whose command threw.', [
+      [stats.timers?.problems.length ?? 0],
+    ]),
+    renderCounter('raft_timer_errors_total', 'Commands sent by timers that threw.', stats.timers?.commandErrors ?? 0),
     renderGauge('raft_replay_differs_index', 'Index by which a replay gave other results than the first run, or 0.', [
       [stats.replayMismatch?.through ?? 0],
     ]),

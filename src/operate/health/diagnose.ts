@@ -55,6 +55,7 @@ const RULES: readonly HealthRule[] = [
   dataRules.findReplayMismatches,
   dataRules.findDivergedStates,
   dataRules.findUnsavableStates,
+  machineRules.findFailingTimers,
   clockRules.findClockSkew,
   clockRules.findStuckNow,
   addressRules.findExpiringCertificates,

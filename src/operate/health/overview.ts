@@ -197,6 +197,7 @@ export type ProblemCode =
   // After a restart, a node's log gave other results than at first.
   | 'replay-differs'
   | 'state-unsavable'
+  | 'timer-fails'
   | 'machines-differ'
   // A member's state machine has no name, so it cannot be compared with those of the other members.
   | 'machine-unnamed'

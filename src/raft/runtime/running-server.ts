@@ -278,6 +278,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       watches: this.watches.count,
       ...this.machineService.getStats(),
       ...(machine.commandSet && { machineNowMs: machine.commandSet.nowMs }),
+      ...(this.#timers && { timers: this.#timers.getStats() }),
       ...(links === undefined ? {} : { links }),
       ...(stateBytes === undefined ? {} : { state: { bytes: stateBytes, bytesMax: this.#stateBytesMax } }),
     };

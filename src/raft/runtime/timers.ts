@@ -1,11 +1,12 @@
 // Sends the commands of a defined machine's timers when they are due. The deadlines are part of the replicated state,
 // and the entries are ordinary commands, so a new leader needs no hand-over.
 
-import { getErrorMessage } from '../../lib/errors.ts';
+import { getErrorMessage, toRaftError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { CommandSet } from '../built-in-machine.ts';
 import type { CoreState } from '../core/state.ts';
 import type { Clock } from '../ports.ts';
+import type { TimerProblem, TimerStats } from '../stats.ts';
 import type { Applier } from './applier.ts';
 
 /** A delay does not follow the wall clock, which jumps when it is set or the host wakes up. */
@@ -27,6 +28,11 @@ const PAUSE_GROWTH = 1.01;
 const OVERDUE_WARNING_MS = 10_000;
 const WARNING_INTERVAL_MS = 60_000;
 
+/** A command that threw may never be due again, so its report also ends without a success. */
+const THROW_REPORT_MS = 300_000;
+/** An error's message has no limit, but the stats are polled. */
+const PROBLEM_LENGTH_MAX = 1_000;
+
 export interface TimersDeps {
   readonly core: Pick<CoreState, 'role' | 'termStartIndex'>;
   readonly applier: Pick<Applier, 'lastApplied'>;
@@ -45,7 +51,10 @@ interface Timer {
   isInFlight: boolean;
   /** The earliest time for the next command. */
   readyAtMs: number;
-  warnedAtMs: number;
+  readonly warnedAtMs: Partial<Record<TimerProblem['kind'], number>>;
+  broken?: TimerProblem | undefined;
+  /** Set if the last command that was applied threw. */
+  thrown?: { readonly problem: TimerProblem; readonly atMs: number } | undefined;
   /** The commands that have left the timer due so far. */
   streak?: Streak | undefined;
 }
@@ -56,6 +65,7 @@ interface Streak {
   readonly dueMs: number;
   readonly sentMs: number;
   readonly pauseMs: number;
+  readonly overdue: TimerProblem | undefined;
   failure?: string;
 }
 
@@ -66,6 +76,7 @@ export class Timers {
   #isStale = false;
   #nextReadAtMs = 0;
   #lastReadMs = 0;
+  #throwCount = 0;
   #cancelCheck = (): void => {};
   #isStopped = false;
 
@@ -81,6 +92,15 @@ export class Timers {
     if (!hasTimers || this.#isStale || core.role !== 'leader') return;
     this.#isStale = true;
     this.#scheduleCheck(0);
+  }
+
+  getStats(): TimerStats {
+    const { core, clock } = this.#deps;
+    const problems = [...this.#timers.values()].flatMap(
+      ({ broken, streak, thrown }) =>
+        broken ?? streak?.overdue ?? (thrown && clock.nowMs() - thrown.atMs < THROW_REPORT_MS ? thrown.problem : []),
+    );
+    return { commandErrors: this.#throwCount, problems: core.role === 'leader' ? problems : [] };
   }
 
   stop(): void {
@@ -126,9 +146,10 @@ export class Timers {
       this.#timers.set(name, timer);
       try {
         timer.dueMs = commandSet.readTimer(name);
+        timer.broken = undefined;
       } catch (error) {
         timer.dueMs = Number.POSITIVE_INFINITY;
-        this.#warn(timer, `${getErrorMessage(error)}\nIts command is not sent until it returns a time again.`);
+        timer.broken = this.#report(timer, 'broken', getErrorMessage(error));
       }
     }
     const readMs = clock.nowMs() - startedAtMs;
@@ -153,33 +174,42 @@ export class Timers {
     const { clock, send } = this.#deps;
     const { name, dueMs, streak: last } = timer;
     const startedAtMs = last?.startedAtMs ?? clock.nowMs();
-    if (clock.nowMs() - startedAtMs >= OVERDUE_WARNING_MS) this.#warn(timer, describeOverdue(name, last?.failure));
+    const isOverdue = clock.nowMs() - startedAtMs >= OVERDUE_WARNING_MS;
+    const overdue = isOverdue ? this.#report(timer, 'overdue', describeOverdue(name, last?.failure)) : undefined;
     const pauseMs = dueMs === last?.dueMs ? Math.min(last.pauseMs * PAUSE_GROWTH, PAUSE_MS_MAX) : PAUSE_MS_MIN;
     timer.readyAtMs = clock.nowMs() + pauseMs;
     timer.isInFlight = true;
     const applied = send(name);
-    const streak: Streak = { startedAtMs, dueMs, sentMs: this.#machineMs, pauseMs };
+    const streak: Streak = { startedAtMs, dueMs, sentMs: this.#machineMs, pauseMs, overdue };
     timer.streak = streak;
     try {
       await applied;
+      timer.thrown = undefined;
     } catch (error) {
       streak.failure = getErrorMessage(error);
       timer.readyAtMs = clock.nowMs() + PAUSE_MS_MAX;
+      if (toRaftError(error).code === 'machine-error') {
+        this.#throwCount++;
+        const problem = this.#report(timer, 'threw', `The timer ${name} sent a command that threw: ${streak.failure}`);
+        timer.thrown = { problem, atMs: clock.nowMs() };
+      }
     }
     timer.isInFlight = false;
     this.#scheduleCheck(0);
   }
 
-  #warn(timer: Timer, message: string): void {
+  #report({ name, warnedAtMs }: Timer, kind: TimerProblem['kind'], message: string): TimerProblem {
     const { clock, logger } = this.#deps;
-    if (clock.nowMs() - timer.warnedAtMs < WARNING_INTERVAL_MS) return;
-    timer.warnedAtMs = clock.nowMs();
-    logger.warn(message);
+    if (clock.nowMs() - (warnedAtMs[kind] ?? Number.NEGATIVE_INFINITY) >= WARNING_INTERVAL_MS) {
+      warnedAtMs[kind] = clock.nowMs();
+      logger.warn(kind === 'broken' ? `${message}\nIts command is not sent until it returns a time again.` : message);
+    }
+    return { name, kind, message: message.slice(0, PROBLEM_LENGTH_MAX) };
   }
 }
 
 function createTimer(name: string): Timer {
-  return { name, dueMs: 0, isInFlight: false, readyAtMs: 0, warnedAtMs: Number.NEGATIVE_INFINITY };
+  return { name, dueMs: 0, isInFlight: false, readyAtMs: 0, warnedAtMs: {} };
 }
 
 function describeOverdue(name: string, failure: string | undefined): string {

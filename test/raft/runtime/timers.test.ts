@@ -53,6 +53,12 @@ async function startHolds(definition: unknown = defineHolds()) {
         cluster.applied.filter(({ command }) => decodeUtf8(command) === `holds.${name}`).map(({ index }) => index),
       ).size,
     listWarnings: () => lines.filter((line) => line.includes('The timer')),
+    listProblems: () =>
+      cluster.nodes.flatMap((node) =>
+        serverOf(node)
+          .stats()
+          .timers?.problems.map(({ kind }) => kind),
+      ),
     stepClocks: (ms: number) => {
       for (const node of cluster.nodes) node.wallOffsetMs += ms;
     },
@@ -164,12 +170,13 @@ describe('a timer that stays due', () => {
   });
 
   it('is slowed down to one command a second, with a warning each minute', async () => {
-    const { hold, call, run, countEntries, listWarnings } = await startHolds(defineHolds(() => {}));
+    const { hold, call, run, countEntries, listWarnings, listProblems } = await startHolds(defineHolds(() => {}));
     await hold(0, 'a');
     await run(1_000);
     expectBetween(countEntries(), 20, 100);
-    expect(listWarnings()).toEqual([]);
+    expect([listWarnings(), listProblems()]).toEqual([[], []]);
     await run(119_000);
+    expect(listProblems()).toEqual(['overdue']);
     const count = countEntries();
     await run(5_000);
     expectBetween(countEntries() - count, 4, 5);
@@ -177,7 +184,7 @@ describe('a timer that stays due', () => {
     await call('release', 'a');
     const finalCount = countEntries();
     await run(5_000);
-    expect(countEntries()).toBe(finalCount);
+    expect([countEntries(), listProblems()]).toEqual([finalCount, []]);
   });
 
   it('is retried once a second if its command throws, and the warning has the error', async () => {
@@ -185,7 +192,10 @@ describe('a timer that stays due', () => {
     await hold(0, 'a');
     await run(12_000);
     expect(countEntries()).toBe(12);
-    expect(listWarnings()).toEqual([expect.stringMatching(/stayed due.*command failed: .*broken/)]);
+    expect(listWarnings()).toEqual([
+      expect.stringMatching(/command that threw: .*broken/),
+      expect.stringMatching(/stayed due.*command failed: .*broken/),
+    ]);
   });
 
   it('is not confused with one that has a new deadline after each command', async () => {
@@ -205,17 +215,41 @@ it.for<[string, () => unknown]>([
   ['returned a value of type object', () => new Date(0)],
   ['returned a value of type object', () => Promise.reject(new Error('broken'))],
 ])('warns once that a timer %s, and meets its deadlines when it works again', async ([problem, fail]) => {
-  const { hold, call, run, readExpired, countEntries, listWarnings } = await startHolds(
+  const { hold, call, run, readExpired, countEntries, listWarnings, listProblems } = await startHolds(
     defineHolds(createExpire(), (state) => (state.holds.has('bad') ? (fail() as number) : findFirstDeadline(state))),
   );
   await hold(100, 'bad');
   await hold(100, 'good');
   await run(3_000);
   expect([countEntries(), listWarnings()]).toEqual([0, [expect.stringContaining(`The timer expire ${problem}`)]]);
+  expect(listProblems()).toEqual(['broken']);
   await call('release', 'bad');
   await run(PROMPT_MS);
+  expect(listProblems()).toEqual([]);
   expect([...(await readExpired()).keys()]).toEqual(['good']);
 });
+
+it.for(['a success', 'five minutes', 'a leader change'])(
+  'reports a command that threw after it removed its deadline, until %s',
+  async (end) => {
+    const { cluster, leader, hold, run, listWarnings, listProblems } = await startHolds(
+      defineHolds((state) => {
+        if (state.holds.delete('bad')) throw new Error('no funds');
+        state.holds.clear();
+      }),
+    );
+    for (const _ of [1, 2]) {
+      await hold(0, 'bad');
+      await run(2_000);
+    }
+    expect(listWarnings()).toEqual([expect.stringContaining('expire sent a command that threw: no funds')]);
+    expect(listProblems()).toEqual(['threw']);
+    if (end === 'a success') await hold(0, 'good');
+    if (end === 'a leader change') await outcomeOf(cluster, serverOf(leader).transferLeadership(null));
+    await run(end === 'five minutes' ? 300_000 : PROMPT_MS);
+    expect(serverOf(leader).stats().timers).toEqual({ commandErrors: 2, problems: [] });
+  },
+);
 
 describe('during an upgrade', () => {
   const v1 = defineHolds();

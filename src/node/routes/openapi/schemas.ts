@@ -179,6 +179,12 @@ const serviceStats = object<ServiceStats>({
   watches: optional(integer),
   leases: optional(integer),
   machineNowMs: optional(integer),
+  timers: optional(
+    object({
+      commandErrors: integer,
+      problems: array(object({ name: string, kind: enumeration('broken', 'overdue', 'threw'), message: string })),
+    }),
+  ),
   locks: optional(object({ count: integer, first: array(lockState) })),
   electionTimeoutMs: optional(number),
   differences: array(object({ id: string, after: integer, through: integer, isResponseOnly: optional(boolean) })),

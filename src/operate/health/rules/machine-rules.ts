@@ -1,8 +1,17 @@
-// Health rules for members that run different state machines.
+// Health rules for members that run different state machines, and for the timers of a defined machine.
 
 import { canMachinesMix, describeMachine, UNNAMED_MACHINE } from '../../../raft/machine/machine-name.ts';
+import type { TimerProblem } from '../../../raft/stats.ts';
 import { type Finding, formatNodeNames } from '../finding.ts';
 import { isRunning, listMemberNodes, type Observation, type ObservedNode } from '../observation.ts';
+
+const TIMER_REMEDIES: Readonly<Record<TimerProblem['kind'], string>> = {
+  broken: 'Deploy a corrected timer, or remove the bad value with a command. Until then, the timer does not fire.',
+  overdue:
+    'If the command is refused, fix that cause. Otherwise remove what is due with another command, or correct the command in a new version of the machine.',
+  threw:
+    'Check the state: changes made before the throw remain. Remove the cause with a command, or correct the command in a new version of the machine.',
+};
 
 /**
  * Reports members whose machines cannot work together. Blames those that differ from `membershipSource`: the leader,
@@ -31,6 +40,14 @@ export function findUnnamedMachines(observation: Observation): readonly Finding[
   const message = `The members may run different state machines: ${describeMachines(members)}.`;
   const suggestion = `Check that the program of ${formatNodeNames(nodes)} passes the same state machine to createServer.`;
   return [{ code: 'machine-unnamed', nodes, message, suggestions: [suggestion] }];
+}
+
+export function findFailingTimers({ leader, nodes }: Observation): readonly Finding[] {
+  const problems = leader?.stats.timers?.problems ?? [];
+  if (problems.length === 0) return [];
+  const message = problems.map((problem) => problem.message.replace(/\s+/g, ' ').replace(/\.?$/, '.')).join(' ');
+  const suggestions = [...new Set(problems.map(({ kind }) => TIMER_REMEDIES[kind]))];
+  return [{ code: 'timer-fails', nodes: nodes.filter(({ report }) => report === leader), message, suggestions }];
 }
 
 function getMachine({ report }: ObservedNode): string {

@@ -3,6 +3,7 @@ import type { NodeStatus } from '../../../../src/client/protocol/schema.ts';
 import { buildOverview } from '../../../../src/operate/health/build-overview.ts';
 import { buildObservation } from '../../../../src/operate/health/observation.ts';
 import { describeUpgrade, isUpgrading } from '../../../../src/operate/health/upgrade.ts';
+import type { ServiceStats } from '../../../../src/raft/stats.ts';
 import { threeNodes } from '../reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
@@ -34,4 +35,25 @@ it('different commands are an upgrade in progress, not a problem', () => {
   expect(describeUpgrade(overview)[0]).toContain('Missing commands: clear on node3.');
   expect(isUpgrading(observe(newer, newer))).toBe(false);
   expect(isUpgrading(observe(newer, null))).toBe(false);
+});
+
+function diagnoseLeader(stats: Partial<ServiceStats>) {
+  return buildOverview(buildObservation(threeNodes({ 1: { stats } }), { knownNodes: KNOWN }, 0), { isLocal: false })
+    .problems;
+}
+
+it("the leader's failing timers are one problem, on one line, with a remedy for each kind", () => {
+  const problems = [
+    { name: 'a', kind: 'broken', message: 'The timer a threw: no\ntime' },
+    { name: 'b', kind: 'overdue', message: 'The timer b has stayed due.' },
+  ] as const;
+  expect(diagnoseLeader({ timers: { commandErrors: 0, problems } })).toMatchObject([
+    {
+      code: 'timer-fails',
+      nodes: ['node1'],
+      message: 'The timer a threw: no time. The timer b has stayed due.',
+      suggestions: [expect.stringContaining('corrected timer'), expect.stringContaining('remove what is due')],
+    },
+  ]);
+  expect(diagnoseLeader({ timers: { commandErrors: 3, problems: [] } })).toEqual([]);
 });
