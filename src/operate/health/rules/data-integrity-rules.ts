@@ -165,11 +165,12 @@ function suggestRestartToCopyLog(
 
 /** Reports nodes whose state machines differ although they have applied the same commands. */
 export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
-  const differences = nodes
-    .filter(isRunning)
-    .flatMap(({ id, report }) =>
-      report.stats.differences.map((difference) => ({ ...difference, ids: [id, difference.id] })),
-    );
+  const differences = nodes.filter(isRunning).flatMap(({ id, report }) =>
+    report.stats.differences
+      // A removed node sends no more hashes, so its difference never clears.
+      .filter((peer) => report.status.members.some((member) => member.id === peer.id))
+      .map((difference) => ({ ...difference, ids: [id, difference.id] })),
+  );
   if (differences.length === 0) return [];
   const countDisagreements = ({ id }: ObservedNode): number =>
     new Set(differences.filter(({ ids }) => ids.includes(id)).flatMap(({ ids }) => ids)).size;

@@ -38,6 +38,10 @@ it('a store in the minority is copied and compared before either side is discard
   expect(problem?.suggestions.join()).toMatch(/^Either side.*restored.*First copy.*log diff.*rejoin.*recover apply/);
 });
 
+it('a difference from a node that has been removed is not a problem', () => {
+  expect(findProblems({ differences: [{ id: nodeId('4'), ...RANGE }] })).toEqual([]);
+});
+
 it('different responses are not called different states', () => {
   const [problem] = findProblems({ differences: [{ id: nodeId('3'), ...RANGE, isResponseOnly: true }] });
   expect(problem?.message).toMatch(/^The response of node3 differs.*entries 5 and 9/);
