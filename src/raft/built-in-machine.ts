@@ -19,6 +19,7 @@ import type { ServiceStats } from './stats.ts';
 /** These keys of `BuiltInMachine` are symbols, so that they cannot clash with the members of a user's machine. */
 export const ATTACH = Symbol('attach');
 export const MACHINE_NAME = Symbol('machine name');
+export const IS_HASH_CHEAP = Symbol('is hash cheap');
 export const COMMAND_SET = Symbol('command set');
 
 /** A version of a defined machine, and the names of some of its commands. */
@@ -87,6 +88,8 @@ export interface CommandSet {
  */
 export interface BuiltInMachine extends StateMachine {
   readonly [MACHINE_NAME]?: string;
+  /** Whether `hash` is fast enough to call after every entry. */
+  [IS_HASH_CHEAP]?(): boolean;
   /** Set for a defined machine. Its `snapshot` reads the live state, so applying must pause meanwhile. */
   readonly [COMMAND_SET]?: CommandSet;
   /**

@@ -301,6 +301,7 @@ export class Server implements RaftService {
     if (core.outdatedBy !== undefined) this.#options.logger.warn(describeOutdatedData(core, this.#options.dataDir));
     const stateHashes = new StateHashes(machine, this.#options.logger);
     const startIndex = snapshot?.info.index ?? INDEX_ZERO;
+    stateHashes.onStateChanged(startIndex);
     const determinism =
       commandSet &&
       stored &&

@@ -69,11 +69,12 @@ for (const [name, create] of [
     const commands = Array.from({ length: 3_100 }, (_, n) => Buffer.from(`put key-${n} ${n}`));
     for await (const _ of client.commands(commands));
     const difference = await firstDifference(urls);
-    const through = 1_024 * Math.ceil(faulty.index / 1_024);
-    expect(difference).toMatchObject({
-      nodes: [servers[1]?.status().name],
-      message: expect.stringContaining(`between entries ${through - 1_023} and ${through} gave different results`),
-    });
+    const regularIndex = 1_024 * Math.ceil(faulty.index / 1_024);
+    const [, first, last] = /between entries (\d+) and (\d+) gave/.exec(difference?.message ?? '') ?? [];
+    const bounds = [regularIndex - 1_023, Number(first), faulty.index, Number(last), regularIndex];
+    expect(difference?.nodes).toEqual([servers[1]?.status().name]);
+    expect(last).toBeDefined();
+    expect(bounds).toEqual(bounds.toSorted((a, b) => a - b));
   });
 
 /** What `raft status` says when all nodes that are equal have reported the odd one. */

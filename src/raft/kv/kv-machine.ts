@@ -9,6 +9,7 @@ import { suggest } from '../../lib/text/suggestion.ts';
 import {
   ATTACH,
   type BuiltInMachine,
+  IS_HASH_CHEAP,
   MACHINE_NAME,
   type MachineHost,
   type MachineService,
@@ -112,6 +113,11 @@ export class KvMachine implements BuiltInMachine {
 
   hash(): number {
     return (this.#itemsHash + this.#leaseTable.hash) >>> 0;
+  }
+
+  /** Called by the server, not by programs. A subclass may have a costly `hash` of its own. */
+  [IS_HASH_CHEAP]?(): boolean {
+    return this.hash === KvMachine.prototype.hash;
   }
 
   get changes(): ChangeHistory {

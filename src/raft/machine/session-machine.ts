@@ -3,7 +3,7 @@ import { areBytesEqual, isBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { hashBytes, INITIAL_HASH } from '../../lib/hash.ts';
 import { runSteps, type Steps } from '../../lib/steps.ts';
-import { type BuiltInMachine, COMMAND_SET, type CommandSet, MACHINE_NAME } from '../built-in-machine.ts';
+import { type BuiltInMachine, COMMAND_SET, type CommandSet, IS_HASH_CHEAP, MACHINE_NAME } from '../built-in-machine.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import { FORMAT_1_LEVEL, type Format1Place } from '../model/format-1.ts';
@@ -151,9 +151,13 @@ export class SessionMachine {
     return this.#machine[MACHINE_NAME] === undefined ? Uint8Array.prototype.slice.call(response) : response;
   }
 
+  get isHashCheap(): boolean {
+    return this.#machine[IS_HASH_CHEAP]?.() === true;
+  }
+
   /** Returns the machine's own hash, or else hashes its values or its snapshot. Undefined if the state is too large. */
   hash(): number | undefined {
-    return runSteps(this.hashInSteps());
+    return this.#machine.hash === undefined ? runSteps(this.hashInSteps()) : this.#machine.hash();
   }
 
   /** Like `hash`. The state must not change between the steps. */

@@ -30,7 +30,7 @@ export interface ApplierDeps {
   readonly snapshots: SnapshotStore;
   readonly machine: SessionMachine;
   readonly clock: Clock;
-  readonly stateHashes: Pick<StateHashes, 'onEntryApplied'>;
+  readonly stateHashes: Pick<StateHashes, 'onEntryApplied' | 'onStateChanged'>;
   /** Set for a defined machine, for which it decides when the state is hashed. */
   readonly determinism?: DeterminismCheck | undefined;
   /** Where applying starts: the position of the snapshot that the state machine was restored from, or index 0. */
@@ -64,7 +64,7 @@ export class Applier {
   readonly #snapshots: SnapshotStore;
   readonly #machine: SessionMachine;
   readonly #clock: Clock;
-  readonly #stateHashes: Pick<StateHashes, 'onEntryApplied'>;
+  readonly #stateHashes: Pick<StateHashes, 'onEntryApplied' | 'onStateChanged'>;
   readonly #determinism: DeterminismCheck | undefined;
   readonly #handlers: ApplierHandlers;
   readonly #waitingReads: Waiters<void>;
@@ -214,6 +214,7 @@ export class Applier {
     this.#machine.restore(snapshot.state, snapshot.info.index);
     this.#position = snapshot.info;
     this.#learnerOrigins = new LearnerOrigins(snapshot.info.configuration.configuration);
+    this.#stateHashes.onStateChanged(snapshot.info.index);
     this.#determinism?.onSnapshotRestored(snapshot.info.index);
     this.#handlers.onSnapshotRestored(snapshot.bytes);
     this.#commitIndex = logIndex(Math.max(this.#commitIndex, this.lastApplied));

@@ -85,7 +85,14 @@ async function replay(deps: RestoreDeps, base: Snapshot | undefined, through: Lo
   const ignore = () => {};
   return await new Promise((resolve, reject) => {
     const applier = new Applier(
-      { store, snapshots, machine, clock, startPosition, stateHashes: { onEntryApplied: ignore } },
+      {
+        store,
+        snapshots,
+        machine,
+        clock,
+        startPosition,
+        stateHashes: { onEntryApplied: ignore, onStateChanged: ignore },
+      },
       {
         onEntryApplied: ignore,
         onSnapshotRestored: ignore,

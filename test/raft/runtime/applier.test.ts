@@ -26,7 +26,7 @@ function slowApplier(machine: BuiltInMachine = new EchoMachine()) {
       snapshots: UNUSED_SNAPSHOTS,
       machine: new SessionMachine(machine),
       clock,
-      stateHashes: { onEntryApplied: () => {} },
+      stateHashes: { onStateChanged: () => {}, onEntryApplied: () => {} },
       startPosition: createInitialPosition(createConfiguration({ voters: [] })),
     },
     {

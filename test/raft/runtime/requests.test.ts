@@ -83,7 +83,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
         snapshots: UNUSED_SNAPSHOTS,
         machine,
         clock,
-        stateHashes: { onEntryApplied: () => {} },
+        stateHashes: { onStateChanged: () => {}, onEntryApplied: () => {} },
         startPosition: createInitialPosition(core.options.configuration),
       },
       handlers,

@@ -1,4 +1,5 @@
 import type { Logger } from '../../../lib/logger.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import type { SessionMachine } from '../../machine/session-machine.ts';
 import { INDEX_ZERO, type LogIndex, type NodeId } from '../../model/brands.ts';
 import type { Hello, StateHash } from '../../ports.ts';
@@ -6,16 +7,20 @@ import type { StateDifference } from '../../stats.ts';
 
 const HASH_INTERVAL_ENTRIES = 1_024;
 
-type HashedMachine = Pick<SessionMachine, 'hash'>;
+type HashedMachine = Pick<SessionMachine, 'hash' | 'isHashCheap'>;
 
 const RETAINED_HASHES_MAX = 1_024;
 /** The number of recent hashes that a node sends to its peers, once a second. */
 const SENT_HASHES_MAX = 32;
+/** A peer's latest hash is up to two seconds old. If more entries pass in that time, the regular hashes suffice. */
+const ENTRY_HASHES_MAX = 2 * HASH_INTERVAL_ENTRIES;
 
 /**
- * Detects diverging state machines by comparing this node's state hashes with those of its peers. All nodes apply the
- * same commands, so their states differ only if a command behaves differently on one of them. No node stops over a
+ * Detects diverging state machines by comparing this node's state hashes with those of its peers. No node stops over a
  * difference, because the leader's state may be the wrong one.
+ *
+ * A cheap hash is also taken after every entry, and the latest is sent along with the regular ones. Of two nodes, the
+ * one that is not behind can then compare, however few writes there are.
  */
 export class StateHashes {
   readonly #machine: HashedMachine;
@@ -24,15 +29,26 @@ export class StateHashes {
   readonly #lastHellos = new Map<NodeId, Hello>();
   readonly #lastMatchingIndexes = new Map<NodeId, LogIndex>();
   readonly #differences = new Map<NodeId, StateDifference>();
-  #recentHashes: readonly StateHash[] = [];
+  readonly #lastComparedIndexes = new Map<NodeId, LogIndex>();
+  /** A ring buffer of the cheap hashes, with the index of each. Undefined if hashing is costly. */
+  readonly #entryRing: { readonly indexes: Float64Array; readonly hashes: Uint32Array } | undefined;
+  #lastApplied = INDEX_ZERO;
+  #regularHashes: readonly StateHash[] = [];
+  /** Cached, because every message to a peer reads it. */
+  #sentHashes: readonly StateHash[] = [];
 
   constructor(machine: HashedMachine, logger: Logger) {
     this.#machine = machine;
     this.#logger = logger;
+    if (machine.isHashCheap)
+      this.#entryRing = { indexes: new Float64Array(ENTRY_HASHES_MAX), hashes: new Uint32Array(ENTRY_HASHES_MAX) };
   }
 
   get recentHashes(): readonly StateHash[] {
-    return this.#recentHashes;
+    const index = this.#lastApplied;
+    if (index > (this.#sentHashes.at(-1)?.[0] ?? 0))
+      this.#sentHashes = [...this.#regularHashes, [index, this.#findHash(index) ?? 0]];
+    return this.#sentHashes;
   }
 
   get differences(): readonly StateDifference[] {
@@ -41,6 +57,15 @@ export class StateHashes {
 
   onEntryApplied(index: LogIndex): void {
     if (index % HASH_INTERVAL_ENTRIES === 0) this.record(index, this.#machine.hash());
+    this.onStateChanged(index);
+  }
+
+  /** Also call it after restoring a snapshot, which no entry may follow for a long time. */
+  onStateChanged(index: LogIndex): void {
+    if (this.#entryRing === undefined) return;
+    this.#lastApplied = index;
+    this.#entryRing.indexes[index % ENTRY_HASHES_MAX] = index;
+    this.#entryRing.hashes[index % ENTRY_HASHES_MAX] = this.#machine.hash() ?? 0;
   }
 
   record(index: LogIndex, hash: number | undefined): void {
@@ -50,7 +75,8 @@ export class StateHashes {
       if (this.#localHashes.size <= RETAINED_HASHES_MAX) break;
       this.#localHashes.delete(oldestIndex);
     }
-    this.#recentHashes = [...this.#recentHashes, [index, hash] as const].slice(-SENT_HASHES_MAX);
+    this.#regularHashes = [...this.#regularHashes, [index, hash] as const].slice(-SENT_HASHES_MAX);
+    this.#sentHashes = this.#regularHashes;
   }
 
   /**
@@ -65,9 +91,15 @@ export class StateHashes {
     if (run !== lastHello?.run) {
       this.#differences.delete(id);
       this.#lastMatchingIndexes.delete(id);
+      this.#lastComparedIndexes.delete(id);
     }
-    const comparableHashes = stateHashes.filter(([index]) => this.#localHashes.has(index));
-    const mismatches = comparableHashes.filter(([index, hash]) => this.#localHashes.get(index) !== hash);
+    // An older hash must not overturn the result of a newer one.
+    const lastCompared = this.#lastComparedIndexes.get(id) ?? INDEX_ZERO;
+    const comparableHashes = stateHashes.filter(
+      ([index]) => index > lastCompared && this.#findHash(index) !== undefined,
+    );
+    this.#lastComparedIndexes.set(id, comparableHashes.at(-1)?.[0] ?? lastCompared);
+    const mismatches = comparableHashes.filter(([index, hash]) => this.#findHash(index) !== hash);
     const [firstMismatch] = mismatches;
     const lastMatchBeforeMismatch = comparableHashes.findLast(
       (stateHash) => firstMismatch === undefined || stateHash[0] < firstMismatch[0],
@@ -78,11 +110,16 @@ export class StateHashes {
     else if (firstMismatch !== undefined && !this.#differences.has(id)) this.#reportDifference(id, firstMismatch[0]);
   }
 
+  #findHash(index: LogIndex): number | undefined {
+    const slot = index % ENTRY_HASHES_MAX;
+    return this.#entryRing?.indexes[slot] === index ? this.#entryRing.hashes[slot] : this.#localHashes.get(index);
+  }
+
   #reportDifference(peerId: NodeId, firstMismatchIndex: LogIndex): void {
     const lastMatchIndex = this.#lastMatchingIndexes.get(peerId) ?? INDEX_ZERO;
     this.#differences.set(peerId, { id: peerId, after: lastMatchIndex, through: firstMismatchIndex });
     this.#logger.warn(
-      `The state of node ${peerId} has diverged from this node's: a command between index ${lastMatchIndex + 1} and ${firstMismatchIndex} behaved differently.`,
+      `The state of node ${peerId} has diverged from this node's: a command between index ${lastMatchIndex + 1} and ${firstMismatchIndex} behaved differently, or a node was restored from a copy. Either side may be right. First copy every node's data directory, and compare the copies: ${suggest('log diff', ['DIR', 'DIR'])}`,
     );
   }
 }
