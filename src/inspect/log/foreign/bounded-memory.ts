@@ -1,11 +1,10 @@
 // Lets a replay run on files that are larger than memory.
 
 import { closeSync, openSync, readSync } from 'node:fs';
-import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { isNotFoundError } from '../../../lib/fs-errors.ts';
-import { sum } from '../../../lib/math.ts';
+import { readHeapBytesMax, readUsedHeapBytes } from '../../../lib/sys/heap.ts';
 import { crc32 } from '../../../logfmt/crc.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
 import type { RereadValue } from '../../model/foreign-replay.ts';
@@ -17,13 +16,8 @@ const USED_HEAP_SHARE_MAX = 0.7;
 
 /** Throws `too-large` shortly before Node.js would crash with "heap out of memory", if the heap grew by `growthFactor`. */
 export function throwIfHeapIsFull(growthFactor = 1): void {
-  // V8 reports only a limit that includes the young space. That is a small part of it, unless this option is set.
-  const options = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`;
-  const option = Number(/.*--max[-_]old[-_]space[-_]size=(\d+)/.exec(options)?.[1]);
-  const megabytes = option || Math.round(getHeapStatistics().heap_size_limit / 2 ** 20);
-  const oldSpaces = getHeapSpaceStatistics().filter((space) => space.space_name !== 'new_space');
-  const usedBytes = sum(oldSpaces.map((space) => space.space_used_size));
-  if (growthFactor * usedBytes < USED_HEAP_SHARE_MAX * megabytes * 2 ** 20) return;
+  const megabytes = readHeapBytesMax() / 2 ** 20;
+  if (growthFactor * readUsedHeapBytes() < USED_HEAP_SHARE_MAX * megabytes * 2 ** 20) return;
   throw new RaftError('too-large', `The keys need more than the ${megabytes} MB of memory that Node.js allows.`, {
     suggestions: [`Allow more: export NODE_OPTIONS=--max-old-space-size=${2 * megabytes}`],
   });
