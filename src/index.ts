@@ -115,6 +115,7 @@ export type {
 export type {
   Contact,
   DiskStats,
+  HeapStats,
   History,
   Latencies,
   Latency,

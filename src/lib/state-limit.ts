@@ -16,3 +16,8 @@ export function suggestLargerHeap(stateBytesMax: number): string | undefined {
   const stateBytes = Math.min(MACHINE_STATE_BYTES_MAX, 2 * stateBytesMax);
   return `--max-old-space-size=${Math.ceil((HEAP_TO_STATE_RATIO * stateBytes) / MIB)}`;
 }
+
+/** Returns the Node.js option that doubles a heap of `heapBytes`. */
+export function suggestDoubleHeap(heapBytes: number): string {
+  return `--max-old-space-size=${Math.ceil((2 * heapBytes) / MIB)}`;
+}

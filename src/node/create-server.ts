@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { getHeapStatistics } from 'node:v8';
 import { createUsageError } from '../lib/errors.ts';
-import type { Logger } from '../lib/logger.ts';
+import { createSafeLogger, type Logger } from '../lib/logger.ts';
 import { readTimeoutMs } from '../lib/number-option.ts';
 import { computeStateBytesMax } from '../lib/state-limit.ts';
 import { systemClock } from '../raft/clock.ts';
@@ -15,6 +15,7 @@ import type { ServerOptions } from '../raft/runtime/server-options.ts';
 import { Server } from '../raft/server.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
 import { lockDataDirectory, openDataDirectory } from './data-directory.ts';
+import { HeapMonitor } from './heap-monitor.ts';
 import { readStartupSettings } from './startup-settings.ts';
 
 /**
@@ -106,11 +107,18 @@ async function throwIfDataOfDefinedMachine(directory: string): Promise<void> {
 }
 
 export function createSystemServer(options: Omit<ServerOptions, 'clock' | 'usage' | 'seed'>): Server {
-  return new Server({
+  const heapMonitor = new HeapMonitor();
+  const server: Server = new Server({
     stateBytesMax: defaultStateBytesMax,
     ...options,
     clock: systemClock,
-    usage: readProcessUsage,
+    usage: () => ({ ...readProcessUsage(), heap: heapMonitor.stats }),
+    openStore: (members) => {
+      // Not earlier: a server that is never started may never be stopped either.
+      heapMonitor.watchUntil(server.stopped, createSafeLogger(options.logger));
+      return options.openStore(members);
+    },
     seed: randomInt(SEED_RANGE),
   });
+  return server;
 }

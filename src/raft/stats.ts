@@ -247,6 +247,15 @@ export interface ProcessUsage {
   /** CPU time since the process started. */
   readonly cpuMs: number;
   readonly memoryBytes: number;
+  readonly heap?: HeapStats;
+}
+
+/** The JavaScript heap of the whole process. */
+export interface HeapStats {
+  /** What survived recent full garbage collections; 0 until a few seconds after the first. */
+  readonly liveBytes: number;
+  readonly bytesMax: number;
+  readonly isAlmostFull: boolean;
 }
 
 export interface ProcessStats extends ProcessUsage {

@@ -211,7 +211,14 @@ const serviceStats = object<ServiceStats>({
     failure: optional(string),
   }),
   state: optional(object({ bytes: integer, bytesMax: integer })),
-  process: nullable(object({ cpuMs: number, cpu: number, memoryBytes: integer })),
+  process: nullable(
+    object({
+      cpuMs: number,
+      cpu: number,
+      memoryBytes: integer,
+      heap: optional(object({ liveBytes: integer, bytesMax: integer, isAlmostFull: boolean })),
+    }),
+  ),
   events: array(serviceEvent),
   membersBeforeEvents: optional(
     object({ voters: array(string), oldVoters: nullable(array(string)), learners: array(string) }),
