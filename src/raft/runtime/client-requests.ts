@@ -1,15 +1,16 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { Reader } from '../../lib/fair-queue.ts';
-import { MEMBERSHIP_CHANGE_WAIT_MS_MAX } from '../../lib/limits.ts';
+import { MEMBERSHIP_CHANGE_WAIT_MS_MAX, TIMER_SPARE_BYTES } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { TurnQueue } from '../../lib/turn-queue.ts';
 import type { MachineService } from '../built-in-machine.ts';
 import { hasCompleteData } from '../core/abstention.ts';
 import { getLatestConfiguration } from '../core/configuration-log.ts';
 import { previewMembershipChange } from '../core/membership-change.ts';
+import { hasRecentContact } from '../core/peers.ts';
 import { isAnyNodeLowOnSpace } from '../core/proposals.ts';
-import { getVoterIds } from '../core/quorum.ts';
+import { getVoterIds, isQuorum } from '../core/quorum.ts';
 import { type CoreState, isSelfCurrentVoter, isSelfMember } from '../core/state.ts';
 import type { SessionMachine } from '../machine/session-machine.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
@@ -69,6 +70,8 @@ const LEADER_WAIT_ELECTION_TIMEOUTS = 2;
 interface SubmitOptions extends CommandOptions {
   /** Whether a follower may forward the command in one request with others of its session. */
   readonly isBatched?: boolean;
+  /** Whether a timer's command may use the reserved disk space, if a majority offers it. */
+  readonly mayUseReserve?: boolean;
 }
 
 /** The state that the attempts of one request share across leader changes. */
@@ -121,6 +124,7 @@ export class ClientRequests {
     const request = { command, place, caller };
     if (this.#deps.core.role !== 'leader' || clusterLevel.migration?.holdsCommands === true)
       return this.#sendToLeader([request], options, {}).then(getFirstResult);
+    if (options.mayUseReserve === true && hasRoomForTimer(this.#deps.core)) return this.submitInternalCommand(command);
     return this.#propose(request, this.#toWaitLimits(options)).catch((error: unknown) => {
       if (toRaftError(error).code !== 'not-leader' || forwarded === true) throw error;
       return this.#sendToLeader([request], options, { expectsLeaderChange: true }).then(getFirstResult);
@@ -526,6 +530,13 @@ export class ClientRequests {
       this.#leaderChangeListeners.add(wakeUp);
     });
   }
+}
+
+function hasRoomForTimer(core: CoreState): boolean {
+  return isQuorum(core.configuration, (id) => {
+    const spareBytes = (id === core.options.id ? core : core.peers.get(id))?.spareBytes ?? 0;
+    return spareBytes >= TIMER_SPARE_BYTES && hasRecentContact(core, id);
+  });
 }
 
 function createNewLeaderError(core: CoreState, cause: unknown): RaftError {

@@ -299,7 +299,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   getBackpressure(): Backpressure {
     return {
       unapplied: this.#applier.unappliedCount,
-      spareBytes: this.#snapshotter.spareBytes,
+      spareBytes: this.#snapshotter.offeredBytes,
       hasLostFiles: this.#fileCheck.hasLostFiles,
     };
   }
@@ -392,9 +392,9 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   #createTimers(commandSet: CommandSet): Timers {
     const { clock, logger } = this.#deps.options;
     const holdsCommands = () => this.clusterLevel.migration?.holdsCommands === true;
-    const send = async (name: string) => {
+    const send = async (name: string, mayUseReserve: boolean) => {
       // `forwarded` keeps a deposed leader from passing the command on: its successor reads the timers itself.
-      const { response } = await this.requests.submitCommand(encodeUtf8(name), { forwarded: true });
+      const { response } = await this.requests.submitCommand(encodeUtf8(name), { forwarded: true, mayUseReserve });
       decodeResponse(response);
     };
     return new Timers({ core: this.core, applier: this.#applier, clock, logger, commandSet, holdsCommands, send });

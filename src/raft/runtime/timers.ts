@@ -25,6 +25,9 @@ const PAUSE_MS_MIN = 10;
 const PAUSE_MS_MAX = 1_000;
 const PAUSE_GROWTH = 1.01;
 
+/** Each command that uses the disk reserve costs a snapshot. */
+const RESERVE_INTERVAL_MS = 1_000;
+
 const OVERDUE_WARNING_MS = 10_000;
 const WARNING_INTERVAL_MS = 60_000;
 
@@ -41,7 +44,7 @@ export interface TimersDeps {
   readonly commandSet: Pick<CommandSet, 'enabled' | 'nowMs' | 'timerNames' | 'readTimer'>;
   holdsCommands(): boolean;
   /** Resolves when the command is applied. Rejects if it is refused, or throws. */
-  send(name: string): Promise<void>;
+  send(name: string, mayUseReserve: boolean): Promise<void>;
 }
 
 /** `dueMs` is a time of the machine. The others are of the monotonic clock. */
@@ -51,6 +54,8 @@ interface Timer {
   isInFlight: boolean;
   /** The earliest time for the next command. */
   readyAtMs: number;
+  /** The earliest time for the next command that may use the disk reserve. */
+  reserveAtMs: number;
   readonly warnedAtMs: Partial<Record<TimerProblem['kind'], number>>;
   broken?: TimerProblem | undefined;
   /** Set if the last command that was applied threw. */
@@ -179,7 +184,9 @@ export class Timers {
     const pauseMs = dueMs === last?.dueMs ? Math.min(last.pauseMs * PAUSE_GROWTH, PAUSE_MS_MAX) : PAUSE_MS_MIN;
     timer.readyAtMs = clock.nowMs() + pauseMs;
     timer.isInFlight = true;
-    const applied = send(name);
+    const mayUseReserve = clock.nowMs() >= timer.reserveAtMs;
+    if (mayUseReserve) timer.reserveAtMs = clock.nowMs() + RESERVE_INTERVAL_MS;
+    const applied = send(name, mayUseReserve);
     const streak: Streak = { startedAtMs, dueMs, sentMs: this.#machineMs, pauseMs, overdue };
     timer.streak = streak;
     try {
@@ -209,7 +216,7 @@ export class Timers {
 }
 
 function createTimer(name: string): Timer {
-  return { name, dueMs: 0, isInFlight: false, readyAtMs: 0, warnedAtMs: {} };
+  return { name, dueMs: 0, isInFlight: false, readyAtMs: 0, reserveAtMs: 0, warnedAtMs: {} };
 }
 
 function describeOverdue(name: string, failure: string | undefined): string {

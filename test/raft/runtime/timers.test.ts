@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { decodeUtf8 } from '../../../src/lib/bytes.ts';
+import { DISK_RESERVE_BYTES } from '../../../src/lib/limits.ts';
 import { DAY_MS } from '../../../src/lib/time.ts';
 import { toDefinedType } from '../../../src/raft/create-machine.ts';
 import { defineMachine } from '../../../src/raft/defined/definition.ts';
@@ -9,7 +10,7 @@ import { Timers } from '../../../src/raft/runtime/timers.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { getNodeStatus } from '../../../src/testing/sim/node.ts';
 import { SimClock } from '../../../src/testing/sim/world/clock.ts';
-import { createExpire, defineHolds, findFirstDeadline } from '../../support/holds.ts';
+import { createExpire, defineHolds, findFirstDeadline, type HoldsState } from '../../support/holds.ts';
 import { nextLeader, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
 
 /** The time for a check of the timers, a round of replication and a disk write. */
@@ -39,6 +40,7 @@ async function startHolds(definition: unknown = defineHolds()) {
   const run = (ms: number) => cluster.clock.run(cluster.clock.nowMs() + ms);
   return {
     cluster,
+    lines,
     leader: await nextLeader(cluster),
     call,
     run,
@@ -250,6 +252,46 @@ it.for(['a success', 'five minutes', 'a leader change'])(
     expect(serverOf(leader).stats().timers).toEqual({ commandErrors: 2, problems: [] });
   },
 );
+
+describe('on a full disk', () => {
+  /** Leaves a little less than the reserve, on top of the room for a snapshot. */
+  async function startFull(expire: ReturnType<typeof createExpire>, which = 'all nodes') {
+    const holds = await startHolds(defineHolds(expire));
+    const { cluster, leader, hold, run } = holds;
+    await hold(5_000, ...'abcdefgh');
+    const full = cluster.nodes.filter((node) => which === 'all nodes' || node !== leader);
+    for (const _ of ['before compaction', 'after it']) {
+      for (const { disk } of full) disk.limitSpace(disk.getUsedBytes() + DISK_RESERVE_BYTES - 100_000);
+      await run(2_000);
+    }
+    const refusal = await outcomeOf(cluster, serverOf(leader).command(encodeCall('holds', 'expire', undefined)));
+    expect(refusal).toBe('disk-full');
+    return { ...holds, full };
+  }
+
+  it('a timer sends one command a second', async () => {
+    const { run, countEntries, readExpired } = await startFull(createExpire(1));
+    await run(4_500);
+    expect(countEntries()).toBe(4);
+    await run(5_000);
+    expect((await readExpired()).size).toBe(8);
+  });
+
+  it.for(['all nodes', 'the followers'])(
+    'a timer that grows the state leaves room for a snapshot on %s',
+    async (which) => {
+      const grow = ({ expired }: HoldsState) => void expired.set(`${expired.size}`.padEnd(200_000), 0);
+      const { full, lines, run, countEntries, listWarnings } = await startFull(grow, which);
+      await run(15_000);
+      expect(countEntries()).toBe(2);
+      expect(lines.filter((line) => line.includes('not saved'))).toEqual([]);
+      expect(listWarnings()).toEqual([expect.stringMatching(/stayed due.*too little free disk space/)]);
+      for (const { disk } of full) disk.limitSpace(disk.getUsedBytes() + DISK_RESERVE_BYTES + 300_000);
+      await run(3_000);
+      expect(countEntries()).toBeGreaterThan(2);
+    },
+  );
+});
 
 describe('during an upgrade', () => {
   const v1 = defineHolds();

@@ -47,10 +47,12 @@ const SATURATED_QUEUE_BYTES = 1_500_000;
 export function findFullDisks({ nodes }: Observation): readonly Finding[] {
   const full = nodes.filter(({ report }) => report?.stats.disk.isAlmostFull === true);
   if (full.length === 0) return [];
-  const message = `${formatNodeNames(full)} ${full.length === 1 ? 'is' : 'are'} low on disk space. If a majority are low on space or down, only deletes can succeed.`;
-  const suggestions = [
-    `Free disk space on ${full.length === 1 ? 'its host' : 'their hosts'}, or delete keys before the disk is completely full: ${suggest('kv delete', ['KEY'])}`,
-  ];
+  const isDefinedMachine = full.some(({ report }) => report?.stats.machineNowMs !== undefined);
+  const message = `${formatNodeNames(full)} ${full.length === 1 ? 'is' : 'are'} low on disk space. If a majority are low on space or down, ${isDefinedMachine ? 'commands are refused, and timers slow down or stop' : 'only deletes can succeed'}.`;
+  const alternative = isDefinedMachine
+    ? 'enlarge the disk. Even a command that removes data needs space.'
+    : `delete keys before the disk is completely full: ${suggest('kv delete', ['KEY'])}`;
+  const suggestions = [`Free disk space on ${full.length === 1 ? 'its host' : 'their hosts'}, or ${alternative}`];
   return [{ code: 'disk-full', nodes: full, message, suggestions }];
 }
 

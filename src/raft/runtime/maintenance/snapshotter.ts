@@ -1,5 +1,5 @@
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
-import { DISK_RESERVE_BYTES } from '../../../lib/limits.ts';
+import { DISK_RESERVE_BYTES, SEGMENT_PREALLOCATION_BYTES, TIMER_SPARE_BYTES } from '../../../lib/limits.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { sleepOnClock } from '../../../lib/time.ts';
 import { isLowOnSpace } from '../../core/proposals.ts';
@@ -27,6 +27,9 @@ const EXTRA_BYTES_PER_APPLY_MS = 2_000;
 
 /** A snapshot interrupts a transfer to a peer only if it frees at least this much log. */
 const RESTART_LOG_BYTES_MIN = DISK_RESERVE_BYTES / 4;
+
+/** The timers' part of the reserve. The rest is for a new log segment, and for what a command adds to the state. */
+const TIMER_RESERVE_BYTES = (DISK_RESERVE_BYTES - SEGMENT_PREALLOCATION_BYTES) / 2;
 
 /** After an `only` snapshot, no other is retained, even for a peer. For `extra`, see `SaveOptions.extra`. */
 type SnapshotKind = 'regular' | 'only' | 'extra';
@@ -101,6 +104,16 @@ export class Snapshotter {
       machine.stateBytes ?? Number.POSITIVE_INFINITY,
     );
     return freeSpace.bytes - nextSnapshotBytes - DISK_RESERVE_BYTES;
+  }
+
+  /**
+   * `spareBytes`, or `TIMER_SPARE_BYTES` if only a timer's command fits. Such a command may grow the state, so it gets
+   * the reserve only once a snapshot has measured the effect of the previous one.
+   */
+  get offeredBytes(): number {
+    const { spareBytes } = this;
+    const hasTimerRoom = spareBytes > -TIMER_RESERVE_BYTES && this.#getLogBytesSinceSnapshot() === 0;
+    return hasTimerRoom ? Math.max(spareBytes, TIMER_SPARE_BYTES) : spareBytes;
   }
 
   get diskStats(): Omit<DiskStats, 'logBytes'> {

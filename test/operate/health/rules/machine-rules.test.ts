@@ -57,3 +57,11 @@ it("the leader's failing timers are one problem, on one line, with a remedy for 
   ]);
   expect(diagnoseLeader({ timers: { commandErrors: 3, problems: [] } })).toEqual([]);
 });
+
+it('the advice for a full disk does not tell a defined machine to delete keys', () => {
+  const disk = { logBytes: 0, freeBytes: 0, isAlmostFull: true };
+  expect(diagnoseLeader({ disk })[0]?.suggestions).toEqual([expect.stringContaining('kv delete')]);
+  expect(diagnoseLeader({ disk, machineNowMs: 0 })[0]?.suggestions).toEqual([
+    expect.stringContaining('enlarge the disk'),
+  ]);
+});
