@@ -274,6 +274,21 @@ tests:
         alertname: RaftTimerFails
         exp_alerts: []
 
+  - name: one node has seen a log conflict
+    interval: 5s
+    input_series:
+      - { series: 'raft_has_log_conflict{job="shop", instance="a"}', values: 1x100 }
+      - { series: 'raft_has_log_conflict{job="shop", instance="b"}', values: 0x100 }
+      - { series: 'raft_has_log_conflict{job="queue", instance="c"}', values: 0x100 }
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: RaftLogConflict
+        exp_alerts:
+          - exp_labels: { job: shop, severity: critical }
+            exp_annotations:
+              summary: The logs of shop conflict. Acknowledged writes may be missing.
+              action: raft status
+
   - name: a replay differs in one cluster, and the state of another cannot be saved
     interval: 5s
     input_series:

@@ -157,6 +157,14 @@ groups:
             {{ if lt $value 0.0 }}has expired{{ else }}expires in {{ printf "%.0f" $value }} days{{ end }}.
           action: Run `raft status`, which names the certificate and the remedy.
 
+      - alert: RaftLogConflict
+        expr: max by (job) (raft_has_log_conflict) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: The logs of {{ $labels.job }} conflict. Acknowledged writes may be missing.
+          action: raft status
+
       - alert: RaftReplayDiffers
         expr: max by (job) (raft_replay_differs_index) > 0
         labels:

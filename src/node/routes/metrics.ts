@@ -116,6 +116,9 @@ function renderMachineMetrics(status: NodeStatus, stats: ServiceStats): readonly
       [stats.timers?.problems.length ?? 0],
     ]),
     renderCounter('raft_timer_errors_total', 'Commands sent by timers that threw.', stats.timers?.commandErrors ?? 0),
+    renderGauge('raft_has_log_conflict', 'Whether a leader lacked a committed entry, or a term had two leaders.', [
+      [stats.logConflict === undefined ? 0 : 1],
+    ]),
     renderGauge('raft_replay_differs_index', 'Index by which a replay gave other results than the first run, or 0.', [
       [stats.replayMismatch?.through ?? 0],
     ]),

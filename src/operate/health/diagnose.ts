@@ -4,6 +4,7 @@ import type { Problem } from './overview.ts';
 import * as addressRules from './rules/address-and-tls-rules.ts';
 import * as availabilityRules from './rules/availability-rules.ts';
 import * as clockRules from './rules/clock-rules.ts';
+import * as conflictRules from './rules/conflict-rules.ts';
 import * as dataRules from './rules/data-integrity-rules.ts';
 import * as machineRules from './rules/machine-rules.ts';
 import * as networkRules from './rules/network-rules.ts';
@@ -33,6 +34,7 @@ const RULES: readonly HealthRule[] = [
   addressRules.findWrongLeaderAddresses,
   availabilityRules.findPartitionedFollowers,
   restartRules.findRestartLoopsWhileUp,
+  conflictRules.findLogConflicts,
   dataRules.findLostLogs,
   performanceRules.findFullDisks,
   performanceRules.findFailingDisks,

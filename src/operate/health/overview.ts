@@ -194,6 +194,8 @@ export type ProblemCode =
   | 'not-added'
   | 'not-ready'
   | 'states-differ'
+  // A leader lacked a committed entry, or a term had two leaders.
+  | 'log-conflict'
   // After a restart, a node's log gave other results than at first.
   | 'replay-differs'
   | 'state-unsavable'

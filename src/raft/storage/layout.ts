@@ -22,6 +22,10 @@ export const HASHES_FILE = 'hashes';
 export const LOCK_FILE = 'lock';
 /** Begins the name of a subdirectory with the data that a node had before it rejoined. */
 export const OLD_DATA_PREFIX = 'before-rejoin-';
+/** Records a conflict with a leader's log, until the operator deletes it or the node rejoins. */
+export const CONFLICT_FILE = 'conflict.json';
+/** Begins the name of a subdirectory with a copy of the data at the time of such a conflict. */
+export const CONFLICT_COPY_PREFIX = 'conflict-';
 export const LOG_DIRECTORY = 'log';
 export const SNAPSHOT_DIRECTORY = 'snapshots';
 

@@ -1,0 +1,34 @@
+import type { LogConflictStats } from '../../../raft/stats.ts';
+import { CONFLICT_FILE } from '../../../raft/storage/layout.ts';
+import type { Finding } from '../finding.ts';
+import type { Observation } from '../observation.ts';
+import { suggestDivergenceRemedy } from './data-integrity-rules.ts';
+
+/** Reports nodes that saw a leader without one of their committed entries, or two leaders in one term. */
+export function findLogConflicts({ nodes }: Observation): readonly Finding[] {
+  const reports = nodes.flatMap((node) => {
+    const conflict = node.report?.stats.logConflict;
+    return conflict === undefined ? [] : [{ node, conflict }];
+  });
+  if (reports.length === 0) return [];
+  const findName = (id: string | undefined) => nodes.find((node) => node.id === id)?.name ?? `node ${id}`;
+  const evidence = reports.map(({ node, conflict: { leaderId, term, index, otherLeaderId } }) =>
+    index === undefined
+      ? `${[otherLeaderId, leaderId].map(findName).sort().join(' and ')} have both led term ${term}.`
+      : `${node.name} committed entry ${index}, which ${findName(leaderId)} lacked as the leader of term ${term}.`,
+  );
+  const message = `Log conflict: ${[...new Set(evidence)].join(' ')} Acknowledged writes may be missing.`;
+  const suggestions = [
+    ...reports.map(({ node, conflict }) => describeCopy(node.name, conflict)),
+    ...suggestDivergenceRemedy(),
+    `If a node is still reported once the nodes agree, delete ${CONFLICT_FILE} in its data directory.`,
+  ];
+  return [{ code: 'log-conflict', nodes: reports.map(({ node }) => node), message, suggestions }];
+}
+
+function describeCopy(name: string, { copy, copyFailure }: LogConflictStats): string {
+  if (copy !== undefined)
+    return `${name} saved its side in ${copy}, in its data directory. Compare or recover from that copy: a snapshot may have replaced the live log.`;
+  if (copyFailure === undefined) return `${name} is copying its log and snapshots aside.`;
+  return `${name} refuses snapshots, because it could not copy its log. Free disk space or fix the error, or follow the steps below. The copy is retried: ${copyFailure}`;
+}
