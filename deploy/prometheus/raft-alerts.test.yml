@@ -107,6 +107,23 @@ tests:
               summary: The store of full uses 100.1% of its memory limit. At 100%, writes fail.
               action: Delete keys, or give all nodes a larger heap.
 
+  - name: one heap stays full, and another holds a temporary copy
+    interval: 1m
+    input_series:
+      - { series: 'raft_is_leader{job="kv", instance="a"}', values: 1x120 }
+      - { series: 'raft_heap_live_bytes{job="kv", instance="a"}', values: 650x10 }
+      - { series: 'raft_heap_max_bytes{job="kv", instance="a"}', values: 1000x10 }
+      - { series: 'raft_heap_live_bytes{job="kv", instance="b"}', values: 590x3 750 750 300x4 }
+      - { series: 'raft_heap_max_bytes{job="kv", instance="b"}', values: 1000x10 }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: RaftHeapFilling
+        exp_alerts:
+          - exp_labels: { job: kv, instance: a, severity: critical }
+            exp_annotations:
+              summary: The heap of a is 65% full. A node can crash above 80%.
+              action: Restart one node at a time with a larger --max-old-space-size, or after deleting data.
+
   - name: the free space that a node needs depends on its state or, if that has no size, on its log
     interval: 1m
     input_series:

@@ -61,6 +61,16 @@ groups:
           summary: The store of {{ $labels.job }} uses {{ $value | humanizePercentage }} of its memory limit. At 100%, writes fail.
           action: Delete keys, or give all nodes a larger heap.
 
+      # Replicas fill up together, and so crash together. The delay outlasts a migration's temporary copies.
+      - alert: RaftHeapFilling
+        expr: max by (job, instance) (raft_heap_live_bytes / raft_heap_max_bytes) >= 0.6
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: The heap of {{ $labels.instance }} is {{ $value | humanizePercentage }} full. A node can crash above 80%.
+          action: Restart one node at a time with a larger --max-old-space-size, or after deleting data.
+
       # A node rejects writes once its next snapshot and a reserve no longer fit. If a state machine does not report
       # its size, the size of the log stands in for it.
       - alert: RaftDiskAlmostFull

@@ -139,10 +139,12 @@ function renderDiskMetrics({ disk }: ServiceStats): readonly string[] {
   ];
 }
 
-/** Renders the standard `process_*` metrics, or nothing if the OS does not provide them. */
+/** Renders the heap and the standard `process_*` metrics, or nothing if the OS does not provide them. */
 function renderProcessMetrics({ process, atMs, uptimeMs }: ServiceStats): readonly string[] {
   if (process === null) return [];
   return [
+    renderGauge('raft_heap_live_bytes', 'Heap in use after garbage collection.', [[process.heap?.liveBytes ?? null]]),
+    renderGauge('raft_heap_max_bytes', 'Heap limit of the process.', [[process.heap?.bytesMax ?? null]]),
     renderCounter('process_cpu_seconds_total', 'Total CPU time used.', process.cpuMs / 1000),
     renderGauge('process_resident_memory_bytes', 'Resident memory size.', [[process.memoryBytes]]),
     renderGauge('process_start_time_seconds', 'Process start time, in Unix time.', [[(atMs - uptimeMs) / 1000]]),

@@ -6,6 +6,7 @@ import * as availabilityRules from './rules/availability-rules.ts';
 import * as clockRules from './rules/clock-rules.ts';
 import * as conflictRules from './rules/conflict-rules.ts';
 import * as dataRules from './rules/data-integrity-rules.ts';
+import * as heapRules from './rules/heap-rules.ts';
 import * as machineRules from './rules/machine-rules.ts';
 import * as networkRules from './rules/network-rules.ts';
 import * as performanceRules from './rules/performance-rules.ts';
@@ -64,6 +65,7 @@ const RULES: readonly HealthRule[] = [
   addressRules.findNodesOutOfReach,
   machineRules.findUnnamedMachines,
   addressRules.findDifferentDenyLists,
+  heapRules.findFillingHeaps,
 ];
 
 /** Returns the problems, root cause first. Suggested commands still lack the flags that select the cluster. */

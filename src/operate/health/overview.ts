@@ -177,6 +177,7 @@ export type ProblemCode =
   | 'disk-fails'
   // The state has reached its quota.
   | 'state-full'
+  | 'heap-filling'
   | 'large-writes'
   | 'slow-disk'
   | 'many-watches'
