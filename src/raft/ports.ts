@@ -2,7 +2,7 @@
 // code and the simulator each implement them.
 
 import type { RaftError } from '../lib/errors.ts';
-import type { HardState, Persist } from './core/effects.ts';
+import type { HardState, LogConflict, Persist } from './core/effects.ts';
 import type { Finding, FindingBasis } from './core/inputs.ts';
 import type { TermRun } from './core/log.ts';
 import type { Envelope, Request, Response } from './core/messages.ts';
@@ -21,7 +21,7 @@ import type {
   SeriesResult,
   TransferResult,
 } from './service.ts';
-import type { LinkStats } from './stats.ts';
+import type { LinkStats, LogConflictStats } from './stats.ts';
 
 /** The durable log and hard state of one node. */
 export interface LogStore {
@@ -136,6 +136,14 @@ export interface HashStore {
   saveMismatch(mismatch: HashRecord | undefined): Promise<void>;
 }
 
+/** Preserves this node's side of a log conflict. A failure leaves the log store usable. */
+export interface ConflictStore {
+  record(conflict: LogConflict): Promise<void>;
+  isRecorded(): Promise<boolean>;
+  /** Copies the log and snapshots durably if they fit, records the copy, and returns its name. Log writes wait. */
+  copyData(conflict: LogConflict, measureSpareBytes: () => Promise<number>): Promise<string>;
+}
+
 /** The durable state that a node finds when it starts. */
 export interface RecoveredState {
   readonly hardState: HardState;
@@ -155,6 +163,7 @@ export interface RecoveredState {
   readonly extra?: SaveOptions['extra'] | undefined;
   /** With `extra`, the oldest snapshot that the log continues, unless the log is complete. */
   readonly logBase?: SnapshotInfo | undefined;
+  readonly conflict?: LogConflictStats | undefined;
   /** The number of starts with this data directory, including this one. Durable before the node sends anything. */
   readonly startCount: number;
   /** Messages about repairs during the start, such as a truncated torn tail and where its bytes were saved. */
@@ -188,6 +197,8 @@ export interface OpenedStore extends Pick<Hello, 'bootstrapLevel'> {
   readonly snapshots: SnapshotStore;
   /** Optional for backward compatibility. */
   readonly hashes?: HashStore;
+  /** Optional for backward compatibility. */
+  readonly conflicts?: ConflictStore;
   /** Measures the free space on the data directory's disk. */
   freeBytes(): Promise<number>;
   /** The initial members, as stored in the data directory; empty if the node joins an existing cluster. */

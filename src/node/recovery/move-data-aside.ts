@@ -2,6 +2,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { renameWhenFree } from '../../lib/sys/platform/files.ts';
 import {
+  CONFLICT_COPY_PREFIX,
   LOCK_FILE,
   LOG_DIRECTORY,
   NODE_FILE,
@@ -83,4 +84,11 @@ async function deleteOldestData(directory: string): Promise<void> {
 export const STAGING_DIRECTORY = 'prepared';
 
 /** `lost+found` belongs to the file system if the data directory is a mount point, and only root may move it. */
-const UNMOVED_PREFIXES: readonly string[] = [STARTUP_FILE, LOCK_FILE, OLD_DATA_PREFIX, STAGING_DIRECTORY, 'lost+found'];
+const UNMOVED_PREFIXES: readonly string[] = [
+  STARTUP_FILE,
+  LOCK_FILE,
+  OLD_DATA_PREFIX,
+  CONFLICT_COPY_PREFIX,
+  STAGING_DIRECTORY,
+  'lost+found',
+];

@@ -5,7 +5,7 @@ import { MACHINE_STATE_BYTES_MAX, SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limit
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { TurnQueue } from '../../lib/turn-queue.ts';
 import { ATTACH, type CommandSet, type MachineHost, type MachineService } from '../built-in-machine.ts';
-import type { CommittedRange, LogConflict, Outcome, OutgoingMessage, StepEvent } from '../core/effects.ts';
+import type { CommittedRange, Outcome, OutgoingMessage, StepEvent } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
 import { decodeResponse } from '../defined/protocol.ts';
 import { ApplyError } from '../machine/apply-error.ts';
@@ -23,6 +23,7 @@ import { type Backpressure, CoreDriver, type DriverHandlers } from './core-drive
 import type { DeterminismCheck } from './determinism/determinism-check.ts';
 import { recoverLearnerOrigins } from './learner-origins.ts';
 import { LocalCalls } from './local/local-calls.ts';
+import { ConflictGuard } from './maintenance/conflict-guard.ts';
 import { DiskCheck } from './maintenance/disk-check.ts';
 import { FileCheck } from './maintenance/file-check.ts';
 import { LogMaintenance } from './maintenance/log-maintenance.ts';
@@ -76,6 +77,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly #snapshotter: Snapshotter;
   readonly #peerRequests: PeerRequests;
   readonly #logMaintenance: LogMaintenance;
+  readonly #conflictGuard: ConflictGuard;
   readonly #diskCheck: DiskCheck;
   readonly #fileCheck: FileCheck;
   readonly #scrubber: Scrubber;
@@ -83,7 +85,6 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly #queries: TurnQueue;
   #timers: Timers | undefined;
   #machineVersion: number | undefined;
-  #logConflict: LogConflict | undefined;
   #cancelPeriodicTasks: readonly (() => void)[] = [];
 
   constructor(deps: RunningServerDeps) {
@@ -136,13 +137,20 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#driver = driver;
     this.#applier = applier;
     this.#pending = pending;
+    const freeSpace = new FreeSpace(storage, logger);
     this.#snapshotter = new Snapshotter({
       ...sharedDeps,
       determinism,
-      freeSpace: new FreeSpace(storage, logger),
+      freeSpace,
       logBytesMin: options.snapshotLogBytesMin ?? SNAPSHOT_LOG_BYTES_MIN,
       lastSnapshotBytes: recovered.snapshot?.bytes ?? 0,
       earlierLogBytes: recovered.extra?.logBytes,
+    });
+    this.#conflictGuard = new ConflictGuard({
+      ...sharedDeps,
+      storage,
+      saveCommitHint: () => this.#logMaintenance.saveCommitHint(),
+      measureSpareBytes: () => freeSpace.measure().then(() => this.#snapshotter.spareBytes),
     });
     this.#peerRequests = new PeerRequests({
       ...sharedDeps,
@@ -150,7 +158,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       recorder,
       stateHashes: determinism ?? stateHashes,
       clusterLevel,
-      snapshotTransfer: new SnapshotTransfer(sharedDeps),
+      snapshotTransfer: new SnapshotTransfer({ ...sharedDeps, conflictGuard: this.#conflictGuard }),
       onFailure,
     });
     this.#logMaintenance = new LogMaintenance(sharedDeps);
@@ -167,6 +175,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       commandSet.warn = (message) => options.logger.warn(message);
       this.#timers = this.#createTimers(commandSet);
     }
+    this.#conflictGuard.start();
     connection.transport.start(this.#peerRequests);
     this.#driver.start();
     const periodicTasks = [
@@ -191,6 +200,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     const { connection, options } = this.#deps;
     for (const cancel of this.#cancelPeriodicTasks) cancel();
     this.#timers?.stop();
+    this.#conflictGuard.stop();
     this.#scrubber.stop();
     this.#pending.stop();
     this.#applier.stop();
@@ -274,7 +284,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       electionTimeoutMs: core.options.electionTimeoutMsMin,
       differences: stateHashes.differences,
       ...this.#deps.determinism?.getStats(core.snapshot?.index ?? 0),
-      ...(this.#logConflict && { logConflict: this.#logConflict }),
+      ...(this.#conflictGuard.conflict && { logConflict: this.#conflictGuard.conflict }),
       watches: this.watches.count,
       ...this.machineService.getStats(),
       ...(machine.commandSet && { machineNowMs: machine.commandSet.nowMs }),
@@ -305,10 +315,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   }
 
   onEvent(event: StepEvent): void {
-    if (event.type === 'conflict') {
-      this.#logConflict ??= event.conflict;
-      return;
-    }
+    if (event.type === 'conflict') return this.#conflictGuard.report(event.conflict);
     const { options, recorder, connection, requestStop } = this.#deps;
     options.logger.info(describeCoreEvent(event));
     recorder.recordCoreEvent(event);

@@ -39,7 +39,7 @@ export class DurableStore implements LogStore {
   readonly #deps: DurableStoreDeps;
   #hardState: HardStateRecord & HardState;
   #pendingPersist: Promise<void> | undefined;
-  #pendingRestore: Promise<unknown> | undefined;
+  #pendingAction: Promise<unknown> | undefined;
   #failure: RaftError | undefined;
   #isClosed = false;
 
@@ -64,7 +64,7 @@ export class DurableStore implements LogStore {
     const { disk, log } = this.#deps;
     const identity = { ...this.#deps.identity, formatVersion: IDENTITY_FORMAT_VERSION };
     // A failure here leaves the store usable: each file is written under a temporary name, and anew on each attempt.
-    const lostIndex = await this.#restoreBetweenWrites(async () => {
+    const lostIndex = await this.runBetweenWrites(async () => {
       await log.restoreOpenSegment();
       if (!(await this.#exists(STATE_FILE))) await replaceFile(disk, STATE_FILE, encodeHardState(this.#hardState));
       if (!(await this.#exists(NODE_FILE))) await replaceFile(disk, NODE_FILE, encodeIdentity(identity));
@@ -74,7 +74,7 @@ export class DurableStore implements LogStore {
     });
     if (lostIndex === INDEX_ZERO) return;
     await saveSnapshot(lostIndex);
-    await this.#restoreBetweenWrites(() => this.#runOrMarkFailed(() => log.compactThrough(lostIndex)));
+    await this.runBetweenWrites(() => this.#runOrMarkFailed(() => log.compactThrough(lostIndex)));
   }
 
   async persist(batch: PersistBatch, onProgress?: () => void): Promise<void> {
@@ -92,7 +92,7 @@ export class DurableStore implements LogStore {
   }
 
   async saveCommitHint(index: LogIndex): Promise<void> {
-    this.#throwIfUnusable();
+    this.throwIfUnusable();
     const durableIndex = logIndex(Math.min(index, this.#deps.log.lastIndex));
     // Not wrapped in `#runOrMarkFailed`: after a failed hint write, the log is still intact and the store usable.
     if (durableIndex > INDEX_ZERO) await this.#deps.commitHint.save(durableIndex);
@@ -100,7 +100,7 @@ export class DurableStore implements LogStore {
 
   /** Tests whether the disk accepts writes, by rewriting the commit hint (a lower bound on the commit index). */
   async writeAgain(): Promise<void> {
-    this.#throwIfUnusable();
+    this.throwIfUnusable();
     await this.#deps.commitHint.rewrite();
   }
 
@@ -120,22 +120,22 @@ export class DurableStore implements LogStore {
   }
 
   /** Runs `action` after the current write and before the next, if the directory still belongs to this process. */
-  async #restoreBetweenWrites<T>(action: () => Promise<T>): Promise<T> {
-    const restore = Promise.allSettled([this.#pendingPersist]).then(async () => {
-      this.#throwIfUnusable();
+  async runBetweenWrites<T>(action: () => Promise<T>): Promise<T> {
+    const result = Promise.allSettled([this.#pendingPersist, this.#pendingAction]).then(async () => {
+      this.throwIfUnusable();
       await this.#deps.lock?.requireHeldNow();
       return await action();
     });
-    this.#pendingRestore = restore;
+    this.#pendingAction = result;
     try {
-      return await restore;
+      return await result;
     } finally {
-      this.#pendingRestore = undefined;
+      if (this.#pendingAction === result) this.#pendingAction = undefined;
     }
   }
 
   async #closeFiles(): Promise<void> {
-    await Promise.allSettled([this.#pendingPersist, this.#pendingRestore]);
+    await Promise.allSettled([this.#pendingPersist, this.#pendingAction]);
     try {
       // `cleanly` trims preallocated space. After a failure, trimming could fail too, or hide what happened.
       await this.#deps.log.close(this.#failure === undefined ? 'cleanly' : 'as it is');
@@ -149,7 +149,7 @@ export class DurableStore implements LogStore {
 
   /** Each part of the batch is durable before the next starts. See `Effects` for why this order is safe. */
   async #persistInOrder(batch: PersistBatch, onProgress?: () => void): Promise<void> {
-    if (this.#pendingRestore !== undefined) await Promise.allSettled([this.#pendingRestore]);
+    if (this.#pendingAction !== undefined) await Promise.allSettled([this.#pendingAction]);
     // Check the directory lock only if it was not verified recently: `await` delays the write until the caller yields.
     if (this.#deps.lock?.isRecentlyVerified === false) await this.#deps.lock.requireHeld();
     if (batch.hardState !== undefined) {
@@ -176,7 +176,7 @@ export class DurableStore implements LogStore {
   }
 
   async #runOrMarkFailed<T>(action: () => Promise<T>): Promise<T> {
-    this.#throwIfUnusable();
+    this.throwIfUnusable();
     try {
       return await action();
     } catch (error) {
@@ -185,7 +185,7 @@ export class DurableStore implements LogStore {
     }
   }
 
-  #throwIfUnusable(): void {
+  throwIfUnusable(): void {
     assert(!this.#isClosed, 'The store is closed');
     if (this.#failure !== undefined) throw createStoreFailedError(this.#failure);
   }

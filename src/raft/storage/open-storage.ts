@@ -6,6 +6,7 @@ import { LEVEL_MAX } from '../model/level.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { OpenedStore, RecoveredState } from '../ports.ts';
 import { CommitHint } from './commit-hint.ts';
+import { ConflictFiles, readConflict } from './conflict-files.ts';
 import type { Disk } from './disk.ts';
 import { DurableStore } from './durable-store.ts';
 import { HashFile } from './hash-file.ts';
@@ -85,6 +86,7 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
     commitHint: commitIndex,
     snapshot,
     extra,
+    conflict: await readConflict(disk, warnings),
     logBase: extra && log.firstIndex > 1 ? await snapshots.findOldestInfo(log.firstIndex - 1) : undefined,
     warnings,
   };
@@ -93,10 +95,22 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
     { disk, identity, log, commitHint, peerMemory, outdatedMark, snapshots, hashes, lock },
     state,
   );
+  const conflicts = new ConflictFiles(disk, store);
   const freeBytes = () => disk.freeBytes();
   const bootstrapLevel = await readBootstrapLevel(disk);
   lock?.retain();
-  return { store, recovered, identity, bootstrapLevel, peerMemory, snapshots, hashes, freeBytes, lost: lock?.lost };
+  return {
+    store,
+    recovered,
+    identity,
+    bootstrapLevel,
+    peerMemory,
+    snapshots,
+    hashes,
+    conflicts,
+    freeBytes,
+    lost: lock?.lost,
+  };
 }
 
 function computeDefaultLimits(freeBytes: number): LogLimits {

@@ -18,6 +18,7 @@ function afterMismatch(kind: 'foreign' | 'outnumbered' | 'twin', entries: number
     stateHashes: { compare: unused },
     clusterLevel: { onHello: unused },
     snapshotTransfer: new SnapshotTransfer({
+      conflictGuard: { mayReplaceLog: true },
       core,
       logger,
       snapshots: UNUSED_SNAPSHOTS,

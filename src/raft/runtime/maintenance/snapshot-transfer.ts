@@ -7,6 +7,7 @@ import { hasCommittedEntry } from '../../core/snapshots.ts';
 import type { CoreState } from '../../core/state.ts';
 import type { SnapshotStore } from '../../ports.ts';
 import type { CoreDriver } from '../core-driver.ts';
+import type { ConflictGuard } from './conflict-guard.ts';
 
 export interface SnapshotTransferDeps {
   readonly core: CoreState;
@@ -14,6 +15,7 @@ export interface SnapshotTransferDeps {
   readonly snapshots: SnapshotStore;
   readonly clusterId: string;
   readonly logger: Logger;
+  readonly conflictGuard: Pick<ConflictGuard, 'mayReplaceLog'>;
 }
 
 /** Reads snapshot chunks on the leader and writes them on the follower. The core decides which chunk is next. */
@@ -45,6 +47,7 @@ export class SnapshotTransfer {
     const { term, leaderId, lastIncludedIndex: index, lastIncludedTerm, offset } = message;
     if (term < core.currentTerm || hasCommittedEntry(core, index, lastIncludedTerm))
       return { ...message, data: EMPTY_BYTES };
+    if (!this.#deps.conflictGuard.mayReplaceLog) return { ...message, offset: 0, data: EMPTY_BYTES };
     // Drop the chunk while another is being written. The leader will resend it.
     if (this.#isWriting) return { ...message, data: EMPTY_BYTES };
     const transferKey = `${leaderId}/${term}/${index}`;
@@ -77,6 +80,8 @@ export class SnapshotTransfer {
     // The snapshot was taken at a cluster feature level that this version does not support.
     if ((snapshot?.level ?? 0) > core.options.levelMax)
       throw createOtherVersionError(`Could not read the leader's snapshot ${index}`);
+    // A conflict may have been found while the file was being verified.
+    if (!this.#deps.conflictGuard.mayReplaceLog) return 0;
     if (snapshot?.clusterId === clusterId) {
       logger.info(`received a snapshot at index ${index}: ${offset} bytes`);
       driver.enqueue({ type: 'snapshotReceived', snapshot });

@@ -28,6 +28,7 @@ function receiver() {
     core: restoredCore({ size: 3, entries: 0 }),
     clusterId: 'cluster',
     snapshots: { ...UNUSED_SNAPSHOTS, receive, received: async () => SNAPSHOT },
+    conflictGuard: { mayReplaceLog: true },
     logger: { info: () => {}, warn: unused },
     driver: { enqueue: (input) => inputs.push(input) },
   });
