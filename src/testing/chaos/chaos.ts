@@ -17,7 +17,7 @@ import { checkLinearizability, type LinearizabilityVerdict } from '../check/line
 import { type LockReport, LockWorkload } from '../check/lock-workload.ts';
 import { ChaosClient, readKeysWithPrefix } from './client.ts';
 import { applyMembershipPlan, type ChaosActions, chooseFault } from './faults.ts';
-import { waitForUnanimousLeader } from './healthy-cluster.ts';
+import { fetchReportedDivergence, waitForUnanimousLeader } from './healthy-cluster.ts';
 import type { MachineWorkload } from './machine-workload.ts';
 
 export interface ChaosOptions {
@@ -98,6 +98,7 @@ export class ChaosRun {
   #longestGap: ChaosReport['longestGap'] = { ms: 0, after: this.#lastFault };
   #faultBeforeGap = this.#lastFault;
   #answeredCount = 0;
+  #reportedDivergence: string | undefined;
 
   constructor(options: ChaosOptions) {
     this.#options = options;
@@ -141,6 +142,7 @@ export class ChaosRun {
     stopClients.abort();
     await clientsDone;
     this.#closeWriteGap();
+    this.#reportedDivergence ??= await fetchReportedDivergence(cluster);
     return machine === undefined
       ? this.#buildReport(runError, recoveryError)
       : this.#buildMachineReport(machine, runError, recoveryError);
@@ -171,6 +173,8 @@ export class ChaosRun {
     for (;;) {
       await wait(PAUSE_RANGE_MS);
       if (stopFaults.aborted) return;
+      // A restart can clear a report.
+      this.#reportedDivergence ??= await fetchReportedDivergence(cluster);
       const fault = await chooseFault({ cluster, actions, prng: this.#prng, faultCount: this.#faultCount });
       const exitError = await actions.findUnexpectedExit();
       if (exitError !== undefined) throw exitError;
@@ -228,7 +232,8 @@ export class ChaosRun {
     const livenessError = runError ?? (lostKeysOrError instanceof RaftError ? lostKeysOrError : undefined);
     const lostKeys = lostKeysOrError instanceof RaftError ? null : lostKeysOrError;
     const verdict = checkLinearizability(operations);
-    const violation = findViolation(verdict, livenessError, lostKeys ?? [], this.#lockWorkload.violation);
+    const safetyProblem = this.#lockWorkload.violation ?? this.#reportedDivergence;
+    const violation = findViolation(verdict, livenessError, lostKeys ?? [], safetyProblem);
     const areKeysDeleted =
       violation === null &&
       (await this.#deleteKeys().then(
@@ -258,7 +263,8 @@ export class ChaosRun {
   ): Promise<ChaosReport> {
     const result = recoveryError ?? (await machine.check().catch(toRaftError));
     const verdict = result instanceof RaftError ? undefined : result;
-    const detail = verdict?.problem ?? runError?.message ?? (result instanceof RaftError ? result.message : undefined);
+    const safetyProblem = verdict?.problem ?? this.#reportedDivergence;
+    const detail = safetyProblem ?? runError?.message ?? (result instanceof RaftError ? result.message : undefined);
     return {
       faults: this.#faultCount,
       answered: this.#answeredCount,
@@ -270,8 +276,7 @@ export class ChaosRun {
       linearizable: verdict === undefined ? null : verdict.isLinearizable,
       longestGap: this.#longestGap,
       locks: this.#lockWorkload.counts,
-      violation:
-        detail === undefined ? null : { kind: verdict?.problem ? 'safety' : 'liveness', detail, operations: [] },
+      violation: detail === undefined ? null : { kind: safetyProblem ? 'safety' : 'liveness', detail, operations: [] },
       keptKeys: null,
       commands: machine.sampler.counts,
     };
@@ -306,14 +311,14 @@ function findViolation(
   verdict: LinearizabilityVerdict,
   livenessError: RaftError | undefined,
   lostKeys: readonly string[],
-  lockViolation: string | undefined,
+  safetyProblem: string | undefined,
 ): ChaosViolation | null {
   if (verdict.type === 'violated') {
     const { key, operations } = verdict;
     const detail = `The history of the key ${key} is not linearizable.`;
     return { kind: 'safety', detail, operations };
   }
-  if (lockViolation !== undefined) return { kind: 'safety', detail: lockViolation, operations: [] };
+  if (safetyProblem !== undefined) return { kind: 'safety', detail: safetyProblem, operations: [] };
   if (lostKeys.length > 0) return { kind: 'safety', detail: 'Acknowledged writes are missing.', operations: [] };
   return livenessError === undefined ? null : { kind: 'liveness', detail: livenessError.message, operations: [] };
 }

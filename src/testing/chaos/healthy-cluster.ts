@@ -1,5 +1,6 @@
 import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
+import { NodeProbe } from '../../client/node-probe.ts';
 import { findUnanimousLeader } from '../../client/protocol/leadership.ts';
 import { getStableMembership } from '../../client/protocol/membership-plan.ts';
 import { RaftError } from '../../lib/errors.ts';
@@ -8,6 +9,7 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 import { isDefinedName } from '../../raft/machine/machine-name.ts';
+import { describeReportedDivergence } from '../check/reported-divergence.ts';
 
 /** With fewer than three voters, a quorum needs all of them, so no node could fail. */
 const VOTERS_MIN = 3;
@@ -47,4 +49,14 @@ export async function waitForUnanimousLeader(cluster: Cluster, timeoutMs: number
   const urls = cluster.nodes.map(({ url }) => url);
   const leader = await pollUntil(async () => findUnanimousLeader(await fetchNodeStatuses(urls, cluster)), timeoutMs);
   return leader !== undefined;
+}
+
+/** Returns a sentence if a node that responds reports a divergence. */
+export async function fetchReportedDivergence({ nodes, credentials }: Cluster): Promise<string | undefined> {
+  const probe = new NodeProbe(credentials);
+  const results = await Promise.all(nodes.map(({ url }) => probe.fetchReport(url, { timeoutMs: TIMEOUT_MS })));
+  probe.close();
+  const reports = results.flatMap((result) => (result.type === 'report' ? result.report : []));
+  const [detail] = reports.flatMap(({ status, stats }) => describeReportedDivergence(status.name, stats) ?? []);
+  return detail && `${detail}.`;
 }

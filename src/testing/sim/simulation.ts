@@ -13,6 +13,7 @@ import type { CommandCounts } from '../check/command-sampler.ts';
 import { History } from '../check/history.ts';
 import { checkLinearizability } from '../check/linearizability.ts';
 import { LockWorkload } from '../check/lock-workload.ts';
+import { describeReportedDivergence } from '../check/reported-divergence.ts';
 import {
   chooseMinimalMajority,
   describeNodeStatuses,
@@ -141,6 +142,7 @@ class Simulation implements LivenessContext {
   readonly #lockWorkload: LockWorkload;
   /** The version of the user's machine that the old release runs, if this seed upgrades it. */
   readonly #oldMachine: UserMachineModule | undefined;
+  readonly #nodesWithNewOutput = new Set<SimNode>();
   readonly #transcript: string[] = [];
   readonly #injectedFaults: { readonly atMs: number; readonly description: string }[] = [];
   readonly #hash = createHash('sha256');
@@ -172,7 +174,10 @@ class Simulation implements LivenessContext {
         this.#momentDetector.createTap(node),
         this.#injector.createDuplicatingTap(node),
       ],
-      log: (node, text) => this.#log(`node${node.id}: ${text}`),
+      log: (node, text) => {
+        this.#nodesWithNewOutput.add(node);
+        this.#log(`node${node.id}: ${text}`);
+      },
       onUnsavableState: (detail) => this.#failSafety('snapshots', detail),
       onFaultyRead: machine?.sampler && this.#failSafety,
       onApplied: (applied) => {
@@ -245,7 +250,6 @@ class Simulation implements LivenessContext {
       Promise.all([...this.#clients, ...watchers, this.#lockWorkload].map((client) => client.run(stopClients.signal))),
     );
     await this.#runUntil(durationMs, () => false);
-    this.#checkReportedDifferences();
     this.#maybeCaptureDisaster();
     await this.#checkMinimalMajority();
     await this.#checkFullRecovery();
@@ -352,20 +356,13 @@ class Simulation implements LivenessContext {
     this.#injectedFaults.push({ atMs: this.#getWallMs(), description });
   }
 
-  /**
-   * Fails if a node reports that a peer's state hash differs from its own. Only for a defined machine (it has a
-   * `sampler`): nodes hash its state in several steps, and the hash is wrong if they apply a command in between.
-   */
-  #checkReportedDifferences(): void {
-    if (this.#machine?.sampler === undefined) return;
-    for (const { id, server } of this.cluster.nodes) {
-      const stats = server?.isRunning === true ? server.stats() : undefined;
-      const [difference] = stats?.differences ?? [];
-      if (stats?.replayMismatch !== undefined)
-        this.#failSafety('State Machine Safety', `node${id} reports that its replay gave different results`);
-      if (difference !== undefined)
-        this.#failSafety('State Machine Safety', `node${id} reports that node${difference.id} has a different state`);
+  /** Statistics are too costly to build at every poll, but each report comes with a log line. */
+  #checkReportedDivergence(): void {
+    for (const { id, server } of this.#nodesWithNewOutput) {
+      const detail = server?.isRunning === true ? describeReportedDivergence(`node${id}`, server.stats()) : undefined;
+      if (detail !== undefined) this.#failSafety('State Machine Safety', detail);
     }
+    this.#nodesWithNewOutput.clear();
   }
 
   /** Copies some disks for `#checkDisaster`. Call it before the faults are healed, when the logs differ most. */
@@ -502,6 +499,7 @@ class Simulation implements LivenessContext {
     while (cluster.clock.nowMs() < untilMs && this.#violation === undefined && !isDone()) {
       await cluster.clock.run(Math.min(untilMs, cluster.clock.nowMs() + SIM_POLL_INTERVAL_MS));
       this.#checks.checkNodes(cluster.nodes, operator.isIdle ? operator.activeNodes : []);
+      this.#checkReportedDivergence();
       if (this.#lockWorkload.violation !== undefined) this.#failSafety('locks', this.#lockWorkload.violation);
       operator.restartStopped();
       if (this.#phase !== 'majority') operator.advanceMembershipChange(this.#onUnexpectedError);
