@@ -267,7 +267,7 @@ tests:
           - exp_labels: { job: kv, severity: critical }
             exp_annotations:
               summary: Nodes of kv have different states since entry 2097152.
-              action: raft status
+              action: Either side may be right, as after a node was restored from a copy. Copy all data directories and compare them with `raft log diff`, then follow `raft status`.
 
   - name: a timer is broken for a while, and the command of another throws once
     interval: 1m
@@ -304,7 +304,7 @@ tests:
           - exp_labels: { job: shop, severity: critical }
             exp_annotations:
               summary: The logs of shop conflict. Acknowledged writes may be missing.
-              action: raft status
+              action: Either side may be right, as after a node was restored from a copy. Copy all data directories and compare them with `raft log diff`, then follow `raft status`.
 
   - name: a replay differs in one cluster, and the state of another cannot be saved
     interval: 5s

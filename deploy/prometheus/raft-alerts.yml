@@ -173,7 +173,7 @@ groups:
           severity: critical
         annotations:
           summary: The logs of {{ $labels.job }} conflict. Acknowledged writes may be missing.
-          action: raft status
+          action: Either side may be right, as after a node was restored from a copy. Copy all data directories and compare them with `raft log diff`, then follow `raft status`.
 
       - alert: RaftReplayDiffers
         expr: max by (job) (raft_replay_differs_index) > 0
@@ -208,4 +208,4 @@ groups:
           severity: critical
         annotations:
           summary: Nodes of {{ $labels.job }} have different states since entry {{ printf "%.0f" $value }}.
-          action: raft status
+          action: Either side may be right, as after a node was restored from a copy. Copy all data directories and compare them with `raft log diff`, then follow `raft status`.
