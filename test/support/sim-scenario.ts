@@ -31,7 +31,10 @@ export function unreliableCluster(
 }
 
 /** A cluster without faults, which has just elected its leader. */
-export async function calmCluster(size: number): Promise<{ cluster: SimCluster; leader: SimNode }> {
+export async function calmCluster(
+  size: number,
+  options: Partial<SimClusterOptions> = {},
+): Promise<{ cluster: SimCluster; leader: SimNode }> {
   const cluster = new SimCluster({
     seed: 1,
     size,
@@ -39,6 +42,7 @@ export async function calmCluster(size: number): Promise<{ cluster: SimCluster; 
     diskMsMax: 1,
     limits: {},
     createMachine: () => new KvMachine(),
+    ...options,
   });
   for (const node of cluster.nodes) cluster.start(node);
   return { cluster, leader: await nextLeader(cluster) };
