@@ -21,7 +21,7 @@ const SAVE_AND_RESTORE_SUGGESTIONS: readonly Suggestion[] = [
 
 const KEEP_ONE_SIDE_SUGGESTIONS: readonly Suggestion[] = [
   `To keep the majority's data, stop the nodes that differ, and rejoin each: ${suggest('node rejoin', [{ 'data-dir': 'DIR' }])}`,
-  `To keep another node's data, stop all nodes, and run on that one: ${suggest('recover apply', ['DIR'])}`,
+  `Otherwise, or without a quorum, stop all nodes, and run on the one whose data you keep: ${suggest('recover apply', ['DIR'])}`,
   'Then repeat the writes that only the other side had.',
 ];
 
