@@ -19,14 +19,14 @@ const PROMPT_MS = 30;
 /** A change of the wall clock is noticed within this time. */
 const CLOCK_CHECK_MS = 1_000;
 
-async function startHolds(definition: unknown = defineHolds()) {
+async function startHolds(definition: unknown = defineHolds(), { size = 3, diskMsMax = 1 } = {}) {
   const running = { definition };
   const lines: string[] = [];
   const cluster = new SimCluster({
     seed: 1,
-    size: 3,
+    size,
     network: { delayMsMin: 0, delayMsMax: 2, lossProbability: 0 },
-    diskMsMax: 1,
+    diskMsMax,
     limits: {},
     createMachine: () => toDefinedType(running.definition).create(),
     log: (_, text) => lines.push(text),
@@ -121,6 +121,15 @@ describe('the leader', () => {
     await run(3_000);
     expectBetween((await readExpired()).get('a'), deadline, deadline + 3_000);
     expect(countEntries()).toBe(1);
+  });
+
+  it('leaves no timer running when it stops', async () => {
+    const { cluster, leader, hold, run, listWarnings } = await startHolds(defineHolds(), { size: 1 });
+    await hold(1_000, 'a');
+    await run(PROMPT_MS);
+    await outcomeOf(cluster, serverOf(leader).stop());
+    await run(30_000);
+    expect(listWarnings()).toEqual([]);
   });
 
   it('follows a clock that steps forward', async () => {
@@ -334,6 +343,26 @@ describe('during an upgrade', () => {
     expect(await finishUpgrade()).toMatchObject({ machineVersion: 2 });
     await run(PROMPT_MS);
     expect([...(await readExpired()).keys()]).toEqual(['a']);
+  });
+
+  it("no command of the old version's timer follows the migration", async () => {
+    const stuck = defineHolds(() => {});
+    const { cluster, hold, run, deploy, finishUpgrade } = await startHolds(stuck, { diskMsMax: 20 });
+    await deploy(defineMachine({ ...v2, previous: stuck }));
+    await hold(0, 'a');
+    expect(await finishUpgrade()).toMatchObject({ machineVersion: 2 });
+    await run(1_000);
+    expect(cluster.applied.map(({ command }) => decodeUtf8(command)).at(-1)).toContain('sweep');
+  });
+
+  it('each node warns of a field that the migration did not add', async () => {
+    const { lines, hold, run, deploy, finishUpgrade } = await startHolds(v1);
+    await hold(0, 'a');
+    await deploy({ ...v2, state: () => ({ ...v1.state(), total: 0 }), migrate: (old: unknown) => old });
+    await finishUpgrade();
+    await hold(0, 'b');
+    await run(1_000);
+    expect(lines.filter((line) => line.includes('lacks the field "total"'))).toHaveLength(3);
   });
 
   it('the timer of an added command waits until all members have the command', async () => {
