@@ -22,7 +22,8 @@ const OUT_OF_REACH: Readonly<Record<string, RegExp>> = {
   'inspect/': /^(net|client|node)\//,
   'raft/model/': /^(?!lib\/|raft\/model\/|node:)/,
   'raft/core/': /^(?!lib\/|raft\/(model|core)\/|node:)/,
-  'raft/runtime/': /^(net|raft\/(storage|transport|kv))\/|^node:(fs|net|https?|tls)\b/,
+  'raft/runtime/': /^(net|raft\/(storage|transport|kv|defined))\/|^node:(fs|net|https?|tls)\b/,
+  'raft/defined/': /^raft\/runtime\//,
 };
 
 /** Rule 6. */
@@ -199,6 +200,8 @@ describe('the layering check', () => {
     ['storage in the core', { 'raft/core/x.ts': "import { a } from '../storage/y.ts';" }],
     ['the file system in the runtime', { 'raft/runtime/x.ts': "import { a } from 'node:fs/promises';" }],
     ['the key-value store in the runtime', { 'raft/runtime/x.ts': "import { a } from '../kv/y.ts';" }],
+    ['a defined machine in the runtime', { 'raft/runtime/x.ts': "import { a } from '../defined/y.ts';" }],
+    ['the runtime in a defined machine', { 'raft/defined/x.ts': "import { a } from '../runtime/y.ts';" }],
     ['the clock in pure code', { 'raft/core/x.ts': 'export const a = Date.now();' }],
     ['the current date in pure code', { 'lib/x.ts': 'export const a = new Date();' }],
     ['a local date in pure code', { 'lib/x.ts': 'export const a = new Date(2000, 1);' }],

@@ -1,6 +1,7 @@
 // The contract between the runtime and the state machines of this package. A machine is deterministic, so code that
 // needs a clock, a timer or leader state lives in its `MachineService`, which calls the node through a `MachineHost`.
 
+import type { Logger } from '../lib/logger.ts';
 import type { CoreState } from './core/state.ts';
 import type { LogIndex, NodeId, Term } from './model/brands.ts';
 import type { MachineCode } from './model/machine-versions.ts';
@@ -59,14 +60,8 @@ export interface CommandSet {
   readonly timerNames: readonly string[];
   /** Returns when such a command is next due, or `Infinity`. Throws `machine-error` if the timer fails. */
   readTimer(name: string): number;
-  /** Receives the warning that a schema changes its input, once for each command. */
-  warn: ((message: string) => void) | undefined;
-  /** Whether a command is the one that sets `nowMs` back. It needs a feature level instead of an enablement. */
-  isNowReset(command: Uint8Array): boolean;
   /** Hashes the current state: see `hashValues` in `value-hash.ts`. */
   hashValues(): Iterator<number, number>;
-  /** Lists the top-level fields that `state()` of the version in effect has, but the current state lacks. */
-  listMissingFields(): readonly string[];
   /** Frees the state's memory. The machine is unusable until it has been restored. */
   discardState(): void;
   /** Returns the name of a command that `correctCommand` has accepted. */
@@ -110,9 +105,9 @@ export interface BuiltInMachine extends StateMachine {
   neededLevel?(command: Uint8Array): number;
   /**
    * Creates the machine's service. A server calls this once, after restoring the machine and before applying any
-   * entry. This method must not send requests through `host`.
+   * entry. This method must not send requests through `host`. Omitted members get defaults.
    */
-  [ATTACH]?(host: MachineHost): MachineService;
+  [ATTACH]?(host: MachineHost): Partial<MachineService>;
 }
 
 /** What a running node offers to the service of its state machine. */
@@ -120,6 +115,7 @@ export interface MachineHost {
   /** The live state of the Raft core. A service must not change it. */
   readonly core: CoreState;
   readonly clock: Clock;
+  readonly logger: Logger;
   getLastApplied(): LogIndex;
   /** Resolves when the entry at `index` is applied. Errors: `stopping`, `too-many`, `unreachable`. */
   waitUntilApplied(index: LogIndex, options: RequestOptions): Promise<void>;
@@ -138,6 +134,12 @@ export interface MachineHost {
    * current term or not at all, is never forwarded, and may use the reserved disk space.
    */
   propose(command: Uint8Array): Promise<CommandResult>;
+  /** Like `propose`, but with the checks of a client's command, and at most the timers' part of the reserved space. */
+  submit(command: Uint8Array, mayUseReserve: boolean): Promise<CommandResult>;
+  /** Whether the leader holds back commands for a migration. */
+  holdsCommands(): boolean;
+  /** Makes a snapshot due, so that a restart needs neither the migration nor the previous version's code. */
+  onMigrated(index: LogIndex): void;
   /** Throws `unsupported` if the cluster does not have the level that the command needs. */
   requireLevel(command: Uint8Array, options: RequestOptions): Promise<void>;
   /** Returns how many times a member has started, as far as this node knows; 0 if unknown. */
@@ -172,6 +174,6 @@ export interface MachineService {
   reserveStop(request: ReservationRequest, options: RequestOptions): Promise<ReservationResult>;
   /** Returns the ids of the nodes that have a stop reservation (permission to stop), or one in progress. */
   listReservedIds(): readonly string[];
-  getStats(): Required<Pick<ServiceStats, 'leases' | 'locks'>>;
+  getStats(): Pick<ServiceStats, 'leases' | 'locks' | 'machineNowMs' | 'timers'>;
   stop(): void;
 }

@@ -5,10 +5,13 @@ import { findOwnValue, isRecord } from '../../lib/json.ts';
 import { runSteps, type Steps } from '../../lib/steps.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import {
+  ATTACH,
   type BuiltInMachine,
   COMMAND_SET,
   type CommandSet,
   MACHINE_NAME,
+  type MachineHost,
+  type MachineService,
   type VersionChange,
   type VersionedCommands,
 } from '../built-in-machine.ts';
@@ -16,6 +19,7 @@ import { isResourceError } from '../machine/apply-error.ts';
 import { describeMachine, WrongMachineError } from '../machine/machine-name.ts';
 import type { LogIndex } from '../model/brands.ts';
 import { MACHINE_VERSION_LEVEL } from '../model/level.ts';
+import { createDefinedService, type ServedMachine } from './defined-service.ts';
 import { decodeDefinedSnapshot, encodeDefinedSnapshot } from './defined-snapshot.ts';
 import {
   getTimers,
@@ -42,13 +46,13 @@ import { hashValues } from './value-hash.ts';
 import { requireVersion } from './versions.ts';
 
 /** Runs a definition as a state machine: decodes the calls, and derives the snapshots from the state. */
-export class DefinedMachine implements BuiltInMachine, CommandSet {
+export class DefinedMachine implements BuiltInMachine, ServedMachine {
   readonly [MACHINE_NAME]: string;
   readonly [COMMAND_SET]: CommandSet = this;
   readonly code: CommandSet['code'];
   readonly statesVersion: boolean;
   readonly getName = getCallName;
-  warn: CommandSet['warn'];
+  warn: ServedMachine['warn'];
   readonly #warnedCommands = new Set<string>();
   readonly #newest: UntypedDefinition;
   readonly #nowReset: Uint8Array;
@@ -72,6 +76,10 @@ export class DefinedMachine implements BuiltInMachine, CommandSet {
     this[MACHINE_NAME] = definition.name;
     this.code = summarizeCode(definition);
     this.statesVersion = typeof definition.version === 'number';
+  }
+
+  [ATTACH](host: MachineHost): Partial<MachineService> {
+    return createDefinedService(this, host);
   }
 
   get version(): number {

@@ -1,13 +1,10 @@
 import { assertNever } from '../../lib/assert.ts';
-import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { MACHINE_STATE_BYTES_MAX, SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limits.ts';
-import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { TurnQueue } from '../../lib/turn-queue.ts';
-import { ATTACH, type CommandSet, type MachineHost, type MachineService } from '../built-in-machine.ts';
+import { ATTACH, type MachineHost, type MachineService } from '../built-in-machine.ts';
 import type { CommittedRange, Outcome, OutgoingMessage, StepEvent } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
-import { decodeResponse } from '../defined/protocol.ts';
 import { ApplyError } from '../machine/apply-error.ts';
 import type { ApplyResult, SessionMachine } from '../machine/session-machine.ts';
 import { type LogIndex, logIndex } from '../model/brands.ts';
@@ -39,7 +36,6 @@ import { readEntries, StoredLog } from './stored-log.ts';
 import { buildServerStatus, describeCoreEvent, describeOutdatedData } from './telemetry/server-status.ts';
 import type { StateHashes } from './telemetry/state-hashes.ts';
 import type { StatsRecorder } from './telemetry/stats-recorder.ts';
-import { Timers } from './timers.ts';
 import { toReader, toWaitLimits } from './waiting.ts';
 import { Watches } from './watches.ts';
 
@@ -83,8 +79,6 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly #scrubber: Scrubber;
   readonly #stateBytesMax: number;
   readonly #queries: TurnQueue;
-  #timers: Timers | undefined;
-  #machineVersion: number | undefined;
   #cancelPeriodicTasks: readonly (() => void)[] = [];
 
   constructor(deps: RunningServerDeps) {
@@ -108,7 +102,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.core = core;
     this.clusterLevel = clusterLevel;
     const host = this.#createMachineHost(deps, applier);
-    this.machineService = options.machine[ATTACH]?.(host) ?? createDefaultService(machine, host);
+    this.machineService = { ...createDefaultService(host), ...options.machine[ATTACH]?.(host) };
     this.#sharedReads = new SharedReads({ ...sharedDeps, machine: options.machine, recorder });
     this.#stateBytesMax = options.stateBytesMax ?? MACHINE_STATE_BYTES_MAX;
     this.#queries = new TurnQueue(clock);
@@ -133,7 +127,6 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       getLeader: () => getLeaderHint(core),
     });
     this.#deps = deps;
-    this.#machineVersion = machine.commandSet?.version;
     this.#driver = driver;
     this.#applier = applier;
     this.#pending = pending;
@@ -169,13 +162,6 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
 
   start(): void {
     const { connection, options, determinism } = this.#deps;
-    if (this.core.snapshot !== null) this.#warnOfMissingFields();
-    const { commandSet } = this.#deps.machine;
-    if (commandSet !== undefined) {
-      commandSet.warn = (message) => options.logger.warn(message);
-      this.#timers = this.#createTimers(commandSet);
-    }
-    this.#conflictGuard.start();
     connection.transport.start(this.#peerRequests);
     this.#driver.start();
     const periodicTasks = [
@@ -199,7 +185,6 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   async stop(reason: RaftError | null): Promise<void> {
     const { connection, options } = this.#deps;
     for (const cancel of this.#cancelPeriodicTasks) cancel();
-    this.#timers?.stop();
     this.#conflictGuard.stop();
     this.#scrubber.stop();
     this.#pending.stop();
@@ -286,9 +271,9 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       ...this.#deps.determinism?.getStats(core.snapshot?.index ?? 0),
       ...(this.#conflictGuard.conflict && { logConflict: this.#conflictGuard.conflict }),
       watches: this.watches.count,
+      leases: 0,
+      locks: { count: 0, first: [] },
       ...this.machineService.getStats(),
-      ...(machine.commandSet && { machineNowMs: machine.commandSet.nowMs }),
-      ...(this.#timers && { timers: this.#timers.getStats() }),
       ...(links === undefined ? {} : { links }),
       ...(stateBytes === undefined ? {} : { state: { bytes: stateBytes, bytesMax: this.#stateBytesMax } }),
     };
@@ -346,13 +331,6 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   onEntryApplied(entry: Entry, result: ApplyResult): void {
     this.#deps.recorder.recordAppliedEntry(entry.command.length);
     this.machineService.applied(entry.index);
-    const version = this.#deps.machine.commandSet?.version;
-    if ((version ?? 0) > (this.#machineVersion ?? 0)) {
-      // With a snapshot, a restart needs neither the migration nor the previous version's code.
-      this.#snapshotter.onMigrated(entry.index);
-      this.#warnOfMissingFields();
-    }
-    this.#machineVersion = version;
     this.#pending.onEntryApplied(entry.index, result);
   }
 
@@ -360,7 +338,6 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.watches.wake();
     this.localCalls.onBatchApplied();
     this.machineService.progressed();
-    this.#timers?.onStateChanged();
     this.#snapshotter.takeIfDue();
     this.clusterLevel.migration?.concludeIfPrepared();
     if (this.#applier.lastApplied === this.core.termStartIndex) void this.clusterLevel.raiseIfNewCluster();
@@ -369,7 +346,6 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   onSnapshotRestored(bytes: number): void {
     this.#snapshotter.onSnapshotRestored(bytes);
     this.machineService.replaced();
-    this.#warnOfMissingFields();
   }
 
   onFailure(reason: RaftError): void {
@@ -385,28 +361,6 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     return this.#applier.readInSteps(this.#deps.machine.hashInSteps(), () => true).catch(() => undefined);
   }
 
-  /** A command that adds to a missing field stores NaN, on every node alike, so no comparison would show it. */
-  #warnOfMissingFields(): void {
-    const { machine, options } = this.#deps;
-    const fields = machine.commandSet?.listMissingFields() ?? [];
-    if (fields.length === 0) return;
-    const names = fields.map((field) => JSON.stringify(field)).join(', ');
-    options.logger.warn(
-      `The stored state lacks the ${pluralizeNoun(fields.length, 'field')} ${names} of state(), so commands will read undefined. To add a field, write a new version whose migrate sets it. In development, you can delete the data directory instead.`,
-    );
-  }
-
-  #createTimers(commandSet: CommandSet): Timers {
-    const { clock, logger } = this.#deps.options;
-    const holdsCommands = () => this.clusterLevel.migration?.holdsCommands === true;
-    const send = async (name: string, mayUseReserve: boolean) => {
-      // `forwarded` keeps a deposed leader from passing the command on: its successor reads the timers itself.
-      const { response } = await this.requests.submitCommand(encodeUtf8(name), { forwarded: true, mayUseReserve });
-      decodeResponse(response);
-    };
-    return new Timers({ core: this.core, applier: this.#applier, clock, logger, commandSet, holdsCommands, send });
-  }
-
   /**
    * Creates the interface through which the `MachineService` (the state machine's non-replicated part) uses this node.
    * The methods look up `this.requests` lazily: `ClientRequests` needs the service, so it is created later.
@@ -415,6 +369,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     return {
       core,
       clock: options.clock,
+      logger: options.logger,
       getLastApplied: () => applier.lastApplied,
       waitUntilApplied: (index, requestOptions) =>
         applier.waitUntilApplied(index, toWaitLimits(requestOptions, core.options)),
@@ -422,6 +377,10 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       read: (query, requestOptions, onConfirmed) => this.requests.readLinearizable(query, requestOptions, onConfirmed),
       readStale: (query, requestOptions) => this.requests.runQuery(query, toReader(requestOptions, options.clock)),
       propose: (command) => this.requests.submitInternalCommand(command),
+      // `forwarded` keeps a deposed leader from passing the command on.
+      submit: (command, mayUseReserve) => this.requests.submitCommand(command, { forwarded: true, mayUseReserve }),
+      holdsCommands: () => this.clusterLevel.migration?.holdsCommands === true,
+      onMigrated: (index) => this.#snapshotter.onMigrated(index),
       requireLevel: (command, requestOptions) => this.clusterLevel.requireSupport(command, requestOptions),
       getStartCount: (id) =>
         id === core.options.id ? storage.recovered.startCount : (storage.peerMemory.recall(id)?.startCount ?? 0),
@@ -446,8 +405,8 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   }
 }
 
-/** Creates the `MachineService` (a machine's unreplicated part) for a machine without one. It only serves queries. */
-function createDefaultService(machine: SessionMachine, host: MachineHost): MachineService {
+/** Creates the defaults for a `MachineService` (a machine's unreplicated part). They only serve queries. */
+function createDefaultService(host: MachineHost): MachineService {
   return {
     applied: () => {},
     progressed: () => {},
@@ -455,15 +414,13 @@ function createDefaultService(machine: SessionMachine, host: MachineHost): Machi
     maintain: async () => {},
     query: async (query, consistency, options) =>
       await (consistency === 'stale' ? host.readStale(query, options) : host.read(query, options)),
-    needsScreening: (command) => machine.commandSet?.isNowReset(command) === true,
-    screen: async () => {
-      throw new RaftError('not-permitted', 'Setting now back needs the admin role. Nothing was done.');
-    },
+    needsScreening: () => false,
+    screen: async (command) => command,
     reserveStop: async () => {
       throw new RaftError('unsupported', 'Reservations need the key-value store.');
     },
     listReservedIds: () => [],
-    getStats: () => ({ leases: 0, locks: { count: 0, first: [] } }),
+    getStats: () => ({}),
     stop: () => {},
   };
 }

@@ -2,12 +2,9 @@
 // and the entries are ordinary commands, so a new leader needs no hand-over.
 
 import { getErrorMessage, toRaftError } from '../../lib/errors.ts';
-import type { Logger } from '../../lib/logger.ts';
-import type { CommandSet } from '../built-in-machine.ts';
+import type { CommandSet, MachineHost } from '../built-in-machine.ts';
 import type { CoreState } from '../core/state.ts';
-import type { Clock } from '../ports.ts';
 import type { TimerProblem, TimerStats } from '../stats.ts';
-import type { Applier } from './applier.ts';
 
 /** A delay does not follow the wall clock, which jumps when it is set or the host wakes up. */
 const CLOCK_CHECK_INTERVAL_MS = 1_000;
@@ -36,13 +33,9 @@ const THROW_REPORT_MS = 300_000;
 /** An error's message has no limit, but the stats are polled. */
 const PROBLEM_LENGTH_MAX = 1_000;
 
-export interface TimersDeps {
+export interface TimersDeps extends Pick<MachineHost, 'clock' | 'logger' | 'getLastApplied' | 'holdsCommands'> {
   readonly core: Pick<CoreState, 'role' | 'termStartIndex'>;
-  readonly applier: Pick<Applier, 'lastApplied'>;
-  readonly clock: Clock;
-  readonly logger: Logger;
   readonly commandSet: Pick<CommandSet, 'enabled' | 'nowMs' | 'timerNames' | 'readTimer'>;
-  holdsCommands(): boolean;
   /** Resolves when the command is applied. Rejects if it is refused, or throws. */
   send(name: string, mayUseReserve: boolean): Promise<void>;
 }
@@ -127,11 +120,11 @@ export class Timers {
   }
 
   #check(): void {
-    const { core, applier, commandSet, holdsCommands } = this.#deps;
+    const { core, getLastApplied, commandSet, holdsCommands } = this.#deps;
     const wasStale = this.#isStale;
     this.#isStale = false;
     // Until a new leader has applied the entries of earlier terms, it knows neither the deadlines nor the version.
-    if (core.role !== 'leader' || applier.lastApplied < core.termStartIndex || commandSet.enabled.size === 0) {
+    if (core.role !== 'leader' || getLastApplied() < core.termStartIndex || commandSet.enabled.size === 0) {
       for (const timer of this.#timers.values()) timer.streak = undefined;
       return;
     }

@@ -5,8 +5,8 @@ import { DAY_MS } from '../../../src/lib/time.ts';
 import { toDefinedType } from '../../../src/raft/create-machine.ts';
 import { defineMachine } from '../../../src/raft/defined/definition.ts';
 import { decodeResponse, encodeCall } from '../../../src/raft/defined/protocol.ts';
+import { Timers } from '../../../src/raft/defined/timers.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
-import { Timers } from '../../../src/raft/runtime/timers.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { getNodeStatus } from '../../../src/testing/sim/node.ts';
 import { SimClock } from '../../../src/testing/sim/world/clock.ts';
@@ -393,7 +393,7 @@ describe('Timers', () => {
     const enabled = new Set(Object.keys(dueTimes));
     const timers = new Timers({
       core: { role: 'leader', termStartIndex: logIndex(1) },
-      applier: node,
+      getLastApplied: () => node.lastApplied,
       clock: {
         nowMs: () => clock.nowMs() + node.busyMs,
         wallMs: () => clock.nowMs(),
