@@ -6,5 +6,5 @@ export function describeReportedDivergence(name: string, stats: ServiceStats): s
   if (replayMismatch !== undefined) return `${name} reports that its replay gave different results`;
   if (logConflict?.otherLeaderId !== undefined) return `${name} reports two leaders in term ${logConflict.term}`;
   if (logConflict !== undefined) return `${name} reports a conflict with its committed entry ${logConflict.index}`;
-  return differences[0] && `${name} reports that node${differences[0].id} has a different state`;
+  return differences[0] && `${name} reports that node ${differences[0].id} has a different state`;
 }
