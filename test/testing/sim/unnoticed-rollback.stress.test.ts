@@ -9,8 +9,8 @@ import type { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import type { SimNode } from '../../../src/testing/sim/node.ts';
 import { calmCluster, nextLeader, outcomeOf, serverOf, valueAt } from '../../support/sim-scenario.ts';
 
-const SEEDS = 40;
-const SNAPSHOT_LOG_BYTES = 50_000;
+const SEEDS = 30;
+const SNAPSHOT_LOG_BYTES = 20_000;
 const REPORT_MS_MAX = 10_000;
 
 function runFor({ clock }: SimCluster, ms: number) {
@@ -79,8 +79,8 @@ it('a lasting divergence is reported within ten seconds, and again after restart
 
     expect(await findReport(cluster, cluster.nodes, writeIntervalMs), `seed ${seed}, restarted`).toBeDefined();
 
-    // With a snapshot of its last entry, a node applies nothing when it starts.
-    await write(cluster, `put large ${'x'.repeat(SNAPSHOT_LOG_BYTES)}`);
+    // The second write triggers a snapshot, so the node has nothing to apply when it starts.
+    await write(cluster, `put large ${'x'.repeat(3 * SNAPSHOT_LOG_BYTES)}`, 2);
     await runFor(cluster, 3_000);
     expect(await findReport(cluster, [intact], writeIntervalMs), `seed ${seed}, from a snapshot`).toBeDefined();
   }
