@@ -162,6 +162,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
 
   start(): void {
     const { connection, options, determinism } = this.#deps;
+    this.#conflictGuard.start();
     connection.transport.start(this.#peerRequests);
     this.#driver.start();
     const periodicTasks = [
