@@ -1,6 +1,7 @@
 // Warns before the heap runs out. Replicas hold the same state, so they would all crash together.
 
 import { constants, PerformanceObserver } from 'node:perf_hooks';
+import { resourceLimits } from 'node:worker_threads';
 import type { Logger } from '../lib/logger.ts';
 import { suggestDoubleHeap } from '../lib/state-limit.ts';
 import { readHeapBytesMax, readUsedHeapBytes } from '../lib/sys/heap.ts';
@@ -15,7 +16,7 @@ const RECOVERED_SHARE = 0.55;
 const WINDOW_SECONDS = 5;
 
 /** Read at load time, because a program may later change `NODE_OPTIONS` for its child processes. */
-const bytesMax = readHeapBytesMax();
+const bytesMax = readHeapBytesMax(resourceLimits.maxOldGenerationSizeMb);
 
 export class HeapMonitor {
   stats: HeapStats = { liveBytes: 0, bytesMax, isAlmostFull: false };
