@@ -91,7 +91,9 @@ describe('a suggested command', () => {
       // A running node has all that it needs in its own directory.
       const has = id === 'node:rejoin' ? ['dir'] : Object.keys(flags);
       const command = `raft ${id.replaceAll(':', ' ')}${id === 'status' ? '' : ' node1'}`;
-      const only = (flag: string, text: string) => (has.includes(flag) ? text : '');
+      // The argument of a log command may be a path, which --server would turn into the name of a node.
+      const isAppended = (flag: string) => has.includes(flag) && !(flag === 'server' && id.startsWith('log:'));
+      const only = (flag: string, text: string) => (isAppended(flag) ? text : '');
       const certificate = only('server', ' --tls ann.pem');
 
       expect(appendClusterFlags(command, { ...DIR, tls })).toBe(
