@@ -203,7 +203,10 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
   const isDefinedMachine = nodes.some(({ report }) => report?.stats.machineNowMs !== undefined);
   const definedMachineSteps = isResponseOnly ? [PREVIOUS_CODE_SUGGESTION] : CHOOSE_STATE_SUGGESTIONS;
   const steps = isDefinedMachine ? definedMachineSteps : KEEP_ONE_SIDE_SUGGESTIONS;
-  const suggestions = suggestDivergenceRemedy([dumpSuggestion, ...steps]);
+  // The report of a log conflict comes first, and already has the general advice.
+  const suggestions = nodes.some(({ report }) => report?.stats.logConflict !== undefined)
+    ? ['Follow the steps for the log conflict.', dumpSuggestion, ...(isDefinedMachine ? steps : [])]
+    : suggestDivergenceRemedy([dumpSuggestion, ...steps]);
   return [{ code: 'states-differ', nodes: outliers, message, suggestions }];
 }
 

@@ -19,3 +19,20 @@ it.each([
   ]);
   expect(problems[0]?.suggestions[0]).toContain(advice);
 });
+
+it.each([
+  ['a store', {}, 'log dump'],
+  ['a defined machine', { machineNowMs: 0 }, 'snapshot save'],
+])('gives each piece of advice once if the states of %s differ too', (_, machineStats, ownAdvice) => {
+  const stats = {
+    ...machineStats,
+    logConflict: { leaderId: nodeId('1'), term: term(4), index: logIndex(5) },
+    differences: [{ id: nodeId('1'), after: logIndex(4), through: logIndex(5) }],
+  };
+  const observation = buildObservation(threeNodes({ 2: { stats } }), { knownNodes: KNOWN }, 0);
+  const { problems } = buildOverview(observation, { isLocal: false });
+  expect(problems).toMatchObject([{ code: 'log-conflict' }, { code: 'states-differ' }]);
+  const advice = problems.flatMap(({ suggestions }) => suggestions);
+  expect(advice).toEqual([...new Set(advice)]);
+  expect(problems[1]?.suggestions.join()).toContain(ownAdvice);
+});
