@@ -10,7 +10,7 @@ const TIMER_REMEDIES: Readonly<Record<TimerProblem['kind'], string>> = {
   overdue:
     'If the command is refused, fix that cause. Otherwise remove what is due with another command, or correct the command in a new version of the machine.',
   threw:
-    'Check the state: changes made before the throw remain. Remove the cause with a command, or correct the command in a new version of the machine.',
+    'Check the state: changes made before the throw remain. Remove the cause with a command, or correct the command in a new version of the machine. The report clears when the timer next succeeds, or five minutes after the throw.',
 };
 
 /**
