@@ -98,8 +98,16 @@ export function findOutdatedNodes(observation: Observation, diagnosed: ReadonlyS
       localCommand: suggest('node rejoin', [node.name]),
       fallbackText: suggest('node rejoin', [{ 'data-dir': 'DIR' }], `on ${node.name}`),
     };
-    return { code: 'node-outdated', nodes: [node], message, suggestions: [suggestion] };
+    // A rejoin picks the leader's side, and needs a quorum, which the conflict may have cost.
+    const suggestions = observation.nodes.some(hasLogConflict)
+      ? ['First follow the steps for the log conflict. If this node is still reported then, rejoin it.', suggestion]
+      : [suggestion];
+    return { code: 'node-outdated', nodes: [node], message, suggestions };
   });
+}
+
+function hasLogConflict({ report }: ObservedNode): boolean {
+  return report?.stats.logConflict !== undefined;
 }
 
 /** Names the peers that detected the data loss. A peer that is not in `nodes`, having joined later, is shown by id. */
@@ -204,7 +212,7 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
   const definedMachineSteps = isResponseOnly ? [PREVIOUS_CODE_SUGGESTION] : CHOOSE_STATE_SUGGESTIONS;
   const steps = isDefinedMachine ? definedMachineSteps : KEEP_ONE_SIDE_SUGGESTIONS;
   // The report of a log conflict comes first, and already has the general advice.
-  const suggestions = nodes.some(({ report }) => report?.stats.logConflict !== undefined)
+  const suggestions = nodes.some(hasLogConflict)
     ? ['Follow the steps for the log conflict.', dumpSuggestion, ...(isDefinedMachine ? steps : [])]
     : suggestDivergenceRemedy([dumpSuggestion, ...steps]);
   return [{ code: 'states-differ', nodes: outliers, message, suggestions }];
