@@ -28,7 +28,7 @@ export function findLogConflicts({ nodes }: Observation): readonly Finding[] {
 
 function describeCopy(name: string, { copy, copyFailure }: LogConflictStats): string {
   if (copy !== undefined)
-    return `${name} saved its side in ${copy}, in its data directory. Compare or recover from that copy: a snapshot may have replaced the live log.`;
+    return `${name} saved its side in ${copy}, in its data directory. Use that copy, because a snapshot may have replaced the live log. To recover from it, stop the node, move its directory aside, and put the copy in its place.`;
   if (copyFailure === undefined) return `${name} is copying its log and snapshots aside.`;
   return `${name} refuses snapshots, because it could not copy its log. Free disk space or fix the error, or follow the steps below. The copy is retried: ${copyFailure}`;
 }
