@@ -123,7 +123,9 @@ function copyHardState({ currentTerm, votedFor, abstainThrough, outdatedBy }: Co
 function takeNewlyCommitted(state: CoreState): Effects['committed'] {
   const from = logIndex(state.reportedCommitIndex + 1);
   const through = getApplicableIndex(state);
-  if (through < from) return null;
+  // The commit hint and snapshots must not reach the disk before the term. After a crash, this node would follow a
+  // deposed leader, which may lack these entries, and report a false log conflict.
+  if (through < from || state.durableTerm < state.currentTerm) return null;
   state.reportedCommitIndex = through;
   return { from, through, entries: getWindowRange(state.log, from, through) };
 }

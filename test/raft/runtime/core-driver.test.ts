@@ -48,6 +48,18 @@ describe('a driver whose disk is slow', () => {
     expect(await node.run()).toContain('may apply through 2');
   });
 
+  it('applies what a new leader has committed only once its term is written', async () => {
+    const node = new SlowNode();
+    node.receive('2', 'append term=1 entries=1/1:a');
+    await node.run();
+    node.finishWrite();
+    await node.run();
+    node.receive('2', 'append term=3 prev=1/1 commit=2');
+    expect(await node.run()).toEqual(['writes term 3, vote none']);
+    node.finishWrite();
+    expect(await node.run()).toEqual(['-> 2 appended, term 3', 'may apply through 1']);
+  });
+
   it('votes once that is written, or it could vote for another node after a power loss', async () => {
     const node = new SlowNode();
     node.receive('2', 'vote term=1 last=0/0');
