@@ -1,4 +1,4 @@
-# Three nodes on one host, without TLS: for development. See docs/guides/deploy.md.
+# Three nodes on one host, without TLS: for development. See docs/guides/containers.md.
 name: raft
 
 x-node: &node

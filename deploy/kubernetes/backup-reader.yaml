@@ -1,4 +1,4 @@
-# A temporary pod for copying the backup off the cluster, because raft's image has no tar. See docs/guides/deploy.md.
+# A temporary pod for copying the backup off the cluster, because raft's image has no tar. See docs/guides/containers.md.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -1,4 +1,4 @@
-# A temporary pod for moving the backup aside or unpacking a copy. Stop the backup first: see docs/guides/deploy.md.
+# A temporary pod for moving the backup aside or unpacking a copy. Stop the backup first: see docs/guides/containers.md.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -49,7 +49,7 @@ spec:
         - name: backup
           image: raft
           imagePullPolicy: IfNotPresent
-          # A restored cluster needs an empty directory, so the steps in docs/guides/deploy.md move this one aside.
+          # A restored cluster needs an empty directory, so the steps in docs/guides/containers.md move this one aside.
           command: [raft, backup, /backup/1, --keep, 7d, --max-outage, 5m]
           env:
             - name: RAFT_SERVER

@@ -1,4 +1,4 @@
-# A cluster of three nodes and its backup. Create the Secret first: see docs/guides/deploy.md.
+# A cluster of three nodes and its backup. Create the Secret first: see docs/guides/containers.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: raft

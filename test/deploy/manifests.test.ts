@@ -111,7 +111,7 @@ describe('the Kubernetes manifests', () => {
   it("pin the image to the package's version, which the guide builds", () => {
     const { version } = JSON.parse(readDeployFile('../package.json'));
     expect(base.images).toEqual([{ name: 'raft', newName: 'localhost/raft', newTag: version }]);
-    expect(readDeployFile('../docs/guides/deploy.md')).toContain(`--tag localhost/raft:${version} `);
+    expect(readDeployFile('../docs/guides/containers.md')).toContain(`--tag localhost/raft:${version} `);
   });
 
   describe.each(Object.entries({ node: statefulSet, backup, restore: job, verification: verifyJob }))(

@@ -1,4 +1,4 @@
-# Restores the backup to a new volume for raft-0. Stop the cluster first: see docs/guides/deploy.md.
+# Restores the backup to a new volume for raft-0. Stop the cluster first: see docs/guides/containers.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: raft

@@ -1,4 +1,4 @@
-# Verifies the backup without a cluster. Stop the backup first: see docs/guides/deploy.md.
+# Verifies the backup without a cluster. Stop the backup first: see docs/guides/containers.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: raft

@@ -17,7 +17,7 @@ function inSession(sequence: number, text: string): Content {
   return { session: 1, sequence, text };
 }
 
-/** The log of a file `node1.log`. */
+/** The log of a file `segment.log`. */
 const TOLD = entriesOf([
   [1, NOOP],
   [1, inSession(1, 'put greeting hello')],
@@ -68,7 +68,7 @@ function damaged(): Uint8Array {
 }
 
 async function writeFileLog(dir: string): Promise<void> {
-  await writeFile(join(dir, 'node1.log'), encodeFrames(TOLD));
+  await writeFile(join(dir, 'segment.log'), encodeFrames(TOLD));
 }
 
 /** A cluster as it is after its nodes were stopped. */
@@ -136,8 +136,8 @@ describe('docs/guides/logs.md', () => {
 });
 
 const STATS_EXAMPLE = `\
-$ raft log stats node1.log --where 'op == "put"'
-node1.log: 2 entries, 229 B in one file, index 2 to 4
+$ raft log stats segment.log --where 'op == "put"'
+segment.log: 2 entries, 229 B in one file, index 2 to 4
 
 by kind
   command  2 entries      229 B 100%  ██████████████████████████████
