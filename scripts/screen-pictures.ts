@@ -78,7 +78,7 @@ async function captureTop(servers: readonly string[]): Promise<string> {
   const leader = JSON.parse(raft('leader', 'show', '--json')).name;
   let isDone = false;
   const writers = Array.from({ length: WRITERS }, async (_, writer) => {
-    while (!isDone) await Promise.all([client.put(`key/${writer}`, 'value'), setTimeout(20)]);
+    while (!isDone) await Promise.all([client.put(`key/${writer}`, 'value'), client.get('key/0'), setTimeout(20)]);
   });
   const html = await capture(['top'], async () => {
     await setTimeout(2 * STEP_MS);

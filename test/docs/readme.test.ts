@@ -15,6 +15,10 @@ describe('the README', () => {
     ]);
   });
 
+  it("begins with the package's description", () => {
+    expect(README).toContain(`# raft\n\n${JSON.parse(readDocument('package.json')).description}`);
+  });
+
   it('has no line after a command that keeps the terminal, which would swallow it', () => {
     for (const { text } of blocksOf(README))
       expect(text).not.toMatch(/^raft (top|log inspect|node run|cluster up(?!.*--detach)).*\n./m);
