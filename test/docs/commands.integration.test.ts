@@ -26,7 +26,7 @@ it(
     for (const name of [REFERENCE, 'package.json', 'oclif.manifest.json']) {
       copyFileSync(join(ROOT, name), join(directory, name));
     }
-    symlinkSync(join(ROOT, 'node_modules'), join(directory, 'node_modules'));
+    for (const name of ['node_modules', 'scripts']) symlinkSync(join(ROOT, name), join(directory, name));
     const run = spawnSync('sh', ['-c', readmeScript()], {
       cwd: directory,
       encoding: 'utf8',
@@ -44,3 +44,12 @@ it(
   },
   TIMEOUT_MS,
 );
+
+it('describes a shared flag once, and a flag with its own meaning under its command', () => {
+  const page = readDocument(REFERENCE);
+  expect(page.match(/Format output as json/g)).toHaveLength(1);
+  const findSection = (command: string) => page.split('\n## ').find((text) => text.startsWith(`\`raft ${command} `));
+  expect(findSection('kv get')).toContain('(#shared-flags): `--dir`, `--json`, `--server`, `--timeout`, `--tls`\n');
+  expect(findSection('node run')).toContain('(#shared-flags): `--json`\n');
+  expect(findSection('node run')).toMatch(/--tls=FILE +Node certificate/);
+});
