@@ -32,7 +32,7 @@ const PREVIOUS_CODE_SUGGESTION =
 const CHOOSE_STATE_SUGGESTIONS: readonly Suggestion[] = [
   'Before any restart, find the node whose answers clients got, even if it is outvoted: usually the leader at those entries.',
   `Make that node the leader: ${suggest('leader transfer', ['NODE'])}`,
-  `Save its state: ${suggest('snapshot save', ['diverged.snapshot'])}`,
+  `Save its state, through an address that leads to it: ${suggest('snapshot save', ['diverged.snapshot'])}`,
   PREVIOUS_CODE_SUGGESTION,
   `While that node leads and all members run, rejoin those that still differ, one at a time: ${suggest('node rejoin', [{ help: true }])}`,
   `If a command is not deterministic, correct it and start a new cluster from the saved state instead: ${suggest('snapshot restore', [{ help: true }])}`,
