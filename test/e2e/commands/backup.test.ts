@@ -159,17 +159,16 @@ it('says in a terminal that it runs until Ctrl-C', async () => {
   }
 });
 
-it('the commands that log state suggests for a backup or a snapshot print its keys', async () => {
+it('log state prints the keys of a backup, and suggests commands that do so for a snapshot', async () => {
   await using cluster = await TestCluster.up(1);
   const [backup, snapshot] = [`${cluster.dir}-backup`, `${cluster.dir}.snapshot`];
   await cluster.do('kv put color blue', `backup ${backup} --once`, `snapshot save ${snapshot}`);
 
-  for (const path of [backup, snapshot]) {
-    const cwd = temporaryDirectory();
-    const { stderr } = await raft(['log', 'state', path], { cwd });
-    let output = '';
-    for (const command of stderr.match(/(?<=^ {2}raft ).*/gm) ?? [])
-      output = (await raft(command.split(' '), { cwd })).stdout;
-    expect(output).toContain('color = blue');
-  }
+  expect((await raft(['log', 'state', backup])).stdout).toContain('color = blue');
+  const cwd = temporaryDirectory();
+  const { stderr } = await raft(['log', 'state', snapshot], { cwd });
+  let output = '';
+  for (const command of stderr.match(/(?<=^ {2}raft ).*/gm) ?? [])
+    output = (await raft(command.split(' '), { cwd })).stdout;
+  expect(output).toContain('color = blue');
 });
