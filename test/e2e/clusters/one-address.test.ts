@@ -204,6 +204,8 @@ describe('a cluster with TLS whose advertised addresses are out of reach', () =>
 
 it('leaves alone another cluster at the advertised addresses', async () => {
   const [cluster, local] = await Promise.all([RealCluster.start(3, undefined, STEADY_LEADER), RealCluster.start(1)]);
+  // Otherwise a new cluster may still append its feature level.
+  await local.client.finishUpgrade();
   const [before] = await local.statuses();
   const laptop = await openLaptop(cluster, 'a follower', local);
   for (const run of Object.values(ADMINISTRATION)) await run(laptop);
@@ -215,6 +217,9 @@ it('keeps its safety checks while a node is down', async () => {
   const { start, check, leader, follower, other } = await openLaptop(cluster, 'a follower');
   const balanced = await openLaptop(cluster, 'a balancer');
   await cluster.kill(other);
+  await eventually('the leader has noticed', async () =>
+    (await cluster.client.status(leader.url)).members.find(({ id, isHeard }) => id === other.id && isHeard === false),
+  );
   const expectRefusal = async (line: string, reason: string) => {
     const { code, stderr } = await start(line).ended;
     expect(stderr).toContain(reason);
