@@ -28,6 +28,19 @@ it.each<[string, (draft: Draft) => unknown]>([
   expect(() => assertInvariants(before, draft)).toThrow(message);
 });
 
+it('step checks the invariants before it returns any effect', () => {
+  const core = electLeader();
+  const input = {
+    type: 'tick',
+    // No valid input breaks an invariant, so this getter stands in for a bug during the step.
+    get elapsedMs() {
+      core.votedFor = null;
+      return 1;
+    },
+  } as const;
+  expect(() => step(core, input)).toThrow('The vote changed');
+});
+
 it('a snapshot that arrives after the node was elected neither stops it nor replaces its log', () => {
   const core = electLeader();
   const configuration = { index: logIndex(0), configuration: core.configuration };
