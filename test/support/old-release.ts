@@ -19,6 +19,7 @@ const COMMITS = {
   '0.3.0': 'f65d2b9d',
   '0.4.0': 'ece0def8',
   '0.5.0': '57d4067f',
+  '0.6.0': '9f61a70a',
 } as const;
 
 export type Release = keyof typeof COMMITS;
