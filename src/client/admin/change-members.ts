@@ -104,7 +104,7 @@ async function attemptChange(
     const { index } = await (options.submit?.(request, view, send) ?? send(request));
     return { index, isChanged: true, members, view };
   } catch (thrown) {
-    const error = addNodeNamesToError(toRaftError(thrown), view, members);
+    const error = await addNodeNamesToError(toRaftError(thrown), view, members, targetCluster);
     const index = error.code === 'outcome-unknown' ? await findCompletedChangeIndex(targetCluster, members) : undefined;
     if (index === undefined) throw error;
     return { index, isChanged: true, members, view };
@@ -130,11 +130,21 @@ export function lacksLiveMajority(view: ClusterView, members: Membership): boole
 }
 
 /** Rewrites a `quorum-at-risk` error to show node names, because the leader reports only ids. */
-function addNodeNamesToError(error: RaftError, view: ClusterView, members: Membership): RaftError {
+async function addNodeNamesToError(
+  error: RaftError,
+  viewBefore: ClusterView,
+  members: Membership,
+  targetCluster: ClusterEndpoints,
+): Promise<RaftError> {
+  if (error.code !== 'quorum-at-risk') return error;
+  // The leader may have missed a node only while it checked the change.
+  const view = lacksLiveMajority(viewBefore, members)
+    ? viewBefore
+    : await fetchClusterView(targetCluster, /* waitMs */ 0).catch(() => viewBefore);
   const unresponsive = listUnresponsiveVoters(view, members);
   // If too few voters are unresponsive to explain the error, keep the leader's message: the cause may be a voter that
   // holds a stop reservation (`raft node may-stop`).
-  if (error.code !== 'quorum-at-risk' || !lacksLiveMajority(view, members)) return error;
+  if (!lacksLiveMajority(view, members)) return error;
   const newVotersText = pluralize(members.voters.length, 'new voter');
   return new RaftError(
     error.code,

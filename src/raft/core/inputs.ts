@@ -40,6 +40,8 @@ export type Input =
   | { readonly type: 'readIndex'; readonly readIds: readonly number[] }
   /** A follower is waiting for the commit index, to serve a read. */
   | { readonly type: 'announceCommit' }
+  /** The dry run of a membership change is waiting for signs of life. */
+  | { readonly type: 'sendHeartbeats' }
   /** A client requests a membership change (§6). */
   | { readonly type: 'changeConfiguration'; readonly request: ChangeRequest }
   /** A client requests a leadership transfer to `target`, or to the best voter if it is null (dissertation 3.10). */

@@ -10,9 +10,9 @@ import { appendEntries, type Draft } from './draft.ts';
 import type { ChangeRefusal } from './effects.ts';
 import type { ChangeRequest } from './inputs.ts';
 import type { CatchUp, MembershipChange } from './membership-state.ts';
-import { hasRecentContact, reconcilePeers } from './peers.ts';
+import { hasRecentContact, isConfirmedWorking, reconcilePeers } from './peers.ts';
 import { areSameMembers, containsId, getVoterIds, haveSameIds } from './quorum.ts';
-import { replicateToAll } from './replication.ts';
+import { replicateToAll, sendHeartbeats } from './replication.ts';
 import { becomeFollower } from './roles.ts';
 import { type CoreState, hasCommittedInOwnTerm, isSelfCurrentVoter } from './state.ts';
 import { handOverLeadership } from './transfer.ts';
@@ -34,6 +34,12 @@ type CatchUpProgress =
   | { readonly type: 'done' }
   | { readonly type: 'failed'; readonly behind: readonly NodeId[] };
 
+interface ChangePreview {
+  readonly refusal: ChangeRefusal;
+  /** False if answers that are still to come can lift the refusal. */
+  readonly isFinal: boolean;
+}
+
 /** Starts a membership change; `advanceMembershipChange` performs its steps. Only one change runs at a time. */
 export function receiveMembershipChange(draft: Draft, request: ChangeRequest): void {
   const { state } = draft;
@@ -46,12 +52,31 @@ export function receiveMembershipChange(draft: Draft, request: ChangeRequest): v
   advanceMembershipChange(draft);
 }
 
-/** Returns why a change would be refused now, or null if it would start. Does not change the state. */
-export function previewMembershipChange(state: CoreState, request: ChangeRequest): ChangeRefusal | null {
+/**
+ * Returns why a change would be refused now, or null if it would start. Does not change the state. A member counts as
+ * alive only if it has answered a request from `firstRequestId` on.
+ */
+export function previewMembershipChange(
+  state: CoreState,
+  request: ChangeRequest,
+  firstRequestId: number,
+): ChangePreview | null {
   const refusal = findChangeRefusal(state, request);
-  if (refusal !== null) return refusal;
-  const nextAction = planNextAction(state, createChange(state, request));
-  return nextAction.type === 'fail' ? nextAction.refusal : null;
+  if (refusal !== null) return { refusal, isFinal: true };
+  const { configuration } = state;
+  const change = createChange(state, request);
+  const nextAction = planNextAction(state, change);
+  if (nextAction.type === 'fail') return { refusal: nextAction.refusal, isFinal: true };
+  if (change.isForced || haveSameIds(configuration.voters, change.target.voters)) return null;
+  // These nodes have just told the runtime their identity.
+  const newcomers = change.target.voters.filter(
+    (member) => !containsId(configuration.voters, member.id) && !hasLearner(configuration, member),
+  );
+  const risk = findQuorumRisk(
+    change,
+    (id) => containsId(newcomers, id) || isConfirmedWorking(state, id, firstRequestId),
+  );
+  return risk === undefined ? null : { refusal: risk, isFinal: false };
 }
 
 /** Creates the state of a change. `before` is the configuration to restore if the change fails. */
@@ -65,7 +90,7 @@ function createChange(state: CoreState, request: ChangeRequest): MembershipChang
     before: state.configuration,
     catchUps: new Map(),
     pauseGraceUntilMs: null,
-    diskCheckSinceMs: null,
+    voterCheck: null,
     refusal: null,
   };
 }
@@ -129,6 +154,8 @@ function advanceRequestedChange(draft: Draft, change: MembershipChange): void {
       appendConfiguration(draft, nextAction.configuration);
       return;
     case 'wait':
+      // The check of the voters has just begun, and would otherwise wait for the regular heartbeats.
+      if (change.voterCheck?.firstRequestId === draft.state.nextRequestId) sendHeartbeats(draft);
       return;
     case 'fail':
       change.refusal = nextAction.refusal;
@@ -166,7 +193,7 @@ function planNextAction(state: CoreState, change: MembershipChange): ChangeActio
       return (
         checkTargetQuorum(state, change, /* assumedAlive */ []) ??
         silenceAction ??
-        checkTargetDisks(state, change) ?? {
+        checkTargetVoters(state, change) ?? {
           type: 'append',
           configuration: { ...target, oldVoters: configuration.voters },
         }
@@ -227,13 +254,15 @@ function checkTargetQuorum(
 
 /**
  * Returns `wait` until the new voters and a majority of C_new have shown that their disks work, and `fail` if they do
- * not. Contact is no proof, because a node answers heartbeats during a write that may never finish.
+ * not. Contact is no proof, because a node answers heartbeats during a write that may never finish. That majority must
+ * also answer a new request: a node that has just crashed still has recent contact, and perhaps the whole log.
  */
-function checkTargetDisks(state: CoreState, change: MembershipChange): ChangeAction | undefined {
+function checkTargetVoters(state: CoreState, change: MembershipChange): ChangeAction | undefined {
   if (change.isForced) return undefined;
   const { options, peers, log, nowMs } = state;
-  change.diskCheckSinceMs ??= nowMs;
-  const freshSinceMs = change.diskCheckSinceMs - options.electionTimeoutMsMax;
+  change.voterCheck ??= { sinceMs: nowMs, firstRequestId: state.nextRequestId };
+  const { sinceMs, firstRequestId } = change.voterCheck;
+  const freshSinceMs = sinceMs - options.electionTimeoutMsMax;
   const hasWorkingDisk = (id: NodeId): boolean => {
     if (id === options.id) return true;
     const peer = peers.get(id);
@@ -241,9 +270,12 @@ function checkTargetDisks(state: CoreState, change: MembershipChange): ChangeAct
     return peer.matchIndex === log.lastIndex || (peer.lastWrite !== null && peer.lastWrite.atMs >= freshSinceMs);
   };
   const behind = [...change.catchUps.keys()].filter((id) => !hasWorkingDisk(id));
-  const quorumRisk = findQuorumRisk(change, hasWorkingDisk);
+  const quorumRisk = findQuorumRisk(
+    change,
+    (id) => hasWorkingDisk(id) && isConfirmedWorking(state, id, firstRequestId),
+  );
   if (quorumRisk === undefined && behind.length === 0) return undefined;
-  if (nowMs - change.diskCheckSinceMs < deriveTimeouts(options).diskMs) return { type: 'wait' };
+  if (nowMs - sinceMs < deriveTimeouts(options).diskMs) return { type: 'wait' };
   return { type: 'fail', refusal: quorumRisk ?? { reason: 'catch-up-failed', behind } };
 }
 

@@ -20,8 +20,8 @@ export interface MembershipChange {
   readonly catchUps: Map<NodeId, CatchUp>;
   /** When the leader stops waiting for a new voter that has paused; null until one has. */
   pauseGraceUntilMs: number | null;
-  /** When the leader began to wait for proof that the disks of C_new work; null until all else is ready. */
-  diskCheckSinceMs: number | null;
+  /** When, and with which request, the leader began to seek proof that C_new works; null until all else is ready. */
+  voterCheck: { readonly sinceMs: number; readonly firstRequestId: number } | null;
   /** Why the change failed; null if it has not. A failed change removes the learners that it added. */
   refusal: ChangeRefusal | null;
 }

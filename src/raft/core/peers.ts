@@ -35,6 +35,12 @@ export function hasRecentContact(
   return lastContactAtMs !== null && state.nowMs - lastContactAtMs <= withinMs;
 }
 
+/** Whether a node's acknowledgements count, and it has answered the request `firstRequestId` or a later one. */
+export function isConfirmedWorking(state: CoreState, id: NodeId, firstRequestId: number): boolean {
+  if (hasLostFiles(state, id)) return false;
+  return id === state.options.id || (state.peers.get(id)?.confirmedRequestId ?? 0) >= firstRequestId;
+}
+
 /** Whether the leader knows that a node, which may be itself, would not have its entries after a restart. */
 export function hasLostFiles(state: CoreState, id: NodeId): boolean {
   return id === state.options.id ? state.hasLostFiles : state.peers.get(id)?.lostFilesRequestId != null;

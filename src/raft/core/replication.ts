@@ -101,6 +101,12 @@ export function announceCommit(draft: Draft): void {
   }
 }
 
+/** Sends an early heartbeat to every peer, to learn which of them are alive now. */
+export function sendHeartbeats(draft: Draft): void {
+  if (draft.state.role !== 'leader') return;
+  for (const [peer, progress] of draft.state.peers) sendHeartbeat(draft, peer, progress);
+}
+
 /** Sends heartbeats to idle peers, so that they do not start an election (§5.2). */
 export function sendDueHeartbeats(draft: Draft): void {
   const { state } = draft;

@@ -22,7 +22,7 @@ import { advanceMembershipChange, receiveMembershipChange } from './membership-c
 import { isRequest, type Message, type Request, type TimeoutNowResponse } from './messages.ts';
 import { receiveProposals } from './proposals.ts';
 import { receiveReads } from './reads.ts';
-import { announceCommit, receiveLogRead, receiveLostRequest } from './replication.ts';
+import { announceCommit, receiveLogRead, receiveLostRequest, sendHeartbeats } from './replication.ts';
 import { receiveFollowerResponse } from './replication-responses.ts';
 import { becomeFollower } from './roles.ts';
 import { installSnapshot, receiveSnapshotSaved, restartSnapshotTransfers } from './snapshots.ts';
@@ -59,6 +59,8 @@ function dispatch(draft: Draft, input: Input): void {
       return receiveReads(draft, input.readIds);
     case 'announceCommit':
       return announceCommit(draft);
+    case 'sendHeartbeats':
+      return sendHeartbeats(draft);
     case 'persisted':
       return receivePersisted(draft, input.sequence);
     case 'diskProgressed':

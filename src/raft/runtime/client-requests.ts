@@ -7,7 +7,6 @@ import type { TurnQueue } from '../../lib/turn-queue.ts';
 import type { MachineService } from '../built-in-machine.ts';
 import { hasCompleteData } from '../core/abstention.ts';
 import { getLatestConfiguration } from '../core/configuration-log.ts';
-import { previewMembershipChange } from '../core/membership-change.ts';
 import { hasRecentContact } from '../core/peers.ts';
 import { isAnyNodeLowOnSpace } from '../core/proposals.ts';
 import { getVoterIds, isQuorum } from '../core/quorum.ts';
@@ -32,7 +31,7 @@ import type { Applier } from './applier.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 import type { CoreDriver } from './core-driver.ts';
 import { ForwardedReads } from './forwarded-reads.ts';
-import { identifyMembers, validateMembershipRequest } from './membership.ts';
+import { dryRunChange, identifyMembers, validateMembershipRequest } from './membership.ts';
 import { createCommandOutcomeUnknownError, type PendingRequests } from './pending-requests.ts';
 import { createChangeRejectionError, getLeaderHint } from './rejection-errors.ts';
 import type { SharedReads } from './shared-reads.ts';
@@ -390,11 +389,7 @@ export class ClientRequests {
     const members = await identifyMembers(request, this.#deps);
     // `reserved` lists the nodes that have permission to stop.
     const change = { ...members, expectIndex, isForced, reserved: machineService.listReservedIds() };
-    if (request.isDryRun === true) {
-      const refusal = previewMembershipChange(core, { changeId: 0, ...change });
-      if (refusal !== null) throw createChangeRejectionError(refusal, getLeaderHint(core));
-      return { index: getLatestConfiguration(core).index };
-    }
+    if (request.isDryRun === true) return await dryRunChange({ changeId: 0, ...change }, limits, this.#deps);
     return await pending.trackMembershipChange(limits, (changeId) =>
       driver.enqueue({ type: 'changeConfiguration', request: { changeId, ...change } }),
     );

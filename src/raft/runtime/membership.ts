@@ -6,12 +6,19 @@ import { throwIfWildcardUrl } from '../../lib/node-url.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { VersionedCommands } from '../built-in-machine.ts';
 import { hasReplacedDataDir } from '../core/abstention.ts';
+import { getLatestConfiguration } from '../core/configuration-log.ts';
+import type { ChangeRequest } from '../core/inputs.ts';
+import { previewMembershipChange } from '../core/membership-change.ts';
 import type { CoreState } from '../core/state.ts';
 import { type Configuration, listAllMembers, type Member, type PeerAddress } from '../model/configuration.ts';
 import { findCommands } from '../model/machine-versions.ts';
-import type { Connection, IdentifiedNode, LocalIdentity, PeerMemory } from '../ports.ts';
-import type { MembershipRequest } from '../service.ts';
+import { deriveTimeouts } from '../model/timing.ts';
+import type { Clock, Connection, IdentifiedNode, LocalIdentity, PeerMemory } from '../ports.ts';
+import type { MembershipRequest, MembershipResult } from '../service.ts';
 import type { ClusterLevel } from './cluster-level.ts';
+import type { CoreDriver } from './core-driver.ts';
+import { createChangeRejectionError, getLeaderHint } from './rejection-errors.ts';
+import { pollUntil, type WaitLimits } from './waiting.ts';
 
 /** Throws `usage` if the requested membership is invalid. */
 export function validateMembershipRequest({ voters, learners }: MembershipRequest): void {
@@ -74,6 +81,21 @@ export async function identifyMembers(
     voters: await Promise.all(request.voters.map(identify)),
     learners: await Promise.all(request.learners.map(identify)),
   };
+}
+
+/** Throws what the leader would answer to a change. Like the change, it waits for the new voters to answer. */
+export async function dryRunChange(
+  request: ChangeRequest,
+  { timeoutMs }: WaitLimits,
+  { core, driver, clock }: { readonly core: CoreState; readonly driver: CoreDriver; readonly clock: Clock },
+): Promise<MembershipResult> {
+  const { nextRequestId } = core;
+  const preview = () => previewMembershipChange(core, request, nextRequestId);
+  driver.enqueue({ type: 'sendHeartbeats' });
+  await pollUntil(clock, () => preview()?.isFinal !== false, Math.min(timeoutMs, deriveTimeouts(core.options).diskMs));
+  const refusal = preview()?.refusal;
+  if (refusal !== undefined) throw createChangeRejectionError(refusal, getLeaderHint(core));
+  return { index: getLatestConfiguration(core).index };
 }
 
 function requireEnabledCommands({ id, url }: PeerAddress, node: IdentifiedNode, enabled?: VersionedCommands): void {

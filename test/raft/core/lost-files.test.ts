@@ -73,3 +73,19 @@ it('a follower reports its lost files, and a full disk for leaders of older rele
   const { sendAfterPersist } = step(core, { type: 'receive', from: leaderId, requestId: 1, message });
   expect(sendAfterPersist).toMatchObject([{ message: { success: true, hasLostFiles: true, spareBytes: 0 } }]);
 });
+
+it('a change of voters waits while its majority depends on a node with lost files', () => {
+  const { core, tick, finishWrite, acknowledge, propose, listRequests } = createLeader(3);
+  propose();
+  finishWrite();
+  for (const peer of ['2', '3', '2', '3']) acknowledge(peer);
+  const voters = core.configuration.voters.slice(0, 2);
+  const request = { changeId: 1, voters, learners: [], expectIndex: null, isForced: false };
+  step(core, { type: 'changeConfiguration', request });
+  acknowledge('2', true);
+  expect(core.configuration.oldVoters).toBeNull();
+
+  while (listRequests('2').length === 0) tick(false);
+  acknowledge('2');
+  expect(core.configuration.oldVoters).toHaveLength(3);
+});

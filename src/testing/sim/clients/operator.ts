@@ -1,7 +1,8 @@
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { toRaftError } from '../../../lib/errors.ts';
 import { decodePeers } from '../../../logfmt/peers-record.ts';
-import type { ServiceStatus } from '../../../raft/service.ts';
+import type { LogIndex } from '../../../raft/model/brands.ts';
+import type { MembershipRequest, ServiceStatus } from '../../../raft/service.ts';
 import { PEERS_FILE } from '../../../raft/storage/layout.ts';
 import type { SimCluster } from '../cluster.ts';
 import { NEXT_RELEASE } from '../faults/releases.ts';
@@ -99,16 +100,9 @@ export class SimOperator {
     if (hasReachedMembership(status, target) && status.configuration.index > this.#configurationIndex)
       return this.#completeTarget(target, status);
     for (const node of listSimMembers(target)) this.#prepareMember(node, status);
-    const toAddresses = (nodes: readonly SimNode[]) => nodes.map(({ id, address }) => ({ id, url: address }));
-    const request = {
-      voters: toAddresses(target.voters),
-      learners: toAddresses(target.learners),
-      expectIndex: status.configuration.index,
-      isForced: false,
-    };
     this.#nextRequestAtMs = nowMs + CHANGE_RETRY_DELAY_MS;
     leader.server
-      ?.changeConfiguration(request)
+      ?.changeConfiguration(toMembershipRequest(target, status.configuration.index))
       .catch((error: unknown) => {
         const { code } = toRaftError(error);
         if (code === 'unexpected') onUnexpectedError(error);
@@ -168,6 +162,11 @@ export class SimOperator {
     this.#joiningNodes = [];
     this.damagedNode = undefined;
   }
+}
+
+export function toMembershipRequest({ voters, learners }: SimMembers, expectIndex: LogIndex | null): MembershipRequest {
+  const toAddresses = (nodes: readonly SimNode[]) => nodes.map(({ id, address }) => ({ id, url: address }));
+  return { voters: toAddresses(voters), learners: toAddresses(learners), expectIndex, isForced: false };
 }
 
 function listSimMembers({ voters, learners }: SimMembers): readonly SimNode[] {
