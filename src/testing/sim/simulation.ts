@@ -1,6 +1,6 @@
 // The deterministic simulator behind `raft simulate`. A run has three phases: inject the seed's faults, heal only a
 // minimal majority, then heal everything. Safety is checked throughout, and progress in the last two phases.
-// Some runs then make all hosts slow, and require progress once more.
+// Some runs then make all hosts slow, or change the voters just after a crash, and require progress once more.
 
 import { createHash } from 'node:crypto';
 import { requirePresent } from '../../lib/assert.ts';
@@ -28,6 +28,7 @@ import { SimOperator } from './clients/operator.ts';
 import { SimWatcher } from './clients/watcher.ts';
 import { SimClient } from './clients/workload.ts';
 import { SimCluster } from './cluster.ts';
+import { planChangeAfterCrash } from './faults/change-after-crash.ts';
 import { CrashingTrials } from './faults/crashing-trials.ts';
 import { CRITICAL_MOMENTS, MomentDetector } from './faults/critical-moments.ts';
 import { captureDisaster, checkDisasterRecovery, type Disaster, type DisasterOutcome } from './faults/disaster.ts';
@@ -110,6 +111,8 @@ const SURVIVOR_PROBABILITY = 0.6;
 
 /** The probability that a seed ends with an election on hosts that stay slow. */
 const SLOW_HOSTS_PROBABILITY = 0.25;
+
+const CHANGE_AFTER_CRASH_PROBABILITY = 0.5;
 
 /** 2026-01-01. */
 const WALL_START_MS = 1_767_225_600_000;
@@ -254,6 +257,7 @@ class Simulation implements LivenessContext {
     await this.#checkMinimalMajority();
     await this.#checkFullRecovery();
     await this.#checkSlowHosts();
+    await this.#checkChangeAfterCrash();
     stopClients.abort();
     if (this.#phase === 'stuck')
       await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, haveClientsFinished);
@@ -464,6 +468,30 @@ class Simulation implements LivenessContext {
       this.#injectFault('slow hosts', node, { kind, durationMs: 2 * RECOVERY_MS_MAX, random: nextUint32(prng) });
     this.#injectFault('slow hosts', leader, { kind: 'kill', durationMs: nextInteger(prng, 0, 5_000), random: 0 });
     await this.#requireProgress('progress', 'slow hosts apply a write', () => this.#checks.lastApplied > lastIndex);
+    this.#injector.heal();
+  }
+
+  /** Checks that an unforced change leaves a working quorum, if no fault follows the request. */
+  async #checkChangeAfterCrash(): Promise<void> {
+    const { cluster, operator } = this;
+    const prng = this.#derivePrng('change after a crash');
+    if (operator.members.voters.length < 3 || !nextChance(prng, CHANGE_AFTER_CRASH_PROBABILITY)) return;
+    const { lastApplied } = this.#checks;
+    await this.#requireProgress('recovery', 'all members catch up', () => isFullyRecovered(this, lastApplied));
+    const leader = cluster.findLeader();
+    if (this.#violation !== undefined || this.#phase === 'stuck' || leader?.server === undefined) return;
+    const { failing, request } = planChangeAfterCrash(operator.members, leader, prng);
+    for (const node of failing) {
+      const kind = pickRandom(prng, ['kill', 'pause', 'isolate', 'one-way'] as const);
+      this.#injectFault('before a change', node, { kind, durationMs: 3 * RECOVERY_MS_MAX, random: nextUint32(prng) });
+    }
+    cluster.avoidedNodes = failing;
+    const change = leader.server.changeConfiguration(request).catch((error) => this.#log(toRaftError(error).message));
+    await this.#requireProgress('membership', 'the change ends', this.#trackCompletion(change));
+    const endedAtMs = cluster.clock.nowMs();
+    const hasAcceptedWrite = () => this.#clients.some(({ lastWriteSentAtMs }) => lastWriteSentAtMs >= endedAtMs);
+    await this.#requireProgress('membership', 'a write is accepted after a change of voters', hasAcceptedWrite);
+    cluster.avoidedNodes = [];
     this.#injector.heal();
   }
 
