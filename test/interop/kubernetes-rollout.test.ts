@@ -1,7 +1,7 @@
 // Runs the manifests and the rollout script against the real StatefulSet controller, with a real node for each pod.
 
 import { execFileSync } from 'node:child_process';
-import { cpSync } from 'node:fs';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
@@ -10,7 +10,7 @@ import { eventually } from '../support/eventually.ts';
 import { loadRelease, requireReleaseHistory } from '../support/old-release.ts';
 import { startEtcd } from './etcd.ts';
 import { runScript } from './etcd-shell.ts';
-import { startControlPlane } from './kube.ts';
+import { startApiServer, startControlPlane } from './kube.ts';
 import { createLocalPods } from './local-pods.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -93,4 +93,40 @@ it('only the rollout script replaces pods: forward and back, and after failures'
   expect(listDeletedPods(await rollOut('old'))).toEqual(['raft-1', 'raft-2', 'raft-0']);
   expect(await listTags()).toEqual(['old', 'old', 'old']);
   expect(await client.get('key')).toBe('before');
+}, 900_000);
+
+it('the rollout script applies no manifests that would lower the number of replicas', async (context) => {
+  const shell = await startApiServer(await startEtcd(context), context);
+  const kubectl = (args: string) => runScript(`kubectl -n other ${args}`, shell);
+  const readField = (field: string) => kubectl(`get statefulset/raft -o jsonpath='{.${field}}'`);
+  cpSync(join(ROOT, 'deploy/kubernetes'), join(shell.cwd, 'base'), { recursive: true });
+  mkdirSync(join(shell.cwd, 'overlay'));
+  await kubectl('create namespace other');
+
+  function rollOut(replicas: number | undefined): Promise<string> {
+    const change = { op: replicas === undefined ? 'remove' : 'replace', path: '/spec/replicas', value: replicas };
+    const patches = [{ target: { kind: 'StatefulSet' }, patch: JSON.stringify([change]) }];
+    const overlay = { namespace: 'other', resources: ['../base'], patches };
+    writeFileSync(join(shell.cwd, 'overlay/kustomization.yaml'), JSON.stringify(overlay));
+    return runScript('ROLLOUT_TIMEOUT_SECONDS=1 base/rollout overlay', shell);
+  }
+
+  async function expectApplied(replicas: number | undefined, expected: string): Promise<void> {
+    // No controller runs, so the script gives up after it has applied the manifests.
+    await expect(rollOut(replicas)).rejects.toThrow('The rollout is incomplete.');
+    expect(await readField('spec.replicas')).toBe(expected);
+  }
+
+  // Without the field, Kubernetes keeps the number, unless the last applied manifests had one.
+  await expectApplied(undefined, '1');
+  await kubectl('scale statefulset/raft --replicas 3');
+  await expectApplied(undefined, '3');
+  await expectApplied(5, '5');
+
+  await kubectl('scale statefulset/raft --replicas 11');
+  const version = await readField('metadata.resourceVersion');
+  for (const replicas of [5, 0, undefined])
+    await expect(rollOut(replicas)).rejects.toThrow(new RegExp(`from 11 to ${replicas ?? 1}\\b.*"replicas: 11"`, 's'));
+  expect(await readField('metadata.resourceVersion')).toBe(version);
+  await expectApplied(11, '11');
 }, 900_000);
