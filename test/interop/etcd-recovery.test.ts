@@ -36,7 +36,7 @@ describe('raft log verify', () => {
 
     await runWithWalDirectory(await readAdvice(VERIFY, /restore this database/, etcd), etcd);
     await etcd.start();
-    expect((await readHeader(etcd)).revision).toBe(header.revision);
+    expect(Number((await readHeader(etcd)).revision)).toBe(Number(header.revision) + 1e9);
     await expectRecovered(etcd, state);
   });
 
@@ -164,7 +164,7 @@ describe('raft log diff --alone, after quorum is lost', () => {
     expect(commands).toContain('etcdutl');
     await runScript(commands, etcd);
     await etcd.start();
-    expect((await readHeader(etcd)).cluster_id).not.toBe(header.cluster_id);
+    await expectFenced(etcd, header);
     await expectRecovered(etcd, state);
   });
 });
@@ -220,7 +220,7 @@ describe('a member with --wal-dir', () => {
     await expect(runScript(commands, etcd)).rejects.toThrow('WAL_DIR: set it');
     await runWithWalDirectory(commands, etcd);
     await etcd.start();
-    expect((await readHeader(etcd)).revision).toBe(header.revision);
+    expect(Number((await readHeader(etcd)).revision)).toBe(Number(header.revision) + 1e9);
     await expectRecovered(etcd, state);
   });
 });

@@ -13,7 +13,7 @@ import {
 } from './distributions.ts';
 import { formatTlsFlags, getParkedPath } from './installation.ts';
 
-/** Keeps revisions from going back, and makes watchers such as those of Kubernetes drop their caches. */
+/** Without these flags, a watcher reconnects at a revision that etcd has not reached, and silently misses writes. */
 const BUMP_REVISION_FLAGS = ' --bump-revision 1000000000 --mark-compacted';
 
 const OTHER_MEMBERS_NOTE =
@@ -23,7 +23,18 @@ const OTHER_MEMBERS_NOTE =
 const ETCDUTL_NOTE =
   '# etcd 3.4 has no etcdutl. Get it from a 3.5 release, 3.5.10 or later: https://github.com/etcd-io/etcd/releases';
 
-const BUMP_REVISION_NOTE = '# --bump-revision needs etcdutl 3.5.10 or later.';
+const BUMP_REVISION_NOTE =
+  '# --bump-revision needs etcdutl 3.5.10 or later. With an older one, omit it and --mark-compacted, and restart all clients that watch keys.';
+
+const EARLIER_BUMP_NOTE =
+  '# If the cluster was restored since this data was saved, add the --bump-revision of that restore to this one.';
+
+/** `--force-new-cluster` cannot bump the revision, and a lost member may have served later ones. */
+const WATCHERS_NOTE = '# Once etcd is serving, restart all clients that watch keys, or they can miss writes.';
+
+/** A file does not show which user runs etcd, so this cannot be a command to paste. */
+const OWNER_NOTE =
+  '# If etcd has its own user, that user must own the new directories and be able to reach them. For the user etcd: chown -R etcd: restored.etcd';
 
 const V2_KEYS_NOTE =
   '# A restore drops all keys of the v2 API, which Patroni can use with --enable-v2. They are only in the old log and .snap files.';
@@ -56,7 +67,9 @@ export function buildProcedures(context: AdviceContext): Procedures {
     return buildRancherProcedures(context, installation.kind);
   if (installation?.kind === 'openshift') return buildOpenShiftProcedures(context);
   const manifest = installation?.manifest && `${installation.root}${installation.manifest}`;
-  const { note, stop, start, join, force } = manifest ? controlStaticPod(manifest, context) : controlService(context);
+  const { note, stop, start, join, force, afterForce } = manifest
+    ? controlStaticPod(manifest, context)
+    : controlService(context);
   const whileStopped = (commands: readonly string[]) => [
     walDirectory === undefined ? WAL_FLAG_NOTE : WAL_PAIR_NOTE,
     ...note,
@@ -70,12 +83,11 @@ export function buildProcedures(context: AdviceContext): Procedures {
   const restoresBackup = database?.isReadable !== true;
   const databasePath = context.databaseCopy ?? `${dataDirectory}/member/snap/db`;
   const file = restoresBackup ? requireVariable('BACKUP', 'the backup file') : `${databasePath} --skip-hash-check`;
-  const bumpsRevision = restoresBackup || manifest !== undefined || database.isKubernetes;
-  const source = `${file}${bumpsRevision ? BUMP_REVISION_FLAGS : ''}`;
   const restoreCluster = (newMembers: readonly ForeignMember[]) => [
-    ...listVersionNotes(context.clusterVersion, bumpsRevision),
+    ...listVersionNotes(context.clusterVersion),
+    ...(restoresBackup ? [EARLIER_BUMP_NOTE] : []),
     ...whileStopped([
-      `etcdutl snapshot restore ${source} --data-dir ${newDirectory} \\`,
+      `etcdutl snapshot restore ${file}${BUMP_REVISION_FLAGS} --data-dir ${newDirectory} \\`,
       `  ${formatMemberFlags(self, newMembers, context.clusterId)}`,
       `chown -R --reference=${dataDirectory} ${newDirectory}`,
       ...install,
@@ -103,7 +115,7 @@ export function buildProcedures(context: AdviceContext): Procedures {
       PURGE_NOTE,
       ...whileStopped([`mkdir -m 700 ${oldDirectory} && mv ${dataDirectory}/member/snap ${oldDirectory}/`, ...start]),
     ],
-    continueAlone: [...whileStopped([...keepCopy, ...force]), ADD_MEMBERS_NOTE],
+    continueAlone: [...whileStopped([...keepCopy, ...force]), ...afterForce, WATCHERS_NOTE, ADD_MEMBERS_NOTE],
     restoreAlone: [...restoreCluster(self === undefined ? [] : [self]), ADD_MEMBERS_NOTE],
   };
 }
@@ -138,19 +150,24 @@ function formatFileMoves({ dataDirectory, walDirectory, oldDirectory, newDirecto
 }
 
 /** `clusterVersion` is empty if it is unknown. Since 3.6, etcd has no v2 keys, and its etcdutl has all flags. */
-function listVersionNotes(clusterVersion: string, bumpsRevision: boolean): readonly string[] {
+function listVersionNotes(clusterVersion: string): readonly string[] {
   if (clusterVersion.startsWith('3.4.')) return [V2_KEYS_NOTE, ETCDUTL_NOTE];
   if (Number(clusterVersion.split('.')[1]) >= 6) return [];
-  return [V2_KEYS_NOTE, ...(bumpsRevision ? [BUMP_REVISION_NOTE] : [])];
+  return [V2_KEYS_NOTE, BUMP_REVISION_NOTE];
 }
 
-/** A comment to read first, and the lines that stop etcd, and that start it: as before, as a new member, and as the only member. */
-type EtcdControl = Readonly<Record<'note' | 'stop' | 'start' | 'join' | 'force', readonly string[]>>;
+/**
+ * The lines that stop etcd, and that start it: as before, as a new member, and as the only member. `note` and
+ * `afterForce` are comments.
+ */
+type EtcdControl = Readonly<Record<'note' | 'stop' | 'start' | 'join' | 'force' | 'afterForce', readonly string[]>>;
 
 /** The files do not show what runs a service or with which options, so its operator stops and starts it. */
 function controlService({ self, dataDirectory, walDirectory }: AdviceContext): EtcdControl {
   const walFlag = walDirectory === undefined ? '' : ` --wal-dir ${walDirectory}`;
   const { name } = quoteMember(self);
+  // With the slash, chown follows a link.
+  const directories = `${dataDirectory}/member/${walDirectory === undefined ? '' : ` ${walDirectory}/`}`;
   return {
     note: ['# Stop etcd on this host first.'],
     stop: [],
@@ -158,6 +175,9 @@ function controlService({ self, dataDirectory, walDirectory }: AdviceContext): E
     join: ["echo 'Now start etcd with the settings above.'"],
     force: [
       `etcd --name ${name} --data-dir ${dataDirectory}${walFlag} --force-new-cluster   # add its usual flags, and omit this one on later starts`,
+    ],
+    afterForce: [
+      `# If etcd has its own user, stop this process and run this before you start the service: chown -R --reference=${dataDirectory} ${directories}`,
     ],
   };
 }
@@ -183,6 +203,7 @@ function controlStaticPod(manifestPath: string, { self, members }: AdviceContext
         ? [setFlag('initial-cluster-state', 'existing'), `echo ${quoteShellArg(manualStart)}`]
         : [setFlag('initial-cluster', cluster), setFlag('initial-cluster-state', 'existing'), start],
     force: [setFlag('force-new-cluster', 'true'), `${start}   # remove that flag again once etcd is serving`],
+    afterForce: [],
   };
 }
 
@@ -231,10 +252,9 @@ export function suggestObjectCheck(quotedSource: string, report: EtcdDatabaseRep
     : [];
 }
 
-/** Returns the steps that restore an intact backup or database file, if it needs flags that are easy to miss. */
+/** Returns the steps that restore an intact backup or database file. */
 export function suggestFileRestore(quotedPath: string, report: EtcdDatabaseReport): readonly string[] {
   const hasHash = report.metadata.hash !== undefined;
-  if (hasHash && !report.isKubernetes) return [];
   const program = (['k3s', 'rke2'] as const).find((kind) => quotedPath.includes(`/var/lib/rancher/${kind}/`));
   if (hasHash && program !== undefined)
     return [
@@ -246,7 +266,7 @@ export function suggestFileRestore(quotedPath: string, report: EtcdDatabaseRepor
   return [
     ...(hasHash ? [] : [noHashNote]),
     'To restore it into a new data directory, without any later writes:',
-    ...formatFileRestore(`${quotedPath}${hasHash ? '' : ' --skip-hash-check'}`, report, report.isKubernetes),
+    ...formatFileRestore(`${quotedPath}${hasHash ? '' : ' --skip-hash-check'}`, report),
   ];
 }
 
@@ -274,24 +294,25 @@ export function formatSalvage(
   return [command, '# In a copy of a directory that cluster-backup.sh wrote, replace "snapshot_*.db" with that file.'];
 }
 
-/** Returns the command that restores the output of `raft log salvage`, whose last revision may have been passed. */
+/** Returns the command that restores the output of `raft log salvage`. */
 export function formatSalvagedRestore(path: string, members: readonly ForeignMember[]): readonly string[] {
-  return formatFileRestore(quoteShellArg(path), { members, clusterVersion: '' }, true);
+  return formatFileRestore(quoteShellArg(path), { members, clusterVersion: '' });
 }
 
 function formatFileRestore(
   source: string,
   { members: storedMembers, clusterVersion }: Pick<EtcdDatabaseReport, 'members' | 'clusterVersion'>,
-  bumpsRevision: boolean,
 ): readonly string[] {
   const members = discardIfStale(storedMembers);
-  const command = `etcdutl snapshot restore ${source}${bumpsRevision ? BUMP_REVISION_FLAGS : ''} --data-dir restored.etcd`;
+  const command = `etcdutl snapshot restore ${source}${BUMP_REVISION_FLAGS} --data-dir restored.etcd`;
   return [
     ...(members.length === 0
       ? [command, UNKNOWN_MEMBERS_NOTE]
       : [`${command} \\`, `  ${formatMemberFlags(members[0], members)}`]),
     ...(members.length > 1 ? [OTHER_MEMBERS_NOTE, USED_TOKEN_NOTE] : []),
     NEW_WAL_NOTE,
-    ...listVersionNotes(clusterVersion, bumpsRevision),
+    OWNER_NOTE,
+    ...listVersionNotes(clusterVersion),
+    EARLIER_BUMP_NOTE,
   ].map((line) => `  ${line}`);
 }
