@@ -10,12 +10,13 @@ import { formatJsonLine } from '../lib/text/json-line.ts';
 import { escapeMultilineText } from '../lib/text/terminal-escape.ts';
 import { DEFAULT_CLUSTER_DIR } from '../operate/local/names.ts';
 import { getServerEnvVar, parseClusterFlags, pickClusterFlags, type ServerFlags } from './cluster/cluster-flags.ts';
-import { type Failure, getRequestedExitCode, renderFailure, toFailure, toFailureJson } from './failure.ts';
+import { type Failure, getRequestedExitCode, maskFailure, renderFailure, toFailure, toFailureJson } from './failure.ts';
 import { rejectInvalidUtf8 } from './flags/parse-values.ts';
 import { resolveSwitchValues } from './flags/switch-values.ts';
 import { getSignalExitCode, onTerminationSignal, type TerminationSignal } from './io/signals.ts';
 import { escapeMultilineIfTty, writeStderr } from './io/terminal.ts';
 import { appendClusterFlags, getProgramName, needsLocalCluster, renderSuggestions } from './render-suggestions.ts';
+import { maskMessage } from './secret-arguments.ts';
 import { addUsageSuggestions } from './unknown-command.ts';
 
 /** Flags or arguments by name, as oclif parses them. */
@@ -99,11 +100,13 @@ export abstract class BaseCommand extends Command {
   protected override async catch(error: unknown): Promise<never> {
     if (getRequestedExitCode(error) !== undefined) throw error;
     const explained = await this.#explainOtherCluster(error);
-    const failure = this.#rewriteFailureSuggestions(addUsageSuggestions(toFailure(explained), error, this.ctor));
+    const unmasked = this.#rewriteFailureSuggestions(addUsageSuggestions(toFailure(explained), error, this.ctor));
+    const failure = maskFailure(unmasked, this.argv);
     this.#failureExitCode = failure.exitCode;
     if (this.jsonEnabled()) this.printJson(toFailureJson(failure));
     else writeStderr(renderFailure(failure));
-    if (process.env.DEBUG !== undefined && error instanceof Error) writeStderr(`${error.stack}\n`);
+    if (process.env.DEBUG !== undefined && error instanceof Error)
+      writeStderr(maskMessage(`${error.stack}\n`, this.argv));
     throw new ExitError(failure.exitCode);
   }
 

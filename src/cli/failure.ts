@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { getExitCode, type LeaderHint, RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { renderSuggestions } from './render-suggestions.ts';
+import { maskMessage } from './secret-arguments.ts';
 
 /** The error of a failed command, as it is reported to the user. */
 export interface Failure {
@@ -49,6 +50,13 @@ export function toFailure(error: unknown): Failure {
 /** Returns a copy of the error that has more suggestions, and optionally another message. */
 export function addSuggestions(error: RaftError, suggestions: readonly string[], message = error.message): RaftError {
   return new RaftError(error.code, message, { suggestions: [...error.suggestions, ...suggestions], cause: error });
+}
+
+/** Masks the secrets of the command line. A response is about the user's data, and stays exact. */
+export function maskFailure(failure: Failure, args: readonly string[]): Failure {
+  if (failure.code === 'answered-no' || failure.code === 'machine-error') return failure;
+  const suggestions = failure.suggestions.map((line) => maskMessage(line, args));
+  return { ...failure, message: maskMessage(failure.message, args), suggestions };
 }
 
 export function toFailureJson(failure: Failure): unknown {

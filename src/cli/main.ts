@@ -6,12 +6,31 @@ import { ux } from '@oclif/core/ux';
 import { formatJsonLine } from '../lib/text/json-line.ts';
 import { expandAlias } from './aliases.ts';
 import { saveUserEnvironment } from './environment.ts';
-import { getRequestedExitCode, isUnknownCommand, renderFailure, toFailure, toFailureJson } from './failure.ts';
+import {
+  getRequestedExitCode,
+  isUnknownCommand,
+  maskFailure,
+  renderFailure,
+  toFailure,
+  toFailureJson,
+} from './failure.ts';
 import { writeStderr } from './io/terminal.ts';
 import { ROOT_HELP } from './root-help.ts';
+import { maskArguments, maskMessage } from './secret-arguments.ts';
 import { createUnknownCommandError, readCommandNames } from './unknown-command.ts';
 
 const FLUSH_TIMEOUT_MS = 10_000;
+
+/** With `DEBUG=*`, oclif's own logger would print the command line, including any secret in it. */
+const SILENT_LOGGER: Interfaces.Logger = {
+  namespace: 'oclif',
+  child: () => SILENT_LOGGER,
+  debug() {},
+  error() {},
+  info() {},
+  trace() {},
+  warn() {},
+};
 
 export interface ProgramOptions {
   /** The directory of package.json, as a file URL. */
@@ -34,10 +53,10 @@ export async function main(
   if (args.every((arg) => arg === '--help' || arg === '-h')) return ux.stdout(ROOT_HELP);
   try {
     // oclif would load code that a file in the home directory names. After `sudo -E`, that is another user's file.
-    await run(args, { root: fileURLToPath(root), plugins, userPlugins: false });
+    await run(args, { root: fileURLToPath(root), plugins, userPlugins: false, logger: SILENT_LOGGER });
   } catch (error) {
     const cause = isUnknownCommand(error)
-      ? createUnknownCommandError(unexpandedArgs, await readCommandNames(root))
+      ? createUnknownCommandError(maskArguments(unexpandedArgs), await readCommandNames(root))
       : error;
     const exitCode = getRequestedExitCode(error) ?? reportFailure(cause, args);
     // Exiting at once would truncate output to a slow pipe. But a stalled reader must not keep a failed node alive.
@@ -55,10 +74,10 @@ function expandHelpAndVersion(args: readonly string[]): string[] {
 }
 
 function reportFailure(error: unknown, args: readonly string[]): number {
-  const failure = toFailure(error);
+  const failure = maskFailure(toFailure(error), args);
   if (args.includes('--json')) process.stdout.write(formatJsonLine(toFailureJson(failure)));
   else writeStderr(renderFailure(failure));
-  if (process.env.DEBUG !== undefined && error instanceof Error) writeStderr(`${error.stack}\n`);
+  if (process.env.DEBUG !== undefined && error instanceof Error) writeStderr(maskMessage(`${error.stack}\n`, args));
   return failure.exitCode;
 }
 

@@ -1,3 +1,4 @@
+import { maskSetting } from './text/secret-text.ts';
 import { suggest } from './text/suggestion.ts';
 
 /**
@@ -196,5 +197,5 @@ export function createUsageError(message: string, suggestions: readonly string[]
 }
 
 export function createInvalidValueError(expectation: string, text: string): RaftError {
-  return createUsageError(`Expected ${expectation}, not "${text}".`);
+  return createUsageError(`Expected ${expectation}, not "${maskSetting(text)}".`);
 }

@@ -1,4 +1,5 @@
 import { getErrorMessage, isError, RaftError } from './errors.ts';
+import { isLikelySecret } from './text/secret-text.ts';
 
 /** Returns the code of a system error, such as `ENOENT`. Undefined for other errors. */
 export function getSystemErrorCode(error: unknown): string | undefined {
@@ -52,4 +53,16 @@ export function createReadError(path: string, cause: unknown, suggestions: reado
   if (isNotFoundError(cause)) return new RaftError('no-such-file', `${path} does not exist.`, { suggestions, cause });
   const code = isPermissionError(cause) ? 'not-permitted' : 'disk-failed';
   return new RaftError(code, `${path} cannot be read: ${describeSystemError(cause)}.`, { suggestions, cause });
+}
+
+/** Like `createReadError`, for a file with a secret. CI systems often pass the content in place of the path. */
+export function createSecretReadError(path: string, cause: unknown, suggestions: readonly string[] = []): RaftError {
+  const error = createReadError(path, cause, suggestions);
+  if (!isLikelySecret(path)) return error;
+  // The cause is dropped, because it repeats the path.
+  return new RaftError(
+    error.code,
+    `Expected the path of a file, but the value looks like a secret, so it is not shown (${getSystemErrorCode(cause)}).`,
+    { suggestions: ['Save the certificate or key to a file, and pass its path.'] },
+  );
 }

@@ -2,6 +2,7 @@
 
 import { createUsageError } from './errors.ts';
 import { MEMBER_URL_BYTES_MAX } from './limits.ts';
+import { maskSetting, maskUrlPasswords } from './text/secret-text.ts';
 
 /** Invisible characters that get copied along with text from web pages and chats. */
 const INVISIBLE_CHARACTERS = /[\u00AD\u200B-\u200F\u202A-\u202E\u2060\uFEFF]/g;
@@ -40,7 +41,10 @@ export function stripScheme(url: string): string {
 }
 
 export function splitAddresses(text: string): readonly string[] {
-  return text.trim().split(/\s*,\s*|\s+/);
+  // An address with a password is always rejected. Once split at a comma, the password could not be recognized.
+  return maskUrlPasswords(text)
+    .trim()
+    .split(/\s*,\s*|\s+/);
 }
 
 export function cleanAddress(text: string): string {
@@ -74,7 +78,7 @@ export function throwIfAmbiguousIp(address: string): void {
 export function parseBaseUrl(text: string, scheme?: Scheme): string {
   const url = tryParseBaseUrl(text, scheme);
   if (url !== undefined) return url;
-  throw createUsageError(`"${text}" is not the address of a node.`, [
+  throw createUsageError(`"${maskSetting(text)}" is not the address of a node.`, [
     `Use an address such as http://${suggestAddress(text)}.`,
   ]);
 }

@@ -19,6 +19,7 @@ import { readInteger } from '../lib/number-option.ts';
 import { listMisspelledKeys } from '../lib/text/misspelled-keys.ts';
 import { parseAllowedHosts } from '../net/http/host-guard.ts';
 import { Credentials } from '../net/tls/credentials.ts';
+import { resolvePemPath } from '../net/tls/pem.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { Seeds } from './auto-join/decide.ts';
@@ -124,7 +125,7 @@ export async function resolveStartOptions(
     throw createUsageError('startNode needs a dataDir.');
   const dataDir = resolve(options.dataDir);
   const saved = await readStartupSettings(dataDir);
-  const files = toList(options.tls)?.map((file) => resolve(file));
+  const files = toList(options.tls)?.map(resolvePemPath);
   const scheme = (files ?? saved?.tls) === undefined ? 'http' : 'https';
   const servers = mapPresent(toList(options.join), (list) => parseNodeUrls(list.join(), scheme, parseMemberUrl));
   const listen = mapPresent(options.listen, (text) => parseHostPort(String(text)));

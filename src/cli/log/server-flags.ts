@@ -1,5 +1,6 @@
 import { createUsageError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { maskSetting } from '../../lib/text/secret-text.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { getServerEnvVar, type ServerFlags } from '../cluster/cluster-flags.ts';
 import { createTlsFlag, serverFlags } from '../flags/flags.ts';
@@ -31,7 +32,12 @@ export function describeIgnoredServer(
 ): string | undefined {
   const server = getServerEnvVar(flags);
   if (server === undefined) return undefined;
-  const words = argv.toSpliced(argv.includes('--') ? argv.indexOf('--') : argv.length, 0, '--server', server);
+  const words = argv.toSpliced(
+    argv.includes('--') ? argv.indexOf('--') : argv.length,
+    0,
+    '--server',
+    maskSetting(server),
+  );
   return `${IGNORED_VARIABLE} To read that cluster:\n  ${getProgramName()} ${command} ${words.map(quoteShellArg).join(' ')}`;
 }
 

@@ -30,6 +30,7 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { IdentityPeer } from '../../logfmt/identity.ts';
 import { parseAllowedHosts } from '../../net/http/host-guard.ts';
+import { resolvePemPath } from '../../net/tls/pem.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
 import { hasNoNodeFiles, readNodeIdentity } from '../../node/data-directory.ts';
 import type { JoinOptions } from '../../node/join/decide-step.ts';
@@ -227,7 +228,7 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
       tls:
         flags.tls === undefined
           ? undefined
-          : { files: flags.tls.map((file) => resolve(file)), acceptsPlain: flags['accept-plain'] },
+          : { files: flags.tls.map(resolvePemPath), acceptsPlain: flags['accept-plain'] },
       allowedHosts: flags['allowed-hosts'],
       denyFile: flags['no-deny-file'] ? (false as const) : flags['deny-file'],
       electionTimeoutMs: flags['election-timeout-ms'],

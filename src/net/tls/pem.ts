@@ -1,6 +1,8 @@
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { createReadError } from '../../lib/fs-errors.ts';
+import { existsSync, readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { createSecretReadError } from '../../lib/fs-errors.ts';
+import { isLikelySecret } from '../../lib/text/secret-text.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 
@@ -17,8 +19,13 @@ export function readPem(file: string): PemFile {
   try {
     return toPemFile(file, readFileSync(file));
   } catch (cause) {
-    throw createReadError(file, cause, [suggest('tls issue', [{ help: true }], 'creates a certificate')]);
+    throw createSecretReadError(file, cause, [suggest('tls issue', [{ help: true }], 'creates a certificate')]);
   }
+}
+
+/** Makes a path absolute. A secret in its place stays as it is, so that `readPem` can still recognize it. */
+export function resolvePemPath(file: string): string {
+  return isLikelySecret(file) && !existsSync(file) ? file : resolve(file);
 }
 
 export function toPemFile(file: string, bytes: Uint8Array): PemFile {

@@ -4,7 +4,7 @@ import { createReadStream } from 'node:fs';
 import { text as readText } from 'node:stream/consumers';
 import { parseDocument } from 'yaml';
 import { RaftError } from '../../../lib/errors.ts';
-import { createReadError } from '../../../lib/fs-errors.ts';
+import { createSecretReadError } from '../../../lib/fs-errors.ts';
 import { findField, findList } from '../undelete/stored-object.ts';
 import { type EncryptionKey, Keyring, PROVIDERS } from './keyring.ts';
 
@@ -14,7 +14,7 @@ const FILE_BYTES_MAX = 1024 * 1024;
 /** Errors: `configuration`, `no-such-file`, `not-permitted`, `disk-failed`. */
 export async function readEncryptionConfig(path: string): Promise<Keyring> {
   const text = await readText(createReadStream(path, { end: FILE_BYTES_MAX })).catch((cause: unknown) => {
-    throw createReadError(path, cause);
+    throw createSecretReadError(path, cause);
   });
   // Each value names its key. The resource lists are ignored, because they may have changed since it was written.
   const entries = findList(parseYaml(text, path), 'resources').flatMap((each) => findList(each, 'providers'));

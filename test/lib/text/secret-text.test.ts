@@ -1,0 +1,58 @@
+import { inspect } from 'node:util';
+import { expect, it } from 'vitest';
+import { Credentials, createClient, startNode } from '../../../src/index.ts';
+import { readEncryptionConfig } from '../../../src/inspect/etcd/encryption/read-config.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+const BODY = 'MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQg/q7Lm4Zr9Tb3Vw8Y';
+const PEM = `-----BEGIN PRIVATE KEY-----\n${BODY}\n-----END PRIVATE KEY-----\n`;
+
+/** Returns the error as `console.error` prints it, with its stack and causes. */
+const printError = (action: () => unknown) => Promise.resolve().then(action).then(String, inspect);
+
+it.each([
+  PEM,
+  PEM.replaceAll('\n', '\\n'),
+  btoa(PEM),
+  btoa(`# ann\n${PEM}`.repeat(9)),
+  BODY,
+  'eyJhbGciOiJFUzI1NiJ9.eyJzdWIiOiJhbm4ifQ.q7Lm4Zr9',
+  'hvs.q7Lm4Zr9Tb3Vw8Yc5Kd1Nf6G',
+  '3f2b8c1e-7a4d-4e9b-b6c5-0d1e2f3a4b5c',
+  'q7Lm4Zr9Tb3/w8Yc5Kd1Nf6Gq7Lm4Zr9Tb3Vw8Yc5Kd=',
+  'keys:\n- name: one\n  secret: q7Lm4Zr9Tb3Vw8Yc',
+  '{"secret":"q7Lm4Zr9Tb3Vw8Yc"}',
+])('a secret in place of its path is not repeated (%#)', async (secret) => {
+  for (const read of [
+    () => new Credentials([secret]),
+    () => readEncryptionConfig(secret),
+    () => startNode({ dataDir: temporaryDirectory(), tls: secret }),
+  ]) {
+    const text = await printError(read);
+    expect(text).toContain('Expected the path of a file');
+    for (const part of secret.match(/\w{12}/g) ?? []) expect(text).not.toContain(part);
+  }
+});
+
+it.each([
+  'ann.pem',
+  'C:/tls/ann@example.com.pem',
+  'production-cluster-2-client-certificate',
+  'My Keys/PRIVATE KEY.pem',
+  '/missing/3f2b8c1e-7a4d-4e9b-b6c5-0d1e2f3a4b5c',
+  '/missing/Users/Ann/Projects/Cluster2/Certificates/Production/Clients/Deploy/key',
+])('the missing file %s is named', (path) => {
+  expect(() => new Credentials([path])).toThrow(`${path} does not exist.`);
+});
+
+it.each(['http://ann:hunter2@', 'ann:hunter2@', 'http://ann:hunter2, /#=@hunter2@', 'http://ann:hunter2@['])(
+  'the password in %s is not repeated',
+  async (prefix) => {
+    const url = `${prefix}127.0.0.1:1`;
+    const texts = [await printError(() => createClient({ servers: url }))];
+    for (const option of ['join', 'peers', 'advertise', 'listen'])
+      texts.push(await printError(() => startNode({ dataDir: temporaryDirectory(), [option]: url })));
+    for (const text of texts) expect(text).toContain('ann:***@');
+    expect(texts.join()).not.toContain('hunter2');
+  },
+);
