@@ -5,6 +5,8 @@ import { fileURLToPath } from 'node:url';
 import { Plugin } from '@oclif/core';
 import { register } from 'tsx/esm/api';
 
+// As in run.js, SIGUSR1 must not open Node's debugger.
+process.on('SIGUSR1', () => {});
 register();
 const root = new URL('..', import.meta.url);
 const packageJson = JSON.parse(await readFile(new URL('package.json', root), 'utf8'));

@@ -4,6 +4,9 @@ import module from 'node:module';
 import { isAbsolute, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+// Log rotation scripts send SIGUSR1. Without a listener, Node opens its debugger, which any local user can connect to.
+process.on('SIGUSR1', () => {});
+
 const [major, minor] = process.versions.node.split('.').map(Number);
 if (major < 20 || (major === 20 && minor < 19)) {
   process.stderr.write(`raft needs Node 20.19 or newer. This is Node ${process.versions.node}.\n`);

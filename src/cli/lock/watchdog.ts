@@ -75,7 +75,7 @@ export async function runWatchdog(input: NodeJS.ReadableStream): Promise<void> {
   // If this process was stalled, unread heartbeats may have extended the deadline. Node reads input after timers and
   // before `setImmediate` callbacks, so check in such a callback.
   const timer = setInterval(() => setImmediate(checkDeadline), POLL_MS);
-  // A service manager signals all processes at once. SIGUSR1 would start Node's debugger.
+  // A service manager signals all processes at once.
   onRelayedSignal(() => {});
   process.stdout.write(`${READY_LINE}\n`);
   for await (const line of lines) [lastHeartbeat, lastHeartbeatAtMs] = [JSON.parse(line), readMonotonicMs()];
