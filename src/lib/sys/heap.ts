@@ -1,5 +1,6 @@
 // Measures V8's old generation, which holds all lasting data. Node.js crashes when it is full.
 
+import { totalmem } from 'node:os';
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { sum } from '../math.ts';
 
@@ -9,8 +10,17 @@ export function readHeapBytesMax(workerOldMib?: number): number {
   const readOption = (space: string) =>
     Number(new RegExp(`.*-max-${space}-space-size="?(\\d+)`).exec(options)?.[1] ?? 0);
   const totalMib = Math.round(getHeapStatistics().heap_size_limit / 2 ** 20);
-  const oldMib = readOption('old') || workerOldMib || totalMib - 3 * readOption('semi');
+  // The percentage overrides `--max-old-space-size`, wherever either is given.
+  const percentage = Number(/.*-max-old-space-size-percentage[=\s"]+([^\s"]+)/.exec(options)?.[1] ?? 0);
+  const optionMib = percentage > 0 ? Math.floor((readMemoryMib() * percentage) / 100) : readOption('old');
+  const oldMib = optionMib || workerOldMib || totalMib - 3 * readOption('semi');
   return Math.min(oldMib, totalMib) * 2 ** 20;
+}
+
+/** The memory of the container, or else of the host. Without a limit, Node.js reports 0 or 2^64-1. */
+function readMemoryMib(): number {
+  const limitBytes = process.constrainedMemory();
+  return Math.floor((limitBytes > 0 && limitBytes < 2 ** 64 ? limitBytes : totalmem()) / 2 ** 20);
 }
 
 /** Includes garbage that has not been collected yet. */
