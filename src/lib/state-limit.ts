@@ -5,9 +5,12 @@ const HEAP_TO_STATE_RATIO = 4;
 
 const MIB = 2 ** 20;
 
-/** Returns the maximum size of the state machine's state for a heap of `heapBytes`. */
-export function computeStateBytesMax(heapBytes: number): number {
-  return Math.min(MACHINE_STATE_BYTES_MAX, Math.floor(heapBytes / HEAP_TO_STATE_RATIO));
+/**
+ * Returns the maximum size of the state machine's state. `heapBytes` includes the young generation, which holds no
+ * lasting data, and can be most of a small heap: 192 MiB on Node 24.
+ */
+export function computeStateBytesMax(heapBytes: number, oldGenerationBytes: number): number {
+  return Math.floor(Math.min(MACHINE_STATE_BYTES_MAX, heapBytes / HEAP_TO_STATE_RATIO, oldGenerationBytes / 2));
 }
 
 /** Returns the Node.js option that doubles the state limit, up to `MACHINE_STATE_BYTES_MAX`; undefined at that cap. */

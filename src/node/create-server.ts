@@ -1,9 +1,11 @@
 import { randomInt } from 'node:crypto';
 import { getHeapStatistics } from 'node:v8';
+import { resourceLimits } from 'node:worker_threads';
 import { createUsageError } from '../lib/errors.ts';
 import { createSafeLogger, type Logger } from '../lib/logger.ts';
 import { readTimeoutMs } from '../lib/number-option.ts';
 import { computeStateBytesMax } from '../lib/state-limit.ts';
+import { readHeapBytesMax } from '../lib/sys/heap.ts';
 import { systemClock } from '../raft/clock.ts';
 import { toStateMachine } from '../raft/create-machine.ts';
 import { describeMachine, isDefinedName, WrongMachineError } from '../raft/machine/machine-name.ts';
@@ -45,7 +47,10 @@ const NOOP_LOGGER: Logger = { info: () => {}, warn: () => {} };
 const SEED_RANGE = 2 ** 47;
 
 /** The default size limit of the state machine's state, derived from this process's heap limit. */
-const defaultStateBytesMax = computeStateBytesMax(getHeapStatistics().heap_size_limit);
+const defaultStateBytesMax = computeStateBytesMax(
+  getHeapStatistics().heap_size_limit,
+  readHeapBytesMax(resourceLimits.maxOldGenerationSizeMb),
+);
 
 /**
  * Creates a server (NewServer in peterbourgon/raft). Set its members with `setConfiguration`, connect it with
