@@ -1,11 +1,10 @@
 import { randomInt } from 'node:crypto';
-import { getHeapStatistics } from 'node:v8';
 import { resourceLimits } from 'node:worker_threads';
 import { createUsageError } from '../lib/errors.ts';
 import { createSafeLogger, type Logger } from '../lib/logger.ts';
 import { readTimeoutMs } from '../lib/number-option.ts';
 import { computeStateBytesMax } from '../lib/state-limit.ts';
-import { readHeapBytesMax } from '../lib/sys/heap.ts';
+import { readHeapBytesMax, readTotalHeapBytesMax } from '../lib/sys/heap.ts';
 import { systemClock } from '../raft/clock.ts';
 import { toStateMachine } from '../raft/create-machine.ts';
 import { describeMachine, isDefinedName, WrongMachineError } from '../raft/machine/machine-name.ts';
@@ -48,7 +47,7 @@ const SEED_RANGE = 2 ** 47;
 
 /** The default size limit of the state machine's state, derived from this process's heap limit. */
 const defaultStateBytesMax = computeStateBytesMax(
-  getHeapStatistics().heap_size_limit,
+  readTotalHeapBytesMax(),
   readHeapBytesMax(resourceLimits.maxOldGenerationSizeMb),
 );
 
@@ -117,7 +116,7 @@ export function createSystemServer(options: Omit<ServerOptions, 'clock' | 'usage
     stateBytesMax: defaultStateBytesMax,
     ...options,
     clock: systemClock,
-    usage: () => ({ ...readProcessUsage(), heap: heapMonitor.stats }),
+    usage: () => ({ ...readProcessUsage(), ...(heapMonitor.stats && { heap: heapMonitor.stats }) }),
     openStore: (members) => {
       // Not earlier: a server that is never started may never be stopped either.
       heapMonitor.watchUntil(server.stopped, createSafeLogger(options.logger));

@@ -19,17 +19,19 @@ const WINDOW_SECONDS = 5;
 const bytesMax = readHeapBytesMax(resourceLimits.maxOldGenerationSizeMb);
 
 export class HeapMonitor {
-  stats: HeapStats = { liveBytes: 0, bytesMax, isAlmostFull: false };
+  /** Undefined if the runtime cannot monitor its heap. */
+  stats: HeapStats | undefined;
 
   /** Updates `stats` until `stopped` resolves. `logger` must not throw. */
   watchUntil(stopped: Promise<unknown>, logger: Logger): void {
+    if (!Number.isFinite(bytesMax) || readUsedHeapBytes() === 0) return;
     let survivingBytes = 0;
     let samples = [0];
-    const observer = new PerformanceObserver((list) => {
-      if (list.getEntries().some((entry) => Object(entry).detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR))
-        survivingBytes = readUsedHeapBytes();
+    const observer = observeFullCollections(() => {
+      survivingBytes = readUsedHeapBytes();
     });
-    observer.observe({ type: 'gc' });
+    if (observer === undefined) return;
+    this.#update(0, logger);
     const timer = setInterval(() => {
       // The observer runs after the current task, and so may have counted new garbage.
       survivingBytes = Math.min(survivingBytes, readUsedHeapBytes());
@@ -43,7 +45,7 @@ export class HeapMonitor {
   }
 
   #update(liveBytes: number, logger: Logger): void {
-    const wasAlmostFull = this.stats.isAlmostFull;
+    const wasAlmostFull = this.stats?.isAlmostFull === true;
     const isAlmostFull = liveBytes >= bytesMax * (wasAlmostFull ? RECOVERED_SHARE : ALMOST_FULL_SHARE);
     this.stats = { liveBytes, bytesMax, isAlmostFull };
     if (isAlmostFull === wasAlmostFull) return;
@@ -51,5 +53,19 @@ export class HeapMonitor {
     const remedy = `Restart it with NODE_OPTIONS=${suggestDoubleHeap(bytesMax)}, or delete data.`;
     if (isAlmostFull) logger.warn(`The heap is ${percent}% full, and this node can crash above 80%. ${remedy}`);
     else logger.info(`heap usage is down to ${percent}%`);
+  }
+}
+
+/** Returns undefined if the runtime does not report garbage collections. */
+function observeFullCollections(onCollection: () => void): PerformanceObserver | undefined {
+  try {
+    const observer = new PerformanceObserver((list) => {
+      if (list.getEntries().some((entry) => Object(entry).detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR))
+        onCollection();
+    });
+    observer.observe({ type: 'gc' });
+    return observer;
+  } catch {
+    return undefined;
   }
 }

@@ -4,12 +4,21 @@ import { totalmem } from 'node:os';
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { sum } from '../math.ts';
 
+/** The limit of both generations; infinite if the runtime does not report it. */
+export function readTotalHeapBytesMax(): number {
+  try {
+    return getHeapStatistics().heap_size_limit;
+  } catch {
+    return Number.POSITIVE_INFINITY;
+  }
+}
+
 /** V8 reports only a limit that includes the young generation. That is a small part, unless an option sizes either. */
 export function readHeapBytesMax(workerOldMib?: number): number {
   const options = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`.replaceAll('_', '-');
   const readOption = (space: string) =>
     Number(new RegExp(`.*-max-${space}-space-size="?(\\d+)`).exec(options)?.[1] ?? 0);
-  const totalMib = Math.round(getHeapStatistics().heap_size_limit / 2 ** 20);
+  const totalMib = Math.round(readTotalHeapBytesMax() / 2 ** 20);
   // The percentage overrides `--max-old-space-size`, wherever either is given.
   const percentage = Number(/.*-max-old-space-size-percentage[=\s"]+([^\s"]+)/.exec(options)?.[1] ?? 0);
   const optionMib = percentage > 0 ? Math.floor((readMemoryMib() * percentage) / 100) : readOption('old');
@@ -23,8 +32,12 @@ function readMemoryMib(): number {
   return Math.floor((limitBytes > 0 && limitBytes < 2 ** 64 ? limitBytes : totalmem()) / 2 ** 20);
 }
 
-/** Includes garbage that has not been collected yet. */
+/** Includes garbage that has not been collected yet. Returns 0 if the runtime cannot measure it, as Bun 1.3. */
 export function readUsedHeapBytes(): number {
-  const oldSpaces = getHeapSpaceStatistics().filter((space) => space.space_name !== 'new_space');
-  return sum(oldSpaces.map((space) => space.space_used_size));
+  try {
+    const oldSpaces = getHeapSpaceStatistics().filter((space) => space.space_name !== 'new_space');
+    return sum(oldSpaces.map((space) => space.space_used_size));
+  } catch {
+    return 0;
+  }
 }
