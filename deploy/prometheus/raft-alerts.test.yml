@@ -143,6 +143,20 @@ tests:
           - { labels: '{alertname="RaftDiskAlmostFull", job="own"}', value: 1 }
           - { labels: '{alertname="RaftDiskAlmostFull", job="empty"}', value: 1 }
 
+  - name: one disk has free bytes but few inodes, one has both, and one does not count inodes
+    interval: 1m
+    input_series:
+      - { series: 'raft_is_leader{job="kv", instance="a"}', values: 1x10 }
+      - { series: 'raft_disk_free_bytes{job="kv", instance="a"}', values: 1e9x10 }
+      - { series: 'raft_disk_free_inodes{job="kv", instance="a"}', values: 900x10 }
+      - { series: 'raft_disk_free_inodes{job="kv", instance="b"}', values: 60000x10 }
+      - { series: 'raft_disk_free_bytes{job="kv", instance="c"}', values: 1e9x10 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="RaftDiskLowOnInodes", instance="a"}', value: 1 }
+
   - name: one disk fills, one fills slowly, and on one the log grows and is compacted
     interval: 1m
     input_series:

@@ -84,6 +84,16 @@ groups:
           summary: The disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B free.
           action: Free disk space, or enlarge the volume.
 
+      # A node rejects writes below 16 inodes. A file system that does not count them has no series.
+      - alert: RaftDiskLowOnInodes
+        expr: min by (job, instance) (raft_disk_free_inodes) < 1000
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The disk of {{ $labels.instance }} has only {{ $value }} free inodes.
+          action: Check it with df -i. Delete other programs' files, or enlarge the volume.
+
       # A single large file tilts the hour's trend too, but leaves the shorter window before the alert fires.
       - alert: RaftDiskFilling
         expr: >-

@@ -201,6 +201,8 @@ export interface OpenedStore extends Pick<Hello, 'bootstrapLevel'> {
   readonly conflicts?: ConflictStore;
   /** Measures the free space on the data directory's disk. */
   freeBytes(): Promise<number>;
+  /** Measures how many more files that disk can hold; infinite if unknown. */
+  freeInodes?(): Promise<number>;
   /** The initial members, as stored in the data directory; empty if the node joins an existing cluster. */
   readonly members: readonly PeerAddress[];
   /** Resolves if another process may have taken the lock on the data directory. The node must then stop at once. */

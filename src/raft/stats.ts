@@ -225,7 +225,9 @@ export interface DiskStats {
   readonly logBytes: number;
   /** The free space on the disk; null if unknown. */
   readonly freeBytes: number | null;
-  /** Whether the free space is down to the reserve that is needed for the next snapshot and some more log entries. */
+  /** How many more files the disk can hold. Absent if the file system does not report it. */
+  readonly freeInodes?: number;
+  /** Whether the free space or inodes are down to the reserve for the next snapshot and some more log entries. */
   readonly isAlmostFull: boolean;
   /** Whether files that a restart needs were deleted or replaced, and the node has not written them again yet. */
   readonly isLogLost?: boolean;

@@ -132,6 +132,7 @@ function renderDiskMetrics({ disk }: ServiceStats): readonly string[] {
   return [
     renderGauge('raft_log_bytes', 'Size of the log on disk.', [[disk.logBytes]]),
     renderGauge('raft_disk_free_bytes', 'Free disk space.', [[disk.freeBytes]]),
+    renderGauge('raft_disk_free_inodes', 'Free inodes on the disk.', [[disk.freeInodes ?? null]]),
     renderGauge('raft_has_lost_files', 'Whether files that a restart needs are gone.', [
       [disk.isLogLost === true ? 1 : 0],
     ]),

@@ -224,7 +224,9 @@ async function writeBackupFile(
     const failure = createWriteError(path, error);
     if (failure.code !== 'disk-full') throw failure;
     throw new RaftError('disk-full', failure.message, {
-      suggestions: ['Free some space on this disk, or start the backup with a shorter --keep.'],
+      suggestions: [
+        'Free some space (df -h) or inodes (df -i) on this disk, or start the backup with a shorter --keep.',
+      ],
       cause: error,
     });
   }

@@ -45,7 +45,7 @@ export function createRejectionError(reason: RejectReason, leader?: LeaderHint):
         {
           suggestions: [
             suggest('status', [], 'shows which nodes'),
-            'Free up disk space on those nodes. In the key-value store, deletes work until a disk is completely full.',
+            'Free up disk space (df -h) or inodes (df -i) on those nodes. In the key-value store, deletes work until a disk is completely full.',
           ],
         },
       );

@@ -7,10 +7,12 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 export function createDiskError(operation: string, path: string, cause: unknown): RaftError {
   const reason = describeSystemError(cause);
   if (classifyDiskError(cause) === 'disk-full') {
+    // The path of a lock is the data directory, whose parent may be on another file system.
+    const directory = quoteShellArg(operation === 'lock' ? path : dirname(path));
     return new RaftError('disk-full', `Cannot ${operation} ${path}: no space left (${reason}).`, {
       cause,
       suggestions: [
-        `Free up space on the file system (df -h ${quoteShellArg(dirname(path))}), or raise the quota or file size limit (ulimit -f).`,
+        `Free up space (df -h ${directory}) or inodes (df -i ${directory}), or raise the quota or file size limit (ulimit -f).`,
         'Then start the node again. No acknowledged write is lost.',
       ],
     });

@@ -24,7 +24,9 @@ export interface Disk {
   mkdir(directory: string): Promise<void>;
   /** Makes the names in a directory durable. */
   fsyncDir(directory: string): Promise<void>;
+  /** Both are infinite if the file system does not report the figure. */
   freeBytes(): Promise<number>;
+  freeInodes?(): Promise<number>;
 }
 
 export interface PathStats {

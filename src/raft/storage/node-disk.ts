@@ -20,6 +20,7 @@ export class NodeDisk implements Disk {
   /** Whether this process runs as root in another user's directory. If so, new files are given to that user. */
   readonly #hasOtherOwner: boolean;
   readonly #modes: Modes;
+  #hasHadFreeInodes = false;
 
   private constructor(root: string, hasOtherOwner: boolean, modes: Modes) {
     this.#root = root;
@@ -35,7 +36,10 @@ export class NodeDisk implements Disk {
     const absolutePath = resolve(root);
     const topmostCreated = await createDirectories(absolutePath);
     if (topmostCreated !== undefined) await syncParents(absolutePath, topmostCreated);
-    return new NodeDisk(absolutePath, await needsOwnerChange(absolutePath), await readModes(modesFrom));
+    const disk = new NodeDisk(absolutePath, await needsOwnerChange(absolutePath), await readModes(modesFrom));
+    // Measure before the node's own files take the last inodes. The periodic measurement reports any error.
+    await disk.freeInodes().catch(() => {});
+    return disk;
   }
 
   async open(path: string, options: Parameters<Disk['open']>[1]): Promise<DiskFile | undefined> {
@@ -82,10 +86,20 @@ export class NodeDisk implements Disk {
   }
 
   async freeBytes(): Promise<number> {
-    const { bavail, bsize } = await callFs<fs.StatsFs>('get the free space of', this.#root, (done) =>
-      fs.statfs(this.#root, done),
-    );
-    return bavail * bsize;
+    const { blocks, bavail, bsize } = await this.#readFileSystemStats();
+    return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
+  }
+
+  async freeInodes(): Promise<number> {
+    const { files, ffree } = await this.#readFileSystemStats();
+    // A file system without a limit may report 0 or -1 forever. With truly none free, the node could not have started.
+    const isCount = files > 0 && ffree >= 0 && Number.isSafeInteger(ffree);
+    this.#hasHadFreeInodes ||= isCount && ffree > 0;
+    return isCount && this.#hasHadFreeInodes ? ffree : Number.POSITIVE_INFINITY;
+  }
+
+  #readFileSystemStats(): Promise<fs.StatsFs> {
+    return callFs('get the free space of', this.#root, (done) => fs.statfs(this.#root, done));
   }
 
   #resolvePath(path: string): string {

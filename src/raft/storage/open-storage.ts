@@ -109,6 +109,7 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
     hashes,
     conflicts,
     freeBytes,
+    ...(disk.freeInodes && { freeInodes: disk.freeInodes.bind(disk) }),
     lost: lock?.lost,
   };
 }

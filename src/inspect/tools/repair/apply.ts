@@ -71,7 +71,7 @@ function createRepairFailedError({ path, segments }: LogLocation, cause: unknown
     suggestions: [
       ...(code === 'disk-full'
         ? [
-            `Free as much space as the log takes (df -h ${quoteShellArg(directory)}), or raise the quota or the file size limit (ulimit -f).`,
+            `Free as much space as the log takes (df -h ${quoteShellArg(directory)}) and a few inodes (df -i), or raise the quota or the file size limit (ulimit -f).`,
             'Then run the repair again.',
           ]
         : []),

@@ -204,6 +204,7 @@ const serviceStats = object<ServiceStats>({
   disk: object({
     logBytes: integer,
     freeBytes: nullable(integer),
+    freeInodes: optional(integer),
     isAlmostFull: boolean,
     isLogLost: optional(boolean),
     fileLosses: optional(integer),

@@ -1,7 +1,7 @@
 // Health rules for performance and capacity. `diagnosed` holds the nodes that an earlier rule has reported.
 
 import type { NodeReport } from '../../../client/protocol/schema.ts';
-import { CLIENT_TIMEOUT_MS } from '../../../lib/limits.ts';
+import { CLIENT_TIMEOUT_MS, DISK_RESERVE_INODES } from '../../../lib/limits.ts';
 import { suggestLargerHeap } from '../../../lib/state-limit.ts';
 import { formatBytes, formatDuration } from '../../../lib/text/format.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
@@ -46,6 +46,20 @@ const SATURATED_QUEUE_BYTES = 1_500_000;
 
 export function findFullDisks({ nodes }: Observation): readonly Finding[] {
   const full = nodes.filter(({ report }) => report?.stats.disk.isAlmostFull === true);
+  const lowOnInodes = full.filter(
+    ({ report }) => (report?.stats.disk.freeInodes ?? Number.POSITIVE_INFINITY) < DISK_RESERVE_INODES,
+  );
+  return [...describeLowSpace(full.filter((node) => !lowOnInodes.includes(node))), ...describeLowInodes(lowOnInodes)];
+}
+
+function describeLowInodes(nodes: readonly ObservedNode[]): readonly Finding[] {
+  if (nodes.length === 0) return [];
+  const message = `${formatNodeNames(nodes)} ${nodes.length === 1 ? 'is' : 'are'} low on inodes. A node exits if it cannot create a file. If a majority are low or down, writes are refused.`;
+  const suggestions = ["Check the disk with df -i and df -h. Delete other programs' files from it, or enlarge it."];
+  return [{ code: 'disk-full', nodes, message, suggestions }];
+}
+
+function describeLowSpace(full: readonly ObservedNode[]): readonly Finding[] {
   if (full.length === 0) return [];
   const isDefinedMachine = full.some(({ report }) => report?.stats.machineNowMs !== undefined);
   const message = `${formatNodeNames(full)} ${full.length === 1 ? 'is' : 'are'} low on disk space. If a majority are low on space or down, ${isDefinedMachine ? 'commands are refused, and timers slow down or stop' : 'only deletes can succeed'}.`;

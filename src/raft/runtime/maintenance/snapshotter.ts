@@ -1,5 +1,10 @@
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
-import { DISK_RESERVE_BYTES, SEGMENT_PREALLOCATION_BYTES, TIMER_SPARE_BYTES } from '../../../lib/limits.ts';
+import {
+  DISK_RESERVE_BYTES,
+  DISK_RESERVE_INODES,
+  SEGMENT_PREALLOCATION_BYTES,
+  TIMER_SPARE_BYTES,
+} from '../../../lib/limits.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { sleepOnClock } from '../../../lib/time.ts';
 import { isLowOnSpace } from '../../core/proposals.ts';
@@ -92,18 +97,19 @@ export class Snapshotter {
 
   /**
    * The free disk space minus the estimated size of the next snapshot and `DISK_RESERVE_BYTES`; infinite if unknown.
-   * Negative infinity if less than a quarter of `DISK_RESERVE_BYTES` is free.
+   * Negative if fewer than `DISK_RESERVE_INODES` are free. Negative infinity below a quarter of either reserve.
    */
   get spareBytes(): number {
-    if (this.#deps.freeSpace.bytes < DISK_RESERVE_BYTES / 4) return Number.NEGATIVE_INFINITY;
     const { freeSpace, machine } = this.#deps;
-    if (!machine.canSnapshot) return freeSpace.bytes - DISK_RESERVE_BYTES;
+    if (freeSpace.bytes < DISK_RESERVE_BYTES / 4 || freeSpace.inodes < DISK_RESERVE_INODES / 4)
+      return Number.NEGATIVE_INFINITY;
     const logBytes = this.#getLogBytesSinceSnapshot();
     const nextSnapshotBytes = Math.min(
       this.#lastSnapshotBytes + logBytes,
       machine.stateBytes ?? Number.POSITIVE_INFINITY,
     );
-    return freeSpace.bytes - nextSnapshotBytes - DISK_RESERVE_BYTES;
+    const spareBytes = freeSpace.bytes - (machine.canSnapshot ? nextSnapshotBytes : 0) - DISK_RESERVE_BYTES;
+    return freeSpace.inodes < DISK_RESERVE_INODES ? Math.min(spareBytes, -1) : spareBytes;
   }
 
   /**
@@ -117,8 +123,12 @@ export class Snapshotter {
   }
 
   get diskStats(): Omit<DiskStats, 'logBytes'> {
-    const { bytes } = this.#deps.freeSpace;
-    return { freeBytes: Number.isFinite(bytes) ? bytes : null, isAlmostFull: this.spareBytes < 0 };
+    const { bytes, inodes } = this.#deps.freeSpace;
+    return {
+      freeBytes: Number.isFinite(bytes) ? bytes : null,
+      ...(Number.isFinite(inodes) && { freeInodes: inodes }),
+      isAlmostFull: this.spareBytes < 0,
+    };
   }
 
   /** Records that a leader's snapshot of size `bytes` has replaced the state. */
@@ -322,14 +332,16 @@ export class Snapshotter {
 
 /** Estimates the free space on the node's disk: the last measurement, minus the growth of the log since then. */
 export class FreeSpace {
-  readonly #storage: Pick<OpenedStore, 'store' | 'freeBytes'>;
+  /** The free inodes at the last measurement; infinite if unknown. */
+  inodes = Number.POSITIVE_INFINITY;
+  readonly #storage: Pick<OpenedStore, 'store' | 'freeBytes' | 'freeInodes'>;
   readonly #logger: Logger;
   #measuredFreeBytes = Number.POSITIVE_INFINITY;
   /** The size of the log at the last measurement. */
   #measuredLogBytes = 0;
   #hasWarned = false;
 
-  constructor(storage: Pick<OpenedStore, 'store' | 'freeBytes'>, logger: Logger) {
+  constructor(storage: Pick<OpenedStore, 'store' | 'freeBytes' | 'freeInodes'>, logger: Logger) {
     this.#storage = storage;
     this.#logger = logger;
   }
@@ -344,6 +356,7 @@ export class FreeSpace {
     try {
       this.#measuredFreeBytes = await this.#storage.freeBytes();
       this.#measuredLogBytes = logBytes;
+      if (this.#storage.freeInodes !== undefined) this.inodes = await this.#storage.freeInodes();
     } catch (error) {
       // Some file systems do not report free space. The node then runs until a write fails.
       if (!this.#hasWarned) this.#logger.warn(toRaftError(error).message);
