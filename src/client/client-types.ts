@@ -131,6 +131,7 @@ export interface RaftClient extends Coordination {
    * Errors:
    * - `usage`: the options are invalid.
    * - `compacted`: no server still has the changes starting at `from`.
+   * - `configuration`: the cluster was replaced, recreated or rolled back.
    * - `unsupported`: the state machine cannot be watched, or one entry changes several watched keys.
    * - `unreachable`, `no-leader`: only until a server has accepted the watch.
    */

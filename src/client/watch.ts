@@ -23,6 +23,7 @@ import {
   createUnreachableError,
   StrangerError,
 } from './transport/response-outcome.ts';
+import { isLeaderBehind, isRolledBack, RollbackError } from './watch-rollback.ts';
 
 export type WatchTarget =
   | { readonly key: string; readonly prefix?: never }
@@ -264,6 +265,18 @@ class ResumableWatch {
           }
           // The server is stale: it knows no leader, or is behind an index that was already seen.
           const failure = createStaleServerFailure(server, knowsLeader);
+          const check = {
+            agents: this.#client.agents,
+            server,
+            signal: this.#signal,
+            seenIndex: this.#highestSeenIndex,
+          };
+          if (line.leaderId !== null && (await isLeaderBehind(check, line.leaderId))) {
+            // The proof takes another watch, and the server may be at its limit.
+            response.close();
+            const isProven = await isRolledBack(check, this.#keyOrPrefixParams);
+            return isProven ? toServerFailure(server, new RollbackError(check)) : failure;
+          }
           if (this.#shouldLeaveStaleServer(performance.now() - lastFreshAtMs)) return failure;
           this.#notifyIfStalled(failure.error);
           continue;
@@ -312,7 +325,7 @@ class ResumableWatch {
   /** Records a failure, and pauses once all servers have failed. Throws if a retry would not help. */
   async #handleServerFailure(failure: ServerFailure): Promise<void> {
     const { error, reportedBy } = failure;
-    if (reportedBy === 'node' && FATAL_ERROR_CODES.has(error.code)) throw error;
+    if (error instanceof RollbackError || (reportedBy === 'node' && FATAL_ERROR_CODES.has(error.code))) throw error;
     this.#passFailures.push(failure);
     this.#notifyIfStalled(error);
     this.#leaderHint = this.#findLeaderHint(error);

@@ -6,7 +6,7 @@ import type { WatchNotice, WatchOptions } from '../../src/client/watch.ts';
 import { assert } from '../../src/lib/assert.ts';
 import { WATCH_HEARTBEAT_MS } from '../../src/lib/limits.ts';
 import { EchoMachine } from '../../src/raft/machine/echo-machine.ts';
-import { fakeService, identity, startNode, type TestNode } from '../raft/transport/nodes.ts';
+import { fakeService, IDLE_STATUS, identity, startNode, type TestNode } from '../raft/transport/nodes.ts';
 import { eventually } from '../support/eventually.ts';
 import { WatchedMachine } from '../support/watched-machine.ts';
 
@@ -369,5 +369,36 @@ describe.concurrent('a client that watches', () => {
     }
     reader.close();
     expect(await new Listener([node.url], { prefix: '', from: 1 }).indexes(1)).toEqual([1]);
+  });
+});
+
+describe.concurrent('a watch that has seen index 50, and then gets heartbeats of index 3', () => {
+  const formatHeartbeat = (index: number) => `{"type":"heartbeat","index":${index},"leaderId":"1","members":[]}\n`;
+  const formatPut = (index: number) => `{"type":"put","index":${index},"key":"a","value":"1"}\n`;
+  const node = { ...IDLE_STATUS, clusterId: 'cluster-a', incarnation: '1', version: '1', pid: 1, machine: 'kv' };
+
+  // `logEnds` are the leader's last indexes in successive reports. `start` answers a watch without `from`.
+  it.for([
+    { cause: 'a rolled-back leader', id: '1', logEnds: [3, 3], start: formatHeartbeat(3), fails: true },
+    { cause: 'a rolled-back follower', id: '2', logEnds: [3, 3], start: formatHeartbeat(3), fails: true },
+    { cause: 'a rolled-back, busy key', id: '1', logEnds: [3], start: formatPut(4), fails: true },
+    { cause: 'a lagging follower', id: '2', logEnds: [50, 50], start: formatHeartbeat(3), fails: false },
+    { cause: 'a leader that has yet to apply', id: '1', logEnds: [50, 50], start: formatHeartbeat(3), fails: false },
+    { cause: 'a deposed leader', id: '1', logEnds: [3, 3], start: '', fails: false },
+    { cause: 'a deposed leader that wins again', id: '1', logEnds: [3, 51], start: formatHeartbeat(3), fails: false },
+  ])('from $cause (fails: $fails)', async ({ id, logEnds, start, fails }) => {
+    const streams = [formatHeartbeat(50), formatHeartbeat(3), formatPut(1000)];
+    const getLeaderStatus = () => ({ ...node, role: 'leader', lastIndex: logEnds.shift() });
+    const server = await fakeServer((response, url) => {
+      if (url === '/raft/status') response.end(JSON.stringify(id === '1' ? getLeaderStatus() : { ...node, id }));
+      else if (url === '/raft/peer?id=1') response.end(JSON.stringify({ report: { status: getLeaderStatus() } }));
+      else response.end(url.includes('from=') ? streams.shift() : start);
+    });
+    using client = createClient({ servers: [server], timeoutMs: 60_000 });
+    // A `from` in the future must not count as a seen index.
+    const watch = client.watch({ key: 'a', from: 1000 })[Symbol.asyncIterator]();
+    const outcome = await watch.next().catch((error: unknown) => error);
+    await watch.return?.();
+    expect(outcome).toMatchObject(fails ? { code: 'configuration' } : { value: { index: 1000 } });
   });
 });
