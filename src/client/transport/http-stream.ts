@@ -1,5 +1,6 @@
 import { type IncomingMessage, request as openRequest } from 'node:http';
 import { TextDecoder } from 'node:util';
+import { onAbort } from '../../lib/abort.ts';
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
 import type { HttpAgents } from '../../net/http/agents.ts';
@@ -63,10 +64,15 @@ export async function openStream(agents: HttpAgents, options: StreamOptions): Pr
 function requestHeaders(agents: HttpAgents, options: StreamOptions): Promise<IncomingMessage> {
   const { server, path, headersTimeoutMs, signal } = options;
   return new Promise((resolve, reject) => {
+    signal?.throwIfAborted();
     const agent = agents.findAgent(server);
     if (agent === undefined) throw createTlsConnectError(server, { reason: 'it needs a certificate' });
     const headers = { ...agents.expectedCluster?.headers, ...options.headers };
-    const request = openRequest(`${server}${path}`, { agent, headers, signal });
+    const request = openRequest(`${server}${path}`, { agent, headers });
+    // Node's `signal` option destroys the request. A complete response then releases the socket, whose error is uncaught.
+    let stream: { destroy(error: Error): void } = request;
+    const unsubscribe = onAbort(signal, () => stream.destroy(new Error('the request was cancelled')));
+    request.once('close', unsubscribe);
     const timer = setTimeout(() => request.destroy(createIdleTimeoutError(headersTimeoutMs)), headersTimeoutMs);
     // `on`, not `once`: a destroyed request may emit another error, which would crash the process without a listener.
     request.on('error', (error: NodeJS.ErrnoException) => {
@@ -82,6 +88,7 @@ function requestHeaders(agents: HttpAgents, options: StreamOptions): Promise<Inc
       clearTimeout(timer);
       // The read methods report errors. This listener only prevents a crash while nobody is reading.
       response.on('error', () => {});
+      stream = response;
       resolve(response);
     });
     request.end();
