@@ -46,6 +46,6 @@ function maskValue(flag: string, value: string): string {
   const takesSecret = /^--(tls|ca|cacert|cert|key|encryption-config|token|token-file)$/.test(flag);
   if (hasSecret(value) || (takesSecret && value.split(',').some(isLikelySecret))) return HIDDEN;
   // Without a scheme or a port, `user:ann@example.com` is more likely a key than an address.
-  const isAddress = /^--(server|endpoints|join)$/.test(flag) || /:\/\/|@.*:\d+$/.test(value);
+  const isAddress = /^--(server|endpoints|join)$/.test(flag) || /:\/\/|@[^@]*:\d+$/.test(value);
   return isAddress ? maskUrlPasswords(value) : value;
 }

@@ -41,7 +41,7 @@ export function isLikelySecret(path: string): boolean {
 
 /** Masks passwords in a list of addresses. `URL` cannot find a password with an unescaped `/` or `#`. */
 export function maskUrlPasswords(addresses: string): string {
-  const parts = String(addresses).split(/(?<=https?|^\w+):\/\//i);
+  const parts = String(addresses).split(/:\/\/(?<=(?:https?|^\w+):\/\/)/i);
   return parts.map((part) => part.replace(/^([^:]*):.*@/s, `$1:${HIDDEN}@`)).join('://');
 }
 

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { expect, it } from 'vitest';
+import { maskArguments } from '../../../src/cli/secret-arguments.ts';
 import { Credentials, createClient, startNode } from '../../../src/index.ts';
 import { readEncryptionConfig } from '../../../src/inspect/etcd/encryption/read-config.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -56,3 +57,9 @@ it.each(['http://ann:hunter2@', 'ann:hunter2@', 'http://ann:hunter2, /#=@hunter2
     expect(texts.join()).not.toContain('hunter2');
   },
 );
+
+// A pattern that takes quadratic time would need minutes.
+it('long values without a secret stay as they are', () => {
+  const args = [`${'ab'.repeat(500_000)} https://example.com`, 'ann@example.com,'.repeat(150_000)];
+  expect(maskArguments(args)).toEqual(args);
+});
