@@ -12,6 +12,7 @@ import {
   fetchClusterView,
   findNodeName,
   getNodeNameOrId,
+  recheckMembers,
   toClientOptions,
 } from '../../client/admin/cluster-view.ts';
 import type { RaftClient } from '../../client/client-types.ts';
@@ -121,8 +122,9 @@ export abstract class MembershipCommand extends BaseCommand {
     const changes = dependsOnCurrentMembers ? [] : describeChanges(change, view, this.#isDryRun);
     if (this.#isDryRun) {
       const needed = getQuorumSize(members.voters.length);
-      const alive = members.voters.length - listUnresponsiveVoters(view, members).length;
-      const phases = computeChangePhases(members, view);
+      const checkedView = await recheckMembers(view);
+      const alive = members.voters.length - listUnresponsiveVoters(checkedView, members).length;
+      const phases = computeChangePhases(members, checkedView);
       const json = { index, ...toMembersJson(members, view), needed, alive, phases };
       return this.printResult(json, () => [renderDryRun({ ...change, view }, needed, alive), ...changes].join('\n'));
     }

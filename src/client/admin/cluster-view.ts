@@ -117,6 +117,19 @@ async function fetchRelayedResponses(
   return relayed.flatMap((report) => (report ? { ...toStatusResponse(report), isRelayed: true } : []));
 }
 
+/** Marks a member as not heard unless it answers now: the leader takes an election timeout to miss one that crashed. */
+export async function recheckMembers(view: ClusterView): Promise<ClusterView> {
+  const { leader, answers, credentials } = view;
+  if (leader === undefined) return view;
+  const relays = answers.filter(({ status }) => status?.id === leader.id).map(({ url }) => url);
+  const options = { credentials, clusterId: leader.clusterId, timeoutMs: RELAY_TIMEOUT_MS };
+  const members = leader.members.map(async (member) => {
+    const isSettled = member.isHeard === false || answers.some(({ status }) => status?.id === member.id);
+    return isSettled || (await fetchRelayedStatus(relays, member.id, options)) ? member : { ...member, isHeard: false };
+  });
+  return { ...view, leader: { ...leader, members: await Promise.all(members) } };
+}
+
 /** Asks the nodes that responded for the names of those that did not. A configuration contains no names. */
 async function fetchRememberedNodes(view: ClusterView): Promise<readonly KnownNode[]> {
   const unnamed = view.known.filter(({ name }) => name === null);
