@@ -56,7 +56,13 @@ export async function openDataDisk(directory: string, modesFrom?: string): Promi
     throw new RaftError(
       code === 'not-permitted' ? code : 'cannot-create',
       `Could not create the data directory: ${message}`,
-      { cause: error, suggestions: ['Choose a directory that you can write to: --data-dir DIR'] },
+      {
+        cause: error,
+        suggestions: [
+          ...(code === 'disk-full' ? ['Free up space (df -h) or inodes (df -i).'] : []),
+          'Choose a directory that you can write to: --data-dir DIR',
+        ],
+      },
     );
   }
 }
