@@ -63,6 +63,8 @@ export function createSecretReadError(path: string, cause: unknown, suggestions:
   return new RaftError(
     error.code,
     `Expected the path of a file, but the value looks like a secret, so it is not shown (${getSystemErrorCode(cause)}).`,
-    { suggestions: ['Save the certificate or key to a file, and pass its path.'] },
+    {
+      suggestions: ['Save the certificate or key to a file, and pass its path. Check variables such as RAFT_TLS too.'],
+    },
   );
 }

@@ -1,5 +1,7 @@
 // Recognizes secrets in settings, so that messages can omit them. A match never decides whether a value is valid.
 
+import { decodeUtf8 } from '../bytes.ts';
+
 export const HIDDEN = '***';
 
 const SECRET_PATTERNS = [
@@ -21,6 +23,8 @@ const UNLIKELY_PATH_PATTERNS = [
   /:\/\/[^/:]*:.*@/,
   // Base64, which can have slashes. Unlike a path, it is padded or often changes case.
   /^[\w+/-]{22,}==?$|^(?=(?:[^A-Z]*[A-Z]){20})[A-Za-z\d+/]{60,}$/,
+  // A shorter key without padding. An absolute path begins with a word.
+  /^(?!\/[A-Za-z][a-z]+\/)(?=(?:[^A-Z]*[A-Z]){5})[\w+/-]{22,}$/,
   // A random token, with an optional prefix.
   /^(Bearer |\w{1,6}\.)?(?=.*\d)[\w-]*[A-Za-z\d]{16}[\w-]*$/,
   // Consul's and Nomad's tokens are UUIDs.
@@ -33,16 +37,19 @@ export function hasSecret(text: string): boolean {
 }
 
 /** Whether the path of a secret looks like the secret itself. Too broad for other values, such as IDs. */
-export function isLikelySecret(path: string): boolean {
-  // JavaScript callers may pass the Buffer that they have read from the file.
-  const text = String(path).trim();
+export function isLikelySecret(path: string | Uint8Array): boolean {
+  // JavaScript callers may pass the bytes that they have read from the file.
+  const text = (path instanceof Uint8Array ? decodeUtf8(path) : String(path)).trim();
   return hasSecret(text) || UNLIKELY_PATH_PATTERNS.some((pattern) => pattern.test(text));
 }
 
-/** Masks passwords in a list of addresses. `URL` cannot find a password with an unescaped `/` or `#`. */
+/** Masks passwords, and a user name without one, which may be a token. `URL` cannot find a password with an unescaped `/` or `#`. */
 export function maskUrlPasswords(addresses: string): string {
   const parts = String(addresses).split(/:\/\/(?<=(?:https?|^\w+):\/\/)/i);
-  return parts.map((part) => part.replace(/^([^:]*):.*@/s, `$1:${HIDDEN}@`)).join('://');
+  return parts
+    .map((part) => part.replace(/^([^:]*):.*@/s, `$1:${HIDDEN}@`))
+    .join('://')
+    .replace(/:\/\/[^\s:/@,]+@/g, `://${HIDDEN}@`);
 }
 
 /** Returns a setting as a message may show it. */

@@ -7,6 +7,7 @@ import { createWriteError, isNotFoundError } from '../../lib/fs-errors.ts';
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { makeDirectories, PUBLIC_DIRECTORY_MODE } from '../../lib/sys/owner.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { hasSecret } from '../../lib/text/secret-text.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import type { CertificateContent, Issuer } from './certificate.ts';
@@ -87,8 +88,11 @@ export class CertificateAuthority {
       return new CertificateAuthority(directory, certificates.join(''), createPrivateKey(key ?? ''));
     } catch (cause) {
       if (cause instanceof RaftError) throw cause;
+      const code = isNotFoundError(cause) ? 'no-such-file' : 'configuration';
+      if (hasSecret(directory))
+        throw new RaftError(code, `Expected the directory that has ${KEY_FILE}, not its content.`);
       throw new RaftError(
-        isNotFoundError(cause) ? 'no-such-file' : 'configuration',
+        code,
         `${directory} has no ${isNotFoundError(cause) ? '' : 'readable '}certificate authority.`,
         { suggestions: [suggest('tls init', [directory], 'creates one')], cause },
       );

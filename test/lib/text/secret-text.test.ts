@@ -21,6 +21,7 @@ it.each([
   'hvs.q7Lm4Zr9Tb3Vw8Yc5Kd1Nf6G',
   '3f2b8c1e-7a4d-4e9b-b6c5-0d1e2f3a4b5c',
   'q7Lm4Zr9Tb3/w8Yc5Kd1Nf6Gq7Lm4Zr9Tb3Vw8Yc5Kd=',
+  'hJw9MnWUb3DWimY/ItZJP6l5R6rfOE8e',
   'keys:\n- name: one\n  secret: q7Lm4Zr9Tb3Vw8Yc',
   '{"secret":"q7Lm4Zr9Tb3Vw8Yc"}',
 ])('a secret in place of its path is not repeated (%#)', async (secret) => {
@@ -62,4 +63,10 @@ it.each(['http://ann:hunter2@', 'ann:hunter2@', 'http://ann:hunter2, /#=@hunter2
 it('long values without a secret stay as they are', () => {
   const args = [`${'ab'.repeat(500_000)} https://example.com`, 'ann@example.com,'.repeat(150_000)];
   expect(maskArguments(args)).toEqual(args);
+});
+
+it('the bytes of a key, and a token in place of a user name, are not repeated', async () => {
+  const bytes = new TextEncoder().encode(PEM);
+  expect(await printError(() => Reflect.construct(Credentials, [[bytes]]))).not.toMatch(/BEGIN|45,45/);
+  expect(await printError(() => createClient({ servers: 'http://hunter2@127.0.0.1:1' }))).toContain('http://***@');
 });
