@@ -31,8 +31,9 @@ import type { Applier } from './applier.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 import type { CoreDriver } from './core-driver.ts';
 import { ForwardedReads } from './forwarded-reads.ts';
+import { isLeaderChangeError, LeaderRouter, type RetryState } from './leader-router.ts';
 import { dryRunChange, identifyMembers, validateMembershipRequest } from './membership.ts';
-import { createCommandOutcomeUnknownError, type PendingRequests } from './pending-requests.ts';
+import type { PendingRequests } from './pending-requests.ts';
 import { createChangeRejectionError, getLeaderHint } from './rejection-errors.ts';
 import type { SharedReads } from './shared-reads.ts';
 import {
@@ -41,7 +42,7 @@ import {
   createStateFullError,
   validateClientCommand,
 } from './validation.ts';
-import { pollUntil, toReader, toWaitLimits, type WaitLimits, withDeadline } from './waiting.ts';
+import { pollUntil, toReader, toWaitLimits, type WaitLimits } from './waiting.ts';
 
 export interface ClientRequestsDeps {
   readonly queries: TurnQueue;
@@ -63,22 +64,11 @@ export interface ClientRequestsDeps {
   readonly stateBytesMax: number;
 }
 
-/** While leadership changes, a request waits for the next leader for at most this many election timeouts. */
-const LEADER_WAIT_ELECTION_TIMEOUTS = 2;
-
 interface SubmitOptions extends CommandOptions {
   /** Whether a follower may forward the command in one request with others of its session. */
   readonly isBatched?: boolean;
   /** Whether a timer's command may use the reserved disk space, if a majority offers it. */
   readonly mayUseReserve?: boolean;
-}
-
-/** The state that the attempts of one request share across leader changes. */
-interface RetryState {
-  /** Whether a leader change may be in progress, so that waiting for the next leader is worthwhile. */
-  readonly expectsLeaderChange?: boolean;
-  /** Set if an attempt may have been applied. Thrown instead of later errors, which would imply that none was. */
-  outcomeUnknownError?: RaftError;
 }
 
 /** The result of validating a series: commands of one client that must be applied in order. */
@@ -97,10 +87,11 @@ interface ValidatedSeries {
 export class ClientRequests {
   readonly #deps: ClientRequestsDeps;
   readonly #forwardedReads: ForwardedReads;
-  readonly #leaderChangeListeners = new Set<() => void>();
+  readonly #router: LeaderRouter;
 
   constructor(deps: ClientRequestsDeps) {
     this.#deps = deps;
+    this.#router = new LeaderRouter(deps);
     this.#forwardedReads = new ForwardedReads(deps);
   }
 
@@ -198,7 +189,7 @@ export class ClientRequests {
     const { connection, core, clock, queries, machine } = this.#deps;
     const reader = toReader(options, clock);
     const attempt = (limits: WaitLimits) =>
-      this.#runOrForward(
+      this.#router.runOrForward(
         options,
         limits,
         async () => {
@@ -209,13 +200,13 @@ export class ClientRequests {
           return queries.runNow(() => machine.query(query));
         },
         (leader, signal) =>
-          this.#forwardUntilLeaderChanges(leader, signal, (abortSignal) =>
+          this.#router.forwardUntilLeaderChanges(leader, signal, (abortSignal) =>
             onConfirmed === undefined
               ? this.#forwardedReads.send(leader, query, reader, limits.timeoutMs, abortSignal)
               : connection.forward.query(leader, query, abortSignal),
           ),
       );
-    return await this.#retryAcrossLeaderChange(options, attempt, retryState);
+    return await this.#router.retryAcrossLeaderChange(options, attempt, retryState);
   }
 
   /** Implements `RaftService.ready`. A follower also waits to apply its backlog: it may become the leader any time. */
@@ -245,13 +236,15 @@ export class ClientRequests {
   /** Implements `RaftService.readIndex`. */
   async readIndex(options: RequestOptions): Promise<LogIndex> {
     const { forward } = this.#deps.connection;
-    const index = await this.#retryAcrossLeaderChange(options, (limits) =>
-      this.#runOrForward(
+    const index = await this.#router.retryAcrossLeaderChange(options, (limits) =>
+      this.#router.runOrForward(
         options,
         limits,
         () => this.#confirmReadIndex(limits),
         (leader, signal) =>
-          this.#forwardUntilLeaderChanges(leader, signal, (abortSignal) => forward.readIndex(leader, abortSignal)),
+          this.#router.forwardUntilLeaderChanges(leader, signal, (abortSignal) =>
+            forward.readIndex(leader, abortSignal),
+          ),
       ),
     );
     // The follower now waits to apply this index, and would otherwise learn of its commit with the next heartbeat.
@@ -279,7 +272,7 @@ export class ClientRequests {
   async changeConfiguration(request: MembershipRequest, options: RequestOptions): Promise<MembershipResult> {
     validateMembershipRequest(request);
     const limits = this.#toWaitLimits({ ...options, timeoutMs: options.timeoutMs ?? MEMBERSHIP_CHANGE_WAIT_MS_MAX });
-    return await this.#runOrForward(
+    return await this.#router.runOrForward(
       options,
       limits,
       () => this.#proposeMembershipChange(request, limits),
@@ -290,7 +283,7 @@ export class ClientRequests {
   async transferLeadership(target: NodeId | null, options: RequestOptions): Promise<TransferResult> {
     const { pending, driver, connection } = this.#deps;
     const limits = this.#toWaitLimits(options);
-    return await this.#runOrForward(
+    return await this.#router.runOrForward(
       options,
       limits,
       () =>
@@ -303,7 +296,7 @@ export class ClientRequests {
 
   /** Wakes the requests that wait for a new leader. */
   onLeaderChange(): void {
-    for (const wakeUp of [...this.#leaderChangeListeners]) wakeUp();
+    this.#router.onLeaderChange();
   }
 
   /** Transfers leadership to another node if this one is the leader. Gives up if the transfer times out. */
@@ -312,7 +305,7 @@ export class ClientRequests {
     const voters = getVoterIds(core.configuration);
     if (core.role !== 'leader' || (voters.size === 1 && voters.has(core.options.id))) return;
     // Let a transfer that a client requested finish first.
-    if (core.transfer !== null) await this.#waitForLeaderChange(core.transfer.deadlineMs - core.nowMs);
+    if (core.transfer !== null) await this.#router.waitForLeaderChange(core.transfer.deadlineMs - core.nowMs);
     if (core.role === 'leader') await this.transferLeadership(null, {});
   }
 
@@ -405,7 +398,7 @@ export class ClientRequests {
     const checkedVersion = this.#deps.machine.commandSet?.version;
     const attempt = (limits: WaitLimits) =>
       (options.isBatched === true ? this.#tryForwardInBatch(firstCommand, limits) : undefined) ??
-      this.#runOrForward<SeriesResult>(
+      this.#router.runOrForward<SeriesResult>(
         options,
         limits,
         () => this.#proposeSeries(commands, limits, checkedVersion),
@@ -415,115 +408,20 @@ export class ClientRequests {
           // Abort on a leader change only if the commands have a session. Without one, a retry could apply them twice.
           return firstCommand.place === undefined
             ? send(signal)
-            : this.#forwardUntilLeaderChanges(leader, signal, send);
+            : this.#router.forwardUntilLeaderChanges(leader, signal, send);
         },
       );
-    return this.#retryAcrossLeaderChange(options, attempt, retryState);
+    return this.#router.retryAcrossLeaderChange(options, attempt, retryState);
   }
 
-  /**
-   * Returns undefined unless the command can join a batch to another node. Rejects at a leader change, like
-   * `#forwardUntilLeaderChanges`, but leaves the request running: abort signals would cost more than the command.
-   */
+  /** Returns undefined unless the command can join a batch to another node. */
   #tryForwardInBatch(command: ClientCommand, { timeoutMs, signal }: WaitLimits): Promise<SeriesResult> | undefined {
     const { core, connection } = this.#deps;
     const target = core.leaderId;
     if (target === null || target === core.options.id || command.place === undefined) return undefined;
     const response = connection.forward.batchCommand?.(target, command, timeoutMs, signal);
     if (response === undefined) return undefined;
-    return new Promise((resolve, reject) => {
-      const rejectIfLeaderChanged = (): void => {
-        if (core.leaderId === null || core.leaderId === target) return;
-        reject(
-          createNewLeaderError(core, createCommandOutcomeUnknownError('got no response before the leader changed')),
-        );
-      };
-      this.#leaderChangeListeners.add(rejectIfLeaderChanged);
-      void response
-        .then((result) => resolve({ results: [result] }), reject)
-        .then(() => this.#leaderChangeListeners.delete(rejectIfLeaderChanged));
-    });
-  }
-
-  #runOrForward<T>(
-    options: RequestOptions,
-    limits: WaitLimits,
-    runLocally: () => Promise<T>,
-    forwardToLeader: (leader: NodeId, signal: AbortSignal) => Promise<T>,
-  ): Promise<T> {
-    const { core, clock } = this.#deps;
-    if (core.role === 'leader') return runLocally();
-    const leader = core.leaderId;
-    if (leader === null || leader === core.options.id || options.forwarded === true)
-      throw createNoKnownLeaderError(getLeaderHint(core));
-    return withDeadline(clock, limits, (signal) => forwardToLeader(leader, signal));
-  }
-
-  /** Forwards a request that is safe to retry. Rejects with `not-leader` as soon as another node becomes the leader. */
-  async #forwardUntilLeaderChanges<T>(
-    target: NodeId,
-    signal: AbortSignal,
-    send: (abortSignal: AbortSignal) => Promise<T>,
-  ): Promise<T> {
-    const { core } = this.#deps;
-    const leaderChanged = new AbortController();
-    const abortIfLeaderChanged = (): void => {
-      if (core.leaderId !== null && core.leaderId !== target) leaderChanged.abort();
-    };
-    this.#leaderChangeListeners.add(abortIfLeaderChanged);
-    try {
-      return await send(AbortSignal.any([signal, leaderChanged.signal]));
-    } catch (error) {
-      throw leaderChanged.signal.aborted ? createNewLeaderError(core, error) : error;
-    } finally {
-      this.#leaderChangeListeners.delete(abortIfLeaderChanged);
-    }
-  }
-
-  /**
-   * Retries with the next leader if the old leader stepped down before accepting the request, so that clients do not
-   * notice a leadership transfer. A request from another node is not retried here: the forwarding node retries it.
-   */
-  async #retryAcrossLeaderChange<T>(
-    options: RequestOptions,
-    attempt: (limits: WaitLimits) => Promise<T>,
-    retryState: RetryState = {},
-  ): Promise<T> {
-    const { clock, core } = this.#deps;
-    const { timeoutMs, signal } = this.#toWaitLimits(options);
-    const startedAtMs = clock.nowMs();
-    const retryWindowMs = LEADER_WAIT_ELECTION_TIMEOUTS * core.options.electionTimeoutMsMax;
-    let retryWindowStartMs = retryState.expectsLeaderChange === true ? startedAtMs : undefined;
-    for (;;) {
-      const remainingMs = Math.max(1, startedAtMs + timeoutMs - clock.nowMs());
-      try {
-        return await attempt({ timeoutMs: remainingMs, signal });
-      } catch (error) {
-        const failure = toRaftError(error);
-        const { code, cause } = failure;
-        if (cause instanceof RaftError && cause.code === 'outcome-unknown') retryState.outcomeUnknownError = cause;
-        if (code === 'not-leader' || core.transfer !== null) retryWindowStartMs ??= clock.nowMs();
-        // Retry only for a limited time after the first sign of a leader change. A transfer has its own deadline.
-        const windowMs = core.transfer === null ? Math.min(retryWindowMs, remainingMs) : remainingMs;
-        const isOutsideRetryWindow = retryWindowStartMs === undefined || clock.nowMs() - retryWindowStartMs >= windowMs;
-        if (isOutsideRetryWindow || !isLeaderChangeError(failure) || options.forwarded === true)
-          throw retryState.outcomeUnknownError ?? error;
-      }
-      await this.#waitForLeaderChange(core.options.heartbeatMs);
-    }
-  }
-
-  /** Resolves on a new leader, or after `waitMs` in case the leader had already changed before this call. */
-  #waitForLeaderChange(waitMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      const wakeUp = (): void => {
-        this.#leaderChangeListeners.delete(wakeUp);
-        stopTimer();
-        resolve();
-      };
-      const stopTimer = this.#deps.clock.after(waitMs, wakeUp);
-      this.#leaderChangeListeners.add(wakeUp);
-    });
+    return this.#router.abandonAtLeaderChange(target, response).then((result) => ({ results: [result] }));
   }
 }
 
@@ -534,11 +432,6 @@ function hasRoomForTimer(core: CoreState): boolean {
   });
 }
 
-function createNewLeaderError(core: CoreState, cause: unknown): RaftError {
-  const leader = getLeaderHint(core);
-  return new RaftError('not-leader', 'Another node is the leader now.', { cause, ...(leader && { leader }) });
-}
-
 /** A machine in plain JavaScript may return nothing. */
 function countBytes(response: Uint8Array | undefined): number {
   return response?.length ?? 0;
@@ -546,11 +439,6 @@ function countBytes(response: Uint8Array | undefined): number {
 
 function getFirstResult({ results }: SeriesResult): CommandResult {
   return requirePresent(results[0], 'result');
-}
-
-/** Whether the request was certainly not accepted for lack of a leader, so that a retry is safe. */
-function isLeaderChangeError({ code }: RaftError): boolean {
-  return code === 'not-leader' || code === 'no-leader';
 }
 
 /** Validates and normalizes a series of commands in order, stopping at the first one that is rejected. */

@@ -1,0 +1,148 @@
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import type { CoreState } from '../core/state.ts';
+import type { NodeId } from '../model/brands.ts';
+import type { Clock } from '../ports.ts';
+import type { RequestOptions } from '../service.ts';
+import { createCommandOutcomeUnknownError } from './pending-requests.ts';
+import { getLeaderHint } from './rejection-errors.ts';
+import { createNoKnownLeaderError } from './validation.ts';
+import { toWaitLimits, type WaitLimits, withDeadline } from './waiting.ts';
+
+/** While leadership changes, a request waits for the next leader for at most this many election timeouts. */
+const LEADER_WAIT_ELECTION_TIMEOUTS = 2;
+
+/** The state that the attempts of one request share across leader changes. */
+export interface RetryState {
+  /** Whether a leader change may be in progress, so that waiting for the next leader is worthwhile. */
+  readonly expectsLeaderChange?: boolean;
+  /** Set if an attempt may have been applied. Thrown instead of later errors, which would imply that none was. */
+  outcomeUnknownError?: RaftError;
+}
+
+interface LeaderRouterDeps {
+  readonly core: CoreState;
+  readonly clock: Clock;
+}
+
+/** Gets a request to the leader, which may be this node, and decides what happens to it if the leader changes. */
+export class LeaderRouter {
+  readonly #deps: LeaderRouterDeps;
+  readonly #leaderChangeListeners = new Set<() => void>();
+
+  constructor(deps: LeaderRouterDeps) {
+    this.#deps = deps;
+  }
+
+  onLeaderChange(): void {
+    for (const wakeUp of [...this.#leaderChangeListeners]) wakeUp();
+  }
+
+  runOrForward<T>(
+    options: RequestOptions,
+    limits: WaitLimits,
+    runLocally: () => Promise<T>,
+    forwardToLeader: (leader: NodeId, signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    const { core, clock } = this.#deps;
+    if (core.role === 'leader') return runLocally();
+    const leader = core.leaderId;
+    if (leader === null || leader === core.options.id || options.forwarded === true)
+      throw createNoKnownLeaderError(getLeaderHint(core));
+    return withDeadline(clock, limits, (signal) => forwardToLeader(leader, signal));
+  }
+
+  /** Forwards a request that is safe to retry. Rejects with `not-leader` as soon as another node becomes the leader. */
+  async forwardUntilLeaderChanges<T>(
+    target: NodeId,
+    signal: AbortSignal,
+    send: (abortSignal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    const { core } = this.#deps;
+    const leaderChanged = new AbortController();
+    const abortIfLeaderChanged = (): void => {
+      if (core.leaderId !== null && core.leaderId !== target) leaderChanged.abort();
+    };
+    this.#leaderChangeListeners.add(abortIfLeaderChanged);
+    try {
+      return await send(AbortSignal.any([signal, leaderChanged.signal]));
+    } catch (error) {
+      throw leaderChanged.signal.aborted ? createNewLeaderError(core, error) : error;
+    } finally {
+      this.#leaderChangeListeners.delete(abortIfLeaderChanged);
+    }
+  }
+
+  /**
+   * Like `forwardUntilLeaderChanges` for a command that is already under way. It leaves the request running: abort
+   * signals would cost more than the command.
+   */
+  abandonAtLeaderChange<T>(target: NodeId, response: Promise<T>): Promise<T> {
+    const { core } = this.#deps;
+    return new Promise((resolve, reject) => {
+      const rejectIfLeaderChanged = (): void => {
+        if (core.leaderId === null || core.leaderId === target) return;
+        reject(
+          createNewLeaderError(core, createCommandOutcomeUnknownError('got no response before the leader changed')),
+        );
+      };
+      this.#leaderChangeListeners.add(rejectIfLeaderChanged);
+      void response.then(resolve, reject).then(() => this.#leaderChangeListeners.delete(rejectIfLeaderChanged));
+    });
+  }
+
+  /**
+   * Retries with the next leader if the old leader stepped down before accepting the request, so that clients do not
+   * notice a leadership transfer. A request from another node is not retried here: the forwarding node retries it.
+   */
+  async retryAcrossLeaderChange<T>(
+    options: RequestOptions,
+    attempt: (limits: WaitLimits) => Promise<T>,
+    retryState: RetryState = {},
+  ): Promise<T> {
+    const { clock, core } = this.#deps;
+    const { timeoutMs, signal } = toWaitLimits(options, core.options);
+    const startedAtMs = clock.nowMs();
+    const retryWindowMs = LEADER_WAIT_ELECTION_TIMEOUTS * core.options.electionTimeoutMsMax;
+    let retryWindowStartMs = retryState.expectsLeaderChange === true ? startedAtMs : undefined;
+    for (;;) {
+      const remainingMs = Math.max(1, startedAtMs + timeoutMs - clock.nowMs());
+      try {
+        return await attempt({ timeoutMs: remainingMs, signal });
+      } catch (error) {
+        const failure = toRaftError(error);
+        const { code, cause } = failure;
+        if (cause instanceof RaftError && cause.code === 'outcome-unknown') retryState.outcomeUnknownError = cause;
+        if (code === 'not-leader' || core.transfer !== null) retryWindowStartMs ??= clock.nowMs();
+        // Retry only for a limited time after the first sign of a leader change. A transfer has its own deadline.
+        const windowMs = core.transfer === null ? Math.min(retryWindowMs, remainingMs) : remainingMs;
+        const isOutsideRetryWindow = retryWindowStartMs === undefined || clock.nowMs() - retryWindowStartMs >= windowMs;
+        if (isOutsideRetryWindow || !isLeaderChangeError(failure) || options.forwarded === true)
+          throw retryState.outcomeUnknownError ?? error;
+      }
+      await this.waitForLeaderChange(core.options.heartbeatMs);
+    }
+  }
+
+  /** Resolves on a new leader, or after `waitMs` in case the leader had already changed before this call. */
+  waitForLeaderChange(waitMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const wakeUp = (): void => {
+        this.#leaderChangeListeners.delete(wakeUp);
+        stopTimer();
+        resolve();
+      };
+      const stopTimer = this.#deps.clock.after(waitMs, wakeUp);
+      this.#leaderChangeListeners.add(wakeUp);
+    });
+  }
+}
+
+function createNewLeaderError(core: CoreState, cause: unknown): RaftError {
+  const leader = getLeaderHint(core);
+  return new RaftError('not-leader', 'Another node is the leader now.', { cause, ...(leader && { leader }) });
+}
+
+/** Whether the request was certainly not accepted for lack of a leader, so that a retry is safe. */
+export function isLeaderChangeError({ code }: RaftError): boolean {
+  return code === 'not-leader' || code === 'no-leader';
+}
