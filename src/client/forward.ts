@@ -1,6 +1,6 @@
 import type { Pool } from 'undici';
 import { requirePresent } from '../lib/assert.ts';
-import { encodeUtf8 } from '../lib/bytes.ts';
+import { EMPTY_BYTES, encodeUtf8 } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import {
   CALL_BATCH_CALLS_MAX,
@@ -61,7 +61,7 @@ type ForwardRequest = Pick<ExchangeRequest, 'path' | 'body' | 'signal' | 'trunca
   Partial<Pick<ExchangeRequest, 'headers' | 'timeoutMs' | 'responseBytesMax'>>;
 
 /** Each kind has its own connections, so that it does not wait behind the others. */
-type Traffic = 'writes' | 'reads' | 'urgent';
+type Traffic = 'writes' | 'reads' | 'read-indexes' | 'urgent';
 
 /** Timeouts are rounded up to this, because the leader parses repeated headers only once. */
 const TIMEOUT_STEP_MS = 50;
@@ -144,7 +144,7 @@ export class HttpForwarder implements Forwarder {
 
   /** Errors: those of `RaftService.readIndex`. */
   async readIndex(leader: NodeId, signal: AbortSignal): Promise<LogIndex> {
-    const exchange = await this.#post(leader, { path: PATHS.readIndex, body: encodeUtf8(''), signal }, 'urgent');
+    const exchange = await this.#post(leader, { path: PATHS.readIndex, body: EMPTY_BYTES, signal }, 'read-indexes');
     if (exchange.type === 'failed') throw createLeaderUnreachableError(leader, exchange.reason);
     if (exchange.status === 200) return parseIndexResponse(exchange.body).index;
     throw parseNodeError(exchange.body);

@@ -121,12 +121,18 @@ export interface MachineHost {
   waitUntilApplied(index: LogIndex, options: RequestOptions): Promise<void>;
   /** Returns a read index, which covers every entry that was committed before the call. */
   readIndex(options: RequestOptions): Promise<LogIndex>;
+  /** Runs a linearizable query: on this node if `MachineService.mayFollowersAnswer`, and it does not lag. */
+  read(query: Uint8Array, options: RequestOptions): Promise<Uint8Array>;
   /**
-   * Runs a linearizable query. The leader awaits `onConfirmed` after a majority has confirmed its leadership, and
-   * before it queries the machine. `term` is the term in which the query arrived. Such a query is a lease renewal, and
-   * does not queue behind other reads.
+   * Runs a linearizable query on the leader, which awaits `onConfirmed` after a majority has confirmed its leadership,
+   * and before it queries the machine. `term` is the term in which the query arrived. Such a query is a lease renewal,
+   * and does not queue behind other reads.
    */
-  read(query: Uint8Array, options: RequestOptions, onConfirmed?: (term: Term) => Promise<void>): Promise<Uint8Array>;
+  readAtLeader(
+    query: Uint8Array,
+    options: RequestOptions,
+    onConfirmed?: (term: Term) => Promise<void>,
+  ): Promise<Uint8Array>;
   /** Runs a query on this node's state as it is. Errors: `stopping`, `too-many`. */
   readStale(query: Uint8Array, options: RequestOptions): Uint8Array | Promise<Uint8Array>;
   /**
@@ -153,6 +159,8 @@ export interface MachineHost {
 
 /** The part of a state machine that is not replicated. It runs on every node, for as long as the server runs. */
 export interface MachineService {
+  /** False if queries run a user's code, which may differ between nodes during an upgrade. */
+  readonly mayFollowersAnswer: boolean;
   /** Called after each applied command, before its client gets the response. Must be fast: every write waits. */
   applied(index: LogIndex): void;
   /** Called after each batch of applied entries. */

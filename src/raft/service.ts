@@ -46,7 +46,7 @@ export interface QueryOptions extends RequestOptions {
   readonly isReadOnly?: boolean;
 }
 
-/** A query that the leader runs on its state machine directly. Other nodes forward it as bytes. */
+/** A query that a node runs on its state machine directly, or else forwards as bytes. */
 export interface TypedQuery<Result> {
   readonly run: (machine: StateMachine) => Result;
   /** Returns the approximate size of the response. */

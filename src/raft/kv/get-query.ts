@@ -13,7 +13,7 @@ export interface IndexedValue {
 /** A UTF-16 code unit takes at most 3 bytes in UTF-8, so a key of this length cannot exceed `KEY_BYTES_MAX`. */
 const SHORT_KEY_LENGTH_MAX = KEY_BYTES_MAX / 3;
 
-/** Creates the query for one item. The leader reads the item directly from its store, without encoding JSON. */
+/** Creates the query for one item. A node reads the item directly from its store, without encoding JSON. */
 export function createGetQuery(key: string): TypedQuery<IndexedValue | undefined> {
   const encode = () => encodeKvRequest({ op: 'get', key });
   return {

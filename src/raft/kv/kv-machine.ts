@@ -126,7 +126,7 @@ export class KvMachine implements BuiltInMachine {
 
   /** Called by the server, not by programs. It is optional so that the public type does not require it. */
   [ATTACH]?(host: MachineHost): MachineService {
-    return createKvService(this, host);
+    return createKvService(this, host, /* mayFollowersAnswer */ this.query === KvMachine.prototype.query);
   }
 
   /** Normalizes a command before it is logged. If it was a line of text (`isLine`), a trailing CR is dropped. */

@@ -12,7 +12,7 @@ import { ReservationGuard, StopReservations } from './reservations.ts';
  * Creates the parts of the key-value store that are not replicated: lease expiry, requests that wait for a lock, and
  * the granting of stop reservations (locks that permit the planned stop of a node).
  */
-export function createKvService(machine: LeaseStore, host: MachineHost): MachineService {
+export function createKvService(machine: LeaseStore, host: MachineHost, mayFollowersAnswer: boolean): MachineService {
   const deps = { ...host, machine };
   const leaseExpiry = new LeaseExpiry(deps);
   const lockWaits = new LockWaiters(deps);
@@ -21,7 +21,7 @@ export function createKvService(machine: LeaseStore, host: MachineHost): Machine
 
   /**
    * Implements `RaftService.query`. Lease renewals and waits for a lock are queries too. They are handled here because
-   * they need a clock, which a state machine must not use. `host.read` runs a linearizable query on the leader.
+   * they need a clock, which a state machine must not use. Only the leader times leases.
    */
   async function executeQuery(query: Uint8Array, consistency: Consistency, options: QueryOptions): Promise<Uint8Array> {
     const parsed = tryParseLeaseQuery(query);
@@ -31,16 +31,18 @@ export function createKvService(machine: LeaseStore, host: MachineHost): Machine
       if (consistency === 'stale') throw new RaftError('bad-request', 'A stale query cannot renew a lease.');
       // Only an admin may renew the lease of a stop reservation.
       if (options.lacksAdmin === true) await reservationGuard.checkLeaseAccess(leaseQuery.leases, options);
-      return await host.read(query, options, (term) => leaseExpiry.renew(leaseQuery.leases, term));
+      return await host.readAtLeader(query, options, (term) => leaseExpiry.renew(leaseQuery.leases, term));
     }
     // A `lease` query asks whether a lease holds its lock. The contacted node waits for that; the leader does not wait
     // again for a forwarded query.
     if (leaseQuery?.op === 'lease' && options.forwarded !== true)
       await lockWaits.waitWhileQueued(leaseQuery.lease, leaseQuery.waitMs);
-    return await (consistency === 'stale' ? host.readStale(query, options) : host.read(query, options));
+    if (consistency === 'stale') return await host.readStale(query, options);
+    return await (leaseQuery?.op === 'lease' ? host.readAtLeader(query, options) : host.read(query, options));
   }
 
   return {
+    mayFollowersAnswer,
     applied: (index) => leaseExpiry.onEntryApplied(index),
     progressed: () => {
       lockWaits.wakeDequeued();

@@ -27,9 +27,11 @@ import type {
   TransferResult,
   TypedQuery,
 } from '../service.ts';
+import type { StateMachine } from '../state-machine.ts';
 import type { Applier } from './applier.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 import type { CoreDriver } from './core-driver.ts';
+import type { FollowerReads } from './follower-reads.ts';
 import { ForwardedReads } from './forwarded-reads.ts';
 import { isLeaderChangeError, LeaderRouter, type RetryState } from './leader-router.ts';
 import { dryRunChange, identifyMembers, validateMembershipRequest } from './membership.ts';
@@ -42,7 +44,7 @@ import {
   createStateFullError,
   validateClientCommand,
 } from './validation.ts';
-import { pollUntil, toReader, toWaitLimits, type WaitLimits } from './waiting.ts';
+import { pollUntil, startDeadline, toReader, toWaitLimits, type WaitLimits } from './waiting.ts';
 
 export interface ClientRequestsDeps {
   readonly queries: TurnQueue;
@@ -53,14 +55,17 @@ export interface ClientRequestsDeps {
   readonly self: LocalIdentity;
   readonly peerMemory: PeerMemory;
   readonly machine: SessionMachine;
+  /** The machine that `machine` wraps. */
+  readonly queriedMachine: StateMachine;
   readonly pending: PendingRequests;
   readonly clock: Clock;
   readonly clusterLevel: Pick<
     ClusterLevel,
     'current' | 'enabledCommands' | 'migration' | 'supportsCommand' | 'requireSupport'
   >;
-  readonly machineService: Pick<MachineService, 'needsScreening' | 'screen' | 'listReservedIds'>;
+  readonly machineService: Pick<MachineService, 'mayFollowersAnswer' | 'needsScreening' | 'screen' | 'listReservedIds'>;
   readonly sharedReads: Pick<SharedReads, 'join'>;
+  readonly followerReads: Pick<FollowerReads, 'catchUp'>;
   readonly stateBytesMax: number;
 }
 
@@ -79,7 +84,7 @@ interface ValidatedSeries {
 }
 
 /**
- * Handles client requests. The leader processes them; every other node forwards them to the leader.
+ * Handles client requests. The leader processes them. Other nodes forward them, except for most reads of the store.
  *
  * `place` is a command's position in its client session, if it has one. `options.forwarded` marks a request from
  * another node. To "screen" a command is to check that a client without the `admin` role may send it.
@@ -150,34 +155,48 @@ export class ClientRequests {
   }
 
   /** Implements `MachineHost.read`. */
-  readLinearizable(
-    query: Uint8Array,
-    options: RequestOptions,
-    onConfirmed?: (term: Term) => Promise<void>,
-  ): Promise<Uint8Array> {
-    if (onConfirmed !== undefined || options.signal !== undefined || options.timeoutMs !== undefined)
-      return this.#readUnshared(query, options, {}, onConfirmed);
+  readLinearizable(query: Uint8Array, options: RequestOptions): Promise<Uint8Array> {
     return this.readTyped(
       { run: () => this.#deps.machine.query(query), countBytes, encode: () => query, decode: (bytes) => bytes },
       options,
     );
   }
 
-  /**
-   * Runs a linearizable query, with the default timeout. On the leader, concurrent queries share one read index
-   * (`sharedReads`) and run directly on the machine. Other nodes encode the query and forward it.
-   */
+  /** Implements `MachineHost.readAtLeader`. */
+  readAtLeader(
+    query: Uint8Array,
+    options: RequestOptions,
+    onConfirmed?: (term: Term) => Promise<void>,
+  ): Promise<Uint8Array> {
+    return this.#readUnshared(query, options, {}, onConfirmed);
+  }
+
+  /** Runs a linearizable query. Concurrent queries share one read index, and are encoded only to be forwarded. */
   readTyped<T>(query: TypedQuery<T>, options: RequestOptions): Promise<T> {
-    const { core, sharedReads, queries, clock } = this.#deps;
-    if (core.role !== 'leader') return this.#readUnshared(query.encode(), options, {}).then(query.decode);
+    const { core, sharedReads, queries, clock, machineService, queriedMachine } = this.#deps;
+    if (core.role !== 'leader' && machineService.mayFollowersAnswer && options.forwarded !== true)
+      return this.#readAsFollower(query, options);
+    if (core.role !== 'leader' || hasOwnLimits(options))
+      return this.readAtLeader(query.encode(), options).then(query.decode);
     const reader = toReader(options, clock);
     return sharedReads.join().then(
-      (machine) => queries.run(() => query.run(machine), reader, query.countBytes),
+      () => queries.run(() => query.run(queriedMachine), reader, query.countBytes),
       (error: unknown) => {
         if (toRaftError(error).code !== 'not-leader' || options.forwarded === true) throw error;
         return this.#readUnshared(query.encode(), options, { expectsLeaderChange: true }).then(query.decode);
       },
     );
+  }
+
+  #readAsFollower<T>(query: TypedQuery<T>, options: RequestOptions): Promise<T> {
+    const { followerReads, queries, clock, queriedMachine } = this.#deps;
+    const reader = toReader(options, clock);
+    const getLimits = hasOwnLimits(options) ? startDeadline(options, this.#deps) : undefined;
+    return followerReads.catchUp(getLimits?.()).then((mayAnswer) => {
+      if (mayAnswer) return queries.run(() => query.run(queriedMachine), reader, query.countBytes);
+      const timeLeft = getLimits && { timeoutMs: getLimits().timeoutMs };
+      return this.readAtLeader(query.encode(), { ...options, ...timeLeft }).then(query.decode);
+    });
   }
 
   async #readUnshared(
@@ -423,6 +442,10 @@ export class ClientRequests {
     if (response === undefined) return undefined;
     return this.#router.abandonAtLeaderChange(target, response).then((result) => ({ results: [result] }));
   }
+}
+
+function hasOwnLimits({ signal, timeoutMs }: RequestOptions): boolean {
+  return signal !== undefined || timeoutMs !== undefined;
 }
 
 function hasRoomForTimer(core: CoreState): boolean {

@@ -18,6 +18,7 @@ import { ClientRequests } from './client-requests.ts';
 import { ClusterLevel } from './cluster-level.ts';
 import { type Backpressure, CoreDriver, type DriverHandlers } from './core-driver.ts';
 import type { DeterminismCheck } from './determinism/determinism-check.ts';
+import { FollowerReads } from './follower-reads.ts';
 import { recoverLearnerOrigins } from './learner-origins.ts';
 import { LocalCalls } from './local/local-calls.ts';
 import { ConflictGuard } from './maintenance/conflict-guard.ts';
@@ -94,7 +95,8 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       { store, snapshots, machine, clock, stateHashes, determinism, startPosition, learnerOrigins },
       this,
     );
-    const pending = new PendingRequests(clock, recorder, () => getLeaderHint(core));
+    const getLeader = () => getLeaderHint(core);
+    const pending = new PendingRequests(clock, recorder, getLeader);
     const sharedDeps = { core, driver, applier, pending, machine, store, snapshots, clusterId, clock, logger };
     const readIndex = (requestOptions: RequestOptions) => this.requests.readIndex(requestOptions);
     const clusterLevel = new ClusterLevel({ ...sharedDeps, name: options.name, bootstrapLevel, readIndex });
@@ -103,7 +105,9 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.clusterLevel = clusterLevel;
     const host = this.#createMachineHost(deps, applier);
     this.machineService = { ...createDefaultService(host), ...options.machine[ATTACH]?.(host) };
-    this.#sharedReads = new SharedReads({ ...sharedDeps, machine: options.machine, recorder });
+    this.#sharedReads = new SharedReads({ ...sharedDeps, recorder });
+    const hasDiverged = () => stateHashes.hasDifferences || this.#conflictGuard.conflict !== undefined;
+    const followerReads = new FollowerReads({ ...sharedDeps, readIndex, hasDiverged });
     this.#stateBytesMax = options.stateBytesMax ?? MACHINE_STATE_BYTES_MAX;
     this.#queries = new TurnQueue(clock);
     recorder.hasReadBacklog = () => this.#queries.size > 0;
@@ -115,17 +119,14 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       peerMemory,
       clusterLevel,
       machineService: this.machineService,
+      queriedMachine: options.machine,
       sharedReads: this.#sharedReads,
+      followerReads,
       stateBytesMax: this.#stateBytesMax,
     });
-    this.localCalls = new LocalCalls({ ...sharedDeps, requests: this.requests });
+    this.localCalls = new LocalCalls({ ...sharedDeps, requests: this.requests, followerReads });
     this.storedLog = new StoredLog(core, storage);
-    this.watches = new Watches({
-      ...sharedDeps,
-      machine: options.machine,
-      readIndex,
-      getLeader: () => getLeaderHint(core),
-    });
+    this.watches = new Watches({ ...sharedDeps, machine: options.machine, readIndex, getLeader });
     this.#deps = deps;
     this.#driver = driver;
     this.#applier = applier;
@@ -375,7 +376,9 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       waitUntilApplied: (index, requestOptions) =>
         applier.waitUntilApplied(index, toWaitLimits(requestOptions, core.options)),
       readIndex: (requestOptions) => this.requests.readIndex(requestOptions),
-      read: (query, requestOptions, onConfirmed) => this.requests.readLinearizable(query, requestOptions, onConfirmed),
+      read: (query, requestOptions) => this.requests.readLinearizable(query, requestOptions),
+      readAtLeader: (query, requestOptions, onConfirmed) =>
+        this.requests.readAtLeader(query, requestOptions, onConfirmed),
       readStale: (query, requestOptions) => this.requests.runQuery(query, toReader(requestOptions, options.clock)),
       propose: (command) => this.requests.submitInternalCommand(command),
       // `forwarded` keeps a deposed leader from passing the command on.
@@ -409,6 +412,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
 /** Creates the defaults for a `MachineService` (a machine's unreplicated part). They only serve queries. */
 function createDefaultService(host: MachineHost): MachineService {
   return {
+    mayFollowersAnswer: false,
     applied: () => {},
     progressed: () => {},
     replaced: () => {},

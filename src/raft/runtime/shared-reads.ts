@@ -1,5 +1,4 @@
 import type { CoreState } from '../core/state.ts';
-import type { StateMachine } from '../state-machine.ts';
 import type { Applier } from './applier.ts';
 import type { CoreDriver } from './core-driver.ts';
 import type { PendingRequests } from './pending-requests.ts';
@@ -13,12 +12,11 @@ export interface SharedReadsDeps {
   readonly pending: Pick<PendingRequests, 'trackRead'>;
   readonly applier: Pick<Applier, 'waitUntilApplied'>;
   readonly recorder: Pick<StatsRecorder, 'recordOverloadRejection'>;
-  readonly machine: StateMachine;
 }
 
 interface ReadGroup {
   readonly readId: number;
-  readonly ready: Promise<StateMachine>;
+  readonly ready: Promise<void>;
   size: number;
 }
 
@@ -38,8 +36,8 @@ export class SharedReads {
     return this.#waitingCount - this.#groupCount;
   }
 
-  /** Resolves with the state machine once it is safe to read linearizably. Errors: `not-leader`, those of a read. */
-  join(): Promise<StateMachine> {
+  /** Resolves once it is safe to read linearizably. Errors: `not-leader`, those of a read. */
+  join(): Promise<void> {
     const { core, driver, recorder } = this.#deps;
     if (this.#waitingCount >= core.options.limits.pendingReadsMax) {
       recorder.recordOverloadRejection();
@@ -53,7 +51,7 @@ export class SharedReads {
   }
 
   #startGroup(): ReadGroup {
-    const { driver, pending, applier, machine } = this.#deps;
+    const { driver, pending, applier } = this.#deps;
     const limits = toWaitLimits({}, this.#deps.core.options);
     let readId = 0;
     const readIndex = pending.trackRead(limits, (id) => {
@@ -61,10 +59,9 @@ export class SharedReads {
       driver.requestReadIndex(id);
     });
     const group = { readId, size: 0 };
-    const waitUntilReady = async (): Promise<StateMachine> => {
+    const waitUntilReady = async (): Promise<void> => {
       try {
         await applier.waitUntilApplied(await readIndex, limits);
-        return machine;
       } finally {
         this.#waitingCount -= group.size;
         this.#groupCount--;

@@ -1,7 +1,7 @@
 // Helpers for requests that wait: deadlines, polling, and a table of promises that time out.
 
 import { linkSignals, onAbort } from '../../lib/abort.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { Reader } from '../../lib/fair-queue.ts';
 import { readTimeoutMs } from '../../lib/number-option.ts';
 import { sleepOnClock } from '../../lib/time.ts';
@@ -41,6 +41,16 @@ export async function pollUntil(clock: Clock, isDone: () => boolean, timeoutMs: 
 
 export function toWaitLimits({ timeoutMs, signal }: RequestOptions, timing: Timing): WaitLimits {
   return { timeoutMs: readTimeoutMs('timeoutMs', timeoutMs) ?? deriveTimeouts(timing).requestMs, signal };
+}
+
+/** Returns a function that gives each step of a request the time that is left. */
+export function startDeadline(
+  options: RequestOptions,
+  { clock, core }: { readonly clock: Clock; readonly core: { readonly options: Timing } },
+): () => WaitLimits {
+  const { timeoutMs, signal } = toWaitLimits(options, core.options);
+  const deadlineMs = clock.nowMs() + timeoutMs;
+  return () => ({ timeoutMs: Math.max(1, Math.ceil(deadlineMs - clock.nowMs())), signal });
 }
 
 /** Call this when a read arrives. The node's own program gets no deadline, because it still takes a late answer. */
@@ -105,6 +115,18 @@ export class Waiters<T> {
       });
       if (!this.#isSweepScheduled) this.#scheduleSweep();
       submit(id);
+    });
+  }
+
+  /** Like `wait`, for work that several requests share, and that goes on if one of them gives up. */
+  waitFor(work: Promise<T>, limits: WaitLimits, createError: (timeoutPhrase: string) => RaftError): Promise<T> {
+    let id = 0;
+    work.then(
+      (value) => this.resolve(id, value),
+      (error: unknown) => this.reject(id, toRaftError(error)),
+    );
+    return this.wait(limits, createError, (assignedId) => {
+      id = assignedId;
     });
   }
 

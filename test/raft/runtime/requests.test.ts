@@ -99,7 +99,14 @@ function follower(...answers: readonly LeaderAnswer[]) {
       supportsCommand: () => true,
       requireSupport: async () => {},
     },
-    machineService: { needsScreening: () => false, screen: unused, listReservedIds: () => [] },
+    queriedMachine: new EchoMachine(),
+    followerReads: { catchUp: unused },
+    machineService: {
+      mayFollowersAnswer: false,
+      needsScreening: () => false,
+      screen: unused,
+      listReservedIds: () => [],
+    },
     sharedReads: { join: unused },
     stateBytesMax: 1,
   });

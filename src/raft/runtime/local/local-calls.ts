@@ -1,4 +1,4 @@
-import { RaftError, toRaftError } from '../../../lib/errors.ts';
+import { RaftError } from '../../../lib/errors.ts';
 import { PENDING_READS_MAX } from '../../../lib/limits.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
 import type { CoreState } from '../../core/state.ts';
@@ -8,8 +8,9 @@ import type { Clock } from '../../ports.ts';
 import type { CommandOptions, CommandResult, LocalService, QueryWatch, RequestOptions } from '../../service.ts';
 import type { Applier } from '../applier.ts';
 import type { ClientRequests } from '../client-requests.ts';
+import type { FollowerReads } from '../follower-reads.ts';
 import { createRejectionError } from '../rejection-errors.ts';
-import { toWaitLimits, Waiters, type WaitLimits } from '../waiting.ts';
+import { startDeadline, Waiters, type WaitLimits } from '../waiting.ts';
 import { LiveQueries } from './live-queries.ts';
 
 export interface LocalCallsDeps {
@@ -17,7 +18,8 @@ export interface LocalCallsDeps {
   readonly clock: Clock;
   readonly machine: Pick<SessionMachine, 'query'>;
   readonly applier: Pick<Applier, 'lastApplied' | 'waitUntilApplied'>;
-  readonly requests: Pick<ClientRequests, 'submitCommand' | 'readIndex' | 'readLinearizable' | 'runQuery'>;
+  readonly requests: Pick<ClientRequests, 'submitCommand' | 'readAtLeader' | 'readLinearizable' | 'runQuery'>;
+  readonly followerReads: Pick<FollowerReads, 'shareReadIndex'>;
 }
 
 /** Serves the program that embeds this node. A follower answers its queries itself (dissertation 6.4). */
@@ -25,8 +27,6 @@ export class LocalCalls implements LocalService {
   readonly #deps: LocalCallsDeps;
   readonly #liveQueries: LiveQueries;
   readonly #reads: Waiters<LogIndex>;
-  /** The reads that will share the next request for a read index. */
-  readonly #queuedReadIds: number[] = [];
 
   constructor(deps: LocalCallsDeps) {
     this.#deps = deps;
@@ -44,7 +44,7 @@ export class LocalCalls implements LocalService {
   }
 
   readIndex(options: RequestOptions): Promise<LogIndex> {
-    return this.#joinReadIndex(this.#startDeadline(options)());
+    return this.#joinReadIndex(startDeadline(options, this.#deps)());
   }
 
   watch(query: Uint8Array, options: RequestOptions): Promise<QueryWatch> {
@@ -63,7 +63,7 @@ export class LocalCalls implements LocalService {
 
   async #queryAsFollower(query: Uint8Array, options: RequestOptions): Promise<Uint8Array> {
     const { core, applier, requests } = this.#deps;
-    const getLimits = this.#startDeadline(options);
+    const getLimits = startDeadline(options, this.#deps);
     const readIndex = await this.#joinReadIndex(getLimits());
     const { timeoutMs, signal } = getLimits();
     const catchUpMs = Math.min(Math.ceil(timeoutMs / 2), core.options.electionTimeoutMsMin);
@@ -72,42 +72,20 @@ export class LocalCalls implements LocalService {
     } catch (error) {
       // This node is far behind, so try the leader. Its error would mislead: it may run code that lacks the query.
       return await requests
-        .readLinearizable(query, { ...options, timeoutMs: getLimits().timeoutMs })
+        .readAtLeader(query, { ...options, timeoutMs: getLimits().timeoutMs })
         .catch(() => Promise.reject(error));
     }
     return await requests.runQuery(query, { signal });
   }
 
   async #catchUp(options: RequestOptions): Promise<void> {
-    const getLimits = this.#startDeadline(options);
+    const getLimits = startDeadline(options, this.#deps);
     await this.#deps.applier.waitUntilApplied(await this.#joinReadIndex(getLimits()), getLimits());
-  }
-
-  /** Returns a function that gives each step of a call the time that is left. */
-  #startDeadline(options: RequestOptions): () => WaitLimits {
-    const { clock, core } = this.#deps;
-    const deadlineMs = clock.nowMs() + toWaitLimits(options, core.options).timeoutMs;
-    const { signal } = options;
-    return () => ({ timeoutMs: Math.max(1, Math.ceil(deadlineMs - clock.nowMs())), signal });
   }
 
   #joinReadIndex(limits: WaitLimits): Promise<LogIndex> {
     if (this.#reads.size >= PENDING_READS_MAX) return Promise.reject(createRejectionError('too-many'));
-    return this.#reads.wait(limits, createReadTimeoutError, (readId) => {
-      if (this.#queuedReadIds.push(readId) === 1) this.#deps.clock.soon(() => void this.#fetchReadIndex());
-    });
-  }
-
-  async #fetchReadIndex(): Promise<void> {
-    // A later read must not share this request, whose index may predate a write that the read has to reflect.
-    const readIds = this.#queuedReadIds.splice(0);
-    if (this.#reads.size === 0) return;
-    try {
-      const index = await this.#deps.requests.readIndex({});
-      for (const readId of readIds) this.#reads.resolve(readId, index);
-    } catch (error) {
-      for (const readId of readIds) this.#reads.reject(readId, toRaftError(error));
-    }
+    return this.#reads.waitFor(this.#deps.followerReads.shareReadIndex(), limits, createReadTimeoutError);
   }
 }
 

@@ -51,6 +51,10 @@ export class StateHashes {
     return this.#sentHashes;
   }
 
+  get hasDifferences(): boolean {
+    return this.#differences.size > 0;
+  }
+
   get differences(): readonly StateDifference[] {
     return [...this.#differences.values()];
   }

@@ -1,0 +1,118 @@
+import { RaftError } from '../../lib/errors.ts';
+import { FORWARD_CONNECTIONS_MAX } from '../../lib/limits.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
+import type { CoreState } from '../core/state.ts';
+import { INDEX_ZERO, type LogIndex } from '../model/brands.ts';
+import type { Clock } from '../ports.ts';
+import type { RequestOptions } from '../service.ts';
+import type { Applier } from './applier.ts';
+import { startDeadline, Waiters, type WaitLimits } from './waiting.ts';
+
+/** How long reads wait for this node to catch up. `Waiters` notices a timeout up to 50 ms late. */
+const CATCH_UP_LIMITS = { timeoutMs: 75, signal: undefined };
+
+export interface FollowerReadsDeps {
+  readonly core: CoreState;
+  readonly clock: Clock;
+  readonly applier: Pick<Applier, 'lastApplied' | 'waitUntilApplied'>;
+  readIndex(options: RequestOptions): Promise<LogIndex>;
+  /** Whether there is evidence that this node's log or state differs from another's. */
+  hasDiverged(): boolean;
+}
+
+/** The reads that share one request for a read index. */
+interface ReadGroup {
+  readonly readIndex: Promise<LogIndex>;
+  send(): void;
+  mayAnswer?: Promise<boolean>;
+}
+
+/** Lets a follower answer linearizable reads from its own state, once it has applied a read index (dissertation 6.4). */
+export class FollowerReads {
+  readonly #deps: FollowerReadsDeps;
+  /** The reads that have their own timeout or signal. */
+  readonly #limitedReads: Waiters<boolean>;
+  #unsentGroup: ReadGroup | undefined;
+  #requestsInFlight = 0;
+  /** An index that this node did not apply in time. Until it has, reads do not wait for it again. */
+  #overdueIndex = INDEX_ZERO;
+
+  constructor(deps: FollowerReadsDeps) {
+    this.#deps = deps;
+    this.#limitedReads = new Waiters(deps.clock);
+  }
+
+  /** Errors: those of `RaftService.readIndex`. */
+  shareReadIndex(): Promise<LogIndex> {
+    return this.#joinGroup().readIndex;
+  }
+
+  /**
+   * Resolves with true once this node's state has every write acknowledged before the call, or with false if the leader
+   * must answer instead. Errors: those of `RaftService.readIndex`.
+   */
+  catchUp(limits?: WaitLimits): Promise<boolean> {
+    if (this.#deps.applier.lastApplied < this.#overdueIndex || !this.#isStateTrusted()) return Promise.resolve(false);
+    const group = this.#joinGroup();
+    group.mayAnswer ??= this.#catchUpTo(group.readIndex);
+    return limits === undefined
+      ? group.mayAnswer
+      : this.#limitedReads.waitFor(group.mayAnswer, limits, createTimeoutError);
+  }
+
+  async #catchUpTo(pendingReadIndex: Promise<LogIndex>): Promise<boolean> {
+    const { commitIndex, leaderCommit } = this.#deps.core;
+    // A lag that is already known must not also cost the round trips of the read index.
+    if (!(await this.#waitUntilApplied(leaderCommit))) return false;
+    const readIndex = await pendingReadIndex;
+    // A leader that lacks entries which this node has committed has another history.
+    return readIndex >= commitIndex && (await this.#waitUntilApplied(readIndex)) && this.#isStateTrusted();
+  }
+
+  #waitUntilApplied(index: LogIndex): Promise<boolean> {
+    return this.#deps.applier.waitUntilApplied(index, CATCH_UP_LIMITS).then(
+      () => true,
+      () => {
+        this.#overdueIndex = index;
+        return false;
+      },
+    );
+  }
+
+  #isStateTrusted(): boolean {
+    return this.#deps.core.outdatedBy === undefined && !this.#deps.hasDiverged();
+  }
+
+  #joinGroup(): ReadGroup {
+    if (this.#unsentGroup !== undefined) return this.#unsentGroup;
+    const getLimits = startDeadline({}, this.#deps);
+    let send = (): void => {};
+    const readIndex = new Promise<LogIndex>((resolve) => {
+      send = () => resolve(this.#deps.readIndex({ timeoutMs: getLimits().timeoutMs }));
+    });
+    this.#unsentGroup = { readIndex, send };
+    this.#deps.clock.soon(() => this.#sendIfPossible());
+    return this.#unsentGroup;
+  }
+
+  /** While all connections are busy, the group stays open and grows. */
+  #sendIfPossible(): void {
+    const group = this.#unsentGroup;
+    if (group === undefined || this.#requestsInFlight >= FORWARD_CONNECTIONS_MAX) return;
+    // A later read must not share this request, whose index may predate a write that the read has to reflect.
+    this.#unsentGroup = undefined;
+    this.#requestsInFlight++;
+    const onSettled = (): void => {
+      this.#requestsInFlight--;
+      this.#deps.clock.soon(() => this.#sendIfPossible());
+    };
+    group.readIndex.then(onSettled, onSettled);
+    group.send();
+  }
+}
+
+function createTimeoutError(timeoutPhrase: string): RaftError {
+  return new RaftError('unreachable', `The leader did not confirm the read ${timeoutPhrase}.`, {
+    suggestions: [suggest('status', [], 'shows the cause')],
+  });
+}
