@@ -14,6 +14,13 @@ interface ForwardedReadsDeps {
   readonly queries: TurnQueue;
 }
 
+interface BatchPace {
+  readonly waiting: (() => void)[];
+  inFlightCount: number;
+  /** Undefined until the first query has ended. */
+  answerBytesMax: number | undefined;
+}
+
 /** A full batch of such answers fits into its response. */
 const SMALL_ANSWER_BYTES_MAX = CALL_BATCH_RESPONSE_BYTES_MAX / CALL_BATCH_CALLS_MAX;
 
@@ -21,8 +28,7 @@ const SMALL_ANSWER_BYTES_MAX = CALL_BATCH_RESPONSE_BYTES_MAX / CALL_BATCH_CALLS_
 export class ForwardedReads {
   readonly #deps: ForwardedReadsDeps;
   readonly #waiting: FairQueue;
-  /** For each batch, resolves when its next query may start: with true, if it need not hold back the one after it. */
-  readonly #batchGates = new WeakMap<object, Promise<boolean>>();
+  readonly #batchPaces = new WeakMap<object, BatchPace>();
   #inFlightCount = 0;
   #answerCount = 0;
 
@@ -59,20 +65,25 @@ export class ForwardedReads {
     }
   }
 
-  /** Sends the queries of a batch one by one until an answer is small, because large ones may not fit. */
-  #paceBatch({ batch }: Reader, send: () => Promise<Uint8Array>): Promise<Uint8Array> {
-    if (batch === undefined) return send();
-    const gate = this.#batchGates.get(batch) ?? Promise.resolve(false);
-    const answer = gate.then(send);
-    const isSmall = answer.then(
-      ({ length }) => length <= SMALL_ANSWER_BYTES_MAX,
-      () => false,
-    );
-    this.#batchGates.set(
-      batch,
-      gate.then((isOpen) => isOpen || isSmall),
-    );
-    return answer;
+  /** Sends the first query of a batch alone, and then as many at once as should fit into the batch's response. */
+  async #paceBatch({ batch }: Reader, send: () => Promise<Uint8Array>): Promise<Uint8Array> {
+    if (batch === undefined) return await send();
+    const pace = this.#batchPaces.get(batch) ?? { waiting: [], inFlightCount: 0, answerBytesMax: undefined };
+    this.#batchPaces.set(batch, pace);
+    await new Promise<void>((start) => {
+      pace.waiting.push(start);
+      startQueriesThatFit(pace, batch.bytes);
+    });
+    let answerBytes = 0;
+    try {
+      const answer = await send();
+      answerBytes = answer.length;
+      return answer;
+    } finally {
+      pace.inFlightCount--;
+      pace.answerBytesMax = Math.max(pace.answerBytesMax ?? 0, answerBytes);
+      startQueriesThatFit(pace, batch.bytes);
+    }
   }
 
   #enqueue(reader: Reader, forward: () => Promise<Uint8Array>): Promise<Uint8Array> {
@@ -116,6 +127,15 @@ export class ForwardedReads {
 
   #fillConnections(): void {
     while (this.#waiting.size > 0 && this.#inFlightCount < FORWARD_CONNECTIONS_MAX) this.#waiting.serveNext();
+  }
+}
+
+function startQueriesThatFit(pace: BatchPace, usedBytes: number): void {
+  const { waiting, answerBytesMax = Number.POSITIVE_INFINITY } = pace;
+  const hasRoom = () => usedBytes + pace.inFlightCount * answerBytesMax <= CALL_BATCH_RESPONSE_BYTES_MAX;
+  while (waiting.length > 0 && (pace.inFlightCount === 0 || hasRoom())) {
+    pace.inFlightCount++;
+    waiting.shift()?.();
   }
 }
 
