@@ -15,9 +15,10 @@ import { forgetIdlePools, openPool } from '../net/http/open-pool.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import { systemClock } from '../raft/clock.ts';
-import { type LogIndex, type NodeId, nodeId } from '../raft/model/brands.ts';
+import { type LogIndex, logIndex, type NodeId, nodeId, term } from '../raft/model/brands.ts';
 import type { Timeouts } from '../raft/model/timing.ts';
 import type { Clock, ForwardedTurn, Forwarder } from '../raft/ports.ts';
+import type { WaitLimits } from '../raft/runtime/waiting.ts';
 import type {
   ClientCommand,
   CommandResult,
@@ -26,7 +27,9 @@ import type {
   SeriesResult,
   TransferResult,
 } from '../raft/service.ts';
+import { ForwardedWrites, type WriteLink } from './forwarded-writes.ts';
 import { parseIndexResponse, parseTransferResponse, toMembershipJson } from './protocol/admin-json.ts';
+import { BATCH_OUTCOMES } from './protocol/call-batch.ts';
 import {
   buildCallerHeader,
   buildSessionHeaders,
@@ -40,6 +43,7 @@ import {
   fitsOnOneLine,
   parseCommandsResponse,
 } from './protocol/command-lines.ts';
+import { encodeForwardedBatch } from './protocol/forwarded-batch.ts';
 import { CallBatcher } from './transport/call-batcher.ts';
 import { parseNodeError } from './transport/response-outcome.ts';
 import { verifyResponse } from './transport/verify-response.ts';
@@ -73,6 +77,7 @@ export class HttpForwarder implements Forwarder {
   readonly #options: HttpForwarderOptions;
   readonly #pools = new Map<string, Pool>();
   readonly #batcher: CallBatcher;
+  #writes: { readonly leader: NodeId; readonly queue: ForwardedWrites } | undefined;
 
   constructor(options: HttpForwarderOptions) {
     this.#options = options;
@@ -91,7 +96,7 @@ export class HttpForwarder implements Forwarder {
   async commands(leader: NodeId, commands: readonly ClientCommand[], signal: AbortSignal): Promise<SeriesResult> {
     const lines = takeSeriesCommands(commands);
     const firstCommand = requirePresent(commands[0], 'first command');
-    if (lines.length <= 1) return { results: [await this.#forwardCommand(leader, firstCommand, signal)] };
+    if (lines.length <= 1) return { results: [await this.#forwardCommand(leader, firstCommand, { signal })] };
     const headers = buildCommandHeaders(firstCommand);
     // Truncate an oversized response instead of failing, so that the first commands keep their results.
     const request = { path: PATHS.commands, headers, body: encodeCommandLines(lines), signal, truncatesResponse: true };
@@ -109,23 +114,63 @@ export class HttpForwarder implements Forwarder {
   }
 
   /** Errors: those of `commands`. */
-  async batchCommand(
+  batchCommand(
     leader: NodeId,
-    { command, place }: ClientCommand,
+    command: ClientCommand,
     timeoutMs: number,
     signal: AbortSignal | undefined,
   ): Promise<CommandResult> {
+    if (this.#writes?.leader !== leader) {
+      const link: WriteLink = {
+        sendAlone: (...call) => this.#forwardAsClient(leader, ...call),
+        sendBatch: (...call) => this.#forwardBatch(leader, ...call),
+      };
+      this.#writes = { leader, queue: new ForwardedWrites(link, this.#options.clock ?? systemClock) };
+    }
+    return this.#writes.queue.send(command, { timeoutMs, signal });
+  }
+
+  /** Implements `WriteLink.sendBatch`. */
+  async #forwardBatch(
+    leader: NodeId,
+    commands: readonly ClientCommand[],
+    timeoutMs = this.#options.timeouts.peerSilenceMs,
+  ) {
+    const responseBytesMax = (commands.length + 1) * RESPONSE_BYTES_MAX;
+    const request = { path: PATHS.forwardedBatch, body: encodeForwardedBatch(commands), timeoutMs, responseBytesMax };
+    const exchange = await this.#post(leader, request);
+    if (exchange.type === 'answered' && exchange.status === 404) return undefined;
+    const outcomes = BATCH_OUTCOMES.decode(requireCommandResponse(leader, exchange).body);
+    if (outcomes?.length !== commands.length) throw createOutcomeUnknownError('The response is not from a Raft node.');
+    return outcomes.map(({ status, index, term: entryTerm, body }) =>
+      status === 200
+        ? // `body` is a view of the whole response, which also has the answers to other callers.
+          { index: logIndex(index), term: term(entryTerm), response: new Uint8Array(body) }
+        : toCommandOutcomeError(`The leader ${leader}`, parseNodeError(body)),
+    );
+  }
+
+  /** Uses the routes for clients, on which only the commands of one session without a caller can share a request. */
+  async #forwardAsClient(leader: NodeId, request: ClientCommand, limits: WaitLimits): Promise<CommandResult> {
+    const { command, place, caller } = request;
+    if (place === undefined || caller !== undefined) return await this.#forwardCommand(leader, request, limits);
     // Calls with equal timeouts share a timer, so drop the fractions.
-    const call = { server: leader, body: command, place, timeoutMs: Math.ceil(timeoutMs), signal };
+    const call = {
+      server: leader,
+      body: command,
+      place,
+      timeoutMs: Math.ceil(limits.timeoutMs),
+      signal: limits.signal,
+    };
     const { headers, body } = requireCommandResponse(leader, await this.#batcher.send(call, /* goesAlone */ false));
     return parseCommandResponse(headers, body);
   }
 
-  async #forwardCommand(leader: NodeId, request: ClientCommand, signal: AbortSignal): Promise<CommandResult> {
+  async #forwardCommand(leader: NodeId, request: ClientCommand, limits: Partial<WaitLimits>): Promise<CommandResult> {
     // `place` is the session id and sequence number; it is undefined for a command without a session.
     const path = request.place === undefined ? PATHS.command : PATHS.sessionCommand;
     const headers = buildCommandHeaders(request);
-    const response = await this.#postCommands(leader, { path, headers, body: request.command, signal });
+    const response = await this.#postCommands(leader, { path, headers, body: request.command, ...limits });
     return parseCommandResponse(response.headers, response.body);
   }
 

@@ -401,7 +401,7 @@ export interface Forwarder {
    * result may cover only a prefix of them. Commands of a session have consecutive sequence numbers.
    */
   commands(leader: NodeId, commands: readonly ClientCommand[], signal: AbortSignal): Promise<SeriesResult>;
-  /** Forwards a command that has a session and no caller, in one request with others that start at the same time. */
+  /** Forwards a command in one request with others that start at the same time. */
   batchCommand?(
     leader: NodeId,
     command: ClientCommand,

@@ -63,7 +63,7 @@ export const LOCAL = Symbol('local');
 
 /** What a node offers to the program that embeds it. The errors are those of `RaftService`. */
 export interface LocalService {
-  /** A follower forwards the concurrent commands of a session in batches. Can throw synchronously. */
+  /** Can throw synchronously. */
   command(command: Uint8Array, options: CommandOptions): Promise<CommandResult>;
   /** Runs a linearizable query on this node's state, unless the node is far behind. */
   query(query: Uint8Array, options: RequestOptions): Promise<Uint8Array>;

@@ -22,6 +22,8 @@ export const PATHS = {
   /** Both batch paths take several independent calls in one request, and return an outcome for each call. */
   commandBatch: '/raft/batch/commands',
   queryBatch: '/raft/batch/queries',
+  /** A follower forwards the commands of several clients here. */
+  forwardedBatch: '/raft/batch/forwarded',
   snapshot: '/raft/snapshot',
   log: '/raft/log',
   /** Both serve what a member has on its disk, committed or not. */

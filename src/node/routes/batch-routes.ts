@@ -6,6 +6,7 @@ import {
   SEND_ALONE_STATUS,
 } from '../../client/protocol/call-batch.ts';
 import { requireSessionHeaders, unwrapMachineError } from '../../client/protocol/command-headers.ts';
+import { decodeForwardedCommand } from '../../client/protocol/forwarded-batch.ts';
 import { EMPTY_BYTES, toBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import {
@@ -18,7 +19,7 @@ import {
 import { PATHS } from '../../net/http/paths.ts';
 import { buildErrorResponse, type FastPathRequest, type FastPathRoute } from '../../net/http/route.ts';
 import type { Role } from '../../net/tls/roles.ts';
-import { type QueryOptions, type RaftService, SENDER } from '../../raft/service.ts';
+import { type CommandResult, type QueryOptions, type RaftService, SENDER } from '../../raft/service.ts';
 
 type RunCalls = (calls: readonly BatchCall[]) => Promise<BatchOutcome[]>;
 
@@ -37,10 +38,21 @@ export function createBatchRoutes(
       const options = toOptions(request);
       const place = requireSessionHeaders(request.headers);
       const runCall = ({ sequence, body }: BatchCall) =>
-        service.command(body, { place: { ...place, sequence }, ...options }).then(
-          ({ index, term, response }) => ({ status: 200, index, term, body: response }),
-          (error: unknown) => toErrorOutcome(unwrapMachineError(error)),
+        toCommandOutcome(service.command(body, { place: { ...place, sequence }, ...options }));
+      return (calls) => Promise.all(calls.map(runCall));
+    }),
+    // The follower has checked each client's rights, and has counted its command.
+    createBatchRoute(PATHS.forwardedBatch, 'peer', (request) => {
+      const { lacksAdmin = false } = toOptions(request);
+      const runCall = ({ body }: BatchCall) => {
+        const call = decodeForwardedCommand(body);
+        if (call === undefined) return toErrorOutcome(new RaftError('bad-request', 'This call is not a command.'));
+        // Without TLS, anybody could claim a name.
+        const caller = request.caller === undefined ? undefined : call.caller;
+        return toCommandOutcome(
+          service.command(call.command, { place: call.place, forwarded: true, caller, lacksAdmin }),
         );
+      };
       return (calls) => Promise.all(calls.map(runCall));
     }),
     createBatchRoute(PATHS.queryBatch, 'read', (request) => {
@@ -94,6 +106,13 @@ function createBatchRoute(path: string, role: Role, prepare: (request: FastPathR
       return { status: 200, contentType: 'application/octet-stream', body };
     },
   };
+}
+
+function toCommandOutcome(result: Promise<CommandResult>): Promise<BatchOutcome> {
+  return result.then(
+    ({ index, term, response }) => ({ status: 200, index, term, body: response }),
+    (error: unknown) => toErrorOutcome(unwrapMachineError(error)),
+  );
 }
 
 function toErrorOutcome(error: RaftError): BatchOutcome {

@@ -70,8 +70,6 @@ export interface ClientRequestsDeps {
 }
 
 interface SubmitOptions extends CommandOptions {
-  /** Whether a follower may forward the command in one request with others of its session. */
-  readonly isBatched?: boolean;
   /** Whether a timer's command may use the reserved disk space, if a majority offers it. */
   readonly mayUseReserve?: boolean;
 }
@@ -118,11 +116,11 @@ export class ClientRequests {
         .then((screened) => this.submitCommand(screened, { ...options, lacksAdmin: false }));
     const request = { command, place, caller };
     if (this.#deps.core.role !== 'leader' || clusterLevel.migration?.holdsCommands === true)
-      return this.#sendToLeader([request], options, {}).then(getFirstResult);
+      return this.#sendCommand(request, options, {});
     if (options.mayUseReserve === true && hasRoomForTimer(this.#deps.core)) return this.submitInternalCommand(command);
     return this.#propose(request, this.#toWaitLimits(options)).catch((error: unknown) => {
       if (toRaftError(error).code !== 'not-leader' || forwarded === true) throw error;
-      return this.#sendToLeader([request], options, { expectsLeaderChange: true }).then(getFirstResult);
+      return this.#sendCommand(request, options, { expectsLeaderChange: true });
     });
   }
 
@@ -136,7 +134,7 @@ export class ClientRequests {
     // A long request arrives as several series. If a leadership transfer began between two, wait for the new leader.
     const retryState: RetryState = { expectsLeaderChange: true };
     while (remaining.length > 0) {
-      const { results, failure } = await this.#sendToLeader(remaining, options, retryState);
+      const { results, failure } = await this.#sendSeries(remaining, options, retryState);
       yield* results;
       if (failure !== undefined && !isLeaderChangeError(failure)) throw retryState.outcomeUnknownError ?? failure;
       remaining = remaining.slice(results.length);
@@ -407,41 +405,59 @@ export class ClientRequests {
     );
   }
 
-  /** Retries with the next leader if the commands were not accepted. Rejects if the first command fails. */
-  #sendToLeader(
-    commands: readonly ClientCommand[],
-    options: SubmitOptions,
-    retryState: RetryState,
-  ): Promise<SeriesResult> {
-    const firstCommand = requirePresent(commands[0], 'first command');
+  /** Retries with the next leader if the command was not accepted. */
+  #sendCommand(command: ClientCommand, options: RequestOptions, retryState: RetryState): Promise<CommandResult> {
     const checkedVersion = this.#deps.machine.commandSet?.version;
     const attempt = (limits: WaitLimits) =>
-      (options.isBatched === true ? this.#tryForwardInBatch(firstCommand, limits) : undefined) ??
-      this.#router.runOrForward<SeriesResult>(
-        options,
-        limits,
-        () => this.#proposeSeries(commands, limits, checkedVersion),
-        (leader, signal) => {
-          const send = (abortSignal: AbortSignal) =>
-            this.#deps.connection.forward.commands(leader, commands, abortSignal);
-          // Abort on a leader change only if the commands have a session. Without one, a retry could apply them twice.
-          return firstCommand.place === undefined
-            ? send(signal)
-            : this.#router.forwardUntilLeaderChanges(leader, signal, send);
-        },
-      );
+      (options.forwarded === true ? undefined : this.#tryForwardInBatch(command, limits)) ??
+      this.#attemptSeries([command], options, limits, checkedVersion).then(getFirstResult);
     return this.#router.retryAcrossLeaderChange(options, attempt, retryState);
   }
 
+  /** Retries with the next leader if the commands were not accepted. Rejects if the first command fails. */
+  #sendSeries(
+    commands: readonly ClientCommand[],
+    options: RequestOptions,
+    retryState: RetryState,
+  ): Promise<SeriesResult> {
+    const checkedVersion = this.#deps.machine.commandSet?.version;
+    const attempt = (limits: WaitLimits) => this.#attemptSeries(commands, options, limits, checkedVersion);
+    return this.#router.retryAcrossLeaderChange(options, attempt, retryState);
+  }
+
+  #attemptSeries(
+    commands: readonly ClientCommand[],
+    options: RequestOptions,
+    limits: WaitLimits,
+    checkedVersion: number | undefined,
+  ): Promise<SeriesResult> {
+    return this.#router.runOrForward(
+      options,
+      limits,
+      () => this.#proposeSeries(commands, limits, checkedVersion),
+      (leader, signal) => {
+        const send = (abortSignal: AbortSignal) =>
+          this.#deps.connection.forward.commands(leader, commands, abortSignal);
+        return commands.every(isSafeToResend)
+          ? this.#router.forwardUntilLeaderChanges(leader, signal, send)
+          : send(signal);
+      },
+    );
+  }
+
   /** Returns undefined unless the command can join a batch to another node. */
-  #tryForwardInBatch(command: ClientCommand, { timeoutMs, signal }: WaitLimits): Promise<SeriesResult> | undefined {
+  #tryForwardInBatch(command: ClientCommand, { timeoutMs, signal }: WaitLimits): Promise<CommandResult> | undefined {
     const { core, connection } = this.#deps;
     const target = core.leaderId;
-    if (target === null || target === core.options.id || command.place === undefined) return undefined;
+    if (target === null || target === core.options.id) return undefined;
     const response = connection.forward.batchCommand?.(target, command, timeoutMs, signal);
-    if (response === undefined) return undefined;
-    return this.#router.abandonAtLeaderChange(target, response).then((result) => ({ results: [result] }));
+    return response && isSafeToResend(command) ? this.#router.abandonAtLeaderChange(target, response) : response;
   }
+}
+
+/** Without a session, a command that got no answer from one leader could be applied again by the next. */
+function isSafeToResend({ place }: ClientCommand): boolean {
+  return place !== undefined;
 }
 
 function hasOwnLimits({ signal, timeoutMs }: RequestOptions): boolean {

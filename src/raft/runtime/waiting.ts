@@ -130,6 +130,10 @@ export class Waiters<T> {
     });
   }
 
+  has(id: number): boolean {
+    return this.#waiters.has(id);
+  }
+
   getStartedAtMs(id: number): number | undefined {
     return this.#waiters.get(id)?.startedAtMs;
   }

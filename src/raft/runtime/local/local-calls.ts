@@ -35,7 +35,7 @@ export class LocalCalls implements LocalService {
   }
 
   command(command: Uint8Array, options: CommandOptions): Promise<CommandResult> {
-    return this.#deps.requests.submitCommand(command, { isBatched: true, ...options });
+    return this.#deps.requests.submitCommand(command, options);
   }
 
   query(query: Uint8Array, options: RequestOptions): Promise<Uint8Array> {

@@ -1,0 +1,137 @@
+import { requirePresent } from '../lib/assert.ts';
+import { RaftError, toRaftError } from '../lib/errors.ts';
+import { CALL_BATCH_CALLS_MAX, FORWARD_CONNECTIONS_MAX, SMALL_BODY_BYTES_MAX } from '../lib/limits.ts';
+import type { Clock } from '../raft/ports.ts';
+import { Waiters, type WaitLimits } from '../raft/runtime/waiting.ts';
+import type { ClientCommand, CommandResult } from '../raft/service.ts';
+import { createOutcomeUnknownError } from './protocol/command-headers.ts';
+import { COMMAND_OVERHEAD_BYTES_MAX } from './protocol/forwarded-batch.ts';
+
+/** After a leader has refused batches, it gets none for this long. It may have been upgraded by then. */
+const REFUSAL_PAUSE_MS = 10_000;
+
+/** How commands reach one leader. The errors are those of `HttpForwarder.commands`. */
+export interface WriteLink {
+  /** Sends a command in a way that every release accepts. */
+  sendAlone(command: ClientCommand, limits: WaitLimits): Promise<CommandResult>;
+  /** Returns undefined if the leader has refused the route itself, which proves that it proposed nothing. */
+  sendBatch(commands: readonly ClientCommand[], timeoutMs?: number): Promise<(CommandResult | RaftError)[] | undefined>;
+}
+
+interface Write {
+  id: number;
+  readonly command: ClientCommand;
+  readonly deadlineMs: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/**
+ * A follower's commands for one leader. Those that arrive in one turn of the event loop, or while all connections are
+ * busy, share a request, whatever their callers and sessions. They leave in order of arrival, and wait for no timer.
+ */
+export class ForwardedWrites {
+  readonly #link: WriteLink;
+  readonly #clock: Clock;
+  readonly #results: Waiters<CommandResult>;
+  readonly #unsent = new Set<Write>();
+  #requestsInFlight = 0;
+  #isFlushScheduled = false;
+  #batchSupport: 'unknown' | 'probing' | 'confirmed' = 'unknown';
+  #refusedUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(link: WriteLink, clock: Clock) {
+    this.#link = link;
+    this.#clock = clock;
+    this.#results = new Waiters(clock);
+  }
+
+  send(command: ClientCommand, limits: WaitLimits): Promise<CommandResult> {
+    const nowMs = this.#clock.nowMs();
+    if (nowMs < this.#refusedUntilMs || limits.signal?.aborted === true) return this.#link.sendAlone(command, limits);
+    const write: Write = { id: 0, command, deadlineMs: nowMs + limits.timeoutMs, signal: limits.signal };
+    const giveUp = (timeoutPhrase: string) =>
+      this.#unsent.delete(write)
+        ? new RaftError('unreachable', `The command was not forwarded ${timeoutPhrase}: the leader does not answer.`)
+        : createOutcomeUnknownError(`The leader did not answer ${timeoutPhrase}.`);
+    return this.#results.wait(limits, giveUp, (id) => {
+      write.id = id;
+      this.#unsent.add(write);
+      this.#scheduleFlush();
+    });
+  }
+
+  #scheduleFlush(): void {
+    if (this.#isFlushScheduled || this.#unsent.size === 0) return;
+    this.#isFlushScheduled = true;
+    this.#clock.soon(() => {
+      this.#isFlushScheduled = false;
+      this.#flush();
+    });
+  }
+
+  #flush(): void {
+    if (this.#batchSupport === 'unknown' && this.#unsent.size > 1) void this.#probe();
+    if (this.#batchSupport === 'probing') return;
+    while (this.#unsent.size > 0 && this.#requestsInFlight < FORWARD_CONNECTIONS_MAX) void this.#sendNext();
+  }
+
+  /** Tries an empty batch first. A proxy's refusal of a real one would leave its commands in doubt. */
+  async #probe(): Promise<void> {
+    this.#batchSupport = 'probing';
+    const outcomes = await this.#link.sendBatch([]).catch(() => undefined);
+    if (outcomes === undefined) return this.#fallBack([]);
+    this.#batchSupport = 'confirmed';
+    this.#flush();
+  }
+
+  /** Sends the writes of a refused batch alone, and all that follow. */
+  #fallBack(refused: readonly Write[]): void {
+    this.#batchSupport = 'unknown';
+    this.#refusedUntilMs = this.#clock.nowMs() + REFUSAL_PAUSE_MS;
+    for (const write of [...refused, ...this.#unsent]) if (this.#results.has(write.id)) void this.#sendAlone(write);
+    this.#unsent.clear();
+  }
+
+  async #sendNext(): Promise<void> {
+    const writes: Write[] = [];
+    let bytes = 0;
+    for (const write of this.#unsent) {
+      bytes += COMMAND_OVERHEAD_BYTES_MAX + write.command.command.length;
+      if (writes.length === CALL_BATCH_CALLS_MAX || (writes.length > 0 && bytes > SMALL_BODY_BYTES_MAX)) break;
+      this.#unsent.delete(write);
+      writes.push(write);
+    }
+    const [first] = writes;
+    this.#requestsInFlight++;
+    await (first !== undefined && writes.length === 1 ? this.#sendAlone(first) : this.#sendBatch(writes));
+    this.#requestsInFlight--;
+    this.#scheduleFlush();
+  }
+
+  #sendAlone({ id, command, deadlineMs, signal }: Write): Promise<void> {
+    return this.#link.sendAlone(command, { timeoutMs: this.#getTimeLeftMs(deadlineMs), signal }).then(
+      (result) => this.#results.resolve(id, result),
+      (error: unknown) => this.#results.reject(id, toRaftError(error)),
+    );
+  }
+
+  async #sendBatch(writes: readonly Write[]): Promise<void> {
+    const timeoutMs = this.#getTimeLeftMs(Math.max(...writes.map(({ deadlineMs }) => deadlineMs)));
+    const outcomes = await this.#link
+      .sendBatch(
+        writes.map(({ command }) => command),
+        timeoutMs,
+      )
+      .catch((error: unknown) => writes.map(() => toRaftError(error)));
+    if (outcomes === undefined) return this.#fallBack(writes);
+    for (const [position, { id }] of writes.entries()) {
+      const outcome = requirePresent(outcomes[position], 'an outcome for each command');
+      if (outcome instanceof RaftError) this.#results.reject(id, outcome);
+      else this.#results.resolve(id, outcome);
+    }
+  }
+
+  #getTimeLeftMs(deadlineMs: number): number {
+    return Math.max(1, Math.floor(deadlineMs - this.#clock.nowMs()));
+  }
+}
