@@ -174,10 +174,10 @@ export interface MachineService {
   /** Whether `screen` must authorize this command if its client is not an `admin`. Must be fast: writes wait. */
   needsScreening(command: Uint8Array): boolean;
   /**
-   * Authorizes the command of a client that lacks the `admin` role, and returns the command to append. Errors:
-   * `not-permitted`, and those of a read.
+   * Authorizes the command of a client that lacks the `admin` role, and returns the command to append. Waits only
+   * if it must, because later commands overtake it meanwhile. Errors: `not-permitted`, and those of a read.
    */
-  screen(command: Uint8Array, options: RequestOptions): Promise<Uint8Array>;
+  screen(command: Uint8Array, options: RequestOptions): Uint8Array | Promise<Uint8Array>;
   /** See `RaftService.reserveStop`. */
   reserveStop(request: ReservationRequest, options: RequestOptions): Promise<ReservationResult>;
   /** Returns the ids of the nodes that have a stop reservation (permission to stop), or one in progress. */

@@ -235,16 +235,17 @@ export class ReservationGuard {
    * Throws if a normalized command refers to a reservation. Otherwise returns the command to append. A release of a
    * lease that does not exist yet is rewritten, so that it cannot end a reservation.
    */
-  async screen(bytes: Uint8Array, options: RequestOptions): Promise<Uint8Array> {
+  screen(bytes: Uint8Array, options: RequestOptions): Uint8Array | Promise<Uint8Array> {
     const parsed = parseKvCommand(bytes);
     if (!parsed.ok) return bytes;
     const { command } = parsed;
     if ('lock' in command && command.lock !== undefined) throwIfReservation(command.lock);
     else if ('lease' in command && command.lease !== undefined) {
-      const wasLeaseChecked = await this.checkLeaseAccess([command.lease], options);
-      // The lease does not exist yet, so a reservation could still get that lease id before this release is applied.
-      if (!wasLeaseChecked && command.op !== 'txn')
-        return encodeKvRequest({ ...command, lock: NON_RESERVATION_LOCK_NAME });
+      if (this.#checkAppliedLeases([command.lease])) return bytes;
+      // If the lease does not exist yet, a reservation could still get that lease id before this release is applied.
+      return this.checkLeaseAccess([command.lease], options).then((wasChecked) =>
+        wasChecked || command.op === 'txn' ? bytes : encodeKvRequest({ ...command, lock: NON_RESERVATION_LOCK_NAME }),
+      );
     }
     return bytes;
   }
@@ -254,11 +255,15 @@ export class ReservationGuard {
    * these entries is not applied yet, so that its lease could not be checked.
    */
   async checkLeaseAccess(leaseIds: readonly number[], options: RequestOptions): Promise<boolean> {
-    const { machine, getLastApplied, readIndex, waitUntilApplied } = this.#deps;
-    const areApplied = () => leaseIds.every((id) => id <= getLastApplied());
-    if (!areApplied()) await waitUntilApplied(await readIndex(options), options);
+    if (this.#checkAppliedLeases(leaseIds)) return true;
+    await this.#deps.waitUntilApplied(await this.#deps.readIndex(options), options);
+    return this.#checkAppliedLeases(leaseIds);
+  }
+
+  #checkAppliedLeases(leaseIds: readonly number[]): boolean {
+    const { machine, getLastApplied } = this.#deps;
     for (const id of leaseIds) throwIfReservation(machine.leaseTable.leases.get(id)?.claim?.lock);
-    return areApplied();
+    return leaseIds.every((id) => id <= getLastApplied());
   }
 }
 

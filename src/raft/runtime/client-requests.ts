@@ -110,10 +110,11 @@ export class ClientRequests {
     const command = machine.correctCommand(rawCommand, false);
     if (!clusterLevel.supportsCommand(command))
       return clusterLevel.requireSupport(command, options).then(() => this.submitCommand(command, options));
-    if (options.lacksAdmin === true && machineService.needsScreening(command))
-      return machineService
-        .screen(command, options)
-        .then((screened) => this.submitCommand(screened, { ...options, lacksAdmin: false }));
+    if (options.lacksAdmin === true && machineService.needsScreening(command)) {
+      const screened = machineService.screen(command, options);
+      const submit = (bytes: Uint8Array) => this.submitCommand(bytes, { ...options, lacksAdmin: false });
+      if (screened !== command) return Promise.resolve(screened).then(submit);
+    }
     const request = { command, place, caller };
     if (this.#deps.core.role !== 'leader' || clusterLevel.migration?.holdsCommands === true)
       return this.#sendCommand(request, options, {});
