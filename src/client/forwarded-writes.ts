@@ -122,7 +122,11 @@ export class ForwardedWrites {
         writes.map(({ command }) => command),
         timeoutMs,
       )
-      .catch((error: unknown) => writes.map(() => toRaftError(error)));
+      .catch((error: unknown) => {
+        // Something else may answer at the leader's address now.
+        if (this.#batchSupport === 'confirmed') this.#batchSupport = 'unknown';
+        return writes.map(() => toRaftError(error));
+      });
     if (outcomes === undefined) return this.#fallBack(writes);
     for (const [position, { id }] of writes.entries()) {
       const outcome = requirePresent(outcomes[position], 'an outcome for each command');
