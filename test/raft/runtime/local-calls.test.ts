@@ -94,6 +94,8 @@ describe('the queries of a follower', () => {
 describe('the calls of a follower that share a request', () => {
   it('keep their own timeouts and signals', async () => {
     const { cluster, leader, settle, idle, read, send } = await startCluster();
+    // Commands wait unsent until the leader has answered a first batch.
+    await settle(Promise.all([send(4), send(5)]));
     const controller = new AbortController();
     cluster.pause(leader);
     const outcomes = [{ timeoutMs: 10 }, { signal: controller.signal }, {}]

@@ -12,8 +12,18 @@ import { calmCluster, outcomeOf, pause, serverOf } from '../../support/sim-scena
 
 const LARGE_BYTES = 200_000;
 
+class OwnQueries extends KvMachine {
+  override query(query: Uint8Array) {
+    return super.query(query);
+  }
+}
+
 async function start(role: string) {
-  const { cluster, leader } = await calmCluster(3);
+  const { cluster, leader } = await calmCluster(3, {
+    createMachine: () => (role === 'forwarding follower' ? new OwnQueries() : new KvMachine()),
+    // Answering takes no simulated time, so any delay would put a forwarded renewal behind all local reads.
+    ...(role === 'follower' && { network: { delayMsMin: 0, delayMsMax: 0, lossProbability: 0 } }),
+  });
   await outcomeOf(cluster, serverOf(leader).command(encodeUtf8(`put large ${'x'.repeat(LARGE_BYTES)}`)));
   await outcomeOf(cluster, pause(cluster, 500));
   const server = serverOf(
@@ -29,7 +39,7 @@ async function start(role: string) {
   return { cluster, leader, server, read };
 }
 
-describe.each(['leader', 'follower'])('reads at a %s', (role) => {
+describe.each(['leader', 'follower', 'forwarding follower'])('reads at a %s', (role) => {
   it.each([
     ['the read of another client', 'other', 'get small'],
     ['a renewal of the same client', 'busy', '{"op":"renew","leases":[1]}'],
@@ -60,7 +70,7 @@ it.each([
   ['busy', 'too-many'],
   ['silent', 'unreachable'],
 ])('fails a forwarded read that times out behind a %s leader with %s', async (state, code) => {
-  const { cluster, leader, server, read } = await start('follower');
+  const { cluster, leader, server, read } = await start('forwarding follower');
   if (state === 'silent') vi.spyOn(serverOf(leader), 'query').mockReturnValue(new Promise(() => {}));
   for (let i = 0; i < 1_500; i++) read('busy', 'get small').catch(() => {});
   const last = server.query(encodeUtf8('get small'), 'linearizable', { timeoutMs: 15, [SENDER]: { client: 'busy' } });

@@ -1,0 +1,124 @@
+import { expect, it } from 'vitest';
+import { HttpForwarder } from '../../src/client/forward.ts';
+import { BATCH_CALLS, BATCH_OUTCOMES } from '../../src/client/protocol/call-batch.ts';
+import {
+  COMMAND_OVERHEAD_BYTES_MAX,
+  decodeForwardedCommand,
+  encodeForwardedBatch,
+} from '../../src/client/protocol/forwarded-batch.ts';
+import { EMPTY_BYTES, encodeUtf8, toBytes } from '../../src/lib/bytes.ts';
+import { RaftError } from '../../src/lib/errors.ts';
+import { CALLER_NAME_BYTES_MAX, FORWARD_CONNECTIONS_MAX } from '../../src/lib/limits.ts';
+import type { ExchangeResult } from '../../src/net/http/exchange.ts';
+import { PATHS } from '../../src/net/http/paths.ts';
+import { buildErrorResponse } from '../../src/net/http/route.ts';
+import { nodeId } from '../../src/raft/model/brands.ts';
+import { encodePayload } from '../../src/raft/model/entry.ts';
+import { DEFAULT_TIMING, deriveTimeouts } from '../../src/raft/model/timing.ts';
+import { SimClock } from '../../src/testing/sim/world/clock.ts';
+import { sessionId } from '../raft/machine/sessions.ts';
+
+const NOT_FOUND = { type: 'answered', status: 404, headers: {} } as const;
+const OLD_NODE = { ...NOT_FOUND, body: toBytes(buildErrorResponse(new RaftError('not-found', 'Unknown path.')).body) };
+const PROXY = { ...NOT_FOUND, body: encodeUtf8('<html>') };
+const BROKEN = { type: 'failed', sent: true, cause: 'connection', reason: 'reset' } as const;
+
+/** The leader answers after 500 ms. `requests` has the size of each batch, or `alone`. */
+function connect() {
+  const clock = new SimClock();
+  const requests: (number | 'alone')[] = [];
+  const leader: { answerToBatches: ExchangeResult | undefined } = { answerToBatches: undefined };
+  const forwarder = new HttpForwarder({
+    clock,
+    clusterId: 'cluster',
+    credentials: undefined,
+    timeouts: deriveTimeouts(DEFAULT_TIMING),
+    findMemberUrl: () => 'http://leader',
+    exchange: async (_, { path, body = EMPTY_BYTES }) => {
+      const size = path === PATHS.forwardedBatch ? BATCH_CALLS.count(body) : 'alone';
+      requests.push(size);
+      await clock.sleep(500);
+      const answer = { type: 'answered', status: 200, headers: { 'raft-index': '1', 'raft-term': '1' }, body } as const;
+      if (size === 'alone') return answer;
+      const outcomes = new Array(size).fill({ status: 200, index: 1, term: 1, body: EMPTY_BYTES });
+      return leader.answerToBatches ?? { ...answer, body: BATCH_OUTCOMES.encode(outcomes) };
+    },
+  });
+  const idle = (ms: number) => clock.run(clock.nowMs() + ms);
+  const send = (bytes = 1, timeoutMs = 5_000) =>
+    forwarder
+      .batchCommand(nodeId('1'), { command: new Uint8Array(bytes), place: undefined }, timeoutMs, undefined)
+      .then(
+        () => 'done',
+        ({ code }) => code,
+      );
+  const sendTogether = async (...sizes: number[]) => {
+    const outcomes = Promise.all(sizes.map((bytes) => send(bytes)));
+    await idle(2_000);
+    return { outcomes: [...new Set(await outcomes)], requests: requests.splice(0) };
+  };
+  return { leader, requests, idle, send, sendTogether };
+}
+
+it('sends a single command at once, and a burst in full batches after one empty one', async () => {
+  const { sendTogether } = connect();
+  expect(await sendTogether(1)).toEqual({ outcomes: ['done'], requests: ['alone'] });
+  expect(await sendTogether(...new Array(150).fill(1))).toEqual({ outcomes: ['done'], requests: [0, 64, 64, 22] });
+  expect(await sendTogether(1, 1, 70_000, 1, 1)).toEqual({ outcomes: ['done'], requests: [2, 'alone', 2] });
+});
+
+it('collects commands while all connections are busy, and never sends one that has timed out', async () => {
+  const { requests, idle, send, sendTogether } = connect();
+  await sendTogether(1, 1);
+  for (let count = 0; count < FORWARD_CONNECTIONS_MAX + 10; count++) {
+    void send();
+    await idle(1);
+  }
+  const impatient = send(1, 100);
+  await idle(2_000);
+
+  expect(await impatient).toBe('unreachable');
+  expect(requests.slice(FORWARD_CONNECTIONS_MAX)).toEqual([10]);
+});
+
+it.each([
+  ['an older leader', OLD_NODE],
+  ['a proxy', PROXY],
+])('sends commands alone while %s refuses batches', async (_, refusal) => {
+  const { leader, idle, sendTogether } = connect();
+  leader.answerToBatches = refusal;
+  expect(await sendTogether(1, 1)).toEqual({ outcomes: ['done'], requests: [0, 'alone', 'alone'] });
+  expect(await sendTogether(1, 1)).toEqual({ outcomes: ['done'], requests: ['alone', 'alone'] });
+
+  leader.answerToBatches = undefined;
+  await idle(10_000);
+  expect(await sendTogether(1, 1)).toEqual({ outcomes: ['done'], requests: [0, 2] });
+});
+
+it.each([
+  ['a leader that was rolled back', OLD_NODE, 'done', [2, 'alone', 'alone']],
+  ['a proxy', PROXY, 'outcome-unknown', [2]],
+  ['a broken connection', BROKEN, 'outcome-unknown', [2]],
+])('resends a batch only if the answer proves that it was not proposed: %s', async (_, answer, outcome, requests) => {
+  const { leader, sendTogether } = connect();
+  await sendTogether(1, 1);
+  leader.answerToBatches = answer;
+  expect(await sendTogether(1, 1)).toEqual({ outcomes: [outcome], requests });
+
+  expect((await sendTogether(1, 1)).outcomes).toEqual(['done']);
+});
+
+it('keeps the bytes, caller and session of each command, even of one that looks like a log entry', () => {
+  const place = { session: sessionId(1), sequence: 3, acknowledgedBelow: 2, openedAt: 1 };
+  const command = Buffer.from(encodePayload({ kind: 'command', command: encodeUtf8('put a 1') }, 'admin'));
+  for (const caller of [undefined, 'x'.repeat(CALLER_NAME_BYTES_MAX)])
+    for (const sent of [
+      { command, caller, place },
+      { command, caller, place: undefined },
+    ]) {
+      const bytes = Buffer.from(encodeForwardedBatch([sent]));
+      expect(BATCH_CALLS.decode(bytes)?.map(({ body }) => decodeForwardedCommand(body))).toEqual([sent]);
+      expect(bytes.length).toBeLessThanOrEqual(command.length + COMMAND_OVERHEAD_BYTES_MAX);
+    }
+  expect(decodeForwardedCommand(encodePayload({ kind: 'level', timeMs: 1, level: 9 }))).toBeUndefined();
+});
