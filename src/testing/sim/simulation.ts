@@ -236,7 +236,7 @@ class Simulation implements LivenessContext {
       clock: cluster.clock,
       prng,
       history: this.#history,
-      connect: () => new SimCoordinator(cluster, createNodeChooser(cluster, prng)),
+      connect: () => new SimCoordinator(cluster, createNodeChooser(cluster, prng), this.#checks.storeModel),
     });
   }
 

@@ -19,6 +19,7 @@ export class StoreModel {
   readonly #items = new Map<string, { readonly value: string; readonly lease: number | undefined }>();
   /** The earliest time at which each lease may expire, by lease id. */
   readonly #leaseValidUntilMs = new Map<number, number>();
+  readonly #leaseTtlsMs = new Map<number, number>();
   readonly #leaseExpiredAtMs = new Map<number, number>();
   /** The leases that are queued for the workload's single lock. The first one holds the lock. */
   #lockQueue: number[] = [];
@@ -42,10 +43,16 @@ export class StoreModel {
       this.#fail('store', `at index ${index}, ${decodeUtf8(bytes)} gets the wrong response ${decodeUtf8(response)}`);
   }
 
-  /** Records that a client was told that its lease lasts until `untilMs`. */
-  recordRenewal(lease: number, untilMs: number): void {
-    this.#leaseValidUntilMs.set(lease, untilMs);
-    this.#checkNotExpiredEarly(lease);
+  /** Records what the answer to a query promises: a renewed lease lasts for its TTL from `sentAtMs`. */
+  recordAnswer(query: Uint8Array, response: Uint8Array, sentAtMs: number): void {
+    const { op, leases } = JSON.parse(decodeUtf8(query));
+    if (op !== 'renew') return;
+    const { ended } = JSON.parse(decodeUtf8(response));
+    for (const lease of leases) {
+      if (ended?.includes(lease) !== false) continue;
+      this.#leaseValidUntilMs.set(lease, sentAtMs + (this.#leaseTtlsMs.get(lease) ?? 0));
+      this.#checkNotExpiredEarly(lease);
+    }
   }
 
   #checkNotExpiredEarly(lease: number): void {
@@ -56,7 +63,10 @@ export class StoreModel {
   /** Returns whether the command took effect. */
   #execute(index: number, command: KvCommand, nowMs: number): boolean {
     // A command with a TTL creates a lease, whose id is the command's log index.
-    if ('ttlMs' in command && command.ttlMs !== undefined) this.#leaseValidUntilMs.set(index, nowMs + command.ttlMs);
+    if ('ttlMs' in command && command.ttlMs !== undefined) {
+      this.#leaseTtlsMs.set(index, command.ttlMs);
+      this.#leaseValidUntilMs.set(index, nowMs + command.ttlMs);
+    }
     switch (command.op) {
       case 'put':
         return this.#setOrDelete(index, command.key, command.value);

@@ -1,4 +1,4 @@
-import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../lib/bytes.ts';
+import { concatBytes, encodeUtf8 } from '../../../lib/bytes.ts';
 import { LEASE_TTL_MS_MIN } from '../../../lib/limits.ts';
 import { nextChance, nextInteger } from '../../../lib/prng.ts';
 import type { Server } from '../../../raft/server.ts';
@@ -12,7 +12,7 @@ const EXPIRY_DELAY_MS = 80;
 
 export interface EdgeCaseClientOptions extends Omit<SimClientOptions, 'history'> {
   /** The reference model of the key-value store. Undefined if the run uses another state machine. */
-  readonly model: Pick<StoreModel, 'recordRenewal'> | undefined;
+  readonly model: Pick<StoreModel, 'recordAnswer'> | undefined;
   /** Called with any error that no injected fault explains. */
   readonly onUnexpectedError: (error: unknown) => void;
 }
@@ -71,10 +71,8 @@ export class EdgeCaseClient {
     await cluster.clock.sleep(ttlMs + nextInteger(prng, -EXPIRY_DELAY_MS / 2, EXPIRY_DELAY_MS));
     const sentAtMs = cluster.clock.nowMs();
     const query = encodeUtf8(JSON.stringify({ op: 'renew', leases: [lease] }));
-    const { ended: expiredLeases } = JSON.parse(
-      decodeUtf8(await this.#request(node, (server) => server.query(query, 'linearizable'))),
-    );
-    if (expiredLeases?.length === 0) model?.recordRenewal(lease, sentAtMs + ttlMs);
+    const response = await this.#request(node, (server) => server.query(query, 'linearizable'));
+    model?.recordAnswer(query, response, sentAtMs);
   }
 
   #sendWithoutWaiting(node: SimNode, command: Uint8Array): void {
