@@ -4,9 +4,9 @@
 import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import { EMPTY_BYTES, toBytes } from '../../lib/bytes.ts';
-import type { Caller } from '../tls/roles.ts';
 import { isSmall } from './large-responses.ts';
 import type { FastPathRequest, FastPathRoute, RouteResponse } from './route.ts';
+import type { Sender } from './sender.ts';
 
 /** Requests with a longer head fall back to `node:http`. */
 const HEAD_BYTES_MAX = 4 * 1024;
@@ -31,7 +31,7 @@ export interface FastPathCallbacks {
   findRoute(method: string, path: string): FastPathRoute | undefined;
   /** Returns the header lines that identify the node. Responses to a POST omit them. */
   getIdentityLines(): string;
-  authorize(socket: Socket, headers: Readonly<Record<string, string>>, route: FastPathRoute): Caller | undefined;
+  authorize(socket: Socket, headers: Readonly<Record<string, string>>, route: FastPathRoute): Sender;
   buildRejection(route: FastPathRoute, error: unknown): RouteResponse;
   /** Resolves when the socket can take more, or has closed. */
   writeLargeBody(socket: Socket, body: Uint8Array): Promise<void>;
@@ -127,10 +127,8 @@ export class FastPathConnection {
 
   #serve({ route, block: { headers }, query, rest }: RequestHead, body: Uint8Array): void {
     try {
-      const caller = this.#callbacks.authorize(this.#socket, headers, route);
-      route
-        .handle({ socket: this.#socket, headers, caller, body, query, rest })
-        .then(this.#reply, this.#replyWithError);
+      const sender = this.#callbacks.authorize(this.#socket, headers, route);
+      route.handle({ sender, headers, body, query, rest }).then(this.#reply, this.#replyWithError);
     } catch (error) {
       this.#replyWithError(error);
     }

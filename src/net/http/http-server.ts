@@ -41,6 +41,7 @@ import {
   type StreamedRouteResponse,
   type StreamRequest,
 } from './route.ts';
+import { createSender, type Sender } from './sender.ts';
 import { TlsAcceptor, type TlsOptions } from './tls-acceptor.ts';
 
 /** The access rule for the CONNECT request that opens a stream between nodes. */
@@ -167,7 +168,7 @@ export class HttpServer {
       getIdentityLines: () => this.#headerLines,
       authorize: (socket, headers, route) => {
         this.#hostGuard.check(socket, headers.host);
-        return this.#authorizer.authorize(socket, headers, route);
+        return createSender(headers, this.#authorizer.authorize(socket, headers, route), socket);
       },
       buildRejection: ({ method, path }, error) => this.#buildRejection(`${method} ${path}`, error),
     });
@@ -288,21 +289,22 @@ export class HttpServer {
     const route = routesAtPath.find((candidate) => candidate.method === (method === 'HEAD' ? 'GET' : method));
     if (route === undefined) return buildMethodNotAllowed(method, path, routesAtPath);
     const caller = this.#authorizer.authorize(request.socket, request.headers, route);
+    const sender = createSender(request.headers, caller, request.socket);
     const rest = path.slice(route.path.length);
     if ('handleStream' in route) {
       if (expectation === '100-continue') response.writeContinue();
       return route.handleStream(
-        new NodeHttpRequest(request, response, { caller, query, rest, body: EMPTY_BYTES }, this.#abortControllers),
+        new NodeHttpRequest(request, response, { sender, query, rest, body: EMPTY_BYTES }, this.#abortControllers),
       );
     }
-    const body = await this.#requestBodies.read(request, response, route, expectation).catch((error: unknown) => {
+    const body = await this.#requestBodies.read(request, response, route, sender, expectation).catch((error) => {
       this.#observer.onBodyError?.(error);
       throw error;
     });
     if (body === undefined) return undefined;
     this.#connectionLimiter.markBusy(request.socket);
     const routeResponse = await route.handle(
-      new NodeHttpRequest(request, response, { caller, query, rest, body }, this.#abortControllers),
+      new NodeHttpRequest(request, response, { sender, query, rest, body }, this.#abortControllers),
     );
     if (route.isForPeers && routeResponse.status === 200) this.#connectionLimiter.markAsPeer(request.socket);
     return routeResponse;
@@ -473,7 +475,7 @@ function buildMethodNotAllowed(method: string, path: string, routesAtPath: reado
 /** Adapts a `node:http` request for routes. Expensive fields that few routes need are created on demand. */
 class NodeHttpRequest implements RouteRequest, StreamRequest {
   readonly headers: IncomingHttpHeaders;
-  readonly caller: Caller | undefined;
+  readonly sender: Sender;
   readonly isHeadRequest: boolean;
   readonly body: Uint8Array;
   readonly rest: string;
@@ -487,22 +489,18 @@ class NodeHttpRequest implements RouteRequest, StreamRequest {
   constructor(
     request: IncomingMessage,
     response: ServerResponse,
-    parts: Pick<NodeHttpRequest, 'caller' | 'body' | 'rest'> & { readonly query: string },
+    parts: Pick<NodeHttpRequest, 'sender' | 'body' | 'rest'> & { readonly query: string },
     abortControllers: Set<AbortController>,
   ) {
     this.#request = request;
     this.headers = request.headers;
     this.isHeadRequest = request.method === 'HEAD';
-    this.caller = parts.caller;
+    this.sender = parts.sender;
     this.body = parts.body;
     this.rest = parts.rest;
     this.#query = parts.query;
     this.#response = response;
     this.#abortControllers = abortControllers;
-  }
-
-  get socket(): Socket {
-    return this.#request.socket;
   }
 
   get query(): URLSearchParams {

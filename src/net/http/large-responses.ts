@@ -4,7 +4,7 @@ import { assert } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { LOG_PAGE_BYTES_MAX, SMALL_RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
 import type { ConnectionLimiter } from './connection-limiter.ts';
-import { HEADERS, PATHS } from './paths.ts';
+import { PATHS } from './paths.ts';
 import type { Claim, ResponseBudget } from './response-budget.ts';
 import type { AnyRoute, Route, RouteRequest, RouteResponse, StreamedRouteResponse } from './route.ts';
 
@@ -61,7 +61,7 @@ export class LargeResponses {
 
   /** Not `async`, because a suspended function would keep the discarded response in memory. */
   #handle(route: Route, request: RouteRequest, reservedBytes: number): ReturnType<Route['handle']> {
-    const { socket } = request;
+    const { socket } = request.sender;
     if (socket === undefined) return route.handle(request);
     if (reservedBytes > 0)
       return this.#handleWithClaim(route, request, socket, { group: findGroup(route, request), bytes: reservedBytes });
@@ -118,8 +118,8 @@ export function isSmall(body: Uint8Array | string): boolean {
   return body.length <= SMALL_RESPONSE_BYTES_MAX;
 }
 
-function findGroup({ path }: Route, { headers, caller, socket }: RouteRequest): string {
-  return `${path} ${headers[HEADERS.client] ?? caller?.name ?? socket?.remoteAddress}`;
+function findGroup({ path }: Route, { sender }: RouteRequest): string {
+  return `${path} ${sender.program}`;
 }
 
 /** Also resolves if `output` closes. */

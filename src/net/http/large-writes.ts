@@ -1,6 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ConnectionLimiter } from './connection-limiter.ts';
-import { HEADERS } from './paths.ts';
 
 /** The leader gets this much from every node. With 8 MiB, three nodes on a busy host still lose their leader. */
 const ACTIVE_BYTES_MAX = 2 * 1024 * 1024;
@@ -13,7 +12,7 @@ const HANDLING_MS_MAX = 2_000;
 export class LargeWrites {
   readonly #connections: ConnectionLimiter;
   /** The start callbacks of each client's waiting writes. The first client is next. */
-  readonly #waiting = new Map<unknown, (() => void)[]>();
+  readonly #waiting = new Map<string, (() => void)[]>();
   readonly #active = new Map<IncomingMessage, NodeJS.Timeout>();
   #activeBytes = 0;
 
@@ -22,8 +21,7 @@ export class LargeWrites {
   }
 
   /** Calls `start` when it is this write's turn, unless its connection was reset. A half-close does not count. */
-  add(request: IncomingMessage, response: ServerResponse, bytes: number, start: () => void): void {
-    const client = request.headers[HEADERS.client] || request.socket;
+  add(request: IncomingMessage, response: ServerResponse, client: string, bytes: number, start: () => void): void {
     const writes = this.#waiting.get(client) ?? [];
     this.#connections.markBusy(request.socket);
     writes.push(() => {

@@ -5,8 +5,8 @@ import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { respondToRequestTimeout } from './client-error.ts';
 import type { LargeWrites } from './large-writes.ts';
-import { HEADERS } from './paths.ts';
 import type { Route } from './route.ts';
+import type { Sender } from './sender.ts';
 
 /** The `Expect` header: the client may wait for `100 Continue` before it sends the body. */
 export type Expectation = 'none' | '100-continue' | 'unknown';
@@ -31,6 +31,7 @@ export class RequestBodyReader {
     request: IncomingMessage,
     response: ServerResponse,
     route: Route,
+    sender: Sender,
     expectation: Expectation,
   ): Promise<Uint8Array | undefined> {
     if (Number(request.headers['content-length'] ?? 0) > route.bodyBytesMax) throw createBodyTooLargeError(route);
@@ -49,12 +50,12 @@ export class RequestBodyReader {
         timer = setTimeout(timeOut, this.#timeoutMs);
         const waitForTurn = (bytes: number): void => {
           clearTimeout(timer);
-          this.#largeWrites.add(request, response, bytes, () => {
+          this.#largeWrites.add(request, response, sender.client, bytes, () => {
             timer = setTimeout(timeOut, this.#timeoutMs);
             request.resume();
           });
         };
-        collectBody(request, route, budget, waitForTurn, resolve, reject);
+        collectBody(request, route, sender, budget, waitForTurn, resolve, reject);
       });
     } finally {
       clearTimeout(timer);
@@ -76,6 +77,7 @@ function hasBody(request: IncomingMessage): boolean {
 function collectBody(
   request: IncomingMessage,
   route: Route,
+  sender: Sender,
   budget: BodyBudget,
   waitForTurn: (bytes: number) => void,
   resolve: (body: Uint8Array | undefined) => void,
@@ -86,7 +88,7 @@ function collectBody(
   let isRefused = false;
   const declaredBytes = Number(request.headers['content-length'] ?? 0);
   // A forwarded write has had its turn on the follower, and its timeout is running.
-  let mayWait = route.role === 'write' && request.headers[HEADERS.forwarded] === undefined;
+  let mayWait = route.role === 'write' && !sender.isForwarded;
   const refuse = (error: RaftError): void => {
     isRefused = true;
     chunks.length = 0;

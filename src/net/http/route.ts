@@ -1,9 +1,9 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Socket } from 'node:net';
 import { getHttpStatus, type RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import type { Caller, Role } from '../tls/roles.ts';
+import type { Role } from '../tls/roles.ts';
 import { DeniedError, type ErrorBody } from './error-body.ts';
+import type { Sender } from './sender.ts';
 
 /** A method and path of a node's HTTP server, with its handler. */
 export interface Route {
@@ -42,11 +42,8 @@ export interface StreamRoute extends Pick<Route, 'method' | 'path' | 'role'> {
 export type AnyRoute = Route | FastPathRoute | StreamRoute;
 
 export interface RouteRequest {
-  /** Tells routes who sent the request, and whether they have left. A simulated request has none. */
-  readonly socket?: Socket;
+  readonly sender: Sender;
   readonly headers: IncomingHttpHeaders;
-  /** The authenticated sender. Undefined without TLS, or without a certificate or token. */
-  readonly caller: Caller | undefined;
   readonly query: URLSearchParams;
   /** For a prefix route, the rest of the path (`KEY` in `/kv/KEY`), not yet percent-decoded. */
   readonly rest?: string;
@@ -59,7 +56,7 @@ export interface RouteRequest {
   readonly isHeadRequest: boolean;
 }
 
-export interface StreamRequest extends Pick<RouteRequest, 'socket' | 'headers' | 'caller' | 'signal'> {
+export interface StreamRequest extends Pick<RouteRequest, 'sender' | 'headers' | 'signal'> {
   /** The body as it arrives, with backpressure. */
   readonly chunks: AsyncIterable<Uint8Array>;
 }

@@ -48,7 +48,7 @@ export function createBatchRoutes(
         const call = decodeForwardedCommand(body);
         if (call === undefined) return toErrorOutcome(new RaftError('bad-request', 'This call is not a command.'));
         // Without TLS, anybody could claim a name.
-        const caller = request.caller === undefined ? undefined : call.caller;
+        const caller = request.sender.caller === undefined ? undefined : call.caller;
         return toCommandOutcome(
           service.command(call.command, { place: call.place, forwarded: true, caller, lacksAdmin }),
         );

@@ -2,7 +2,7 @@ import { BATCH_CALLS, BATCH_OUTCOMES, SEND_ALONE_STATUS } from '../../client/pro
 import { toBytes } from '../../lib/bytes.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { isSmall } from '../../net/http/large-responses.ts';
-import { HEADERS, PATHS } from '../../net/http/paths.ts';
+import { PATHS } from '../../net/http/paths.ts';
 import type { AnyRoute, Route, StreamRoute } from '../../net/http/route.ts';
 import type { CallerRequest } from './caller-options.ts';
 import type { CallKind, TrafficTable } from './traffic-table.ts';
@@ -27,10 +27,8 @@ export function countTraffic(route: AnyRoute, table: TrafficTable): AnyRoute {
 }
 
 /** Returns undefined for a forwarded request, which the forwarding node has counted. */
-function findClientName({ headers, caller, socket }: CallerRequest): string | undefined {
-  if (headers[HEADERS.forwarded] !== undefined && (caller === undefined || caller.role === 'peer')) return undefined;
-  const address = socket?.remoteAddress ?? 'unknown';
-  return caller?.name ?? (address.startsWith('::ffff:') ? address.slice('::ffff:'.length) : address);
+function findClientName({ sender: { isForwarded, caller, name } }: CallerRequest): string | undefined {
+  return isForwarded && (caller === undefined || caller.role === 'peer') ? undefined : name;
 }
 
 function countCalls(route: Route, kind: CallKind, table: TrafficTable): Route {
@@ -78,9 +76,9 @@ function countSeries(route: StreamRoute, table: TrafficTable): StreamRoute {
   const handleStream: StreamRoute['handleStream'] = (request) => {
     const name = findClientName(request);
     if (name === undefined) return route.handleStream(request);
-    const { socket, headers, caller, signal } = request;
+    const { sender, headers, signal } = request;
     const chunks = tap(request.chunks, ({ length }) => table.record(name, 'writes', 0, length));
-    const response = route.handleStream({ ...(socket && { socket }), headers, caller, signal, chunks });
+    const response = route.handleStream({ sender, headers, signal, chunks });
     const record = (chunk: string | Uint8Array) =>
       table.record(name, 'writes', chunk.toString().split('\n').length - 1, Buffer.byteLength(chunk));
     return { ...response, chunks: tap(response.chunks, record) };

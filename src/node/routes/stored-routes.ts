@@ -25,9 +25,9 @@ export function createStoredRoutes(
     createGetRoute(path, 'read', async (request) => {
       requireSameCluster(request);
       if (options === undefined) throw new RaftError('unsupported', 'This node does not serve its files.');
-      const { query, headers, signal } = request;
+      const { query, sender, signal } = request;
       const id = query.get('member') ?? options.id;
-      if (id !== options.id && headers[HEADERS.forwarded] !== undefined)
+      if (id !== options.id && sender.isForwarded)
         throw new RaftError('unreachable', `Node ${options.id} answers at the address of node ${id}.`);
       const answer = await (id === options.id ? read(options, query) : options.relay(id, `${path}?${query}`, signal));
       return { status: 200, contentType: 'application/octet-stream', ...answer };

@@ -201,9 +201,9 @@ function handleRpc(
   });
 }
 
-function parseSender({ headers, caller }: RouteRequest): Pick<WireMessage, 'hello' | 'certifiedId'> {
+function parseSender({ headers, sender }: RouteRequest): Pick<WireMessage, 'hello' | 'certifiedId'> {
   const hello = parseHelloHeader(headers);
-  if (hello !== undefined) return { hello, certifiedId: caller?.name };
+  if (hello !== undefined) return { hello, certifiedId: sender.caller?.name };
   throw new RaftError(
     'configuration',
     `Only nodes of this cluster may send this. The header ${HEADERS.hello} is missing.`,

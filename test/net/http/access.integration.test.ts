@@ -66,7 +66,7 @@ async function start({
       role,
       bodyBytesMax: 1_000,
       isFrequent: true,
-      handle: async ({ caller }) => ({
+      handle: async ({ sender: { caller } }) => ({
         status: 200,
         contentType: TEXT_CONTENT_TYPE,
         body: caller?.name ?? 'nobody',

@@ -53,8 +53,8 @@ describe.each([
     /** The server's socket for each run of a handler. */
     const runs: (Socket | undefined)[] = [];
     const head = { status: 200, contentType: 'text/plain' };
-    const handle: Route['handle'] = async ({ socket, rest, query }) => {
-      runs.push(socket);
+    const handle: Route['handle'] = async ({ sender, rest, query }) => {
+      runs.push(sender.socket);
       if (query.has('fail')) throw new Error('failed');
       return query.has('stream') ? { ...head, chunks: [BODY] } : { ...head, body: rest === 'small' ? 'ok' : BODY };
     };

@@ -4,6 +4,7 @@ import { requirePresent } from '../../../src/lib/assert.ts';
 import { toBytes } from '../../../src/lib/bytes.ts';
 import { UNSENT_BYTES_MAX } from '../../../src/lib/limits.ts';
 import { PATHS } from '../../../src/net/http/paths.ts';
+import { createSender } from '../../../src/net/http/sender.ts';
 import { createBatchRoutes } from '../../../src/node/routes/batch-routes.ts';
 import type { RaftService } from '../../../src/raft/service.ts';
 
@@ -17,7 +18,7 @@ it('incomplete query batches hold a bounded total of large answers, and keep sma
   );
   const isAnswered = async (isLarge: boolean) => {
     const body = BATCH_CALLS.encode([{ sequence: 0, body: new Uint8Array(Number(isLarge)) }]);
-    const response = await route.handle({ headers: {}, caller: undefined, query: new URLSearchParams(), body });
+    const response = await route.handle({ headers: {}, sender: createSender({}), query: new URLSearchParams(), body });
     return BATCH_OUTCOMES.decode(toBytes(response.body))?.[0]?.status === 200;
   };
   const burst = Promise.all(Array.from({ length: 200 }, () => isAnswered(true)));

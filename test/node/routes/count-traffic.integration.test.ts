@@ -8,6 +8,7 @@ import { BATCH_CALLS } from '../../../src/client/protocol/call-batch.ts';
 import type { NodeReport } from '../../../src/client/protocol/schema.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { createGetRoute, type Route } from '../../../src/net/http/route.ts';
+import { createSender } from '../../../src/net/http/sender.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
 import { createBatchRoutes } from '../../../src/node/routes/batch-routes.ts';
@@ -94,7 +95,7 @@ it('refusals count by call, and a read that runs again counts once', async () =>
     const counted = countTraffic(route as Route, table) as Route;
     const request = {
       headers: {},
-      caller: undefined,
+      sender: createSender({}),
       query: new URLSearchParams(),
       body: encodeBatch(3, 'get a'),
       signal: new AbortController().signal,
@@ -103,11 +104,11 @@ it('refusals count by call, and a read that runs again counts once', async () =>
     for (let i = 0; i < times; i++) await counted.handle(request);
   };
   const refuse = () => Promise.reject(new RaftError('too-many', 'Refused.'));
-  await run(createBatchRoutes(fakeService({ query: refuse }), () => ({}))[1]);
+  await run(createBatchRoutes(fakeService({ query: refuse }), () => ({})).at(-1));
   await expect(run(createGetRoute('/kv/', 'read', refuse))).rejects.toThrow('Refused.');
   expect(table.report()).toMatchObject({ reads: 4, refused: 4, clients: [{ pending: 0 }] });
 
   const body = new Uint8Array(3e6);
-  await run(createBatchRoutes(fakeService({ query: async () => body }), () => ({}))[1], 2);
+  await run(createBatchRoutes(fakeService({ query: async () => body }), () => ({})).at(-1), 2);
   expect(table.report().reads).toBe(5);
 });

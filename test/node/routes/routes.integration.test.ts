@@ -3,6 +3,7 @@ import { buildCallerHeader } from '../../../src/client/protocol/command-headers.
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { COMMAND_BYTES_MAX, SMALL_BODY_BYTES_MAX } from '../../../src/lib/limits.ts';
+import { createSender } from '../../../src/net/http/sender.ts';
 import { createClientRoutes } from '../../../src/node/routes/routes.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import type { MembershipRequest, RaftService } from '../../../src/raft/service.ts';
@@ -296,7 +297,7 @@ it('only another node may say whose command it forwards', async () => {
     { name: '7', role: 'peer' },
     { name: 'eve', role: 'admin' },
   ] as const)
-    await route.handle({ ...rest, headers, caller, isHeadRequest: false });
+    await route.handle({ ...rest, headers, sender: createSender(headers, caller), isHeadRequest: false });
 
   expect(callers).toEqual(['ann', 'eve']);
 });

@@ -9,6 +9,7 @@ import {
   type RouteResponse,
   type StreamedRouteResponse,
 } from '../../../net/http/route.ts';
+import { createSender } from '../../../net/http/sender.ts';
 import { createClientRoutes } from '../../../node/routes/routes.ts';
 import type { NodeId } from '../../../raft/model/brands.ts';
 import type { Timeouts } from '../../../raft/model/timing.ts';
@@ -95,7 +96,7 @@ async function callRoute(
   if ('handle' in route)
     return await route.handle({
       headers,
-      caller: undefined,
+      sender: createSender(headers),
       signal: new AbortController().signal,
       body,
       query: new URLSearchParams(),
@@ -104,5 +105,5 @@ async function callRoute(
   const chunks = (async function* () {
     yield body;
   })();
-  return route.handleStream({ headers, caller: undefined, signal: NEVER_ABORTED, chunks });
+  return route.handleStream({ headers, sender: createSender(headers), signal: NEVER_ABORTED, chunks });
 }
