@@ -28,8 +28,8 @@ export async function serveWhileWaiting<T>(
   const routes = [
     createIdRoute(id),
     createLivenessRoute(),
-    createGetRoute(PATHS.ready, null, refuse),
-    ...[PATHS.status, PATHS.stats].map((path) => createGetRoute(path, 'read', refuse)),
+    createGetRoute(PATHS.ready, null, { kind: 'control' }, refuse),
+    ...[PATHS.status, PATHS.stats].map((path) => createGetRoute(path, 'read', { kind: 'control' }, refuse)),
   ];
   const listOwnAddresses = () => [listen.host, advertise];
   const server = new HttpServer({ routes, headers, logger, tls, allowedHosts, listOwnAddresses });

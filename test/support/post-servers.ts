@@ -31,6 +31,7 @@ export function postServers(frequent: Partial<Pick<FastPathRoute, 'isFrequent'>>
       method: 'POST',
       path: '/post',
       role: null,
+      cost: { kind: 'control' },
       bodyBytesMax: BODY_BYTES_MAX,
       handle: async (request) => await handle(request),
     };

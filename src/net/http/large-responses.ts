@@ -2,29 +2,13 @@ import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import { assert } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { LOG_PAGE_BYTES_MAX, SMALL_RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
+import { SMALL_RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
 import type { ConnectionLimiter } from './connection-limiter.ts';
-import { PATHS } from './paths.ts';
 import type { Claim, ResponseBudget } from './response-budget.ts';
 import type { AnyRoute, Route, RouteRequest, RouteResponse, StreamedRouteResponse } from './route.ts';
 
 /** A write shows no progress until it is complete, and TLS keeps an encrypted copy of all of it. */
 const SLICE_BYTES = 256 * 1024;
-
-/** The reads under the budget, with an estimate of the memory that each needs before its size is known. */
-const RESERVED_BYTES_BY_PATH: ReadonlyMap<string, number> = new Map([
-  [PATHS.query, 0],
-  [PATHS.queryBatch, 0],
-  [PATHS.items, 0],
-  [PATHS.watch, 0],
-  // Decoded entries are larger than their frames.
-  [PATHS.log, 4 * LOG_PAGE_BYTES_MAX],
-  [PATHS.storedLog, 4 * LOG_PAGE_BYTES_MAX],
-  // A relay holds a part twice while it joins the chunks.
-  [PATHS.storedSnapshot, 2 * LOG_PAGE_BYTES_MAX],
-  // A download holds a view of the state until it ends.
-  [PATHS.snapshot, 32 * 1024 * 1024],
-]);
 
 type AnyResponse = RouteResponse | StreamedRouteResponse;
 
@@ -38,10 +22,10 @@ export class LargeResponses {
     this.#connections = connections;
   }
 
-  /** Puts a route under the budget if it is a read that can be large. Its handler may then run twice for a request. */
+  /** Puts a route under the budget if it is a read. Its handler may then run twice for a request. */
   limitRoute(route: AnyRoute): AnyRoute {
-    const reservedBytes = RESERVED_BYTES_BY_PATH.get(route.path);
-    if (reservedBytes === undefined || route.role !== 'read' || !('handle' in route)) return route;
+    if (route.cost.kind !== 'read' || !('handle' in route)) return route;
+    const { reservedBytes = 0 } = route.cost;
     return { ...route, handle: (request: RouteRequest) => this.#handle(route, request, reservedBytes) };
   }
 

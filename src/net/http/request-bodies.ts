@@ -88,7 +88,7 @@ function collectBody(
   let isRefused = false;
   const declaredBytes = Number(request.headers['content-length'] ?? 0);
   // A forwarded write has had its turn on the follower, and its timeout is running.
-  let mayWait = route.role === 'write' && !sender.isForwarded;
+  let mayWait = route.cost.kind === 'write' && !sender.isForwarded;
   const refuse = (error: RaftError): void => {
     isRefused = true;
     chunks.length = 0;

@@ -5,6 +5,18 @@ import type { Role } from '../tls/roles.ts';
 import { DeniedError, type ErrorBody } from './error-body.ts';
 import type { Sender } from './sender.ts';
 
+/**
+ * Decides which gates a route's requests pass, and how they are counted. A batch counts once for each call.
+ * - `write`: a large body takes turns in `LargeWrites`.
+ * - `read`: the response needs room in `ResponseBudget`, so the handler may run twice. `reservedBytes` estimates the
+ *   memory that it needs before its size is known.
+ * - `control`: peers, administration and monitoring. They must work in an overload, and are not client traffic.
+ */
+export type RouteCost =
+  | { readonly kind: 'write'; readonly isBatch?: true }
+  | { readonly kind: 'read'; readonly isBatch?: true; readonly reservedBytes?: number }
+  | { readonly kind: 'control' };
+
 /** A method and path of a node's HTTP server, with its handler. */
 export interface Route {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
@@ -12,6 +24,7 @@ export interface Route {
   readonly path: string;
   /** The role that a caller needs; null if anyone may call the route. See `Authorizer`. */
   readonly role: Role | null;
+  readonly cost: RouteCost;
   /** If set, an unauthenticated caller gets 401 and `WWW-Authenticate`, as web clients expect, instead of 403. */
   readonly asksForToken?: true;
   /** Marks a route that other nodes call. A connection that uses it is not closed to make room for new connections. */
@@ -36,6 +49,8 @@ export type FastPathRequest = Omit<RouteRequest, 'signal' | 'isHeadRequest'>;
 
 /** A route that processes the request body as it arrives, with no limit on its length. */
 export interface StreamRoute extends Pick<Route, 'method' | 'path' | 'role'> {
+  /** Counted by line. Backpressure takes the place of turns. */
+  readonly cost: { readonly kind: 'write' };
   handleStream(request: StreamRequest): StreamedRouteResponse;
 }
 
@@ -83,8 +98,8 @@ export const TEXT_CONTENT_TYPE = 'text/plain; charset=utf-8';
 const JSON_CONTENT_TYPE = 'application/json; charset=utf-8';
 
 /** The role `null` means that anyone may call the route. */
-export function createGetRoute(path: string, role: Role | null, handle: Route['handle']): Route {
-  return { method: 'GET', path, role, bodyBytesMax: SMALL_BODY_BYTES_MAX, handle };
+export function createGetRoute(path: string, role: Role | null, cost: RouteCost, handle: Route['handle']): Route {
+  return { method: 'GET', path, role, cost, bodyBytesMax: SMALL_BODY_BYTES_MAX, handle };
 }
 
 export function matchesPath(route: AnyRoute, path: string): boolean {

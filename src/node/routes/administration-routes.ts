@@ -32,6 +32,7 @@ export function createAdministrationRoutes(
     method: 'POST',
     path,
     role: 'admin',
+    cost: { kind: 'control' },
     bodyBytesMax: SMALL_BODY_BYTES_MAX,
     handle: (request) => handle(request.body, toRequestOptions(request), request),
   });

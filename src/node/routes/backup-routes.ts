@@ -1,10 +1,16 @@
 import { RaftError } from '../../lib/errors.ts';
+import { LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
 import { encodeFrames } from '../../logfmt/frame.ts';
 import { encodeSnapshot } from '../../logfmt/snapshot.ts';
 import { HEADERS } from '../../net/http/paths.ts';
-import type { RouteRequest, RouteResponse, StreamedRouteResponse } from '../../net/http/route.ts';
+import type { RouteCost, RouteRequest, RouteResponse, StreamedRouteResponse } from '../../net/http/route.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import type { RaftService, RequestOptions } from '../../raft/service.ts';
+
+/** A download holds a view of the state until it ends. */
+export const SNAPSHOT_COST: RouteCost = { kind: 'read', reservedBytes: 32 * 1024 * 1024 };
+/** Decoded entries are larger than their frames. */
+export const LOG_PAGE_COST: RouteCost = { kind: 'read', reservedBytes: 4 * LOG_PAGE_BYTES_MAX };
 
 /** `GET /raft/snapshot` returns a snapshot file that includes every command acknowledged before the request. */
 export async function handleSnapshot(service: RaftService, options: RequestOptions): Promise<StreamedRouteResponse> {

@@ -17,11 +17,11 @@ import {
   UNSENT_BYTES_MAX,
 } from '../../lib/limits.ts';
 import { PATHS } from '../../net/http/paths.ts';
-import { buildErrorResponse, type FastPathRequest, type FastPathRoute } from '../../net/http/route.ts';
+import { buildErrorResponse, type FastPathRequest, type FastPathRoute, type RouteCost } from '../../net/http/route.ts';
 import type { Role } from '../../net/tls/roles.ts';
 import { type CommandResult, type QueryOptions, type RaftService, SENDER } from '../../raft/service.ts';
 
-type RunCalls = (calls: readonly BatchCall[]) => Promise<BatchOutcome[]>;
+type PrepareCalls = (request: FastPathRequest) => (calls: readonly BatchCall[]) => Promise<BatchOutcome[]>;
 
 /** Tells the client to resend the query in a request of its own. */
 const SEND_ALONE_OUTCOME: BatchOutcome = { status: SEND_ALONE_STATUS, index: 0, term: 0, body: EMPTY_BYTES };
@@ -34,7 +34,7 @@ export function createBatchRoutes(
   // Batches take turns, so thousands can be incomplete at once. The server's budget sees only complete responses.
   let incompleteBytes = 0;
   return [
-    createBatchRoute(PATHS.commandBatch, 'write', (request) => {
+    createBatchRoute(PATHS.commandBatch, 'write', { kind: 'write', isBatch: true }, (request) => {
       const options = toOptions(request);
       const place = requireSessionHeaders(request.headers);
       const runCall = ({ sequence, body }: BatchCall) =>
@@ -42,7 +42,7 @@ export function createBatchRoutes(
       return (calls) => Promise.all(calls.map(runCall));
     }),
     // The follower has checked each client's rights, and has counted its command.
-    createBatchRoute(PATHS.forwardedBatch, 'peer', (request) => {
+    createBatchRoute(PATHS.forwardedBatch, 'peer', { kind: 'control' }, (request) => {
       const { lacksAdmin = false } = toOptions(request);
       const runCall = ({ body }: BatchCall) => {
         const call = decodeForwardedCommand(body);
@@ -55,7 +55,7 @@ export function createBatchRoutes(
       };
       return (calls) => Promise.all(calls.map(runCall));
     }),
-    createBatchRoute(PATHS.queryBatch, 'read', (request) => {
+    createBatchRoute(PATHS.queryBatch, 'read', { kind: 'read', isBatch: true }, (request) => {
       const caller = toOptions(request);
       const batch = { bytes: 0, computeMs: 0 };
       const options = { ...caller, [SENDER]: { ...caller[SENDER], batch } };
@@ -86,12 +86,13 @@ export function createBatchRoutes(
 }
 
 /** `prepare` returns the function that runs the calls. If `prepare` throws, the batch fails before any call runs. */
-function createBatchRoute(path: string, role: Role, prepare: (request: FastPathRequest) => RunCalls): FastPathRoute {
+function createBatchRoute(path: string, role: Role, cost: RouteCost, prepare: PrepareCalls): FastPathRoute {
   return {
     method: 'POST',
     isFrequent: true,
     path,
     role,
+    cost,
     bodyBytesMax: SMALL_BODY_BYTES_MAX,
     handle: async (request) => {
       const runCalls = prepare(request);

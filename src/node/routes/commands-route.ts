@@ -21,6 +21,7 @@ export function createCommandsRoute(
     method: 'POST',
     path: PATHS.commands,
     role: 'write',
+    cost: { kind: 'write' },
     handleStream: (request) => ({
       status: 200,
       contentType: NDJSON_CONTENT_TYPE,

@@ -2,28 +2,15 @@ import { BATCH_CALLS, BATCH_OUTCOMES, SEND_ALONE_STATUS } from '../../client/pro
 import { toBytes } from '../../lib/bytes.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { isSmall } from '../../net/http/large-responses.ts';
-import { PATHS } from '../../net/http/paths.ts';
 import type { AnyRoute, Route, StreamRoute } from '../../net/http/route.ts';
 import type { CallerRequest } from './caller-options.ts';
 import type { CallKind, TrafficTable } from './traffic-table.ts';
 
-/** Monitoring is left out, so that `raft top` does not show itself. */
-const READ_PATHS: readonly string[] = [
-  PATHS.items,
-  PATHS.query,
-  PATHS.queryBatch,
-  PATHS.watch,
-  PATHS.log,
-  PATHS.snapshot,
-  PATHS.storedLog,
-  PATHS.storedSnapshot,
-];
-
 /** Returns a route that also records its reads or writes in `table`. */
 export function countTraffic(route: AnyRoute, table: TrafficTable): AnyRoute {
   if ('handleStream' in route) return countSeries(route, table);
-  if (route.role === 'write') return countCalls(route, 'writes', table);
-  return READ_PATHS.includes(route.path) ? countCalls(route, 'reads', table) : route;
+  const { cost } = route;
+  return cost.kind === 'control' ? route : countCalls(route, `${cost.kind}s`, cost.isBatch === true, table);
 }
 
 /** Returns undefined for a forwarded request, which the forwarding node has counted. */
@@ -31,8 +18,7 @@ function findClientName({ sender: { isForwarded, caller, name } }: CallerRequest
   return isForwarded && (caller === undefined || caller.role === 'peer') ? undefined : name;
 }
 
-function countCalls(route: Route, kind: CallKind, table: TrafficTable): Route {
-  const isBatch = route.path === PATHS.commandBatch || route.path === PATHS.queryBatch;
+function countCalls(route: Route, kind: CallKind, isBatch: boolean, table: TrafficTable): Route {
   // The server may discard a large response for lack of memory, and run its request again.
   const largeReads = new WeakSet<object>();
   const handle: Route['handle'] = async (request) => {

@@ -38,7 +38,7 @@ import {
   type RequestOptions,
 } from '../../raft/service.ts';
 import { createAdministrationRoutes } from './administration-routes.ts';
-import { handleLog, handleSnapshot } from './backup-routes.ts';
+import { handleLog, handleSnapshot, LOG_PAGE_COST, SNAPSHOT_COST } from './backup-routes.ts';
 import { createBatchRoutes } from './batch-routes.ts';
 import { type CallerOptions, type CallerRequest, toCallerOptions } from './caller-options.ts';
 import { createCommandsRoute } from './commands-route.ts';
@@ -81,17 +81,20 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
     {
       ...commandRoute,
       path: PATHS.command,
+      cost: { kind: 'write' },
       handle: (request) => handleCommand(service, request, toOptions(request), parseSessionHeaders),
     },
     {
       ...commandRoute,
       path: PATHS.sessionCommand,
+      cost: { kind: 'write' },
       handle: (request) => handleCommand(service, request, toOptions(request), requireSessionHeaders),
     },
     {
       ...readRoute,
       method: 'POST',
       path: PATHS.query,
+      cost: { kind: 'read' },
       handle: (request) => handleQuery(service, request, toOptions(request), queryHeaders),
     },
     ...createBatchRoutes(service, toOptions),
@@ -100,6 +103,7 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
       ...readRoute,
       method: 'POST',
       path: PATHS.readIndex,
+      cost: { kind: 'control' },
       role: 'peer',
       handle: async (request) => buildJsonResponse(200, { index: await service.readIndex(toOptions(request)) }),
     },
@@ -108,6 +112,7 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
       ...readRoute,
       method: 'GET',
       path: PATHS.status,
+      cost: { kind: 'control' },
       handle: async () => buildJsonResponse(200, buildNodeStatus(options)),
     },
   ];
@@ -115,29 +120,33 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
     ...frequentRoutes,
     createCommandsRoute(service, toOptions),
     ...createAdministrationRoutes(service, toOptionsWithSignal, options.forwarder),
-    createGetRoute(PATHS.snapshot, 'read', (request) => handleSnapshot(service, toOptionsWithSignal(request))),
+    createGetRoute(PATHS.snapshot, 'read', SNAPSHOT_COST, (request) =>
+      handleSnapshot(service, toOptionsWithSignal(request)),
+    ),
     ...createKvRoutes(options),
-    createGetRoute(PATHS.log, 'read', (request) => handleLog(service, requireSameCluster(node.clusterId, request))),
+    createGetRoute(PATHS.log, 'read', LOG_PAGE_COST, (request) =>
+      handleLog(service, requireSameCluster(node.clusterId, request)),
+    ),
     ...createStoredRoutes(options.stored, (request) => requireSameCluster(node.clusterId, request)),
-    createGetRoute(PATHS.stats, 'read', async () => {
+    createGetRoute(PATHS.stats, 'read', { kind: 'control' }, async () => {
       await options.checkDisk?.();
       return buildJsonResponse(200, buildNodeReport(options));
     }),
-    createGetRoute(PATHS.peer, 'read', (request) => handlePeerProbe(options, request)),
-    createGetRoute(PATHS.metrics, 'read', () => ({
+    createGetRoute(PATHS.peer, 'read', { kind: 'control' }, (request) => handlePeerProbe(options, request)),
+    createGetRoute(PATHS.metrics, 'read', { kind: 'control' }, () => ({
       status: 200,
       contentType: METRICS_CONTENT_TYPE,
       body: renderPrometheusMetrics(buildNodeReport(options)),
     })),
     createLivenessRoute(),
-    createGetRoute(PATHS.ready, null, () => handleReadiness(options)),
+    createGetRoute(PATHS.ready, null, { kind: 'control' }, () => handleReadiness(options)),
   ];
 }
 
 /** If the node runs a user's machine, the key-value routes return an error, because a 404 looks like a missing key. */
 function createKvRoutes({ service, node: { machine, clusterId } }: ClientRoutesOptions): readonly AnyRoute[] {
   const itemRoutes = createItemRoutes(createItemStore(service, clusterId));
-  const watchRoute = createGetRoute(PATHS.watch, 'read', (request) =>
+  const watchRoute = createGetRoute(PATHS.watch, 'read', { kind: 'read' }, (request) =>
     handleWatch(service, requireSameCluster(clusterId, request)),
   );
   if (!isUserMachine(machine)) return [...(machine === 'kv' ? itemRoutes : []), watchRoute];
@@ -174,7 +183,11 @@ function createItemStore(service: RaftService, clusterId: string): ItemStore {
 
 /** `GET /livez` always succeeds: a restart would not help a node that is still starting or has no leader. */
 export function createLivenessRoute(): Route {
-  return createGetRoute(PATHS.live, null, () => ({ status: 200, contentType: TEXT_CONTENT_TYPE, body: 'ok\n' }));
+  return createGetRoute(PATHS.live, null, { kind: 'control' }, () => ({
+    status: 200,
+    contentType: TEXT_CONTENT_TYPE,
+    body: 'ok\n',
+  }));
 }
 
 function handleCommand(

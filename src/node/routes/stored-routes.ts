@@ -1,13 +1,19 @@
 // The routes through which log tools read a member's disk. Any node answers: it relays to the member if necessary.
 
 import { RaftError } from '../../lib/errors.ts';
+import { LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
 import { encodeFrames } from '../../logfmt/frame.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import { createGetRoute, type Route, type RouteRequest, type RouteResponse } from '../../net/http/route.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import type { StoredLogService } from '../../raft/service.ts';
+import { LOG_PAGE_COST } from './backup-routes.ts';
 
 type Answer = Pick<RouteResponse, 'body' | 'headers'>;
+type ReadStored = (node: StoredRoutesOptions, query: URLSearchParams) => Promise<Answer>;
+
+/** A relay holds a part twice while it joins the chunks. */
+const SNAPSHOT_PART_COST = { kind: 'read', reservedBytes: 2 * LOG_PAGE_BYTES_MAX } as const;
 
 export interface StoredRoutesOptions {
   readonly id: string;
@@ -21,8 +27,8 @@ export function createStoredRoutes(
   options: StoredRoutesOptions | undefined,
   requireSameCluster: (request: RouteRequest) => void,
 ): readonly Route[] {
-  const createRoute = (path: string, read: (node: StoredRoutesOptions, query: URLSearchParams) => Promise<Answer>) =>
-    createGetRoute(path, 'read', async (request) => {
+  const createRoute = (path: string, cost: Route['cost'], read: ReadStored) =>
+    createGetRoute(path, 'read', cost, async (request) => {
       requireSameCluster(request);
       if (options === undefined) throw new RaftError('unsupported', 'This node does not serve its files.');
       const { query, sender, signal } = request;
@@ -33,12 +39,12 @@ export function createStoredRoutes(
       return { status: 200, contentType: 'application/octet-stream', ...answer };
     });
   return [
-    createRoute(PATHS.storedLog, async ({ id, incarnation, getService }, query) => {
+    createRoute(PATHS.storedLog, LOG_PAGE_COST, async ({ id, incarnation, getService }, query) => {
       const { view, entries } = await getService().readPage(logIndex(parseInteger(query, 'from', '1')));
       const headers = { [HEADERS.logView]: JSON.stringify({ id, incarnation, ...view }) };
       return { body: encodeFrames(entries), headers };
     }),
-    createRoute(PATHS.storedSnapshot, async ({ getService }, query) => ({
+    createRoute(PATHS.storedSnapshot, SNAPSHOT_PART_COST, async ({ getService }, query) => ({
       body: await getService().readSnapshot(logIndex(parseInteger(query, 'index')), parseInteger(query, 'offset', '0')),
     })),
   ];

@@ -13,6 +13,7 @@ import { openPool } from '../../net/http/open-pool.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import {
   buildErrorResponse,
+  createGetRoute,
   type Route,
   type RouteRequest,
   type RouteResponse,
@@ -148,6 +149,7 @@ export function createPeerRoutes(
     method: 'POST',
     path: PATHS[type],
     role: 'peer',
+    cost: { kind: 'control' },
     isForPeers: true,
     bodyBytesMax,
     handle: (request) => rejectFormat1Peer(request) ?? handleRpc(type, request, receive, timeoutMs),
@@ -158,6 +160,7 @@ export function createPeerRoutes(
       method: 'POST',
       path: PATHS.greeting,
       role: 'peer',
+      cost: { kind: 'control' },
       bodyBytesMax: SMALL_BODY_BYTES_MAX,
       handle: (request) =>
         deliverAndRespond({ ...parseSender(request), message: null }, receive, timeoutMs, () => buildIdResponse(id)),
@@ -172,13 +175,7 @@ export function createPeerRoutes(
 
 /** Creates `GET /raft/id`, which returns the node's id to any client, as peterbourgon/raft does. */
 export function createIdRoute(id: NodeId): Route {
-  return {
-    method: 'GET',
-    path: PATHS.id,
-    role: null,
-    bodyBytesMax: SMALL_BODY_BYTES_MAX,
-    handle: () => buildIdResponse(id),
-  };
+  return createGetRoute(PATHS.id, null, { kind: 'control' }, () => buildIdResponse(id));
 }
 
 /** The response must not be cached: another process may take over the address at any time. */

@@ -64,6 +64,7 @@ async function start({
       method: 'POST',
       path: `/${role}`,
       role,
+      cost: { kind: 'control' },
       bodyBytesMax: 1_000,
       isFrequent: true,
       handle: async ({ sender: { caller } }) => ({
@@ -78,6 +79,7 @@ async function start({
     path: '/item',
     role: 'write',
     asksForToken: true,
+    cost: { kind: 'control' },
     bodyBytesMax: 0,
     handle: () => ({ status: 200, contentType: TEXT_CONTENT_TYPE, body: '' }),
   };
@@ -85,6 +87,7 @@ async function start({
     method: 'GET',
     path: PATHS.stats,
     role: 'read',
+    cost: { kind: 'control' },
     bodyBytesMax: 0,
     handle: item.handle,
   };

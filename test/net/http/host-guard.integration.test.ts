@@ -9,6 +9,7 @@ const ROUTE: FastPathRoute = {
   method: 'GET',
   path: '/',
   role: 'read',
+  cost: { kind: 'control' },
   bodyBytesMax: 0,
   isFrequent: true,
   handle: async () => buildJsonResponse(200, {}),

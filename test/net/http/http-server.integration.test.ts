@@ -310,8 +310,15 @@ describe.each([
     };
     server.serve(
       [
-        { method: 'POST', path: '/clients', role: null, bodyBytesMax: 1_000, handle: hang },
-        { method: 'POST', path: '/peers', role: null, bodyBytesMax: 1_000, handle: bodyLength },
+        { method: 'POST', path: '/clients', role: null, cost: { kind: 'control' }, bodyBytesMax: 1_000, handle: hang },
+        {
+          method: 'POST',
+          path: '/peers',
+          role: null,
+          cost: { kind: 'control' },
+          bodyBytesMax: 1_000,
+          handle: bodyLength,
+        },
       ],
       {},
     );
@@ -359,7 +366,13 @@ describe.each([
   it('keeps the connections of peers, however many clients come', async () => {
     const server = new HttpServer({ routes: [], headers: {}, connectionsMax: 3 });
     servers.push(server);
-    const route = { method: 'GET', role: null, bodyBytesMax: 0, handle: bodyLength } as const;
+    const route = {
+      method: 'GET',
+      role: null,
+      cost: { kind: 'control' },
+      bodyBytesMax: 0,
+      handle: bodyLength,
+    } as const;
     server.serve(
       [
         { ...route, path: '/peer', isForPeers: true },

@@ -23,13 +23,14 @@ async function start(connectionsMax = 100) {
     method: 'PUT',
     path: '/write/',
     role: 'write',
+    cost: { kind: 'write' },
     bodyBytesMax: BODY.length,
     handle: ({ rest, body }) =>
       new Promise((resolve) => {
         handled.push({ name: rest, answer: () => resolve(buildJsonResponse(BODY.equals(body) ? 200 : 400, {})) });
       }),
   };
-  const routes: Route[] = [route, { ...route, path: '/peer/', role: 'peer' }];
+  const routes: Route[] = [route, { ...route, path: '/peer/', cost: { kind: 'control' } }];
   const server = new HttpServer({ routes, headers: {}, bodyTimeoutMs: 1_000, connectionsMax });
   const address = await server.listen({ port: 0 });
   onTestFinished(() => {

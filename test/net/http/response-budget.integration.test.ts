@@ -12,6 +12,7 @@ import { HEADERS, PATHS } from '../../../src/net/http/paths.ts';
 import { createGetRoute, type Route } from '../../../src/net/http/route.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
+import { LOG_PAGE_COST, SNAPSHOT_COST } from '../../../src/node/routes/backup-routes.ts';
 
 const MIB = 1024 * 1024;
 /** Far more than the kernel buffers. */
@@ -58,7 +59,7 @@ describe.each([
       if (query.has('fail')) throw new Error('failed');
       return query.has('stream') ? { ...head, chunks: [BODY] } : { ...head, body: rest === 'small' ? 'ok' : BODY };
     };
-    const item = { ...createGetRoute(PATHS.items, 'read', handle), isFrequent: true };
+    const item = { ...createGetRoute(PATHS.items, 'read', { kind: 'read' }, handle), isFrequent: true };
     const server = new HttpServer({
       routes: [],
       headers: {},
@@ -68,8 +69,12 @@ describe.each([
       tls: file === undefined ? undefined : { credentials: new Credentials([file]), acceptsPlain: false },
       logger: { info() {}, warn: (line) => warnings.push(line) },
     });
-    const others = [PATHS.log, PATHS.snapshot, PATHS.watch].map((path) => createGetRoute(path, 'read', handle));
-    server.serve([item, { ...item, method: 'PUT', role: 'write' }, ...others], {});
+    const others = [
+      createGetRoute(PATHS.log, 'read', LOG_PAGE_COST, handle),
+      createGetRoute(PATHS.snapshot, 'read', SNAPSHOT_COST, handle),
+      createGetRoute(PATHS.watch, 'read', { kind: 'read' }, handle),
+    ];
+    server.serve([item, { ...item, method: 'PUT', role: 'write', cost: { kind: 'write' } }, ...others], {});
     onTestFinished(() => server.close(0));
     const address = await server.listen({ port: 0 });
     const send = async (request: string, client = 'a') => {

@@ -29,7 +29,7 @@ async function prepareIncoming(): Promise<() => Promise<unknown>> {
   const file = await ours.issueFile('node', { name: '1', role: 'peer', hosts: [], days: 1 });
   const handle = () => ({ status: 200, contentType: TEXT_CONTENT_TYPE, body: 'admitted' });
   const { port } = await new HttpServer({
-    routes: [{ method: 'GET', path: '/', role: 'read', bodyBytesMax: 0, handle }],
+    routes: [{ method: 'GET', path: '/', role: 'read', cost: { kind: 'control' }, bodyBytesMax: 0, handle }],
     headers: {},
     tls: { credentials: new Credentials([file]), acceptsPlain: false },
   }).listen({ port: 0 });

@@ -105,7 +105,7 @@ it('refusals count by call, and a read that runs again counts once', async () =>
   };
   const refuse = () => Promise.reject(new RaftError('too-many', 'Refused.'));
   await run(createBatchRoutes(fakeService({ query: refuse }), () => ({})).at(-1));
-  await expect(run(createGetRoute('/kv/', 'read', refuse))).rejects.toThrow('Refused.');
+  await expect(run(createGetRoute('/kv/', 'read', { kind: 'read' }, refuse))).rejects.toThrow('Refused.');
   expect(table.report()).toMatchObject({ reads: 4, refused: 4, clients: [{ pending: 0 }] });
 
   const body = new Uint8Array(3e6);

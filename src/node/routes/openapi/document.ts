@@ -17,7 +17,7 @@ const NOT_MODIFIED = '304';
 /** Returns `routes` plus `GET /openapi.json`, which describes them all. */
 export function addOpenApiRoute(routes: readonly AnyRoute[], version: string): readonly AnyRoute[] {
   let cachedDocument: string | undefined;
-  const describingRoute = createGetRoute(PATHS.description, null, () => {
+  const describingRoute = createGetRoute(PATHS.description, null, { kind: 'control' }, () => {
     cachedDocument ??= `${renderOpenApiDocument(allRoutes, version)}\n`;
     return { status: 200, contentType: 'application/json', body: cachedDocument };
   });
