@@ -1,3 +1,5 @@
+// The global `performance` is a getter, which costs more than reading the clock.
+import { performance } from 'node:perf_hooks';
 import type { Clock } from './ports.ts';
 
 /** The real clock. Its timers are monotonic, so changes of the wall clock do not affect them. */

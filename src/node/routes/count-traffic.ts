@@ -21,29 +21,31 @@ function findClientName({ sender: { isForwarded, caller, name } }: CallerRequest
 function countCalls(route: Route, kind: CallKind, isBatch: boolean, table: TrafficTable): Route {
   // The server may discard a large response for lack of memory, and run its request again.
   const largeReads = new WeakSet<object>();
-  const handle: Route['handle'] = async (request) => {
+  // Not `async`, which would allocate several hundred bytes more for each request.
+  const handle: Route['handle'] = (request) => {
     const name = findClientName(request);
-    if (name === undefined || largeReads.has(request)) return await route.handle(request);
+    if (name === undefined || largeReads.has(request)) return route.handle(request);
     const calls = isBatch ? BATCH_CALLS.count(request.body) : 1;
-    let answered = calls;
-    let bytes = request.body.length;
-    table.addPending(name, calls);
-    try {
-      const response = await route.handle(request);
-      if ('chunks' in response) {
-        const record = (chunk: string | Uint8Array) => table.record(name, kind, 0, Buffer.byteLength(chunk));
-        return { ...response, chunks: tap(response.chunks, record) };
-      }
-      if (!isSmall(response.body)) largeReads.add(request);
-      bytes += Buffer.byteLength(response.body);
-      if (isBatch) answered = countOutcomes(toBytes(response.body), calls, table);
-      return response;
-    } catch (error) {
+    const countFailure = (error: unknown): never => {
+      table.addPending(name, -calls);
+      table.record(name, kind, calls, request.body.length);
       table.recordError(error);
       throw error;
-    } finally {
-      table.addPending(name, -calls);
-      table.record(name, kind, answered, bytes);
+    };
+    table.addPending(name, calls);
+    try {
+      return Promise.resolve(route.handle(request)).then((response) => {
+        table.addPending(name, -calls);
+        const body = 'body' in response ? response.body : '';
+        if (!isSmall(body)) largeReads.add(request);
+        const answered = isBatch ? countOutcomes(toBytes(body), calls, table) : calls;
+        table.record(name, kind, answered, request.body.length + Buffer.byteLength(body));
+        if ('body' in response) return response;
+        const record = (chunk: string | Uint8Array) => table.record(name, kind, 0, Buffer.byteLength(chunk));
+        return { ...response, chunks: tap(response.chunks, record) };
+      }, countFailure);
+    } catch (error) {
+      return countFailure(error);
     }
   };
   return { ...route, handle };
