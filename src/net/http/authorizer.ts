@@ -5,6 +5,7 @@ import { TLSSocket } from 'node:tls';
 import type { Denial } from '../../lib/denial.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { SECOND_MS } from '../../lib/time.ts';
 import { findFirstExpiry, findShortestPath } from '../tls/chain.ts';
 import { closeAtExpiry } from '../tls/close-at-expiry.ts';
 import { selectClientAnchors } from '../tls/credentials.ts';
@@ -20,6 +21,8 @@ import type { TlsOptions } from './tls-acceptor.ts';
 
 /** The cache of verified tokens is cleared when it reaches this size. */
 const CACHED_TOKENS_MAX = 1_000;
+
+const BEARER_PREFIX = /^Bearer +/i;
 
 const UNTRUSTED_DENIAL: Denial = { cause: 'client-untrusted' };
 
@@ -41,6 +44,7 @@ export class Authorizer {
   readonly #verifiedTokens = new Map<string, TokenCaller>();
   /** The CAs that verified the cached tokens. The cache is cleared when they change or one expires. */
   #tokenCacheAnchors: readonly X509Certificate[] = [];
+  #anchorsSelectedFor: { readonly identity: unknown; readonly second: number } | undefined;
   readonly #logger: Logger | undefined;
   readonly #refusalWarnings: RateLimitedLogger;
   #hasWarnedOfPlaintextToken = false;
@@ -145,19 +149,32 @@ export class Authorizer {
   }
 
   /** Returns a token's claims, or undefined if no trusted CA signed it. Does not check expiry. */
-  #verifyToken(token: string): TokenCaller | undefined {
-    const anchors = this.#tls === undefined ? [] : selectClientAnchors(this.#tls.credentials.identity, Date.now());
-    const hasLostAnchor = this.#tokenCacheAnchors.some((anchor) => !anchors.includes(anchor));
-    if (hasLostAnchor || this.#verifiedTokens.size >= CACHED_TOKENS_MAX) this.#verifiedTokens.clear();
-    this.#tokenCacheAnchors = anchors;
-    const claims = this.#verifiedTokens.get(token) ?? verifyBearerToken(token, anchors);
-    if (claims !== undefined) this.#verifiedTokens.set(token, claims);
+  #verifyToken(authorization: string): TokenCaller | undefined {
+    this.#refreshAnchors();
+    const cached = this.#verifiedTokens.get(authorization);
+    if (cached !== undefined) return cached;
+    if (this.#verifiedTokens.size >= CACHED_TOKENS_MAX) this.#verifiedTokens.clear();
+    const claims = verifyBearerToken(authorization.replace(BEARER_PREFIX, ''), this.#tokenCacheAnchors);
+    if (claims !== undefined) this.#verifiedTokens.set(authorization, claims);
     return claims;
+  }
+
+  /** Selecting anchors calls OpenSSL. Their dates are whole seconds, so the middle of a second stands for all of it. */
+  #refreshAnchors(): void {
+    const identity = this.#tls?.credentials.identity;
+    const second = Math.floor(Date.now() / SECOND_MS);
+    const last = this.#anchorsSelectedFor;
+    if (identity === undefined || (last?.identity === identity && last.second === second)) return;
+    const anchors = selectClientAnchors(identity, (second + 0.5) * SECOND_MS);
+    if (this.#tokenCacheAnchors.some((anchor) => !anchors.includes(anchor))) this.#verifiedTokens.clear();
+    this.#tokenCacheAnchors = anchors;
+    this.#anchorsSelectedFor = { identity, second };
   }
 }
 
+/** Keeps the prefix: a connection's requests share the header's string, so the cache hashes it only once. */
 function findBearerToken({ authorization }: IncomingHttpHeaders): string | undefined {
-  return authorization === undefined ? undefined : /^Bearer +(.+)$/i.exec(authorization)?.[1];
+  return authorization !== undefined && BEARER_PREFIX.test(authorization) ? authorization : undefined;
 }
 
 /** Why a request does not have the role that it needs. */
