@@ -10,6 +10,8 @@ import type { Sender } from './sender.ts';
 
 /** Requests with a longer head fall back to `node:http`. */
 const HEAD_BYTES_MAX = 4 * 1024;
+/** So do those with more lines, because each cached line can keep an earlier head in memory. */
+const HEADER_LINES_MAX = 32;
 
 const HEAD_END = Buffer.from('\r\n\r\n');
 
@@ -45,10 +47,17 @@ export interface FastPathCallbacks {
   fallBackToNodeHttp(socket: Socket, bytes: Uint8Array): void;
 }
 
+interface HeaderLine {
+  readonly text: string;
+  readonly name: string;
+  readonly value: string;
+}
+
 /** The parsed header lines of a request. */
 interface HeaderBlock {
   readonly text: string;
   readonly headers: Readonly<Record<string, string>>;
+  readonly lines: readonly HeaderLine[];
   readonly bodyBytes: number;
 }
 
@@ -188,7 +197,7 @@ function ignore(): void {}
 const NO_QUERY = new URLSearchParams();
 
 const REQUEST_LINE_PATTERN = /^([A-Z]+) (\/[\w/%.:~@+,=-]*)(?:\?([\w/%.:~@+,=&-]*))? HTTP\/1\.1\r\n/;
-const HEADER_BLOCK_PATTERN = /^(?:[\w-]+:[ -~]*\r\n)+\r\n$/;
+const HEADER_LINE_PATTERN = /^[\w-]+:[ -~]*$/;
 
 /** Parses the head of a simple request. Returns undefined for anything unusual, which `node:http` must handle. */
 function parseHead(
@@ -200,26 +209,37 @@ function parseHead(
   const route = findRoute(method, path);
   if (route === undefined) return undefined;
   const blockText = text.slice(requestLine.length);
-  const block = blockText === previousBlock?.text ? previousBlock : parseHeaderBlock(blockText);
+  const block = blockText === previousBlock?.text ? previousBlock : parseHeaderBlock(blockText, previousBlock);
   if (block === undefined || block.bodyBytes > route.bodyBytesMax) return undefined;
   const rest = path.slice(route.path.length);
   return { text, route, block, rest, query: query === undefined ? NO_QUERY : new URLSearchParams(query) };
 }
 
-function parseHeaderBlock(text: string): HeaderBlock | undefined {
-  if (!HEADER_BLOCK_PATTERN.test(text)) return undefined;
+/** Parses only the lines that differ from the previous request's, such as the sequence number of a session. */
+function parseHeaderBlock(text: string, previousBlock: HeaderBlock | undefined): HeaderBlock | undefined {
   const headers: Record<string, string> = {};
-  for (const line of text.slice(0, -HEAD_END.length).split('\r\n')) {
-    const colon = line.indexOf(':');
-    const name = line.slice(0, colon).toLowerCase();
-    const value = line.slice(colon + 1).trim();
-    const isKeepAlive = name === 'connection' && value.toLowerCase() === 'keep-alive';
-    if (name in headers || (SLOW_PATH_HEADERS.has(name) && !isKeepAlive)) return undefined;
-    headers[name] = value;
+  const lines: HeaderLine[] = [];
+  const lineTexts = text.slice(0, -HEAD_END.length).split('\r\n');
+  if (lineTexts.length > HEADER_LINES_MAX) return undefined;
+  for (const lineText of lineTexts) {
+    const previous = previousBlock?.lines[lines.length];
+    const line = previous?.text === lineText ? previous : parseHeaderLine(lineText);
+    if (line === undefined || line.name in headers) return undefined;
+    headers[line.name] = line.value;
+    lines.push(line);
   }
   const contentLength = headers['content-length'] ?? '0';
   if (headers.host === undefined || !/^\d{1,6}$/.test(contentLength)) return undefined;
-  return { text, headers, bodyBytes: Number(contentLength) };
+  return { text, headers, lines, bodyBytes: Number(contentLength) };
+}
+
+function parseHeaderLine(text: string): HeaderLine | undefined {
+  if (!HEADER_LINE_PATTERN.test(text)) return undefined;
+  const colon = text.indexOf(':');
+  const name = text.slice(0, colon).toLowerCase();
+  const value = text.slice(colon + 1).trim();
+  const isKeepAlive = name === 'connection' && value.toLowerCase() === 'keep-alive';
+  return SLOW_PATH_HEADERS.has(name) && !isKeepAlive ? undefined : { text, name, value };
 }
 
 /** Writes a small response with one system call. Of a large one, it writes only the head, and returns the body. */
