@@ -4,9 +4,12 @@ import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { respondToRequestTimeout } from './client-error.ts';
-import type { LargeWrites } from './large-writes.ts';
+import type { LargeWrite, LargeWrites } from './large-writes.ts';
 import type { Route } from './route.ts';
 import type { Sender } from './sender.ts';
+
+/** This much of a large write is read without a turn, so that an upload which stalls at once never takes one. */
+const LEADING_BYTES_MAX = 16 * 1024;
 
 /** The `Expect` header: the client may wait for `100 Continue` before it sends the body. */
 export type Expectation = 'none' | '100-continue' | 'unknown';
@@ -26,7 +29,7 @@ export class RequestBodyReader {
     this.#largeWrites = largeWrites;
   }
 
-  /** Returns undefined if the client disconnects or times out. Throws if the body exceeds a limit. */
+  /** Returns undefined if the client disconnects or times out. Errors: `too-large`, `too-many`. */
   async read(
     request: IncomingMessage,
     response: ServerResponse,
@@ -34,32 +37,44 @@ export class RequestBodyReader {
     sender: Sender,
     expectation: Expectation,
   ): Promise<Uint8Array | undefined> {
-    if (Number(request.headers['content-length'] ?? 0) > route.bodyBytesMax) throw createBodyTooLargeError(route);
+    const declaredBytes = Number(request.headers['content-length'] ?? 0);
+    if (declaredBytes > route.bodyBytesMax) throw createBodyTooLargeError(route);
     if (expectation === '100-continue') response.writeContinue();
     if (!hasBody(request)) return EMPTY_BYTES;
     const budget = this.#getBudget(route);
     // The handler may use the body until the response is sent, so the memory stays reserved until then.
     response.once('close', () => budget.release(request));
+    const ungatedBytes = countUngatedBytes(route, sender, declaredBytes);
     let timer: NodeJS.Timeout | undefined;
-    try {
-      return await new Promise((resolve, reject) => {
-        const timeOut = (): void => {
-          respondToRequestTimeout(request.socket);
-          resolve(undefined);
-        };
+    let write: LargeWrite | undefined;
+    const body = await new Promise<Uint8Array | undefined>((resolve, reject) => {
+      const timeOut = (): void => {
+        respondToRequestTimeout(request.socket);
+        resolve(undefined);
+      };
+      const startReading = (): void => {
         timer = setTimeout(timeOut, this.#timeoutMs);
-        const waitForTurn = (bytes: number): void => {
-          clearTimeout(timer);
-          this.#largeWrites.add(request, response, sender.client, bytes, () => {
-            timer = setTimeout(timeOut, this.#timeoutMs);
-            request.resume();
-          });
-        };
-        collectBody(request, route, sender, budget, waitForTurn, resolve, reject);
-      });
-    } finally {
-      clearTimeout(timer);
-    }
+        request.resume();
+      };
+      const admitChunk = (chunk: Uint8Array, receivedBytes: number): boolean => {
+        if (write !== undefined) this.#largeWrites.recordArrival(write, chunk.length);
+        if (write !== undefined || receivedBytes + chunk.length <= ungatedBytes) return true;
+        request.pause().unshift(chunk);
+        clearTimeout(timer);
+        budget.protect(request);
+        const bytesMax = declaredBytes || route.bodyBytesMax;
+        write = { socket: request.socket, client: sender.client, bytesMax, startReading };
+        this.#largeWrites.add(write);
+        return false;
+      };
+      collectBody(request, route, budget, admitChunk, resolve, reject);
+      startReading();
+    }).finally(() => clearTimeout(timer));
+    if (body === undefined || write === undefined) return body;
+    if (await this.#largeWrites.waitToHandle(write, body.length, response)) return body;
+    throw new RaftError('too-many', 'A large write had to wait, and its connection was closed. Nothing was written.', {
+      suggestions: ['Send it again, and keep the connection open until the response arrives.'],
+    });
   }
 
   #getBudget({ path }: Route): BodyBudget {
@@ -67,6 +82,14 @@ export class RequestBodyReader {
     this.#budgets.set(path, budget);
     return budget;
   }
+}
+
+/** Returns how much of a body may be read before it needs a turn in `LargeWrites`. */
+function countUngatedBytes({ cost }: Route, { isForwarded }: Sender, declaredBytes: number): number {
+  // A forwarded write has had its turn on the follower, and its timeout is running.
+  if (cost.kind !== 'write' || isForwarded) return Number.POSITIVE_INFINITY;
+  // A chunked body declares no length, so it only turns out to be large as it arrives.
+  return declaredBytes > SMALL_BODY_BYTES_MAX ? LEADING_BYTES_MAX : SMALL_BODY_BYTES_MAX;
 }
 
 function hasBody(request: IncomingMessage): boolean {
@@ -77,18 +100,14 @@ function hasBody(request: IncomingMessage): boolean {
 function collectBody(
   request: IncomingMessage,
   route: Route,
-  sender: Sender,
   budget: BodyBudget,
-  waitForTurn: (bytes: number) => void,
+  admitChunk: (chunk: Uint8Array, receivedBytes: number) => boolean,
   resolve: (body: Uint8Array | undefined) => void,
   reject: (error: RaftError) => void,
 ): void {
   const chunks: Uint8Array[] = [];
   let receivedBytes = 0;
   let isRefused = false;
-  const declaredBytes = Number(request.headers['content-length'] ?? 0);
-  // A forwarded write has had its turn on the follower, and its timeout is running.
-  let mayWait = route.cost.kind === 'write' && !sender.isForwarded;
   const refuse = (error: RaftError): void => {
     isRefused = true;
     chunks.length = 0;
@@ -96,14 +115,7 @@ function collectBody(
     reject(error);
   };
   request.on('data', (chunk: Uint8Array) => {
-    if (isRefused) return;
-    // A chunked body declares no length, so it only turns out to be large as it arrives.
-    if (mayWait && (declaredBytes || receivedBytes + chunk.length) > SMALL_BODY_BYTES_MAX) {
-      mayWait = false;
-      request.pause().unshift(chunk);
-      waitForTurn(declaredBytes || route.bodyBytesMax);
-      return;
-    }
+    if (isRefused || !admitChunk(chunk, receivedBytes)) return;
     receivedBytes += chunk.length;
     if (receivedBytes > route.bodyBytesMax) refuse(createBodyTooLargeError(route));
     else if (!budget.reserve(request, chunk.length, () => refuse(createTooManyBodiesError())))
@@ -111,7 +123,7 @@ function collectBody(
     else chunks.push(chunk);
   });
   request.once('end', () => {
-    budget.markComplete(request);
+    budget.protect(request);
     // Most bodies arrive in one piece, which need not be copied.
     const [firstChunk] = chunks;
     resolve(chunks.length === 1 && firstChunk !== undefined ? firstChunk : concatBytes(chunks));
@@ -163,8 +175,8 @@ class BodyBudget {
     return true;
   }
 
-  /** Protects a complete body from being aborted. Its memory stays reserved until `release`. */
-  markComplete(request: object): void {
+  /** Keeps a body that is complete, or waits for its turn, from being aborted. Its memory stays reserved until `release`. */
+  protect(request: object): void {
     this.#arrivingUploads.delete(request);
   }
 

@@ -1,10 +1,19 @@
+import { once } from 'node:events';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { type OutgoingHttpHeaders, request } from 'node:http';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { connect as connectSecurely } from 'node:tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HttpServer } from '../../../src/net/http/http-server.ts';
 import { LargeWrites } from '../../../src/net/http/large-writes.ts';
 import { HEADERS } from '../../../src/net/http/paths.ts';
 import { buildJsonResponse, type Route } from '../../../src/net/http/route.ts';
+import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
+import { Credentials } from '../../../src/net/tls/credentials.ts';
 
 /** Two of these fill the budget. */
 const BODY = Buffer.alloc(1024 * 1024, 'abcdefg');
@@ -14,8 +23,17 @@ async function waitUntil(isDone: () => boolean): Promise<void> {
   while (!isDone()) await nextTurn();
 }
 
+async function createCertificate(): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), 'raft-test-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const authority = await CertificateAuthority.create(directory);
+  return authority.issueFile('peer', { name: '1', role: 'peer', hosts: [], days: 90 });
+}
+
 /** Starts a server that answers a write only when the test says so. */
-async function start(connectionsMax = 100) {
+async function start({ connectionsMax = 100, hasTls = false } = {}) {
+  const file = hasTls ? await createCertificate() : undefined;
+  const pem = file && (await readFile(file));
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const add = vi.spyOn(LargeWrites.prototype, 'add');
   const handled: { name: string | undefined; answer(): void }[] = [];
@@ -31,7 +49,9 @@ async function start(connectionsMax = 100) {
       }),
   };
   const routes: Route[] = [route, { ...route, path: '/peer/', cost: { kind: 'control' } }];
-  const server = new HttpServer({ routes, headers: {}, bodyTimeoutMs: 1_000, connectionsMax });
+  const tls = file === undefined ? undefined : { credentials: new Credentials([file]), acceptsPlain: true };
+  const onBodyError = vi.fn();
+  const server = new HttpServer({ routes, headers: {}, bodyTimeoutMs: 1_000, connectionsMax, tls, onBodyError });
   const address = await server.listen({ port: 0 });
   onTestFinished(() => {
     vi.useRealTimers();
@@ -53,7 +73,16 @@ async function start(connectionsMax = 100) {
     return { status };
   };
   const waitForHandled = (count: number) => waitUntil(() => handled.length >= count);
-  return { handled, send, enqueue, waitForHandled };
+  const open = async () => {
+    const socket = pem
+      ? connectSecurely({ ...address, key: pem, cert: pem, ca: pem, checkServerIdentity: () => undefined })
+      : connect(address);
+    onTestFinished(() => void socket.destroy());
+    await once(socket, hasTls ? 'secureConnect' : 'connect');
+    return socket.on('error', () => {});
+  };
+  const waitForAdded = (count: number) => waitUntil(() => add.mock.calls.length >= count);
+  return { handled, send, enqueue, open, onBodyError, waitForAdded, waitForHandled };
 }
 
 describe('large writes', () => {
@@ -78,17 +107,8 @@ describe('large writes', () => {
     expect(handled.map(({ name }) => name).sort()).toEqual(['forwarded', 'large', 'large', 'peer', 'small']);
   });
 
-  it('pass stalled uploads', async () => {
-    const { handled, enqueue, waitForHandled } = await start();
-    for (let i = 0; i < 2; i++) await enqueue('/write/stalled', { 'content-length': BODY.length }, 'x');
-    await enqueue('/write/whole');
-    vi.advanceTimersByTime(250);
-    await waitForHandled(1);
-    expect(handled[0]?.name).toBe('whole');
-  });
-
   it('pass stuck writes, and are neither timed out nor evicted while they wait', async () => {
-    const { handled, send, enqueue, waitForHandled } = await start(3);
+    const { handled, send, enqueue, waitForHandled } = await start({ connectionsMax: 3 });
     for (let i = 0; i < 2; i++) await enqueue('/write/stuck');
     await waitForHandled(2);
     const { status } = await enqueue('/write/waiting');
@@ -97,5 +117,70 @@ describe('large writes', () => {
     await waitForHandled(3);
     handled[2]?.answer();
     expect(await status).toBe(200);
+  });
+});
+
+describe.each(
+  [false, true].flatMap((hasTls) => ['length', 'chunked', 'expect'].map((framing) => ({ hasTls, framing }))),
+)('a large write, with %o', ({ hasTls, framing }) => {
+  function format(name: string, bytes = BODY.length): string {
+    const head = `PUT /write/${name} HTTP/1.1\r\nhost: localhost\r\n`;
+    const body = BODY.toString('latin1', 0, bytes);
+    if (framing === 'chunked')
+      return `${head}transfer-encoding: chunked\r\n\r\n${bytes.toString(16)}\r\n${body}\r\n0\r\n\r\n`;
+    return `${head}${framing === 'expect' ? 'expect: 100-continue\r\n' : ''}content-length: ${bytes}\r\n\r\n${body}`;
+  }
+
+  it.each([70_000, BODY.length])('is refused if its caller closed while %i bytes waited', async (bytes) => {
+    const { handled, enqueue, open, onBodyError, waitForAdded, waitForHandled } = await start({ hasTls });
+    for (let i = 0; i < 2; i++) await enqueue('/write/busy');
+    await waitForHandled(2);
+    const response = text((await open()).end(format('abandoned', bytes)));
+    await waitForAdded(3);
+    handled[0]?.answer();
+    await waitUntil(() => handled.length > 2 || onBodyError.mock.calls.length > 0);
+    expect(handled).toHaveLength(2);
+    expect(await response).toContain('too-many');
+    await enqueue('/write/next');
+    await waitForHandled(3);
+  });
+
+  it('is served after a half-close if it did not wait', async () => {
+    const { handled, open, waitForHandled } = await start({ hasTls });
+    const response = text((await open()).end(format('whole')));
+    await waitForHandled(1);
+    handled[0]?.answer();
+    expect(await response).toContain('200 OK');
+  });
+
+  it.each([1_000, 70_000])('passes uploads that stall or trickle after %i bytes', async (bytes) => {
+    const { handled, open } = await start({ hasTls });
+    const sockets = await Promise.all(Array.from({ length: 10 }, open));
+    for (const socket of sockets) socket.write(format('slow').slice(0, bytes));
+    const whole = await open();
+    whole.write(format('whole'));
+    await waitUntil(() => {
+      for (const socket of sockets.slice(5)) socket.write('x');
+      return handled.length > 0;
+    });
+    expect(handled[0]?.name).toBe('whole');
+  });
+
+  it('waits again if slow uploads finish together', async () => {
+    const { handled, open, waitForHandled } = await start({ hasTls });
+    const sockets = await Promise.all(Array.from({ length: 5 }, open));
+    const waitToHandle = vi.spyOn(LargeWrites.prototype, 'waitToHandle');
+    onTestFinished(() => waitToHandle.mockRestore());
+    const recordArrival = vi.spyOn(LargeWrites.prototype, 'recordArrival');
+    onTestFinished(() => recordArrival.mockRestore());
+    for (const socket of sockets) socket.write(format('slow').slice(0, 70_000));
+    await waitUntil(() => new Set(recordArrival.mock.calls.map(([write]) => write)).size === 5);
+    for (const socket of sockets) socket.write(format('slow').slice(70_000));
+    await waitUntil(() => waitToHandle.mock.calls.length === 5);
+    for (let answered = 0; answered <= 3; answered++) {
+      await waitForHandled(answered + 2);
+      expect(handled).toHaveLength(answered + 2);
+      handled[answered]?.answer();
+    }
   });
 });
