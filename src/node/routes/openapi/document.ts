@@ -6,8 +6,8 @@ import { string } from './schema-builders.ts';
 import { errorBody, SCHEMAS } from './schemas.ts';
 
 const API_DESCRIPTION =
-  'Send requests to any node: a follower forwards them to the leader. Peer-to-peer endpoints are not listed. ' +
-  'docs/reference/http.md has examples.';
+  'Send requests to any node: a follower answers most reads itself, and forwards writes to the leader. ' +
+  'Peer-to-peer endpoints are not listed. docs/reference/http.md has examples.';
 
 const TOKEN_DESCRIPTION =
   'For TLS callers without a client certificate. Create a token with `raft tls issue NAME --role ROLE --token`.';
