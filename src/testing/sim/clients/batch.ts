@@ -14,6 +14,7 @@ import { serveRequest } from './forward.ts';
 
 /** Concurrent calls to one node. */
 export interface SimBatch {
+  readonly node: SimNode | undefined;
   /** The batch's first sequence number. The cluster may discard its cached responses only below this number. */
   readonly acknowledgedBelow: number;
   command(command: Uint8Array, place: SessionPlace): Promise<CommandResult>;
@@ -28,6 +29,7 @@ export function createLocalBatch(
   acknowledgedBelow: number,
 ): SimBatch {
   return {
+    node,
     acknowledgedBelow,
     command: (command, place) =>
       sendToNode(cluster, node, timeoutMs, async (server) => server[LOCAL].command(command, { place })),
@@ -37,11 +39,13 @@ export function createLocalBatch(
 
 /** Sends the calls as a client does, through the production code that batches and serves them. */
 export class RemoteBatch implements SimBatch {
+  readonly node: SimNode | undefined;
   readonly acknowledgedBelow: number;
   readonly #batcher: CallBatcher;
   readonly #timeoutMs: number;
 
   constructor(cluster: SimCluster, node: SimNode | undefined, timeoutMs: number, acknowledgedBelow: number) {
+    this.node = node;
     this.acknowledgedBelow = acknowledgedBelow;
     this.#timeoutMs = timeoutMs;
     this.#batcher = new CallBatcher(

@@ -1,8 +1,9 @@
 import { HttpForwarder } from '../../../client/forward.ts';
 import { requirePresent } from '../../../lib/assert.ts';
 import { concatBytes, EMPTY_BYTES, toBytes } from '../../../lib/bytes.ts';
-import { toRaftError } from '../../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import type { ExchangeRequest, ExchangeResult } from '../../../net/http/exchange.ts';
+import { PATHS } from '../../../net/http/paths.ts';
 import {
   type AnyRoute,
   buildErrorResponse,
@@ -15,6 +16,7 @@ import type { NodeId } from '../../../raft/model/brands.ts';
 import type { Timeouts } from '../../../raft/model/timing.ts';
 import type { Clock, Forwarder } from '../../../raft/ports.ts';
 import type { Server } from '../../../raft/server.ts';
+import { OLD_RELEASE } from '../faults/releases.ts';
 import type { SendPacket } from '../world/streams.ts';
 
 export interface SimForwardOptions {
@@ -28,6 +30,10 @@ export interface SimForwardOptions {
   findMemberUrl(id: NodeId): string | undefined;
   findServer(url: string): Server | undefined;
 }
+
+/** If the response to a batch is lost, its connection breaks after this long, while there is still time to resend it. */
+const RESET_DELAY_MS = 1_000;
+const CONNECTION_RESET = { type: 'failed', sent: true, cause: 'connection', reason: 'connection reset' } as const;
 
 const NEVER_ABORTED = new AbortController().signal;
 
@@ -61,6 +67,7 @@ function simulateExchange(
       const result: ExchangeResult = server?.isRunning
         ? await serveRequest(server, clusterId, request)
         : { type: 'failed', sent: false, cause: 'connection', reason: 'connection refused' };
+      if (request.path === PATHS.forwardedBatch) clock.after(RESET_DELAY_MS, () => settle(CONNECTION_RESET));
       // A node that has stopped or restarted in the meantime sends no response.
       if (findServer(to) === server) sendPacket(to, from, 0, () => settle(result));
     });
@@ -80,7 +87,10 @@ export async function serveRequest(
     routes.find(({ path }) => path === request.path),
     request.path,
   );
-  const response = await callRoute(route, request).catch((error: unknown) => buildErrorResponse(toRaftError(error)));
+  const lacksRoute = route.path === PATHS.forwardedBatch && service.status().levelMax === OLD_RELEASE;
+  const response = lacksRoute
+    ? buildErrorResponse(new RaftError('not-found', 'Unknown path.'))
+    : await callRoute(route, request).catch((error: unknown) => buildErrorResponse(toRaftError(error)));
   const { status } = response;
   if ('body' in response)
     return { type: 'answered', status, headers: response.headers ?? {}, body: toBytes(response.body) };

@@ -194,7 +194,7 @@ export class SimClient {
         'A node of the next release accepted a command before the upgrade was finished',
       );
       return result;
-    }).catch(classifyFailure);
+    }, batch?.node).catch(classifyFailure);
   }
 
   async #resendEarlierCommand(): Promise<void> {
@@ -253,8 +253,8 @@ export class SimClient {
     );
   }
 
-  #request<T>(request: (server: Server) => Promise<T>): Promise<T> {
-    return sendToNode(this.#options.cluster, this.#chooseNode(), this.#options.load.timeoutMs, request);
+  #request<T>(request: (server: Server) => Promise<T>, node = this.#chooseNode()): Promise<T> {
+    return sendToNode(this.#options.cluster, node, this.#options.load.timeoutMs, request);
   }
 
   #sleepUpTo(msMax: number): Promise<void> {

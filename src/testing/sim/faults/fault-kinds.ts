@@ -265,6 +265,16 @@ export const SCENARIO_FAULTS = {
  */
 export const INDEPENDENT_FAULTS = {
   ...SLOW_FAULTS,
+  'cut-batch': {
+    description: 'forwards two bursts of commands, and misses the answer to the second',
+    inject: (injector, node, { durationMs }) => {
+      injector.edgeCaseClient.flood(node, 3);
+      injector.after(200, () => {
+        injector.edgeCaseClient.flood(node, 3);
+        injector.blockLinksFor(durationMs / 4, (_, to) => to === node);
+      });
+    },
+  },
   // The old voters get the configuration that removes them, but cannot commit it without the sole remaining member.
   // That member needs their votes but has a shorter log, so only a removed node can lead (dissertation 4.2.2).
   successor: {
