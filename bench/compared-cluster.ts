@@ -124,6 +124,10 @@ export class Cluster implements AsyncDisposable {
     return { system: this.system, urls, tls: this.tls };
   }
 
+  issueToken(): string {
+    return raft('tls', 'issue', 'bench', '--role=write', '--token', '--ca', join(this.directory, 'tls')).trim();
+  }
+
   /** Resolves when the cluster has accepted its first write. */
   start(): Promise<void> {
     for (const node of this.nodes) node.start();

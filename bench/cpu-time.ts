@@ -1,6 +1,19 @@
 import { type ChildProcess, execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
+import type { Cluster } from './compared-cluster.ts';
 import { plainEnvironment } from './raft.ts';
+
+/** The unit of the CPU times in /proc. */
+const TICK_MS = 10;
+
+/** Returns the CPU time of all nodes together since they started. */
+export function readCpuMs({ nodes }: Cluster): number {
+  return nodes.reduce((sum, { pid }) => {
+    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
+    return sum + (Number(fields[11]) + Number(fields[12])) * TICK_MS;
+  }, 0);
+}
 
 /** Starts a command below a shell, which reports its CPU time in the end. `cpuMs` rejects if the command fails. */
 export function startTimed(command: readonly string[]): {

@@ -1,3 +1,4 @@
+import type { Target } from './clients.ts';
 import type { Cluster } from './compared-cluster.ts';
 import type { Job } from './library-worker.ts';
 import { CHECKOUT } from './raft.ts';
@@ -16,6 +17,11 @@ export class LibraryLoad implements AsyncDisposable {
 
   run(load: Load): Promise<Throughput> {
     return this.#send({ load });
+  }
+
+  /** The client can reach only the nodes of `target`. */
+  runAt(target: Target, load: Load): Promise<Throughput> {
+    return this.#worker.run({ target, load });
   }
 
   /** Returns the milliseconds from creating a client until it has completed `count` concurrent writes. */

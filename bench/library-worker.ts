@@ -1,14 +1,18 @@
 /** The child process of `library-load.ts`. It runs one client library, and answers each job with its result. */
 import { type Client, openClient, type Target } from './clients.ts';
+import { hideOtherNodes } from './firewall.ts';
 import { computeP99 } from './rounds.ts';
 import { KEY, KEYS, type Kind, type Load, type Throughput, VALUE } from './workload.ts';
 
 export type Job = { readonly target: Target } & ({ readonly load: Load } | { readonly firstCalls: number });
 
-let current: { readonly leaderUrl: string | undefined; readonly client: Client } | undefined;
+let current: { readonly urls: readonly string[]; readonly client: Client } | undefined;
 let writes = 0;
+let reachableUrls: readonly string[] = [];
 
+hideOtherNodes(() => reachableUrls);
 process.on('message', async (job: Job) => {
+  reachableUrls = job.target.urls;
   process.send?.(
     'load' in job
       ? await runLoops(await reuseClient(job.target), job.load)
@@ -19,10 +23,9 @@ process.once('disconnect', () => process.exit());
 process.send?.('ready');
 
 async function reuseClient(target: Target): Promise<Client> {
-  const [leaderUrl] = target.urls;
-  if (current === undefined || current.leaderUrl !== leaderUrl) {
+  if (current === undefined || current.urls.join() !== target.urls.join()) {
     current?.client.close();
-    current = { leaderUrl, client: openClient(target) };
+    current = { urls: target.urls, client: openClient(target) };
     // The cost of the first calls is measured separately.
     await call(current.client, 'write');
   }
@@ -39,7 +42,11 @@ async function runLoops(client: Client, { kind, inFlight, seconds }: Load): Prom
     }
   };
   await Promise.all(Array.from({ length: inFlight }, runLoop));
-  return { perSecond: (latenciesMs.length * 1000) / (performance.now() - startMs), p99Ms: computeP99(latenciesMs) };
+  return {
+    requests: latenciesMs.length,
+    perSecond: (latenciesMs.length * 1000) / (performance.now() - startMs),
+    p99Ms: computeP99(latenciesMs),
+  };
 }
 
 async function timeFirstCalls(target: Target, count: number): Promise<number> {

@@ -18,6 +18,7 @@ const LARGE = 2 ** 20 - 256;
 export const SCENARIOS = new Map<string, Scenario>([
   // Four small puts at a time would measure the disk's latency, which any burst beats.
   ['small-puts', { call: 'put', count: 20_000, pacedInFlight: 64 }],
+  ['follower-puts', { call: 'put', count: 20_000, pacedInFlight: 64, viaFollower: true }],
   ['medium-puts', { call: 'put', count: 3_000, valueBytes: 64_000 }],
   ['large-puts', { call: 'put', count: 300, valueBytes: LARGE }],
   ['http-puts', { call: 'http-put', count: 300, valueBytes: 1_000_000, burstInFlight: 64, raftOnly: true }],

@@ -1,12 +1,11 @@
 /** A child process of `overload.ts`: either the load or the bystander. */
-import { subscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { connect } from 'node:http2';
-import type { Socket } from 'node:net';
 import { finished } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openClient, type Target } from './clients.ts';
+import { hideOtherNodes } from './firewall.ts';
 import type { Scenario } from './overload-scenarios.ts';
 import { importRaft } from './raft.ts';
 import { GRPC_WATCH, KEY, VALUE } from './workload.ts';
@@ -58,7 +57,7 @@ const BYSTANDER_PAUSE_MS = 50;
 const { target, scenario, timeoutMs }: Setup = JSON.parse(process.argv[2] ?? '');
 const [url = ''] = target.urls;
 const value = 'v'.repeat(scenario.valueBytes ?? VALUE.length);
-if (target.urls.length === 1) hideOtherNodes();
+hideOtherNodes(() => target.urls);
 const client = openClient(target, timeoutMs);
 const machine = scenario.call === 'query' ? await connectMachine() : undefined;
 
@@ -99,14 +98,6 @@ async function runJob(job: Job): Promise<Outcome | Observation | number | undefi
       observing = Promise.all([observe(readSmall), observe(writeSmall)]);
   }
   return undefined;
-}
-
-/** Acts as a firewall would. Otherwise, a client that is given only a follower finds the leader and calls it directly. */
-function hideOtherNodes(): void {
-  subscribe('net.client.socket', (message) => {
-    const { socket } = message as { socket: Socket };
-    socket.once('connect', () => socket.remotePort === Number(new URL(url).port) || socket.destroy());
-  });
 }
 
 async function connectMachine(): Promise<MachineCalls> {

@@ -10,15 +10,8 @@ import { parseArgs } from 'node:util';
 import { Cluster } from './compared-cluster.ts';
 import { SCENARIOS, type Scenario } from './overload-scenarios.ts';
 import type { Job, Observation, Outcome, Setup } from './overload-worker.ts';
-import { CHECKOUT, parseCheckout } from './raft.ts';
-import { computeMedian, parseCount, printHeader, printRow, type System } from './rounds.ts';
+import { computeMedian, parseCount, parseSubject, printHeader, printRow, type Subject } from './rounds.ts';
 import { Worker } from './worker.ts';
-
-interface Subject {
-  readonly name: string;
-  readonly system: System;
-  readonly checkout: string;
-}
 
 interface Result {
   readonly paced: Outcome;
@@ -69,11 +62,6 @@ for (const { name, scenario } of scenarios) {
       results.push(await measure(subject, scenario));
       if (left === 0) printRow([name, subject.name, ...formatResults(scenario, results)]);
     }
-}
-
-function parseSubject(name: string): Subject {
-  if (name === 'raft' || name === 'etcd') return { name, system: name, checkout: CHECKOUT };
-  return { name, system: 'raft', checkout: parseCheckout(name) };
 }
 
 function scale(count: number): number {

@@ -9,6 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { drawBars } from './bars.ts';
 import { Cluster, PROBE_INTERVAL_MS } from './compared-cluster.ts';
 import { compareThroughput, type Point, printSetup, warmUp, withClusters } from './comparison.ts';
+import { readCpuMs } from './cpu-time.ts';
 import { LibraryLoad } from './library-load.ts';
 import { importRaft } from './raft.ts';
 import { alternate, computeMedian, formatMedians, parseSettings, printHeader, printRow } from './rounds.ts';
@@ -20,8 +21,6 @@ const LEVELS = [1, 16, 64, 256];
 const FIRST_CALLS = 500;
 const NEW_CONNECTIONS = 256;
 const COLD_SECONDS = 5;
-/** The unit of the CPU times in /proc. */
-const TICK_MS = 10;
 
 const SECTIONS = new Map([
   ['server', compareServers],
@@ -129,13 +128,6 @@ function compareIdle(): Promise<void> {
     printRow(['RSS of the idle leader (MiB)', ...formatMedians(idle, ({ rssMib }) => rssMib)]);
     printRow(['RSS of the leader after load (MiB)', ...formatMedians(loaded, (rssMib) => rssMib)]);
   });
-}
-
-function readCpuMs({ nodes }: Cluster): number {
-  return nodes.reduce((sum, { pid }) => {
-    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
-    return sum + (Number(fields[11]) + Number(fields[12])) * TICK_MS;
-  }, 0);
 }
 
 function readRssMib(pid: number | undefined): number {

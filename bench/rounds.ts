@@ -1,8 +1,16 @@
 /** Rounds that alternate between the systems, and tables of their medians. */
 import { parseArgs } from 'node:util';
+import { CHECKOUT, parseCheckout } from './raft.ts';
 
 export type System = 'raft' | 'etcd';
 export type Pair<T> = Readonly<Record<System, T>>;
+
+/** An item of `--systems`. */
+export interface Subject {
+  readonly name: string;
+  readonly system: System;
+  readonly checkout: string;
+}
 
 export interface Settings {
   readonly rounds: number;
@@ -31,6 +39,11 @@ export function parseSettings(): { settings: Settings; positionals: string[] } {
     chart: values.chart ?? false,
   };
   return { settings, positionals };
+}
+
+export function parseSubject(name: string): Subject {
+  if (name === 'raft' || name === 'etcd') return { name, system: name, checkout: CHECKOUT };
+  return { name, system: 'raft', checkout: parseCheckout(name) };
 }
 
 export function parseCount(name: string, text: string): number {

@@ -14,6 +14,8 @@ export interface Load {
 }
 
 export interface Throughput {
+  /** All of them succeeded: a load throws if one fails. */
+  readonly requests: number;
   readonly perSecond: number;
   readonly p99Ms: number;
 }
