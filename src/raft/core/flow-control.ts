@@ -1,7 +1,7 @@
 // Flow control for replication: limits the unacknowledged bytes in flight to a peer, based on the measured throughput
 // and round-trip time of its link (docs/internals/decisions/0022-rounds.md).
 
-/** How long data may queue on a link. Queued data delays heartbeats, and the entries for other peers. */
+/** How long data may queue on a short link. Queued data delays heartbeats, and the entries for other peers. */
 const TARGET_QUEUE_DELAY_MS = 25;
 
 const LIMIT_BYTES_MIN = 64 * 1024;
@@ -13,12 +13,14 @@ const REQUEST_FRACTION_MIN = 1 / 4;
 /** The shortest interval from which a rate is computed, because clocks are imprecise. */
 const SAMPLE_INTERVAL_MS_MIN = 0.1;
 
-/** Network conditions change, so the measurement restarts after this time. */
-const MEASUREMENT_PERIOD_MS = 10_000;
+/** Network conditions change, so the measurement restarts. The limit then needs about ten round trips to recover. */
+const MEASUREMENT_ROUND_TRIPS = 100;
+const MEASUREMENT_MS_MIN = 10_000;
+const MEASUREMENT_MS_MAX = 30_000;
 
 /**
  * The flow control state of one peer. The limit is the throughput times the sum of the shortest round trip and
- * `TARGET_QUEUE_DELAY_MS`. The highest measured throughput is used, because it reflects the link: a slow disk or CPU
+ * `computeQueueDelayMs`. The highest measured throughput is used, because it reflects the link: a slow disk or CPU
  * lowers only some of the samples.
  */
 export interface FlowControl {
@@ -92,14 +94,20 @@ export function restartFlowMeasurement(flow: FlowControl, nowMs: number): void {
 }
 
 /** Updates the measurement and the limit after a peer has responded to a request. */
-export function updateFlowControl(flow: FlowControl, request: SentRequest, nowMs: number): void {
+export function updateFlowControl(
+  flow: FlowControl,
+  request: SentRequest,
+  nowMs: number,
+  electionTimeoutMs: number,
+): void {
   const { bytes, sentAtMs, delivered, isHeartbeat } = request;
   if (isHeartbeat) flow.maxHeartbeatMs = Math.max(flow.maxHeartbeatMs ?? 0, nowMs - sentAtMs);
   // Heartbeats do not wait for the disk, so their timing does not apply to entries.
   if (bytes === 0) return;
   flow.deliveredBytes += bytes;
   flow.deliveredAtMs = nowMs;
-  if (nowMs - flow.measuredSinceMs > MEASUREMENT_PERIOD_MS) {
+  const periodMs = Math.max(MEASUREMENT_MS_MIN, MEASUREMENT_ROUND_TRIPS * flow.minRoundTripMs);
+  if (nowMs - flow.measuredSinceMs > Math.min(MEASUREMENT_MS_MAX, periodMs)) {
     restartFlowMeasurement(flow, nowMs);
     return;
   }
@@ -109,9 +117,17 @@ export function updateFlowControl(flow: FlowControl, request: SentRequest, nowMs
     (flow.deliveredBytes - delivered.bytes) /
     Math.max(SAMPLE_INTERVAL_MS_MIN, nowMs - Math.min(sentAtMs, delivered.sinceMs));
   flow.bytesPerMs = Math.max(flow.bytesPerMs, sampleBytesPerMs);
-  // While heartbeats are prompt, the data waits for the disk and not on the link. One sync can then take more of it.
-  const isLinkIdle = flow.maxHeartbeatMs !== null && flow.maxHeartbeatMs < TARGET_QUEUE_DELAY_MS;
-  const queueMs = Math.max(TARGET_QUEUE_DELAY_MS, isLinkIdle ? 2 * flow.minRoundTripMs : 0);
+  const queueMs = computeQueueDelayMs(flow, electionTimeoutMs - (nowMs - sentAtMs));
   const capacityBytes = flow.bytesPerMs * (flow.minRoundTripMs + queueMs);
   flow.limitBytes = Math.round(Math.min(LIMIT_BYTES_MAX, Math.max(LIMIT_BYTES_MIN, capacityBytes)));
+}
+
+/** Returns how long data may queue. `spareMs` is the election timeout minus the latest round trip. */
+function computeQueueDelayMs({ minRoundTripMs, maxHeartbeatMs }: FlowControl, spareMs: number): number {
+  // While heartbeats are prompt, the data waits for the disk and not on the link. One sync can then take more of it.
+  const isLinkIdle = maxHeartbeatMs !== null && maxHeartbeatMs < TARGET_QUEUE_DELAY_MS;
+  if (isLinkIdle) return Math.max(TARGET_QUEUE_DELAY_MS, 2 * minRoundTripMs);
+  // The measured rate grows only if the queue has room for another request (`REQUEST_FRACTION_MIN`), so a long link
+  // gets almost a second round trip. On a slow link, that data does queue, and heartbeats must still arrive in time.
+  return Math.max(TARGET_QUEUE_DELAY_MS, Math.min(minRoundTripMs - TARGET_QUEUE_DELAY_MS, spareMs));
 }

@@ -38,6 +38,7 @@ export function receiveFollowerResponse(
     progress.flow,
     { ...request, bytes: countDeliveredBytes(response, progress, request) },
     state.nowMs,
+    state.options.electionTimeoutMsMin,
   );
   progress.confirmedRequestId = Math.max(progress.confirmedRequestId, requestId);
   if (response.type === 'appendEntriesResponse') {
