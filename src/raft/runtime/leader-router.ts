@@ -1,3 +1,4 @@
+import { linkSignals } from '../../lib/abort.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { CoreState } from '../core/state.ts';
 import type { NodeId } from '../model/brands.ts';
@@ -58,16 +59,18 @@ export class LeaderRouter {
     send: (abortSignal: AbortSignal) => Promise<T>,
   ): Promise<T> {
     const { core } = this.#deps;
-    const leaderChanged = new AbortController();
+    const request = new AbortController();
     const abortIfLeaderChanged = (): void => {
-      if (core.leaderId !== null && core.leaderId !== target) leaderChanged.abort();
+      if (core.leaderId !== null && core.leaderId !== target) request.abort();
     };
     this.#leaderChangeListeners.add(abortIfLeaderChanged);
+    const unlink = linkSignals(request, signal);
     try {
-      return await send(AbortSignal.any([signal, leaderChanged.signal]));
+      return await send(request.signal);
     } catch (error) {
-      throw leaderChanged.signal.aborted ? createNewLeaderError(core, error) : error;
+      throw request.signal.aborted && !signal.aborted ? createNewLeaderError(core, error) : error;
     } finally {
+      unlink();
       this.#leaderChangeListeners.delete(abortIfLeaderChanged);
     }
   }
