@@ -24,6 +24,8 @@ export interface ClusterOptions {
   readonly distance?: Distance;
   /** A command that runs each node, such as `env A=1`. */
   readonly prefix?: readonly string[];
+  /** Leaves etcd with one address for gRPC and HTTP, which is its default, and slower with TLS. */
+  readonly hasOnePort?: boolean;
   /** Further flags for each node. */
   readonly flags?: readonly string[];
 }
@@ -36,7 +38,7 @@ interface Member {
   /** The address at which the other nodes reach `peerUrl`. */
   readonly advertisedUrl: string;
   /** With TLS, etcd serves gRPC through Go's slower HTTP server unless HTTP has an address of its own. */
-  readonly httpUrl: string;
+  readonly httpUrl: string | undefined;
   readonly tls: TlsFiles | undefined;
 }
 
@@ -89,7 +91,16 @@ export class Cluster implements AsyncDisposable {
   /** Prepares addresses and certificates. Starting is a separate step, so that it can be timed. */
   static async create(
     system: System,
-    { size = 3, checkout = CHECKOUT, syncMs, tls = false, distance, prefix = [], flags = [] }: ClusterOptions = {},
+    {
+      size = 3,
+      checkout = CHECKOUT,
+      syncMs,
+      tls = false,
+      distance,
+      prefix = [],
+      flags = [],
+      hasOnePort,
+    }: ClusterOptions = {},
   ): Promise<Cluster> {
     const directory = createDirectory();
     const authority = join(directory, 'tls');
@@ -101,7 +112,15 @@ export class Cluster implements AsyncDisposable {
       const peerUrl = system === 'raft' ? url : secondUrl;
       const advertisedUrl = (await distance?.to(peerUrl)) ?? peerUrl;
       const files = tls ? issueCertificate(authority, `--node=${id}`, '--host=127.0.0.1') : undefined;
-      members.push({ id, dataDir: join(directory, String(id)), url, peerUrl, advertisedUrl, httpUrl, tls: files });
+      members.push({
+        id,
+        dataDir: join(directory, String(id)),
+        url,
+        peerUrl,
+        advertisedUrl,
+        httpUrl: hasOnePort ? undefined : httpUrl,
+        tls: files,
+      });
     }
     const peers = members.map(({ id, advertisedUrl }) => `${id}=${advertisedUrl}`).join(',');
     const buildCommand = system === 'raft' ? buildRaftCommand : buildEtcdCommand;
@@ -211,7 +230,7 @@ export function buildEtcdCommand(
     ...[`${prefix}cert-file=${tls.identity}`, `${prefix}key-file=${tls.identity}`],
     ...[`${prefix}trusted-ca-file=${tls.authority}`, `${prefix}client-cert-auth`],
   ]);
-  return [...command, ...tlsFlags, `--listen-client-http-urls=${httpUrl}`];
+  return [...command, ...tlsFlags, ...(httpUrl === undefined ? [] : [`--listen-client-http-urls=${httpUrl}`])];
 }
 
 /** etcd gets certificates from `raft tls` too, so that both systems have the same kind of key. */

@@ -1,7 +1,7 @@
 /**
  * Compares clusters as they are deployed: with TLS, and with clients that reach any node. Needs Linux.
  *
- *   npx tsx bench/deployed.ts [load…] [--systems raft,etcd,CHECKOUT] [--targets leader,all,follower]
+ *   npx tsx bench/deployed.ts [load…] [--systems raft,etcd,etcd-one-port,CHECKOUT] [--targets leader,all,follower]
  *     [--in-flight 48,1] [--rounds N] [--seconds S] [--warm-up S]
  */
 import { availableParallelism } from 'node:os';
@@ -51,6 +51,7 @@ const TARGETS = new Map([
 ]);
 /** h2load cannot present a client certificate. */
 const ETCD_FLAGS = ['--client-cert-auth=false', '--trusted-ca-file='];
+const ETCD_ONE_PORT = 'etcd-one-port';
 const ATTEMPTS_MAX = 3;
 
 const { values, positionals } = parseArgs({
@@ -60,14 +61,16 @@ const { values, positionals } = parseArgs({
     targets: { type: 'string', default: [...TARGETS.keys()].join() },
     'in-flight': { type: 'string', default: '48,1' },
     rounds: { type: 'string', default: '5' },
-    seconds: { type: 'string', default: '2' },
+    seconds: { type: 'string', default: '3' },
     'warm-up': { type: 'string', default: '4' },
   },
 });
 const rounds = parseCount('--rounds', values.rounds);
 const seconds = parseCount('--seconds', values.seconds);
 const warmUpSeconds = parseCount('--warm-up', values['warm-up']);
-const subjects = values.systems.split(',').map(parseSubject);
+const subjects = values.systems
+  .split(',')
+  .map((name) => ({ ...parseSubject(name === ETCD_ONE_PORT ? 'etcd' : name), name }));
 const rows = [...listRows()];
 if (rows.length === 0) throw new Error('The target "all" needs a multiple of 3 in flight, and no library load.');
 
@@ -108,8 +111,13 @@ function parseChoice<T>(noun: string, choices: ReadonlyMap<string, T>, name: str
   return choice;
 }
 
-async function deploy({ system, checkout }: Subject): Promise<Deployment> {
-  const cluster = await Cluster.create(system, { checkout, tls: true, flags: system === 'etcd' ? ETCD_FLAGS : [] });
+async function deploy({ name, system, checkout }: Subject): Promise<Deployment> {
+  const cluster = await Cluster.create(system, {
+    checkout,
+    tls: true,
+    hasOnePort: name === ETCD_ONE_PORT,
+    flags: system === 'etcd' ? ETCD_FLAGS : [],
+  });
   await cluster.start();
   return { cluster, library: new LibraryLoad(cluster, checkout), token: cluster.issueToken() };
 }
