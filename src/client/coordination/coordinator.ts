@@ -8,6 +8,7 @@ import { isUnknownOperationMessage } from '../../lib/text/legacy-messages.ts';
 import { sleepOnClock } from '../../lib/time.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { parseKvCommand } from '../../raft/kv/kv-command.ts';
+import { canBeQuery } from '../../raft/kv/operations.ts';
 import type { KvRequest, KvResponse } from '../../raft/kv/protocol.ts';
 import type { LockState } from '../../raft/model/lock.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
@@ -32,9 +33,6 @@ import type {
   Registration,
   TransactionResult,
 } from './types.ts';
-
-/** The operations that bypass the log as queries. `renew` is one, because the leader tracks TTLs only in memory. */
-const QUERY_OPERATIONS: ReadonlySet<KvRequest['op']> = new Set(['get', 'renew', 'lease', 'locks']);
 
 /** A fencing token that never matches: tokens are log indexes, and no log grows this long. */
 const INVALID_TOKEN = Number.MAX_SAFE_INTEGER;
@@ -167,7 +165,7 @@ export abstract class Coordinator implements Coordination {
     };
     const request = encodeUtf8(JSON.stringify({ op, ...fields }));
     try {
-      const response = QUERY_OPERATIONS.has(op)
+      const response = canBeQuery(op)
         ? await this.query(request, options)
         : (await this.command(request, options)).response;
       const json = tryParseJsonBytes(response);
@@ -178,7 +176,7 @@ export abstract class Coordinator implements Coordination {
     } catch (error) {
       if (!isUnknownOperationMessage(toRaftError(error).message)) throw error;
       // Until a new feature level is enabled, a current leader also answers invalid requests as an older release would.
-      const parsed = QUERY_OPERATIONS.has(op) ? undefined : parseKvCommand(request);
+      const parsed = canBeQuery(op) ? undefined : parseKvCommand(request);
       throw parsed?.ok === false ? createKvRefusalError(parsed.problem.message) : await this.createUpgradeNeededError();
     }
   }

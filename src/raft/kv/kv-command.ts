@@ -4,7 +4,7 @@
 import { encodeUtf8, startsWith, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { isRecord, tryParseJson } from '../../lib/json.ts';
 import { LIST_ITEMS_MAX } from '../../lib/limits.ts';
-import { LEASE_LEVEL, LEVEL_MAX } from '../model/level.ts';
+import { LEASE_LEVEL, LEVEL_MAX, REPLACE_LEVEL } from '../model/level.ts';
 import {
   type CommandFields,
   checkKeyLength,
@@ -13,28 +13,15 @@ import {
   rejectCommand,
 } from './command-fields.ts';
 import { parseLeaseCommand, parseLeaseQuery } from './lease-command.ts';
+import { listOperations, OPERATIONS } from './operations.ts';
 import type { KvCommand, LeaseQuery } from './protocol.ts';
 import { parseTxn } from './txn-command.ts';
 
 export type ParsedKvCommand = ParseResult<KvCommand>;
 
-const REPLACE_LEVEL = 1;
-
-/** The cluster feature level that each operation requires. Unlisted operations work at every level. */
-const REQUIRED_LEVELS: Readonly<Partial<Record<KvCommand['op'], number>>> = {
-  replace: REPLACE_LEVEL,
-  txn: LEASE_LEVEL,
-  grant: LEASE_LEVEL,
-  lock: LEASE_LEVEL,
-  release: LEASE_LEVEL,
-  expire: LEASE_LEVEL,
-};
-
 /** This error message is part of the replicated response, so the text for each level must never change. */
 function describeValidCommands(level: number): string {
-  const addedOps = Object.entries(REQUIRED_LEVELS).flatMap(([op, requiredLevel]) =>
-    level < requiredLevel ? [] : `, ${op}`,
-  );
+  const addedOps = listOperations((each) => each.level > 0 && each.level <= level).map((op) => `, ${op}`);
   return (
     'expected "put KEY VALUE", "get KEY", "delete KEY", or JSON such as {"op":"put","key":"k","value":"v"} ' +
     `with op put, get, delete, cas${addedOps.join('')} or list`
@@ -45,7 +32,7 @@ function describeValidCommands(level: number): string {
 export function getRequiredLevel(bytes: Uint8Array): number {
   if (bytes[0] !== OPENING_BRACE || startsWith(bytes, JSON_PUT_PREFIX)) return 0;
   const parsed = parseKvCommand(bytes);
-  return parsed.ok ? (REQUIRED_LEVELS[parsed.command.op] ?? 0) : 0;
+  return parsed.ok ? OPERATIONS[parsed.command.op].level : 0;
 }
 
 const TEXT_PUT_PREFIX = encodeUtf8('put ');

@@ -5,6 +5,9 @@
 /** The highest feature level that this version supports. docs/guides/upgrade.md lists the level of each release. */
 export const LEVEL_MAX = 3;
 
+/** The lowest feature level at which the key-value store supports `replace`. */
+export const REPLACE_LEVEL = 1;
+
 /** The lowest feature level at which the key-value store supports transactions, leases and locks. */
 export const LEASE_LEVEL = 2;
 

@@ -1,6 +1,7 @@
 // Filters the entries of a log by index, term, time, kind, `--grep` and `--where`.
 
 import { getErrorMessage, RaftError } from '../../../lib/errors.ts';
+import { listOperations } from '../../../raft/kv/operations.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
 import type { TimeHint } from '../../model/foreign-replay.ts';
 import type { LogTimes, TimedIndexRange } from '../foreign/log-times.ts';
@@ -45,18 +46,26 @@ export interface SelectorDecision {
 
 const UINT64_MAX = 2n ** 64n - 1n;
 
+const PUTS = [...listOperations(({ kind }) => kind === 'put'), 'set'];
+
 /**
  * The table of `raft log inspect` shows operations in its `kind` column, so `--kind` accepts them too. Each also
  * selects the operations that do the same in etcd, Consul or Nomad, so that a search for deletes misses none.
  */
-export const SELECTABLE_OPERATIONS: ReadonlyMap<string, readonly string[]> = new Map<string, readonly string[]>([
-  ['put', ['put', 'set']],
-  ['set', ['put', 'set']],
-  ['delete', ['delete', 'delete-cas', 'delete-range', 'delete-tree', 'purge']],
+const SYNONYMS = new Map<string, readonly string[]>([
+  ['put', PUTS],
+  ['set', PUTS],
+  [
+    'delete',
+    [...listOperations(({ kind }) => kind === 'delete'), 'delete-cas', 'delete-range', 'delete-tree', 'purge'],
+  ],
   ['lock', ['lock', 'lock-acquire']],
   ['release', ['release', 'lock-release', 'unlock']],
-  ...['cas', 'replace', 'txn', 'grant', 'expire', 'get', 'list'].map((op) => [op, [op]] as const),
 ]);
+
+export const SELECTABLE_OPERATIONS: ReadonlyMap<string, readonly string[]> = new Map(
+  [...SYNONYMS.keys(), ...listOperations(({ kind }) => kind !== 'query')].map((op) => [op, SYNONYMS.get(op) ?? [op]]),
+);
 
 export class MatchCount {
   readCount = 0;

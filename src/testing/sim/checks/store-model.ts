@@ -1,3 +1,4 @@
+import { assertNever } from '../../../lib/assert.ts';
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 import type { KvCommand, TxnCommand } from '../../../raft/kv/protocol.ts';
 import type { Condition } from '../../../raft/model/transaction.ts';
@@ -86,8 +87,15 @@ export class StoreModel {
         this.#leaseExpiredAtMs.set(command.lease, nowMs);
         this.#checkNotExpiredEarly(command.lease);
         return this.#removeLease(index, command.lease);
+      case 'release':
+        return this.#removeLease(index, command.lease);
+      case 'get':
+      case 'list':
+      case 'replace':
+      case 'grant':
+        throw new Error(`The model lacks ${command.op}, which no simulated client sends as a command.`);
       default:
-        return command.op === 'release' && this.#removeLease(index, command.lease);
+        return assertNever(command, 'operation');
     }
   }
 
