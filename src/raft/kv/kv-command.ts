@@ -4,7 +4,8 @@
 import { encodeUtf8, startsWith, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { isRecord, tryParseJson } from '../../lib/json.ts';
 import { LIST_ITEMS_MAX } from '../../lib/limits.ts';
-import { LEASE_LEVEL, LEVEL_MAX, REPLACE_LEVEL } from '../model/level.ts';
+import { isValidCallerName } from '../../net/tls/roles.ts';
+import { LEASE_LEVEL, LEVEL_MAX, REPLACE_LEVEL, SCOPE_LEVEL } from '../model/level.ts';
 import {
   type CommandFields,
   checkKeyLength,
@@ -14,7 +15,7 @@ import {
 } from './command-fields.ts';
 import { parseLeaseCommand, parseLeaseQuery } from './lease-command.ts';
 import { listOperations, OPERATIONS } from './operations.ts';
-import type { KvCommand, LeaseQuery } from './protocol.ts';
+import type { KvCommand, LeaseCommand, LeaseQuery, LeaseUse, TxnCommand } from './protocol.ts';
 import { parseTxn } from './txn-command.ts';
 
 export type ParsedKvCommand = ParseResult<KvCommand>;
@@ -32,7 +33,8 @@ function describeValidCommands(level: number): string {
 export function getRequiredLevel(bytes: Uint8Array): number {
   if (bytes[0] !== OPENING_BRACE || startsWith(bytes, JSON_PUT_PREFIX)) return 0;
   const parsed = parseKvCommand(bytes);
-  return parsed.ok ? OPERATIONS[parsed.command.op].level : 0;
+  if (!parsed.ok) return 0;
+  return 'scopedCaller' in parsed.command ? SCOPE_LEVEL : OPERATIONS[parsed.command.op].level;
 }
 
 const TEXT_PUT_PREFIX = encodeUtf8('put ');
@@ -52,7 +54,7 @@ export function tryParseLeaseQuery(bytes: Uint8Array): ParseResult<LeaseQuery> |
   const text = startsWith(bytes, JSON_GET_PREFIX) ? undefined : tryDecodeUtf8(bytes);
   if (text === undefined || !JSON_START_PATTERN.test(text)) return undefined;
   const fields = tryParseJson(text);
-  return isRecord(fields) ? parseLeaseQuery(fields) : undefined;
+  return isRecord(fields) ? parseLeaseUse(fields, LEVEL_MAX, parseLeaseQuery) : undefined;
 }
 
 /** Parses a command in JSON or text form (`put KEY VALUE`). Never throws, and is deterministic. */
@@ -156,10 +158,24 @@ function parseJsonCommand(fields: CommandFields, level: number): ParsedKvCommand
       return level < REPLACE_LEVEL ? rejectCommand(describeValidCommands(level)) : parseReplace(fields, key, value);
     default:
       if (level < LEASE_LEVEL) return rejectCommand(describeValidCommands(level));
-      return op === 'txn'
-        ? parseTxn(fields)
-        : (parseLeaseCommand(fields) ?? rejectCommand(describeValidCommands(level)));
+      return (
+        parseLeaseUse<TxnCommand | LeaseCommand>(fields, level, op === 'txn' ? parseTxn : parseLeaseCommand) ??
+        rejectCommand(describeValidCommands(level))
+      );
   }
+}
+
+/** Adds `scopedCaller` to what `parse` accepts. Below its level, it is an unknown field like any other. */
+function parseLeaseUse<Request extends LeaseUse>(
+  fields: CommandFields,
+  level: number,
+  parse: (fields: CommandFields) => ParseResult<Request> | undefined,
+): ParseResult<Request> | undefined {
+  const { scopedCaller } = fields;
+  if (level < SCOPE_LEVEL || typeof scopedCaller !== 'string' || !isValidCallerName(scopedCaller)) return parse(fields);
+  const { scopedCaller: _, ...otherFields } = fields;
+  const parsed = parse(otherFields);
+  return parsed?.ok === true ? { ok: true, command: { ...parsed.command, scopedCaller } } : parsed;
 }
 
 function parseCas(fields: CommandFields, key: unknown, value: unknown): ParsedKvCommand {

@@ -23,7 +23,7 @@ import { getRequiredLevel, parseKvCommand, tryParseLeaseQuery } from './kv-comma
 import { KvHistory } from './kv-history.ts';
 import { createKvService } from './kv-service.ts';
 import { decodeKvSnapshot, encodeKvSnapshot, type KvItem } from './kv-snapshot.ts';
-import { type AppliedEntry, LeaseTable } from './lease-table.ts';
+import { type AppliedEntry, findLease, LeaseTable } from './lease-table.ts';
 import { type CommandInputProblem, normalizeCommand } from './normalize-command.ts';
 import type {
   KvCommand,
@@ -281,11 +281,11 @@ export class KvMachine implements BuiltInMachine {
 
   #transact(
     index: LogIndex,
-    { conditions, changes, ttlMs, lease }: TxnCommand,
+    { conditions, changes, ttlMs, lease, scopedCaller }: TxnCommand,
     timeMs: number,
   ): KvResponse<'txn'> | KvErrorResponse {
     const putKeys = changes.filter(mayGrowState).map(({ key }) => key);
-    const leaseProblem = lease === undefined ? undefined : this.#leaseTable.whyNotAttach(putKeys, lease);
+    const leaseProblem = lease === undefined ? undefined : this.#leaseTable.whyNotAttach(putKeys, lease, scopedCaller);
     if (leaseProblem !== undefined) return toRejectionResponse(leaseProblem);
     const failedPositions = conditions.flatMap((condition, position) =>
       this.#isConditionMet(condition) ? [] : position,
@@ -293,7 +293,7 @@ export class KvMachine implements BuiltInMachine {
     if (failedPositions.length > 0) return { ok: true, applied: false, failed: failedPositions };
     const createsLease = ttlMs !== undefined && putKeys.length > 0;
     // The new lease exists only to give these keys a TTL. Its id is `index`.
-    if (createsLease) this.#leaseTable.begin({ ttlMs, isForKeys: true }, { index, timeMs });
+    if (createsLease) this.#leaseTable.begin({ ttlMs, isForKeys: true }, { index, timeMs }, scopedCaller);
     for (const change of changes) {
       if (change.op === 'put') this.#write(change.key, change.value, index, createsLease ? index : lease);
       else this.#delete(change.key, index);
@@ -363,10 +363,10 @@ function applyLeaseCommand(
 ): KvResponse<LeaseCommand['op']> | KvErrorResponse {
   if (command.op === 'lock') return applyLockCommand(table, command, entry);
   if (command.op === 'grant') {
-    table.begin({ ttlMs: command.ttlMs }, entry);
+    table.begin({ ttlMs: command.ttlMs }, entry, command.scopedCaller);
     return { ok: true, lease: entry.index };
   }
-  const lease = table.leases.get(command.lease);
+  const lease = findLease(table, command.lease, command.scopedCaller);
   if (lease === undefined || (command.lock !== undefined && command.lock !== lease.claim?.lock))
     return { ok: true, found: false };
   for (const key of table.end(lease, entry)) deleteKey(key);
@@ -374,17 +374,19 @@ function applyLeaseCommand(
 }
 
 function runLeaseQuery(table: LeaseTable, query: LeaseQuery): KvResponse<LeaseQuery['op']> {
+  const exists = (id: number) => findLease(table, id, query.scopedCaller) !== undefined;
   switch (query.op) {
     // This only reports the state of the leases. The leader resets their TTLs outside the machine (`LeaseExpiry`).
     case 'renew':
       return {
         ok: true,
-        ended: query.leases.filter((id) => !table.leases.has(id)),
-        times: query.leases.map((id) => table.times(id)),
+        ended: query.leases.filter((id) => !exists(id)),
+        times: query.leases.map((id) => (exists(id) ? table.times(id) : {})),
       };
     case 'lease': {
       const { lease: id } = query;
-      return { ok: true, found: table.leases.has(id), holder: table.holder(id), beganMs: table.times(id).beganMs };
+      if (!exists(id)) return { ok: true, found: false };
+      return { ok: true, found: true, holder: table.holder(id), beganMs: table.times(id).beganMs };
     }
     case 'locks': {
       const locks = table.locks(LIST_LOCKS_MAX + 1, query.prefix, query.after);
@@ -397,7 +399,7 @@ function runLeaseQuery(table: LeaseTable, query: LeaseQuery): KvResponse<LeaseQu
 
 function applyLockCommand(
   table: LeaseTable,
-  { lock, owner, slots, ttlMs, wait }: LockCommand,
+  { lock, owner, slots, ttlMs, wait, scopedCaller }: LockCommand,
   entry: AppliedEntry,
 ): KvResponse<'lock'> | KvErrorResponse {
   const existingLock = table.getOccupancy(lock);
@@ -408,7 +410,7 @@ function applyLockCommand(
   }
   const taken = existingLock?.isFull ? table.lock(lock) : undefined;
   if (taken !== undefined && !wait) return { ok: true, taken };
-  table.begin({ ttlMs, claim: { lock, owner, slots } }, entry);
+  table.begin({ ttlMs, claim: { lock, owner, slots } }, entry, scopedCaller);
   return {
     ok: true,
     lease: entry.index,

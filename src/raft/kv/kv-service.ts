@@ -4,7 +4,7 @@ import type { MachineHost, MachineService } from '../built-in-machine.ts';
 import type { Consistency, QueryOptions } from '../service.ts';
 import { startsLikePut, tryParseLeaseQuery } from './kv-command.ts';
 import { LeaseExpiry } from './lease-expiry.ts';
-import type { LeaseStore } from './lease-table.ts';
+import { findLease, type LeaseStore } from './lease-table.ts';
 import { LockWaiters } from './lock-waits.ts';
 import { ReservationGuard, StopReservations } from './reservations.ts';
 
@@ -31,12 +31,15 @@ export function createKvService(machine: LeaseStore, host: MachineHost, mayFollo
       if (consistency === 'stale') throw new RaftError('bad-request', 'A stale query cannot renew a lease.');
       // Only an admin may renew the lease of a stop reservation.
       if (options.lacksAdmin === true) await reservationGuard.checkLeaseAccess(leaseQuery.leases, options);
-      return await host.readAtLeader(query, options, (term) => leaseExpiry.renew(leaseQuery.leases, term));
+      const mayRenew = (id: number) => findLease(machine.leaseTable, id, leaseQuery.scopedCaller) !== undefined;
+      return await host.readAtLeader(query, options, (term) =>
+        leaseExpiry.renew(leaseQuery.leases.filter(mayRenew), term),
+      );
     }
     // A `lease` query asks whether a lease holds its lock. The contacted node waits for that; the leader does not wait
     // again for a forwarded query.
     if (leaseQuery?.op === 'lease' && options.forwarded !== true)
-      await lockWaits.waitWhileQueued(leaseQuery.lease, leaseQuery.waitMs);
+      await lockWaits.waitWhileQueued(leaseQuery.lease, leaseQuery.waitMs, leaseQuery.scopedCaller);
     if (consistency === 'stale') return await host.readStale(query, options);
     return await (leaseQuery?.op === 'lease' ? host.readAtLeader(query, options) : host.read(query, options));
   }

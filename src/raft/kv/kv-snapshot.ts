@@ -81,10 +81,11 @@ export function buildRestoredState(snapshot: Uint8Array, restoredIndex: LogIndex
   const keyLeases = leases
     .filter(({ keys }) => keys.length > 0)
     .map(
-      ({ ttlMs, keys }, position): SavedLease => ({
+      ({ ttlMs, scopedCaller, keys }, position): SavedLease => ({
         id: restoredIndex - leases.length + position,
         ttlMs,
         isForKeys: true,
+        scopedCaller,
         keys,
       }),
     );

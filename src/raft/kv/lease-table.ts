@@ -20,6 +20,8 @@ export interface LeaseRecord {
   readonly ttlMs: number;
   /** Marks a lease that exists only to give keys a TTL. It is removed with its last key. */
   readonly isForKeys?: true;
+  /** The caller that the lease belongs to, if its credential was scoped. */
+  readonly scopedCaller?: string | undefined;
   /** The lock that the lease holds or waits for. */
   readonly claim?: Claim;
   /** Set once the lease holds the lock that it claims: its slot, its fencing token, and the time of the grant. */
@@ -109,8 +111,12 @@ export class LeaseTable {
   }
 
   /** Creates a lease. If it claims a lock with a free slot, it acquires the lock immediately. */
-  begin(properties: Pick<LeaseRecord, 'ttlMs' | 'isForKeys' | 'claim'>, entry: AppliedEntry): void {
-    this.#add({ id: entry.index, ...properties });
+  begin(
+    properties: Pick<LeaseRecord, 'ttlMs' | 'isForKeys' | 'claim'>,
+    entry: AppliedEntry,
+    scopedCaller?: string,
+  ): void {
+    this.#add({ id: entry.index, ...properties, ...(scopedCaller !== undefined && { scopedCaller }) });
     this.#createdAtMsByLease.set(entry.index, entry.timeMs);
     if (properties.claim !== undefined) this.#grantNextWaiter(properties.claim.lock, entry);
   }
@@ -131,8 +137,8 @@ export class LeaseTable {
   }
 
   /** Returns why a client cannot attach these keys to a lease, or undefined if it can. */
-  whyNotAttach(keys: readonly string[], id: number): KvProblem | undefined {
-    const lease = this.#leases.get(id);
+  whyNotAttach(keys: readonly string[], id: number, scopedCaller?: string): KvProblem | undefined {
+    const lease = findLease(this, id, scopedCaller);
     // Refuse an `isForKeys` lease: a transaction could delete its last key, which removes the lease, and then use it.
     if (lease === undefined || lease.isForKeys)
       return { code: 'no-lease', message: `lease ${id} has ended, or was not granted to a client` };
@@ -306,6 +312,16 @@ export class LeaseTable {
   }
 }
 
+/** A scoped caller finds only its own leases. Any other caller finds all. */
+export function findLease(
+  { leases }: LeaseTable,
+  id: number,
+  scopedCaller: string | undefined,
+): LeaseRecord | undefined {
+  const lease = leases.get(id);
+  return scopedCaller === undefined || lease?.scopedCaller === scopedCaller ? lease : undefined;
+}
+
 function addWaiter({ waiterByLease, queue }: LockRecord, lease: LeaseRecord): void {
   const waiter = { lease, older: undefined, newer: undefined };
   waiterByLease.set(lease.id, waiter);
@@ -318,10 +334,12 @@ function removeWaiter({ waiterByLease, queue }: LockRecord, id: number): void {
 }
 
 /** Estimates a lease's memory. The lock name counts for every lease, because each has its own copy. */
-function estimateLeaseBytes({ claim }: LeaseRecord): number {
-  return LEASE_OVERHEAD_BYTES + (claim ? estimateTextBytes(claim.lock) + estimateTextBytes(claim.owner) : 0);
+function estimateLeaseBytes({ claim, scopedCaller }: LeaseRecord): number {
+  const claimBytes = claim ? estimateTextBytes(claim.lock) + estimateTextBytes(claim.owner) : 0;
+  return LEASE_OVERHEAD_BYTES + claimBytes + (scopedCaller ? estimateTextBytes(scopedCaller) : 0);
 }
 
-function hashLease({ id, ttlMs, claim, grant }: LeaseRecord): number {
-  return hashText(id, [ttlMs, claim?.lock, grant?.slot, grant?.token].join());
+function hashLease({ id, ttlMs, claim, grant, scopedCaller }: LeaseRecord): number {
+  const hash = hashText(id, [ttlMs, claim?.lock, grant?.slot, grant?.token].join());
+  return scopedCaller === undefined ? hash : hashText(hash, scopedCaller);
 }

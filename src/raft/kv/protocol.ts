@@ -23,26 +23,37 @@ export type KvCommand =
   | TxnCommand
   | LeaseCommand;
 
-export interface TxnCommand extends Transaction {
+/** A request that can create or use leases. */
+export interface LeaseUse {
+  /**
+   * The name of a caller with a scoped credential, which the receiving node adds. A new lease then belongs to that name,
+   * and no other lease exists for the request. Requires `SCOPE_LEVEL`.
+   */
+  readonly scopedCaller?: string;
+}
+
+export interface TxnCommand extends Transaction, LeaseUse {
   readonly op: 'txn';
   readonly conditions: readonly Condition[];
 }
 
 /** A command that creates or removes a lease. A lease's id is the index of the entry that created it. */
-export type LeaseCommand =
-  | { readonly op: 'grant'; readonly ttlMs: number }
-  | LockCommand
-  /**
-   * Removes a lease. A client sends `release`; the leader sends `expire`. The optional `lock` names the lease's lock
-   * for people who read the log. If `lock` is given and is not the lease's lock, the command does nothing.
-   */
-  | { readonly op: 'release' | 'expire'; readonly lease: number; readonly lock?: string | undefined };
+export type LeaseCommand = LeaseUse &
+  (
+    | { readonly op: 'grant'; readonly ttlMs: number }
+    | LockCommand
+    /**
+     * Removes a lease. A client sends `release`; the leader sends `expire`. The optional `lock` names the lease's lock
+     * for people who read the log. If `lock` is given and is not the lease's lock, the command does nothing.
+     */
+    | { readonly op: 'release' | 'expire'; readonly lease: number; readonly lock?: string | undefined }
+  );
 
 /**
  * Creates a lease that acquires a lock. `slots` is how many leases can hold the lock at once. If all slots are taken,
  * the lease joins the lock's queue if `wait` is true; otherwise no lease is created.
  */
-export interface LockCommand {
+export interface LockCommand extends LeaseUse {
   readonly op: 'lock';
   readonly lock: string;
   readonly owner: string;
@@ -51,13 +62,15 @@ export interface LockCommand {
   readonly wait: boolean;
 }
 
-export type LeaseQuery =
+export type LeaseQuery = LeaseUse &
   /** Reports which of the leases no longer exist. The leader resets the TTL of the others: see `LeaseExpiry`. */
-  | { readonly op: 'renew'; readonly leases: readonly number[] }
-  /** Reports whether a lease holds its lock. While the lease is queued, the response waits up to `waitMs`. */
-  | { readonly op: 'lease'; readonly lease: number; readonly waitMs: number }
-  /** Lists the locks whose names begin with `prefix`. `after` is the last name of the previous page. */
-  | { readonly op: 'locks'; readonly prefix: string; readonly after: string };
+  (
+    | { readonly op: 'renew'; readonly leases: readonly number[] }
+    /** Reports whether a lease holds its lock. While the lease is queued, the response waits up to `waitMs`. */
+    | { readonly op: 'lease'; readonly lease: number; readonly waitMs: number }
+    /** Lists the locks whose names begin with `prefix`. `after` is the last name of the previous page. */
+    | { readonly op: 'locks'; readonly prefix: string; readonly after: string }
+  );
 
 /** A command or query before parsing, when a `lock` command may still omit `slots` (default: 1). */
 export type KvRequest = KvCommand | LeaseQuery | Omit<LockCommand, 'slots'>;

@@ -3,7 +3,7 @@
 // raises the level of a cluster for all later entries.
 
 /** The highest feature level that this version supports. docs/guides/upgrade.md lists the level of each release. */
-export const LEVEL_MAX = 3;
+export const LEVEL_MAX = 4;
 
 /** The lowest feature level at which the key-value store supports `replace`. */
 export const REPLACE_LEVEL = 1;
@@ -13,3 +13,6 @@ export const LEASE_LEVEL = 2;
 
 /** The lowest feature level at which a defined machine can change its version, or have its `now` set back. */
 export const MACHINE_VERSION_LEVEL = 3;
+
+/** The lowest feature level at which a lease can belong to a caller, and every member enforces scoped credentials. */
+export const SCOPE_LEVEL = 4;
