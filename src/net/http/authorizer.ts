@@ -11,7 +11,7 @@ import { closeAtExpiry } from '../tls/close-at-expiry.ts';
 import { selectClientAnchors } from '../tls/credentials.ts';
 import { findPeerCertificate } from '../tls/peer-certificate.ts';
 import { parseSubject } from '../tls/pem.ts';
-import { type Caller, includesRole, parseCertificateSubject, type Role } from '../tls/roles.ts';
+import { type Caller, describeScope, includesRole, parseCertificateSubject, type Role } from '../tls/roles.ts';
 import { type TokenCaller, verifyBearerToken } from '../tls/token.ts';
 import { getCertificateValidity, RENEW_AUTHORITY_SUGGESTION } from '../tls/validity.ts';
 import { DeniedError } from './error-body.ts';
@@ -27,7 +27,7 @@ const BEARER_PREFIX = /^Bearer +/i;
 const UNTRUSTED_DENIAL: Denial = { cause: 'client-untrusted' };
 
 /** A request's method and path, and the role that it requires (null for none). */
-export type AccessTarget = Pick<AnyRoute, 'path' | 'role'> &
+export type AccessTarget = Pick<AnyRoute, 'path' | 'role' | 'checksScope'> &
   Partial<Pick<Route, 'asksForToken'>> & { readonly method: string };
 
 /** Gives an unauthenticated caller 401 instead of 403, as web clients expect. For routes with `asksForToken`. */
@@ -80,7 +80,7 @@ export class Authorizer {
   authorize(
     socket: Socket,
     headers: IncomingHttpHeaders,
-    { method, path, role: requiredRole, asksForToken }: AccessTarget,
+    { method, path, role: requiredRole, asksForToken, checksScope }: AccessTarget,
   ): Caller | undefined {
     const certificateCaller = this.#callersByTlsSocket.get(socket);
     const token = findBearerToken(headers);
@@ -100,6 +100,12 @@ export class Authorizer {
         'Ask the operator of the cluster. A replacement certificate or token needs a new name.',
       ]);
     }
+    if (caller?.scope !== undefined && requiredRole !== null && checksScope !== true)
+      throw new DeniedError(
+        `${caller.name} is limited to ${describeScope(caller.scope)}, and ${method} ${path} needs a credential without prefixes.`,
+        undefined,
+        [suggestIssueCommand(requiredRole)],
+      );
     if (requiredRole === null || (caller !== undefined && includesRole(caller.role, requiredRole))) return caller;
     const { description, suggestion, denial }: CallerProblem =
       caller !== undefined

@@ -24,6 +24,8 @@ export interface Route {
   readonly path: string;
   /** The role that a caller needs; null if anyone may call the route. See `Authorizer`. */
   readonly role: Role | null;
+  /** Declares that the handler keeps a caller within its `Scope`. Other routes with a role refuse such a caller. */
+  readonly checksScope?: true;
   readonly cost: RouteCost;
   /** If set, an unauthenticated caller gets 401 and `WWW-Authenticate`, as web clients expect, instead of 403. */
   readonly asksForToken?: true;
@@ -48,7 +50,7 @@ export interface FastPathRoute extends Route {
 export type FastPathRequest = Omit<RouteRequest, 'signal' | 'isHeadRequest'>;
 
 /** A route that processes the request body as it arrives, with no limit on its length. */
-export interface StreamRoute extends Pick<Route, 'method' | 'path' | 'role'> {
+export interface StreamRoute extends Pick<Route, 'method' | 'path' | 'role' | 'checksScope'> {
   /** Counted by line. Backpressure takes the place of turns. */
   readonly cost: { readonly kind: 'write' };
   handleStream(request: StreamRequest): StreamedRouteResponse;

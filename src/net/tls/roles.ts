@@ -11,11 +11,30 @@ export type Role = (typeof ROLES)[number];
 /** The roles available to clients, as opposed to nodes. */
 export const CLIENT_ROLES = ['read', 'write', 'admin'] as const;
 
+/** The keys and locks to which a client is limited. A scope without prefixes allows nothing. */
+export interface Scope {
+  /** The caller has the rights of its role under these. */
+  readonly prefixes: readonly string[];
+  /** The caller may only read under these. */
+  readonly readPrefixes: readonly string[];
+}
+
 /** The authenticated sender of a request. */
 export interface Caller {
   /** A client's name, or a node's id. */
   readonly name: string;
   readonly role: Role;
+  /** Only with the roles `read` and `write`. */
+  readonly scope?: Scope | undefined;
+}
+
+/** Lists the prefixes, to follow "is limited to": `"billing/", "shared/" (read only)`. */
+export function describeScope({ prefixes, readPrefixes }: Scope): string {
+  const descriptions = [
+    ...prefixes.map((prefix) => JSON.stringify(prefix)),
+    ...readPrefixes.map((prefix) => `${JSON.stringify(prefix)} (read only)`),
+  ];
+  return descriptions.join(', ') || 'no keys';
 }
 
 /** A certificate's organizational unit (OU) is this prefix plus the role. Its common name (CN) is the caller. */
