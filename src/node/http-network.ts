@@ -29,7 +29,7 @@ import type { PeerAddress } from '../raft/model/configuration.ts';
 import { toCodeStatus, toMachineCode } from '../raft/model/machine-versions.ts';
 import type { Connection, IdentifiedNode, Network, NetworkNode } from '../raft/ports.ts';
 import type { Server } from '../raft/server.ts';
-import { STORED } from '../raft/service.ts';
+import { REQUIRE_SCOPES, STORED } from '../raft/service.ts';
 import type { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { createFormat1PeerGuard } from '../raft/transport/format-1-peers.ts';
 import { createIdRoute, createPeerRoutes, HttpWire } from '../raft/transport/http-wire.ts';
@@ -228,6 +228,7 @@ export class HttpNetwork implements Network {
     const relayOptions = { timeoutMs: RELAY_TIMEOUT_MS, headers: { [HEADERS.forwarded]: '1' } };
     return createClientRoutes({
       service: this.#raftServer,
+      requireScopeSupport: () => this.#raftServer[REQUIRE_SCOPES](),
       forwarder: this.#forwarder,
       stored: {
         id: self.id,

@@ -161,6 +161,8 @@ export interface MachineHost {
 export interface MachineService {
   /** False if queries run a user's code, which may differ between nodes during an upgrade. */
   readonly mayFollowersAnswer: boolean;
+  /** False if a user's code decides what a command reads and writes. */
+  readonly supportsScopes: boolean;
   /** Called after each applied command, before its client gets the response. Must be fast: every write waits. */
   applied(index: LogIndex): void;
   /** Called after each batch of applied entries. */

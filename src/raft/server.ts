@@ -8,7 +8,7 @@ import { isQuorum } from './core/quorum.ts';
 import { SessionMachine } from './machine/session-machine.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, type NodeId, TERM_ZERO, type Term } from './model/brands.ts';
 import { getVoterGroups, type PeerAddress } from './model/configuration.ts';
-import { LEVEL_MAX } from './model/level.ts';
+import { LEVEL_MAX, SCOPE_LEVEL } from './model/level.ts';
 import { deriveTimeouts } from './model/timing.ts';
 import type { Network, OpenedStore } from './ports.ts';
 import { readMembershipRequest, readNodeId, readPeers, readReservationRequest } from './request-numbers.ts';
@@ -46,7 +46,7 @@ import type {
   UpgradeResult,
   Watch,
 } from './service.ts';
-import { LOCAL, READ_TYPED, STORED } from './service.ts';
+import { LOCAL, READ_TYPED, REQUIRE_SCOPES, STORED } from './service.ts';
 import type { ChangeSelector } from './state-machine.ts';
 import type { ServiceStats } from './stats.ts';
 
@@ -186,6 +186,14 @@ export class Server implements RaftService {
   /** Internal, for the HTTP routes. */
   get [STORED](): StoredLogService {
     return this.#requireRunning().storedLog;
+  }
+
+  /** Internal, for the HTTP routes. Errors: `not-permitted`, `unsupported`, and those of `readIndex`. */
+  async [REQUIRE_SCOPES](): Promise<void> {
+    const { machineService, clusterLevel } = this.#requireRunning();
+    if (!machineService.supportsScopes)
+      throw new RaftError('not-permitted', 'A credential with prefixes works only with the built-in key-value store.');
+    if (clusterLevel.current < SCOPE_LEVEL) await clusterLevel.requireLevel(SCOPE_LEVEL, {});
   }
 
   async readIndex(options: RequestOptions = {}): Promise<LogIndex> {

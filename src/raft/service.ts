@@ -176,6 +176,9 @@ export interface LogPage {
   readonly valueHash?: number | undefined;
 }
 
+/** The key of a server's check that scoped callers can be served. It is a symbol because the method is internal. */
+export const REQUIRE_SCOPES = Symbol('require scopes');
+
 /** The key of a server's `StoredLogService`. It is a symbol because the service is internal. */
 export const STORED = Symbol('stored');
 

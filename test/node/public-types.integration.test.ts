@@ -57,7 +57,9 @@ function listUnexportedTypes(): readonly string[] {
     const isMember = ts.isClassElement(node) || ts.isPropertySignature(node);
     if (
       isMember &&
-      ['[ATTACH]', '[LOCAL]', '[READ_TYPED]', '[SENDER]', '[STORED]'].includes(node.name?.getText() ?? '')
+      ['[ATTACH]', '[LOCAL]', '[READ_TYPED]', '[REQUIRE_SCOPES]', '[SENDER]', '[STORED]'].includes(
+        node.name?.getText() ?? '',
+      )
     )
       return;
     const symbol = ts.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined;

@@ -7,11 +7,12 @@ import type { RaftClient } from '../../client/client-types.ts';
 import type { Lock } from '../../client/coordination/types.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
+import { LAST_RUN_PREFIX } from '../../raft/model/lock.ts';
 
 type Store = Pick<RaftClient, 'get' | 'transaction'>;
 
 export function formatLastRunKey(lockName: string): string {
-  return `raft/last-run/${lockName}`;
+  return `${LAST_RUN_PREFIX}${lockName}`;
 }
 
 /** Records a run that starts now. If the last one is less than `intervalMs` ago, returns its time instead. */

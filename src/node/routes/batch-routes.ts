@@ -20,6 +20,7 @@ import { PATHS } from '../../net/http/paths.ts';
 import { buildErrorResponse, type FastPathRequest, type FastPathRoute, type RouteCost } from '../../net/http/route.ts';
 import type { Role } from '../../net/tls/roles.ts';
 import { type CommandResult, type QueryOptions, type RaftService, SENDER } from '../../raft/service.ts';
+import type { GetStore } from './scoped-store.ts';
 
 type PrepareCalls = (request: FastPathRequest) => (calls: readonly BatchCall[]) => Promise<BatchOutcome[]>;
 
@@ -28,34 +29,22 @@ const SEND_ALONE_OUTCOME: BatchOutcome = { status: SEND_ALONE_STATUS, index: 0, 
 
 /** Creates the routes for batches of commands or queries. Each call of a batch succeeds or fails independently. */
 export function createBatchRoutes(
-  service: RaftService,
+  getStore: GetStore,
   toOptions: (request: FastPathRequest) => QueryOptions,
 ): readonly FastPathRoute[] {
   // Batches take turns, so thousands can be incomplete at once. The server's budget sees only complete responses.
   let incompleteBytes = 0;
   return [
     createBatchRoute(PATHS.commandBatch, 'write', { kind: 'write', isBatch: true }, (request) => {
+      const service = getStore(request);
       const options = toOptions(request);
       const place = requireSessionHeaders(request.headers);
       const runCall = ({ sequence, body }: BatchCall) =>
         toCommandOutcome(service.command(body, { place: { ...place, sequence }, ...options }));
       return (calls) => Promise.all(calls.map(runCall));
     }),
-    // The follower has checked each client's rights, and has counted its command.
-    createBatchRoute(PATHS.forwardedBatch, 'peer', { kind: 'control' }, (request) => {
-      const { lacksAdmin = false } = toOptions(request);
-      const runCall = ({ body }: BatchCall) => {
-        const call = decodeForwardedCommand(body);
-        if (call === undefined) return toErrorOutcome(new RaftError('bad-request', 'This call is not a command.'));
-        // Without TLS, anybody could claim a name.
-        const caller = request.sender.caller === undefined ? undefined : call.caller;
-        return toCommandOutcome(
-          service.command(call.command, { place: call.place, forwarded: true, caller, lacksAdmin }),
-        );
-      };
-      return (calls) => Promise.all(calls.map(runCall));
-    }),
     createBatchRoute(PATHS.queryBatch, 'read', { kind: 'read', isBatch: true }, (request) => {
+      const service = getStore(request);
       const caller = toOptions(request);
       const batch = { bytes: 0, computeMs: 0 };
       const options = { ...caller, [SENDER]: { ...caller[SENDER], batch } };
@@ -83,6 +72,26 @@ export function createBatchRoutes(
         });
     }),
   ];
+}
+
+/** The follower has checked each client's rights, and has counted its command. */
+export function createForwardedBatchRoute(
+  service: RaftService,
+  toOptions: (request: FastPathRequest) => QueryOptions,
+): FastPathRoute {
+  return createBatchRoute(PATHS.forwardedBatch, 'peer', { kind: 'control' }, (request) => {
+    const { lacksAdmin = false } = toOptions(request);
+    const runCall = ({ body }: BatchCall) => {
+      const call = decodeForwardedCommand(body);
+      if (call === undefined) return toErrorOutcome(new RaftError('bad-request', 'This call is not a command.'));
+      // Without TLS, anybody could claim a name.
+      const caller = request.sender.caller === undefined ? undefined : call.caller;
+      return toCommandOutcome(
+        service.command(call.command, { place: call.place, forwarded: true, caller, lacksAdmin }),
+      );
+    };
+    return (calls) => Promise.all(calls.map(runCall));
+  });
 }
 
 /** `prepare` returns the function that runs the calls. If `prepare` throws, the batch fails before any call runs. */

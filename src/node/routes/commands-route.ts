@@ -6,7 +6,8 @@ import { readLineBatches } from '../../lib/text/lines.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import { NDJSON_CONTENT_TYPE, type StreamRequest, type StreamRoute } from '../../net/http/route.ts';
 import type { SessionPlace } from '../../raft/model/session-command.ts';
-import type { ClientCommand, RaftService, RequestOptions } from '../../raft/service.ts';
+import type { ClientCommand, RequestOptions } from '../../raft/service.ts';
+import type { GetStore, StoreService } from './scoped-store.ts';
 
 const BATCH_COMMANDS_MAX = 1024;
 
@@ -14,7 +15,7 @@ const CHUNK_CHARACTERS_MAX = 64 * 1024;
 
 /** Creates `POST /raft/commands`, which takes one command per line and returns one result per line. */
 export function createCommandsRoute(
-  service: RaftService,
+  getStore: GetStore,
   toRequestOptions: (request: StreamRequest) => RequestOptions,
 ): StreamRoute {
   return {
@@ -25,14 +26,14 @@ export function createCommandsRoute(
     handleStream: (request) => ({
       status: 200,
       contentType: NDJSON_CONTENT_TYPE,
-      chunks: streamResults(service, request, toRequestOptions(request)),
+      chunks: streamResults(getStore(request), request, toRequestOptions(request)),
     }),
   };
 }
 
 /** Submits the commands and yields their result lines. Stops at the first failure, whose error is the last line. */
 async function* streamResults(
-  service: RaftService,
+  service: StoreService,
   request: StreamRequest,
   options: RequestOptions,
 ): AsyncGenerator<string, void> {

@@ -39,16 +39,19 @@ import {
 } from '../../raft/service.ts';
 import { createAdministrationRoutes } from './administration-routes.ts';
 import { handleLog, handleSnapshot, LOG_PAGE_COST, SNAPSHOT_COST } from './backup-routes.ts';
-import { createBatchRoutes } from './batch-routes.ts';
+import { createBatchRoutes, createForwardedBatchRoute } from './batch-routes.ts';
 import { type CallerOptions, type CallerRequest, toCallerOptions } from './caller-options.ts';
 import { createCommandsRoute } from './commands-route.ts';
 import { createItemRoutes, type ItemStore } from './item-routes.ts';
 import { METRICS_CONTENT_TYPE, renderPrometheusMetrics } from './metrics.ts';
+import { createScopedStore, type GetStore, type StoreService } from './scoped-store.ts';
 import { createStoredRoutes, type StoredRoutesOptions } from './stored-routes.ts';
 import { handleWatch } from './watch-route.ts';
 
 export interface ClientRoutesOptions {
   readonly service: RaftService;
+  /** Rejects unless the cluster can serve scoped callers. Without it, they are refused. */
+  requireScopeSupport?(): Promise<void>;
   readonly forwarder?: HttpForwarder | undefined;
   readonly stored?: StoredRoutesOptions;
   /** Default: `READY_TIMEOUT_MS`. */
@@ -68,39 +71,18 @@ export interface ClientRoutesOptions {
   getTraffic?(): NodeReport['traffic'];
 }
 
+/** `isFrequent` lets a route use the fast path, which bypasses `node:http`. */
+const READ_ROUTE = { isFrequent: true, role: 'read', bodyBytesMax: SMALL_BODY_BYTES_MAX } as const;
+
 export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRoute[] {
   const { service, node } = options;
   const toOptions = (request: CallerRequest) => toCallerOptions(requireSameCluster(node.clusterId, request));
   const toOptionsWithSignal = (request: RouteRequest) => ({ ...toOptions(request), signal: request.signal });
-  // `isFrequent` lets a route use the fast path, which bypasses `node:http`.
-  const commandRoute = { method: 'POST', isFrequent: true, role: 'write', bodyBytesMax: COMMAND_BYTES_MAX } as const;
-  const readRoute = { isFrequent: true, role: 'read', bodyBytesMax: SMALL_BODY_BYTES_MAX } as const;
-  // A query's response can be any bytes, so only this header shows that it comes from a node.
-  const queryHeaders = { [HEADERS.clusterId]: node.clusterId };
   const frequentRoutes: readonly FastPathRoute[] = [
-    {
-      ...commandRoute,
-      path: PATHS.command,
-      cost: { kind: 'write' },
-      handle: (request) => handleCommand(service, request, toOptions(request), parseSessionHeaders),
-    },
-    {
-      ...commandRoute,
-      path: PATHS.sessionCommand,
-      cost: { kind: 'write' },
-      handle: (request) => handleCommand(service, request, toOptions(request), requireSessionHeaders),
-    },
-    {
-      ...readRoute,
-      method: 'POST',
-      path: PATHS.query,
-      cost: { kind: 'read' },
-      handle: (request) => handleQuery(service, request, toOptions(request), queryHeaders),
-    },
-    ...createBatchRoutes(service, toOptions),
+    createForwardedBatchRoute(service, toOptions),
     // A follower fetches the leader's read index here for its snapshots and queries.
     {
-      ...readRoute,
+      ...READ_ROUTE,
       method: 'POST',
       path: PATHS.readIndex,
       cost: { kind: 'control' },
@@ -109,21 +91,21 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
     },
     // This route is on the fast path because clients find the leader with it, and then reuse the same connection.
     {
-      ...readRoute,
+      ...READ_ROUTE,
       method: 'GET',
       path: PATHS.status,
+      checksScope: true,
       cost: { kind: 'control' },
       handle: async () => buildJsonResponse(200, buildNodeStatus(options)),
     },
   ];
   return [
+    ...createStoreRoutes((request) => selectStore(options, request), node),
     ...frequentRoutes,
-    createCommandsRoute(service, toOptions),
     ...createAdministrationRoutes(service, toOptionsWithSignal, options.forwarder),
     createGetRoute(PATHS.snapshot, 'read', SNAPSHOT_COST, (request) =>
       handleSnapshot(service, toOptionsWithSignal(request)),
     ),
-    ...createKvRoutes(options),
     createGetRoute(PATHS.log, 'read', LOG_PAGE_COST, (request) =>
       handleLog(service, requireSameCluster(node.clusterId, request)),
     ),
@@ -143,11 +125,52 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
   ];
 }
 
+function selectStore(
+  { service, requireScopeSupport }: ClientRoutesOptions,
+  { sender: { caller } }: CallerRequest,
+): StoreService {
+  if (caller?.scope === undefined) return service;
+  if (requireScopeSupport === undefined) throw new RaftError('not-permitted', 'This node serves no scoped callers.');
+  return createScopedStore(service, { name: caller.name, scope: caller.scope }, requireScopeSupport);
+}
+
+/** These routes admit scoped callers, because they reach the node only through `getStore`. */
+function createStoreRoutes(getStore: GetStore, node: ClientRoutesOptions['node']): readonly AnyRoute[] {
+  const toOptions = (request: CallerRequest) => toCallerOptions(requireSameCluster(node.clusterId, request));
+  const commandRoute = { method: 'POST', isFrequent: true, role: 'write', bodyBytesMax: COMMAND_BYTES_MAX } as const;
+  // A query's response can be any bytes, so only this header shows that it comes from a node.
+  const queryHeaders = { [HEADERS.clusterId]: node.clusterId };
+  const frequentRoutes: readonly FastPathRoute[] = [
+    {
+      ...commandRoute,
+      path: PATHS.command,
+      cost: { kind: 'write' },
+      handle: (request) => handleCommand(getStore(request), request, toOptions(request), parseSessionHeaders),
+    },
+    {
+      ...commandRoute,
+      path: PATHS.sessionCommand,
+      cost: { kind: 'write' },
+      handle: (request) => handleCommand(getStore(request), request, toOptions(request), requireSessionHeaders),
+    },
+    {
+      ...READ_ROUTE,
+      method: 'POST',
+      path: PATHS.query,
+      cost: { kind: 'read' },
+      handle: (request) => handleQuery(getStore(request), request, toOptions(request), queryHeaders),
+    },
+    ...createBatchRoutes(getStore, toOptions),
+  ];
+  const routes = [...frequentRoutes, createCommandsRoute(getStore, toOptions), ...createKvRoutes(getStore, node)];
+  return routes.map((route) => ({ ...route, checksScope: true }));
+}
+
 /** If the node runs a user's machine, the key-value routes return an error, because a 404 looks like a missing key. */
-function createKvRoutes({ service, node: { machine, clusterId } }: ClientRoutesOptions): readonly AnyRoute[] {
-  const itemRoutes = createItemRoutes(createItemStore(service, clusterId));
+function createKvRoutes(getStore: GetStore, { machine, clusterId }: ClientRoutesOptions['node']): readonly AnyRoute[] {
+  const itemRoutes = createItemRoutes(createItemStore(getStore, clusterId));
   const watchRoute = createGetRoute(PATHS.watch, 'read', { kind: 'read' }, (request) =>
-    handleWatch(service, requireSameCluster(clusterId, request)),
+    handleWatch(getStore(request), requireSameCluster(clusterId, request)),
   );
   if (!isUserMachine(machine)) return [...(machine === 'kv' ? itemRoutes : []), watchRoute];
   const handle = (): never => {
@@ -156,13 +179,15 @@ function createKvRoutes({ service, node: { machine, clusterId } }: ClientRoutesO
   return [...itemRoutes, watchRoute].map((route) => ({ ...route, handle }));
 }
 
-function createItemStore(service: RaftService, clusterId: string): ItemStore {
+function createItemStore(getStore: GetStore, clusterId: string): ItemStore {
   const toOptions = (request: CallerRequest) => toCallerOptions(requireSameCluster(clusterId, request));
   return {
     sendCommand: async (request, command) => {
       // Nodes never forward to the item routes, so ignore a header that marks this request as forwarded.
       const options = { ...toOptions(request), forwarded: false, place: parseSessionHeaders(request.headers) };
-      const { index, response } = await service.command(encodeKvRequest(command), options).catch(throwCommandError);
+      const { index, response } = await getStore(request)
+        .command(encodeKvRequest(command), options)
+        .catch(throwCommandError);
       const storeResponse = tryParseJsonBytes(response);
       const errorMessage = getField(getField(storeResponse, 'error'), 'message');
       if (typeof errorMessage === 'string') throw new RaftError('bad-request', `Nothing was written: ${errorMessage}.`);
@@ -170,13 +195,15 @@ function createItemStore(service: RaftService, clusterId: string): ItemStore {
     },
     query: async (request, query) => {
       const options = toOptions(request);
-      return tryParseJsonBytes(await service.query(encodeKvRequest(query), parseConsistency(request), options));
+      return tryParseJsonBytes(
+        await getStore(request).query(encodeKvRequest(query), parseConsistency(request), options),
+      );
     },
     get: (request, key) => {
       const [options, query] = [toOptions(request), createGetQuery(key)];
       return parseConsistency(request) === 'stale'
-        ? service.query(query.encode(), 'stale', options).then(query.decode)
-        : service[READ_TYPED](query, options);
+        ? getStore(request).query(query.encode(), 'stale', options).then(query.decode)
+        : getStore(request)[READ_TYPED](query, options);
     },
   };
 }
@@ -191,7 +218,7 @@ export function createLivenessRoute(): Route {
 }
 
 function handleCommand(
-  service: RaftService,
+  service: StoreService,
   request: FastPathRequest,
   { forwarded, caller, lacksAdmin }: CallerOptions,
   parsePlace: typeof parseSessionHeaders,
@@ -217,7 +244,7 @@ function buildCommandResponse({ index, term, response }: CommandResult): RouteRe
 }
 
 async function handleQuery(
-  service: RaftService,
+  service: StoreService,
   request: FastPathRequest,
   options: QueryOptions,
   headers: Readonly<Record<string, string>>,

@@ -12,8 +12,9 @@ import {
 } from '../../net/http/route.ts';
 import { systemClock } from '../../raft/clock.ts';
 import { type LogIndex, logIndex } from '../../raft/model/brands.ts';
-import type { RaftService, Watch, WatchNews } from '../../raft/service.ts';
+import type { Watch, WatchNews } from '../../raft/service.ts';
 import type { Change, ChangeSelector } from '../../raft/state-machine.ts';
+import type { StoreService } from './scoped-store.ts';
 
 /** Shared by all watches, because one large transaction can wake hundreds of them. */
 const formatQueue = new TurnQueue(systemClock);
@@ -26,7 +27,7 @@ const lineCaches = { last: new WeakMap<Change, EncodedLine>(), more: new WeakMap
 
 /** `GET /raft/watch` streams a JSON line for each change, with heartbeats in between. */
 export async function handleWatch(
-  service: RaftService,
+  service: StoreService,
   { query, signal, isHeadRequest }: RouteRequest,
 ): Promise<StreamedRouteResponse> {
   const startIndex = parseStartIndex(query);
@@ -44,7 +45,7 @@ export async function handleWatch(
 }
 
 /** Yields response lines until the watch is closed. If the watch fails, the last line is its error. */
-async function* streamWatchLines(watch: Watch, service: RaftService): AsyncGenerator<EncodedLine, void> {
+async function* streamWatchLines(watch: Watch, service: StoreService): AsyncGenerator<EncodedLine, void> {
   try {
     for (let lines = await readLines(watch, service); lines !== undefined; lines = await readLines(watch, service))
       yield* joinShortLines(lines);
@@ -56,7 +57,7 @@ async function* streamWatchLines(watch: Watch, service: RaftService): AsyncGener
 }
 
 /** Returns only the lines, so that a stalled watcher does not also hold values that the history has evicted. */
-async function readLines(watch: Watch, service: RaftService): Promise<readonly EncodedLine[] | undefined> {
+async function readLines(watch: Watch, service: StoreService): Promise<readonly EncodedLine[] | undefined> {
   const update = await watch.next();
   // A shared line is free to encode, but writing it to every socket in one turn would delay the heartbeats.
   const countBytes = (lines: readonly EncodedLine[]) => lines.reduce((total, { length }) => total + length, 0);
@@ -93,7 +94,7 @@ function* joinShortLines(lines: readonly EncodedLine[]): Generator<EncodedLine> 
   if (text !== '') yield text;
 }
 
-function listMemberUrls(service: RaftService): readonly string[] {
+function listMemberUrls(service: StoreService): readonly string[] {
   return service.status().members.flatMap(({ url }) => url ?? []);
 }
 

@@ -1,11 +1,9 @@
 import { assertNever } from '../../lib/assert.ts';
-import { encodeUtf8, estimateTextBytes, isBytes } from '../../lib/bytes.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { encodeUtf8, estimateTextBytes } from '../../lib/bytes.ts';
 import { hashText } from '../../lib/hash.ts';
 import { LIST_BYTES_MAX, LIST_LOCKS_MAX } from '../../lib/limits.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { suggest } from '../../lib/text/suggestion.ts';
 import {
   ATTACH,
   type BuiltInMachine,
@@ -19,17 +17,16 @@ import type { Condition } from '../model/transaction.ts';
 import type { ChangeHistory } from '../state-machine.ts';
 import { toRejectionResponse } from './command-fields.ts';
 import { parseKvCommandAtLevel } from './format-1-command.ts';
-import { getRequiredLevel, parseKvCommand, tryParseLeaseQuery } from './kv-command.ts';
+import { getRequiredLevel, parseKvCommand } from './kv-command.ts';
 import { KvHistory } from './kv-history.ts';
+import { correctKvCommand, type KvQuery, parseKvQuery } from './kv-input.ts';
 import { createKvService } from './kv-service.ts';
 import { decodeKvSnapshot, encodeKvSnapshot, type KvItem } from './kv-snapshot.ts';
 import { type AppliedEntry, findLease, LeaseTable } from './lease-table.ts';
-import { type CommandInputProblem, normalizeCommand } from './normalize-command.ts';
 import type {
   KvCommand,
   KvErrorResponse,
   KvListItem,
-  KvProblem,
   KvResponse,
   LeaseCommand,
   LeaseQuery,
@@ -69,8 +66,6 @@ class StoredItem implements KvItem {
     return this.#hash;
   }
 }
-
-type KvQuery = Extract<KvCommand, { op: 'get' | 'list' }>;
 
 /**
  * The default state machine: a key-value store. Keys and values are strings, and each item records the index of the
@@ -126,15 +121,16 @@ export class KvMachine implements BuiltInMachine {
 
   /** Called by the server, not by programs. It is optional so that the public type does not require it. */
   [ATTACH]?(host: MachineHost): MachineService {
-    return createKvService(this, host, /* mayFollowersAnswer */ this.query === KvMachine.prototype.query);
+    return {
+      ...createKvService(this, host),
+      mayFollowersAnswer: this.query === KvMachine.prototype.query,
+      supportsScopes: this.constructor === KvMachine,
+    };
   }
 
   /** Normalizes a command before it is logged. If it was a line of text (`isLine`), a trailing CR is dropped. */
   correctCommand(command: Uint8Array, isLine: boolean): Uint8Array {
-    const normalized = normalizeCommand(command, isLine);
-    if (isBytes(normalized)) return normalized;
-    const { message, suggestions } = normalized;
-    throw new RaftError('bad-request', `The command was not applied: ${message}.`, { suggestions });
+    return correctKvCommand(command, isLine);
   }
 
   /** Applies a command by the rules of the cluster's feature `level`. `timeMs` is the timestamp of its entry. */
@@ -147,20 +143,10 @@ export class KvMachine implements BuiltInMachine {
   }
 
   query(query: Uint8Array): Uint8Array {
-    const leaseQuery = tryParseLeaseQuery(query);
-    if (leaseQuery?.ok === false) throw createInvalidQueryError(leaseQuery.problem);
-    if (leaseQuery !== undefined) return encodeJson(runLeaseQuery(this.#leaseTable, leaseQuery.command));
-    const normalized = normalizeCommand(query, /* isLine */ true);
-    if (!isBytes(normalized)) throw createInvalidQueryError(normalized);
-    const parsed = parseKvCommand(normalized);
-    if (!parsed.ok) throw createInvalidQueryError(parsed.problem);
-    const { command } = parsed;
-    if (command.op !== 'get' && command.op !== 'list') {
-      throw new RaftError('machine-error', `"${command.op}" is not a query.`, {
-        suggestions: [`Send it as a command: ${suggest('command', [{ help: true }])}`],
-      });
-    }
-    return encodeJson(this.#read(command));
+    const parsed = parseKvQuery(query);
+    return encodeJson(
+      parsed.op === 'get' || parsed.op === 'list' ? this.#read(parsed) : runLeaseQuery(this.#leaseTable, parsed),
+    );
   }
 
   neededLevel(command: Uint8Array): number {
@@ -329,11 +315,6 @@ export class KvMachine implements BuiltInMachine {
 function mayGrowState(command: KvCommand): boolean {
   if (command.op === 'txn') return command.changes.some(mayGrowState);
   return 'ttlMs' in command || ('value' in command && command.value !== null);
-}
-
-function createInvalidQueryError(problem: KvProblem | CommandInputProblem): RaftError {
-  const suggestions = 'suggestions' in problem ? problem.suggestions : [];
-  return new RaftError('machine-error', `Invalid query: ${problem.message}.`, { suggestions });
 }
 
 const PUT_RESPONSE_TEMPLATE = encodeUtf8('{"ok":true,"index":}');

@@ -12,7 +12,10 @@ import { ReservationGuard, StopReservations } from './reservations.ts';
  * Creates the parts of the key-value store that are not replicated: lease expiry, requests that wait for a lock, and
  * the granting of stop reservations (locks that permit the planned stop of a node).
  */
-export function createKvService(machine: LeaseStore, host: MachineHost, mayFollowersAnswer: boolean): MachineService {
+export function createKvService(
+  machine: LeaseStore,
+  host: MachineHost,
+): Omit<MachineService, 'mayFollowersAnswer' | 'supportsScopes'> {
   const deps = { ...host, machine };
   const leaseExpiry = new LeaseExpiry(deps);
   const lockWaits = new LockWaiters(deps);
@@ -45,7 +48,6 @@ export function createKvService(machine: LeaseStore, host: MachineHost, mayFollo
   }
 
   return {
-    mayFollowersAnswer,
     applied: (index) => leaseExpiry.onEntryApplied(index),
     progressed: () => {
       lockWaits.wakeDequeued();

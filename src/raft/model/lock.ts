@@ -48,6 +48,9 @@ const LISTED_HOLDERS_MAX = 3;
  */
 export const RESERVATION_PREFIX = 'raft/stop/';
 
+/** With a lock's name, the key in which `raft lock --at-most-every` records the last run. */
+export const LAST_RUN_PREFIX = 'raft/last-run/';
+
 /**
  * The start count recorded for an unresponsive node. The value must be higher than any real count, because a leader of
  * version 0.2.0 treats it as a real count, and releases a reservation once the node's start count exceeds it.

@@ -125,11 +125,22 @@ export class ClusterLevel {
 
   /** Waits briefly for `supportsCommand` to become true. Throws `unsupported`, with upgrade advice, if it does not. */
   async requireSupport(command: Uint8Array, options: RequestOptions): Promise<void> {
-    const { core, applier, machine, readIndex } = this.#deps;
+    const { machine } = this.#deps;
     const level = machine.neededLevel(command);
-    // A node that has just started may not have applied the entry that raised the level.
+    if (level > 0 || machine.commandSet === undefined) return await this.requireLevel(level, options);
+    await this.#catchUp(options);
+    await this.#requireEnabled(machine.commandSet, command);
+  }
+
+  /** A node that has just started may not have applied the entry that enables a feature. */
+  async #catchUp(options: RequestOptions): Promise<void> {
+    const { core, applier, readIndex } = this.#deps;
     await applier.waitUntilApplied(await readIndex(options), toWaitLimits(options, core.options));
-    if (level === 0 && machine.commandSet !== undefined) return await this.#requireEnabled(machine.commandSet, command);
+  }
+
+  /** Like `requireSupport`, for a feature level. */
+  async requireLevel(level: number, options: RequestOptions): Promise<void> {
+    await this.#catchUp(options);
     // In a new cluster, the leader is about to raise the level.
     await this.#pollUntilApplied(
       () => this.current >= level || this.#findUpgradeBlocker(level) !== undefined,

@@ -84,7 +84,6 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
 
   constructor(deps: RunningServerDeps) {
     const { options, machine, recorder, core, storage, connection, stateHashes, determinism } = deps;
-    const onFailure = deps.requestStop;
     const { clock, logger } = options;
     const { store, snapshots, self, peerMemory, recovered, bootstrapLevel } = storage;
     const { clusterId } = self;
@@ -153,12 +152,12 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       stateHashes: determinism ?? stateHashes,
       clusterLevel,
       snapshotTransfer: new SnapshotTransfer({ ...sharedDeps, conflictGuard: this.#conflictGuard }),
-      onFailure,
+      onFailure: deps.requestStop,
     });
     this.#logMaintenance = new LogMaintenance(sharedDeps);
     this.#diskCheck = new DiskCheck(sharedDeps);
     this.#fileCheck = new FileCheck({ ...sharedDeps, snapshotter: this.#snapshotter });
-    this.#scrubber = new Scrubber({ ...sharedDeps, snapshotter: this.#snapshotter, onFailure });
+    this.#scrubber = new Scrubber({ ...sharedDeps, snapshotter: this.#snapshotter, onFailure: deps.requestStop });
   }
 
   start(): void {
@@ -413,6 +412,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
 function createDefaultService(host: MachineHost): MachineService {
   return {
     mayFollowersAnswer: false,
+    supportsScopes: false,
     applied: () => {},
     progressed: () => {},
     replaced: () => {},

@@ -1,0 +1,41 @@
+// How the store reads what a client sends. The check of a scope must read it in the same way.
+
+import { isBytes } from '../../lib/bytes.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
+import { parseKvCommand, tryParseLeaseQuery } from './kv-command.ts';
+import { type CommandInputProblem, normalizeCommand } from './normalize-command.ts';
+import type { KvCommand, KvProblem, LeaseQuery } from './protocol.ts';
+
+export type KvQuery = Extract<KvCommand, { op: 'get' | 'list' }>;
+
+/** Implements `BuiltInMachine.correctCommand`. */
+export function correctKvCommand(command: Uint8Array, isLine: boolean): Uint8Array {
+  const normalized = normalizeCommand(command, isLine);
+  if (isBytes(normalized)) return normalized;
+  const { message, suggestions } = normalized;
+  throw new RaftError('bad-request', `The command was not applied: ${message}.`, { suggestions });
+}
+
+/** Throws `machine-error` for an invalid query. */
+export function parseKvQuery(query: Uint8Array): KvQuery | LeaseQuery {
+  const leaseQuery = tryParseLeaseQuery(query);
+  if (leaseQuery?.ok === false) throw createInvalidQueryError(leaseQuery.problem);
+  if (leaseQuery !== undefined) return leaseQuery.command;
+  const normalized = normalizeCommand(query, /* isLine */ true);
+  if (!isBytes(normalized)) throw createInvalidQueryError(normalized);
+  const parsed = parseKvCommand(normalized);
+  if (!parsed.ok) throw createInvalidQueryError(parsed.problem);
+  const { command } = parsed;
+  if (command.op !== 'get' && command.op !== 'list') {
+    throw new RaftError('machine-error', `"${command.op}" is not a query.`, {
+      suggestions: [`Send it as a command: ${suggest('command', [{ help: true }])}`],
+    });
+  }
+  return command;
+}
+
+function createInvalidQueryError(problem: KvProblem | CommandInputProblem): RaftError {
+  const suggestions = 'suggestions' in problem ? problem.suggestions : [];
+  return new RaftError('machine-error', `Invalid query: ${problem.message}.`, { suggestions });
+}
