@@ -13,7 +13,7 @@ import {
   readPem,
 } from '../../net/tls/pem.ts';
 import { findPemMistake } from '../../net/tls/pem-mistake.ts';
-import { parseCertificateSubject, type Role } from '../../net/tls/roles.ts';
+import { describeScope, parseCertificateSubject, type Role, type Scope } from '../../net/tls/roles.ts';
 import { DEFAULT_CLUSTER_DIR, TLS_DIR } from '../../operate/local/names.ts';
 import { renderTable } from '../io/table.ts';
 
@@ -35,6 +35,8 @@ export interface CertificateRow {
   readonly name: string;
   /** Null if the certificate grants no role. */
   readonly role: Role | 'authority' | null;
+  /** Present if the role is limited to key prefixes. */
+  readonly scope?: Scope;
   readonly hosts: readonly string[];
   /** The expiry time, as ISO 8601 in UTC. */
   readonly validUntil: string;
@@ -66,11 +68,12 @@ function requireCertificates(pem: PemFile): readonly X509Certificate[] {
 
 function toCertificateRow(file: string, certificate: X509Certificate): CertificateRow {
   const subject = parseSubject(certificate);
+  const caller = parseCertificateSubject(subject);
   return {
     file,
     name: String(subject.CN),
-    role:
-      isRootCertificate(certificate) || certificate.ca ? 'authority' : (parseCertificateSubject(subject)?.role ?? null),
+    role: isRootCertificate(certificate) || certificate.ca ? 'authority' : (caller?.role ?? null),
+    ...(caller?.scope && { scope: caller.scope }),
     hosts: listCertificateHosts(certificate),
     validUntil: new Date(certificate.validTo).toISOString(),
   };
@@ -78,7 +81,7 @@ function toCertificateRow(file: string, certificate: X509Certificate): Certifica
 
 export function renderCertificateTable(rows: readonly CertificateRow[]): string {
   const nowMs = Date.now();
-  return renderTable(
+  const table = renderTable(
     [{ title: 'file' }, { title: 'name' }, { title: 'role' }, { title: 'valid until' }, { title: 'hosts' }],
     rows.map(({ file, name, role, validUntil, hosts }) => [
       file,
@@ -88,4 +91,7 @@ export function renderCertificateTable(rows: readonly CertificateRow[]): string 
       hosts.join(' '),
     ]),
   );
+  // A scope can be too long for a column.
+  const scopes = rows.flatMap(({ name, scope }) => (scope ? `${name} is limited to ${describeScope(scope)}.` : []));
+  return [table, ...scopes].join('\n');
 }

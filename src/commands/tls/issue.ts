@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
@@ -7,7 +8,7 @@ import { readLeafCertificates, renderCertificateTable, resolveCaDirectory } from
 import { requireNodeId } from '../../client/addresses.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { CertificateAuthority } from '../../net/tls/authority.ts';
-import { type Caller, CLIENT_ROLES } from '../../net/tls/roles.ts';
+import { type Caller, CLIENT_ROLES, describeScope, findScopeProblem } from '../../net/tls/roles.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 
 const DEFAULT_VALIDITY_DAYS = 365;
@@ -25,6 +26,7 @@ client commands also read its path from RAFT_TLS. The log records the client's n
 
   static override usage = [
     'tls issue NAME --role read|write|admin [--token]',
+    'tls issue NAME --role read|write [--prefix PREFIX]... [--read-prefix PREFIX]... [--token]',
     'tls issue --node ID [--host HOST[,HOST]]',
   ];
 
@@ -32,6 +34,7 @@ client commands also read its path from RAFT_TLS. The log records the client's n
     '<%= config.bin %> <%= command.id %> --node 1 --host node1.example.com,10.0.0.1',
     '<%= config.bin %> <%= command.id %> ann --role admin',
     '<%= config.bin %> <%= command.id %> prometheus --role read --token',
+    '<%= config.bin %> <%= command.id %> billing --role write --prefix billing/ --read-prefix shared/',
   ];
 
   static override args = { name: optionalArgument('Name of a person or program.') };
@@ -42,6 +45,18 @@ client commands also read its path from RAFT_TLS. The log records the client's n
       description: 'Access level to grant. Cluster changes need admin.',
       exclusive: ['node'],
     })(),
+    prefix: Flags.string({
+      description: 'Limit the role to keys and locks with this prefix. Repeatable.',
+      helpValue: 'PREFIX',
+      multiple: true,
+      multipleNonGreedy: true,
+    }),
+    'read-prefix': Flags.string({
+      description: 'Like --prefix, but allow only reads. Repeatable.',
+      helpValue: 'PREFIX',
+      multiple: true,
+      multipleNonGreedy: true,
+    }),
     node: Flags.custom<NodeId>({
       description: 'ID of a node, instead of a NAME.',
       helpValue: 'ID',
@@ -65,7 +80,7 @@ client commands also read its path from RAFT_TLS. The log records the client's n
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TlsIssue);
     const { node: nodeId, days = DEFAULT_VALIDITY_DAYS, host: hosts } = flags;
-    const identity = resolveIdentity(args.name, nodeId, flags.role);
+    const identity = addScope(resolveIdentity(args.name, nodeId, flags.role), flags.prefix, flags['read-prefix']);
     const authority = CertificateAuthority.open(resolveCaDirectory(flags.ca));
     if (flags.token) {
       const token = authority.issueToken(identity, days);
@@ -73,10 +88,10 @@ client commands also read its path from RAFT_TLS. The log records the client's n
     }
     const fileName = nodeId === undefined ? identity.name : `node-${nodeId}`;
     const existing = authority.readIssuedSubject(fileName);
-    if (existing !== undefined && (existing.name !== identity.name || existing.role !== identity.role))
+    if (existing !== undefined && !isSameCaller(existing, identity))
       throw new RaftError(
         'cannot-create',
-        `${fileName}.pem already holds a different certificate: ${existing.name}, ${existing.role}.`,
+        `${fileName}.pem already holds a different certificate: ${existing.name}, ${existing.role}${existing.scope ? ` for ${describeScope(existing.scope)}` : ''}.`,
         { suggestions: ['Choose another name, or delete the file.'] },
       );
     const oldHosts = existing?.hosts ?? [];
@@ -89,6 +104,24 @@ client commands also read its path from RAFT_TLS. The log records the client's n
       );
     this.printResult(rows[0], () => renderCertificateTable(rows));
   }
+}
+
+function isSameCaller(first: Caller, second: Caller): boolean {
+  const normalize = ({ name, role, scope }: Caller) => [
+    name,
+    role,
+    scope?.prefixes.toSorted(),
+    scope?.readPrefixes.toSorted(),
+  ];
+  return isDeepStrictEqual(normalize(first), normalize(second));
+}
+
+function addScope(caller: Caller, prefixes: string[] | undefined, readPrefixes: string[] | undefined): Caller {
+  if (prefixes === undefined && readPrefixes === undefined) return caller;
+  const scope = { prefixes: [...new Set(prefixes)], readPrefixes: [...new Set(readPrefixes)] };
+  const problem = findScopeProblem(caller.role, scope);
+  if (problem !== undefined) throw createUsageError(problem);
+  return { ...caller, scope };
 }
 
 function resolveIdentity(

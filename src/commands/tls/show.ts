@@ -6,7 +6,7 @@ import { listCertificateRows, renderCertificateTable } from '../../cli/node/cert
 import { readPem, toPemFile } from '../../net/tls/pem.ts';
 
 export class TlsShow extends BaseCommand {
-  static override summary = 'Show the name, role and expiry date of certificates.';
+  static override summary = 'Show the name, role, prefixes and expiry date of certificates.';
 
   static override description = prose`Reads any PEM file, including files created by other tools.`;
 

@@ -11,7 +11,14 @@ import { closeAtExpiry } from '../tls/close-at-expiry.ts';
 import { selectClientAnchors } from '../tls/credentials.ts';
 import { findPeerCertificate } from '../tls/peer-certificate.ts';
 import { parseSubject } from '../tls/pem.ts';
-import { type Caller, describeScope, includesRole, parseCertificateSubject, type Role } from '../tls/roles.ts';
+import {
+  type Caller,
+  describeScope,
+  hasScope,
+  includesRole,
+  parseCertificateSubject,
+  type Role,
+} from '../tls/roles.ts';
 import { type TokenCaller, verifyBearerToken } from '../tls/token.ts';
 import { getCertificateValidity, RENEW_AUTHORITY_SUGGESTION } from '../tls/validity.ts';
 import { DeniedError } from './error-body.ts';
@@ -109,7 +116,7 @@ export class Authorizer {
     if (requiredRole === null || (caller !== undefined && includesRole(caller.role, requiredRole))) return caller;
     const { description, suggestion, denial }: CallerProblem =
       caller !== undefined
-        ? { description: `${caller.name} has the role ${caller.role}`, suggestion: suggestIssueCommand(requiredRole) }
+        ? diagnoseRole(caller, requiredRole)
         : token !== undefined
           ? diagnoseToken(tokenClaims, requiredRole)
           : this.#reportCertificate(socket, requiredRole);
@@ -196,6 +203,13 @@ function suggestIssueCommand(role: Role): string {
   return role === 'peer' ? suggest('tls issue', [{ node: 'ID' }]) : suggest('tls issue', ['NAME', { role }]);
 }
 
+function diagnoseRole({ name, role, scope }: Caller, requiredRole: Role): CallerProblem {
+  return {
+    description: `${name} has the role ${role}${scope ? ` for ${describeScope(scope)}` : ''}`,
+    suggestion: `${suggestIssueCommand(requiredRole)}${scope ? ' --prefix PREFIX' : ''}`,
+  };
+}
+
 /** Explains why a token was rejected. If `tokenClaims` is set, the signature was valid but the token has expired. */
 function diagnoseToken(tokenClaims: TokenCaller | undefined, requiredRole: Role): CallerProblem {
   const suggestion = `${suggestIssueCommand(requiredRole)}${requiredRole === 'peer' ? '' : ' --token'}`;
@@ -233,6 +247,12 @@ function diagnoseCertificate(socket: Socket, requiredRole: Role, path: readonly 
       description: `${label} is not valid before ${formatUtcMinute(startsMs)}`,
       suggestion: `Check the clocks: the clock of the node shows ${formatUtcMinute(nowMs)}.`,
       denial: { cause: 'client-not-yet-valid', limitMs: startsMs },
+    };
+  if (tlsSocket?.authorized === true && hasScope(parseSubject(certificate)))
+    return {
+      description: `${label} has an invalid scope`,
+      suggestion:
+        'It needs valid prefixes, and raft-scoped-read or raft-scoped-write as its only role: see docs/guides/tls.md.',
     };
   if (tlsSocket?.authorized === true) return { description: `${label} does not name a role`, suggestion };
   // Despite its declared type, `authorizationError` is an error code, not an `Error`.

@@ -20,7 +20,7 @@ import {
   toPemFile,
 } from './pem.ts';
 import { hasEncryptedKey } from './pem-mistake.ts';
-import { type Caller, parseCertificateSubject, toOrganizationalUnit } from './roles.ts';
+import { type Caller, parseCertificateSubject, toOrganizationalUnits } from './roles.ts';
 import { signToken } from './token.ts';
 import { getCertificateValidity } from './validity.ts';
 
@@ -100,7 +100,7 @@ export class CertificateAuthority {
   }
 
   /** Returns a new private key, its certificate and the trusted CA certificates, as one PEM text. */
-  async issue({ name, role, hosts, days }: CertificateRequest): Promise<string> {
+  async issue({ name, role, scope, hosts, days }: CertificateRequest): Promise<string> {
     const key = generatePrivateKey();
     const usage =
       // `peer` is the access role of nodes.
@@ -108,7 +108,7 @@ export class CertificateAuthority {
         ? ({ type: 'node', hosts: [...new Set([...LOCAL_HOSTS, ...hosts])] } as const)
         : ({ type: 'client' } as const);
     const certificate = await signCertificate(
-      { name, organizationalUnit: toOrganizationalUnit(role), key, days, usage },
+      { name, organizationalUnits: toOrganizationalUnits({ name, role, scope }), key, days, usage },
       this.#issuer,
     );
     return `${toPem(key)}${certificate}${this.#trustedPem}`;
@@ -119,7 +119,7 @@ export class CertificateAuthority {
     return writePemFile(join(this.#directory, `${fileName}.pem`), await this.issue(request));
   }
 
-  /** Returns the name, role and hosts in `<fileName>.pem`, or undefined if there is no such certificate. */
+  /** Returns the name, role, scope and hosts in `<fileName>.pem`, or undefined if there is no such certificate. */
   readIssuedSubject(fileName: string): Omit<CertificateRequest, 'days'> | undefined {
     const path = join(this.#directory, `${fileName}.pem`);
     const [leaf] = existsSync(path) ? parsePemCertificates(readFileSync(path, 'utf8')) : [];
@@ -194,7 +194,7 @@ function buildAuthorityContent(): CertificateContent {
   return {
     // The random suffix is needed because two CAs of the same cluster must have different names.
     name: `raft CA ${randomBytes(4).toString('hex')}`,
-    organizationalUnit: undefined,
+    organizationalUnits: [],
     key: generatePrivateKey(),
     days: AUTHORITY_LIFETIME_DAYS,
     usage: { type: 'authority' },

@@ -30,8 +30,8 @@ export interface Issuer {
 
 export interface CertificateContent {
   readonly name: string;
-  /** The subject's OU, which holds the access role of a node or client. Undefined for a CA. */
-  readonly organizationalUnit: string | undefined;
+  /** The subject's OUs, which hold the access role and scope of a node or client. Empty for a CA. */
+  readonly organizationalUnits: readonly string[];
   /** The subject's key. Only its public part goes into the certificate. */
   readonly key: KeyObject;
   readonly days: number;
@@ -44,10 +44,10 @@ export interface CertificateContent {
 
 /** Creates a certificate and returns it as PEM. It expires no later than its issuer's certificate. */
 export async function createCertificate(content: CertificateContent, issuer: Issuer): Promise<string> {
-  const { name, organizationalUnit, days } = content;
+  const { name, organizationalUnits, days } = content;
   const subject = new Name([
     { CN: [{ utf8String: name }] },
-    ...(organizationalUnit === undefined ? [] : [{ OU: [{ utf8String: organizationalUnit }] }]),
+    ...organizationalUnits.map((unit) => ({ OU: [{ utf8String: unit }] })),
   ]);
   const issuerCertificate = issuer.certificate === undefined ? undefined : new X509Certificate(issuer.certificate);
   const nowMs = Date.now();

@@ -37,20 +37,96 @@ export function describeScope({ prefixes, readPrefixes }: Scope): string {
   return descriptions.join(', ') || 'no keys';
 }
 
-/** A certificate's organizational unit (OU) is this prefix plus the role. Its common name (CN) is the caller. */
-const ORGANIZATIONAL_UNIT_PREFIX = 'raft-';
+/** With these limits, a token stays near 3 KiB. Proxies accept such a header, and so does the HTTP fast path. */
+const SCOPE_PREFIXES_MAX = 32;
+const SCOPE_BYTES_MAX = 2_048;
 
-export function toOrganizationalUnit(role: Role): string {
-  return `${ORGANIZATIONAL_UNIT_PREFIX}${role}`;
+/** Returns a sentence that explains why a credential cannot have this scope, or undefined if it can. */
+export function findScopeProblem(role: Role, { prefixes, readPrefixes }: Scope): string | undefined {
+  const all = [...prefixes, ...readPrefixes];
+  if (role !== 'read' && role !== 'write')
+    return 'Only clients with the role read or write can be limited to prefixes.';
+  if (all.includes('')) return 'A prefix cannot be empty.';
+  if (all.some((prefix) => prefix.startsWith('raft/'))) return 'Prefixes under raft/ are reserved for the cluster.';
+  if (all.some((prefix) => /\p{Surrogate}/u.test(prefix))) return 'A prefix must be valid Unicode.';
+  if (all.length > SCOPE_PREFIXES_MAX)
+    return `A credential can have up to ${SCOPE_PREFIXES_MAX} prefixes, not ${all.length}.`;
+  // Escapes count, because a token holds the prefixes as JSON.
+  const bytes = encodeUtf8(JSON.stringify(all.join('')).slice(1, -1)).length;
+  return bytes > SCOPE_BYTES_MAX ? `The prefixes can total up to ${SCOPE_BYTES_MAX} bytes, not ${bytes}.` : undefined;
 }
 
-/** Returns the caller in a certificate's subject, or undefined if the name or role is missing or invalid. */
-export function parseCertificateSubject(subject: Readonly<Record<string, unknown>> | undefined): Caller | undefined {
+/** A scoped credential has its own role names, so that releases which would ignore the prefixes reject it. */
+export function formatRole({ role, scope }: Omit<Caller, 'name'>): string {
+  return scope === undefined ? role : `scoped-${role}`;
+}
+
+/** Returns undefined unless `roleName` is the name of a scoped role, and the scope is valid. */
+export function parseScopedCaller(
+  name: string,
+  roleName: unknown,
+  prefixes: unknown = [],
+  readPrefixes: unknown = [],
+): Caller | undefined {
+  if (!isStringList(prefixes) || !isStringList(readPrefixes)) return undefined;
+  const scope = { prefixes, readPrefixes };
+  const role = ROLES.find((each) => formatRole({ role: each, scope }) === roleName);
+  return role !== undefined && findScopeProblem(role, scope) === undefined ? { name, role, scope } : undefined;
+}
+
+function isStringList(value: unknown): value is readonly string[] {
+  return Array.isArray(value) && value.every((each) => typeof each === 'string');
+}
+
+/** A certificate's common name (CN) is the caller. Its role and each prefix are organizational units (OU). */
+const UNIT_LABELS = { role: 'raft-', prefix: 'raft-prefix:', readPrefix: 'raft-read-prefix:' };
+
+type Subject = Readonly<Record<string, unknown>> | undefined;
+
+export function toOrganizationalUnits(caller: Caller): readonly string[] {
+  const { prefixes = [], readPrefixes = [] } = caller.scope ?? {};
+  return [
+    UNIT_LABELS.role + formatRole(caller),
+    ...prefixes.map((prefix) => UNIT_LABELS.prefix + encodeURI(prefix)),
+    ...readPrefixes.map((prefix) => UNIT_LABELS.readPrefix + encodeURI(prefix)),
+  ];
+}
+
+/** Returns the caller in a certificate's subject, or undefined if the name, role or scope is missing or invalid. */
+export function parseCertificateSubject(subject: Subject): Caller | undefined {
   const name = subject?.CN;
-  const organizationalUnits = [subject?.OU].flat();
-  const role = ROLES.findLast((each) => organizationalUnits.includes(toOrganizationalUnit(each)));
-  if (typeof name !== 'string' || role === undefined || !isValidCallerName(name)) return undefined;
-  return { name, role };
+  if (typeof name !== 'string' || !isValidCallerName(name)) return undefined;
+  const units = listUnits(subject);
+  if (hasScope(subject)) return parseScopedUnits(name, units);
+  const role = ROLES.findLast((each) => units.includes(UNIT_LABELS.role + each));
+  return role && { name, role };
+}
+
+/** Also true for a malformed scope, which must not leave a certificate with access to all keys. */
+export function hasScope(subject: Subject): boolean {
+  return listUnits(subject).some((unit) => /^raft-(scoped|prefix|read-prefix)/.test(unit));
+}
+
+/** Omits the units that a company's CA adds for its own purposes. */
+function listUnits(subject: Subject): readonly string[] {
+  return [subject?.OU]
+    .flat()
+    .map(String)
+    .filter((unit) => unit.startsWith(UNIT_LABELS.role));
+}
+
+function parseScopedUnits(name: string, units: readonly string[]): Caller | undefined {
+  const { role, prefix, readPrefix } = UNIT_LABELS;
+  const [roleUnit, ...others] = units.filter((unit) => !unit.startsWith(prefix) && !unit.startsWith(readPrefix));
+  if (others.length > 0) return undefined;
+  const decode = (label: string) =>
+    units.filter((unit) => unit.startsWith(label)).map((unit) => decodeURIComponent(unit.slice(label.length)));
+  try {
+    return parseScopedCaller(name, roleUnit?.slice(role.length), decode(prefix), decode(readPrefix));
+  } catch {
+    // A prefix has invalid percent-encoding.
+    return undefined;
+  }
 }
 
 export function isValidCallerName(name: string): boolean {

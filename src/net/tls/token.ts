@@ -1,12 +1,13 @@
 import { type KeyObject, sign, verify, type X509Certificate } from 'node:crypto';
-import { type Caller, CLIENT_ROLES, isValidCallerName } from './roles.ts';
+import { type Caller, CLIENT_ROLES, formatRole, isValidCallerName, parseScopedCaller } from './roles.ts';
 
 /** Tokens are JSON Web Tokens (RFC 7519). Only this exact header is accepted. */
 const JWT_HEADER = encodeJwtPart({ alg: 'ES256', typ: 'JWT' });
 
 /** Signs a token with a CA's key. `expiresAtMs` is in milliseconds since the Unix epoch. */
-export function signToken({ name, role }: Caller, expiresAtMs: number, key: KeyObject): string {
-  const content = `${JWT_HEADER}.${encodeJwtPart({ sub: name, role, exp: Math.floor(expiresAtMs / 1000) })}`;
+export function signToken(caller: Caller, expiresAtMs: number, key: KeyObject): string {
+  const claims = { sub: caller.name, role: formatRole(caller), exp: Math.floor(expiresAtMs / 1000), ...caller.scope };
+  const content = `${JWT_HEADER}.${encodeJwtPart(claims)}`;
   const signature = sign('sha256', Buffer.from(content), { key, dsaEncoding: 'ieee-p1363' });
   return `${content}.${signature.toString('base64url')}`;
 }
@@ -28,10 +29,12 @@ export function verifyBearerToken(token: string, roots: readonly X509Certificate
   );
   // Parse the claims only after the signature is verified.
   if (!isSigned) return undefined;
-  const { sub, role, exp } = JSON.parse(Buffer.from(claims, 'base64url').toString());
+  const { sub, role, exp, prefixes, readPrefixes } = JSON.parse(Buffer.from(claims, 'base64url').toString());
+  if (typeof sub !== 'string' || !isValidCallerName(sub) || typeof exp !== 'number') return undefined;
   const clientRole = CLIENT_ROLES.find((each) => each === role);
-  const isValid = typeof sub === 'string' && isValidCallerName(sub) && typeof exp === 'number';
-  return isValid && clientRole !== undefined ? { name: sub, role: clientRole, expiresAtMs: exp * 1000 } : undefined;
+  const isUnscoped = clientRole !== undefined && prefixes === undefined && readPrefixes === undefined;
+  const caller = isUnscoped ? { name: sub, role: clientRole } : parseScopedCaller(sub, role, prefixes, readPrefixes);
+  return caller && { ...caller, expiresAtMs: exp * 1000 };
 }
 
 function encodeJwtPart(value: unknown): string {
