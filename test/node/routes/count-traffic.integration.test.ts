@@ -104,11 +104,22 @@ it('refusals count by call, and a read that runs again counts once', async () =>
     for (let i = 0; i < times; i++) await counted.handle(request);
   };
   const refuse = () => Promise.reject(new RaftError('too-many', 'Refused.'));
-  await run(createBatchRoutes(fakeService({ query: refuse }), () => ({})).at(-1));
+  await run(
+    createBatchRoutes(
+      () => fakeService({ query: refuse }),
+      () => ({}),
+    ).at(-1),
+  );
   await expect(run(createGetRoute('/kv/', 'read', { kind: 'read' }, refuse))).rejects.toThrow('Refused.');
   expect(table.report()).toMatchObject({ reads: 4, refused: 4, clients: [{ pending: 0 }] });
 
   const body = new Uint8Array(3e6);
-  await run(createBatchRoutes(fakeService({ query: async () => body }), () => ({})).at(-1), 2);
+  await run(
+    createBatchRoutes(
+      () => fakeService({ query: async () => body }),
+      () => ({}),
+    ).at(-1),
+    2,
+  );
   expect(table.report().reads).toBe(5);
 });
