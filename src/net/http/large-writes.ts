@@ -8,6 +8,10 @@ const ACTIVE_BYTES_MAX = 2 * 1024 * 1024;
 const FLOWING_BYTES_MIN = 32 * 1024;
 /** How long the bytes of an incomplete body count after they arrive, so that slow uploads do not block others. */
 const ARRIVAL_MS_MAX = 25;
+/** Uploads that share a link finish together. Too many at once would exceed the memory and the time for bodies. */
+const UPLOADING_BYTES_MAX = 48 * 1024 * 1024;
+/** An upload no longer counts toward that once it brings less than `FLOWING_BYTES_MIN` in this time. */
+const UPLOAD_CHECK_MS = 250;
 /** How long a write counts in its handler, so that writes do not queue up behind those that an outage holds. */
 const HANDLING_MS_MAX = 2_000;
 
@@ -24,17 +28,18 @@ export interface LargeWrite {
  * room twice: to be read, and to be handled, because many slow uploads can finish at the same moment.
  */
 export class LargeWrites {
-  readonly #connections: ConnectionLimiter;
+  readonly #connections: Pick<ConnectionLimiter, 'markBusy' | 'markIdle'>;
   /** The unread writes of each client. The first client is next. */
   readonly #unread = new Map<string, LargeWrite[]>();
   /** These count in full while each poll brings more of them, since all of a body may already be in the kernel. */
   readonly #flowing = new Charges();
   readonly #arriving = new Charges();
+  readonly #uploading = new Charges();
   readonly #complete = new Map<LargeWrite, () => void>();
   readonly #handling = new Charges();
   readonly #delayed = new WeakSet<LargeWrite>();
 
-  constructor(connections: ConnectionLimiter) {
+  constructor(connections: Pick<ConnectionLimiter, 'markBusy' | 'markIdle'>) {
     this.#connections = connections;
   }
 
@@ -59,6 +64,7 @@ export class LargeWrites {
     this.#connections.markBusy(write.socket);
     this.#flowing.delete(write);
     this.#arriving.delete(write);
+    this.#uploading.delete(write);
     await new Promise<void>((resolve) => {
       this.#complete.set(write, () => resolve(this.#handling.add(write, bytes)));
       this.#startWaiting();
@@ -78,6 +84,7 @@ export class LargeWrites {
   }
 
   #hasRoomToRead(): boolean {
+    if (this.#uploading.bytes >= UPLOADING_BYTES_MAX) return false;
     // What has arrived of a flowing write is in both sums.
     return Math.max(this.#flowing.bytes, this.#arriving.bytes) + this.#handling.bytes < ACTIVE_BYTES_MAX;
   }
@@ -102,8 +109,18 @@ export class LargeWrites {
       this.#connections.markIdle(write.socket);
       this.#flowing.add(write, write.bytesMax);
       void this.#releaseWhenDrained(write);
+      this.#uploading.add(write, write.bytesMax);
+      this.#releaseWhenSlow(write);
       write.startReading();
     }
+  }
+
+  #releaseWhenSlow(write: LargeWrite): void {
+    const bytesBefore = write.socket.bytesRead;
+    setTimeout(() => {
+      if (write.socket.bytesRead - bytesBefore < FLOWING_BYTES_MIN) this.#release(this.#uploading, write);
+      else if (this.#uploading.has(write)) this.#releaseWhenSlow(write);
+    }, UPLOAD_CHECK_MS).unref();
   }
 
   async #releaseWhenDrained(write: LargeWrite): Promise<void> {

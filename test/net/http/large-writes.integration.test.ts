@@ -1,13 +1,14 @@
 import { once } from 'node:events';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { type OutgoingHttpHeaders, request } from 'node:http';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect as connectSecurely } from 'node:tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { PENDING_BODIES_BYTES_MAX } from '../../../src/lib/limits.ts';
 import { HttpServer } from '../../../src/net/http/http-server.ts';
 import { LargeWrites } from '../../../src/net/http/large-writes.ts';
 import { HEADERS } from '../../../src/net/http/paths.ts';
@@ -105,6 +106,25 @@ describe('large writes', () => {
     void send('/peer/peer');
     await waitForHandled(5);
     expect(handled.map(({ name }) => name).sort()).toEqual(['forwarded', 'large', 'large', 'peer', 'small']);
+  });
+
+  it('do not all start while they share a slow link, but pass those that stall', async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const gate = new LargeWrites({ markBusy: () => {}, markIdle: () => {} });
+    const started: { bytesRead: number }[] = [];
+    for (let i = 0; i < 200; i++) {
+      const socket = { bytesRead: 0 } as Socket;
+      gate.add({ socket, client: 'a', bytesMax: BODY.length, startReading: () => started.push(socket) });
+    }
+    for (let step = 0; step < 10; step++) {
+      await vi.advanceTimersByTimeAsync(100);
+      for (const socket of started) socket.bytesRead += 20_000;
+    }
+    expect(started.length * BODY.length).toBeLessThan(PENDING_BODIES_BYTES_MAX / 2);
+
+    await vi.advanceTimersByTimeAsync(2_000);
+    expect(started).toHaveLength(200);
   });
 
   it('pass stuck writes, and are neither timed out nor evicted while they wait', async () => {
