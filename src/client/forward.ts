@@ -121,6 +121,8 @@ export class HttpForwarder implements Forwarder {
     signal: AbortSignal | undefined,
   ): Promise<CommandResult> {
     if (this.#writes?.leader !== leader) {
+      // What has not left for the previous leader can safely go to this one.
+      this.#writes?.queue.rejectUnsent(new RaftError('not-leader', 'Another node is the leader now.'));
       const link: WriteLink = {
         sendAlone: (...call) => this.#forwardAsClient(leader, ...call),
         sendBatch: (...call) => this.#forwardBatch(leader, ...call),

@@ -60,6 +60,11 @@ export class ForwardedWrites {
     });
   }
 
+  rejectUnsent(error: RaftError): void {
+    for (const { id } of this.#unsent) this.#results.reject(id, error);
+    this.#unsent.clear();
+  }
+
   #scheduleFlush(): void {
     if (this.#isFlushScheduled || this.#unsent.size === 0) return;
     this.#isFlushScheduled = true;
@@ -78,8 +83,13 @@ export class ForwardedWrites {
   /** Tries an empty batch first. A proxy's refusal of a real one would leave its commands in doubt. */
   async #probe(): Promise<void> {
     this.#batchSupport = 'probing';
-    const outcomes = await this.#link.sendBatch([]).catch(() => undefined);
-    if (outcomes === undefined) return this.#fallBack([]);
+    const outcomes = await this.#link.sendBatch([]).catch(toRaftError);
+    if (outcomes instanceof RaftError && outcomes.code === 'unreachable') {
+      // Each write would only wait for the same failure to connect.
+      this.#batchSupport = 'unknown';
+      return this.rejectUnsent(outcomes);
+    }
+    if (!Array.isArray(outcomes)) return this.#fallBack([]);
     this.#batchSupport = 'confirmed';
     this.#flush();
   }

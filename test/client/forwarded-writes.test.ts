@@ -45,13 +45,11 @@ function connect() {
     },
   });
   const idle = (ms: number) => clock.run(clock.nowMs() + ms);
-  const send = (bytes = 1, timeoutMs = 5_000) =>
-    forwarder
-      .batchCommand(nodeId('1'), { command: new Uint8Array(bytes), place: undefined }, timeoutMs, undefined)
-      .then(
-        () => 'done',
-        ({ code }) => code,
-      );
+  const send = (bytes = 1, timeoutMs = 5_000, to = '1') =>
+    forwarder.batchCommand(nodeId(to), { command: new Uint8Array(bytes), place: undefined }, timeoutMs, undefined).then(
+      () => 'done',
+      ({ code }) => code,
+    );
   const sendTogether = async (...sizes: number[]) => {
     const outcomes = Promise.all(sizes.map((bytes) => send(bytes)));
     await idle(2_000);
@@ -121,4 +119,15 @@ it('keeps the bytes, caller and session of each command, even of one that looks 
       expect(bytes.length).toBeLessThanOrEqual(command.length + COMMAND_OVERHEAD_BYTES_MAX);
     }
   expect(decodeForwardedCommand(encodePayload({ kind: 'level', timeMs: 1, level: 9 }))).toBeUndefined();
+});
+
+it('fails the commands behind an empty batch at once if that cannot connect, or if there is a new leader', async () => {
+  const { leader, idle, send, sendTogether } = connect();
+  leader.answerToBatches = { ...BROKEN, sent: false };
+  expect(await sendTogether(1, 1)).toEqual({ outcomes: ['unreachable'], requests: [0] });
+
+  const held = Promise.all([send(), send()]);
+  await idle(100);
+  void send(1, 5_000, '2');
+  expect(await held).toEqual(['not-leader', 'not-leader']);
 });
