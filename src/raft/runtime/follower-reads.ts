@@ -34,6 +34,7 @@ export class FollowerReads {
   readonly #limitedReads: Waiters<boolean>;
   #unsentGroup: ReadGroup | undefined;
   #requestsInFlight = 0;
+  #isStopped = false;
   /** An index that this node did not apply in time. Until it has, reads do not wait for it again. */
   #overdueIndex = INDEX_ZERO;
 
@@ -60,6 +61,11 @@ export class FollowerReads {
       : this.#limitedReads.waitFor(group.mayAnswer, limits, createTimeoutError);
   }
 
+  /** The leader can still answer the reads in progress, while the node's connections drain. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
   async #catchUpTo(pendingReadIndex: Promise<LogIndex>): Promise<boolean> {
     const { commitIndex, leaderCommit } = this.#deps.core;
     // A lag that is already known must not also cost the round trips of the read index.
@@ -80,7 +86,7 @@ export class FollowerReads {
   }
 
   #isStateTrusted(): boolean {
-    return this.#deps.core.outdatedBy === undefined && !this.#deps.hasDiverged();
+    return !this.#isStopped && this.#deps.core.outdatedBy === undefined && !this.#deps.hasDiverged();
   }
 
   #joinGroup(): ReadGroup {

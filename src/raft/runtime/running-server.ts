@@ -69,6 +69,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
   readonly #deps: RunningServerDeps;
   readonly #pending: PendingRequests;
   readonly #sharedReads: SharedReads;
+  readonly #followerReads: FollowerReads;
   readonly #driver: CoreDriver;
   readonly #applier: Applier;
   readonly #snapshotter: Snapshotter;
@@ -106,7 +107,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.machineService = { ...createDefaultService(host), ...options.machine[ATTACH]?.(host) };
     this.#sharedReads = new SharedReads({ ...sharedDeps, recorder });
     const hasDiverged = () => stateHashes.hasDifferences || this.#conflictGuard.conflict !== undefined;
-    const followerReads = new FollowerReads({ ...sharedDeps, readIndex, hasDiverged });
+    this.#followerReads = new FollowerReads({ ...sharedDeps, readIndex, hasDiverged });
     this.#stateBytesMax = options.stateBytesMax ?? MACHINE_STATE_BYTES_MAX;
     this.#queries = new TurnQueue(clock);
     recorder.hasReadBacklog = () => this.#queries.size > 0;
@@ -120,10 +121,10 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
       machineService: this.machineService,
       queriedMachine: options.machine,
       sharedReads: this.#sharedReads,
-      followerReads,
+      followerReads: this.#followerReads,
       stateBytesMax: this.#stateBytesMax,
     });
-    this.localCalls = new LocalCalls({ ...sharedDeps, requests: this.requests, followerReads });
+    this.localCalls = new LocalCalls({ ...sharedDeps, requests: this.requests, followerReads: this.#followerReads });
     this.storedLog = new StoredLog(core, storage);
     this.watches = new Watches({ ...sharedDeps, machine: options.machine, readIndex, getLeader });
     this.#deps = deps;
@@ -191,6 +192,7 @@ export class RunningServer implements DriverHandlers, ApplierHandlers {
     this.#pending.stop();
     this.#applier.stop();
     this.#queries.stop();
+    this.#followerReads.stop();
     this.#snapshotter.stop();
     this.watches.stop();
     this.localCalls.stop();

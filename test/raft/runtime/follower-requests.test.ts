@@ -136,6 +136,14 @@ describe('a follower forwards', () => {
     expect(await settle(read())).toBe('second');
   });
 
+  it('the reads that are in progress when it stops', async () => {
+    const { follower, settle, idle, read } = await start(80);
+    const value = read();
+    await idle(10);
+    void serverOf(follower).stop();
+    expect(await settle(value)).toBe('first');
+  });
+
   it('a read whose read index is below its own commit index', async () => {
     const { settle, read, forwarded, readIndex } = await start();
     readIndex.mockResolvedValueOnce(logIndex(1));
