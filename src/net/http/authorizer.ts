@@ -1,5 +1,5 @@
 import type { X509Certificate } from 'node:crypto';
-import type { IncomingHttpHeaders } from 'node:http';
+import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Denial } from '../../lib/denial.ts';
@@ -72,8 +72,15 @@ export class Authorizer {
     const caller = parseCertificateSubject({ ...certificate?.subject });
     this.#callersByTlsSocket.set(socket, caller ?? null);
     // A listed client keeps a new connection, so that its request can be refused with the reason.
-    if (caller !== undefined) this.#tls?.denyList?.admit(socket, caller);
+    if (caller !== undefined) this.#tls?.denyList?.admit(socket, caller, 'certificate');
     if (certificate !== undefined) closeAtExpiry(socket, Date.parse(certificate.valid_to));
+  }
+
+  /** Frees a connection from its request's token once the response is sent. */
+  registerResponse(socket: Socket, response: ServerResponse): void {
+    const denyList = this.#tls?.denyList;
+    // This must run before the listener that starts the next pipelined request.
+    if (denyList !== undefined) response.prependListener('close', () => denyList.releaseToken(socket));
   }
 
   /** Closes a streamed response when its token expires, because no further request comes to check it. */
@@ -100,7 +107,7 @@ export class Authorizer {
     const tokenCaller = tokenClaims !== undefined && tokenClaims.expiresAtMs > Date.now() ? tokenClaims : undefined;
     // A token takes precedence over the certificate, even if the token is invalid.
     const caller = token === undefined ? (certificateCaller ?? undefined) : tokenCaller;
-    const listed = this.#findListed(socket, certificateCaller) ?? this.#findListed(socket, tokenCaller);
+    const listed = this.#findListed(socket, certificateCaller, tokenCaller);
     if (listed !== undefined && requiredRole !== null) {
       this.#tls?.denyList?.logRefusal(listed.name, socket.remoteAddress);
       throw new DeniedError(`${listed.name} is on the deny list of this node.`, undefined, [
@@ -125,8 +132,16 @@ export class Authorizer {
     throw new DeniedError(message, denial, [suggestion]);
   }
 
-  #findListed(socket: Socket, caller: Caller | null | undefined): Caller | undefined {
-    return caller && this.#tls?.denyList?.admit(socket, caller) === false ? caller : undefined;
+  #findListed(
+    socket: Socket,
+    certificateCaller: Caller | null | undefined,
+    tokenCaller: Caller | undefined,
+  ): Caller | undefined {
+    const denyList = this.#tls?.denyList;
+    if (denyList === undefined) return undefined;
+    denyList.releaseToken(socket);
+    if (certificateCaller && !denyList.admit(socket, certificateCaller, 'certificate')) return certificateCaller;
+    return tokenCaller && !denyList.admit(socket, tokenCaller, 'token') ? tokenCaller : undefined;
   }
 
   /** Explains why a connection names no caller, and logs a refused certificate. */

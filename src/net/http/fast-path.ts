@@ -21,6 +21,7 @@ export interface FastPathServerOptions
   readonly slowClientTimeoutMs: number;
   /** Disconnects a client that has exceeded `slowClientTimeoutMs`. */
   disconnectSlowClient(socket: Socket): void;
+  onResponseSent(socket: Socket): void;
 }
 
 /** Intercepts the connections of a `node:http` server, and passes on those that a `FastPathConnection` cannot serve. */
@@ -92,6 +93,7 @@ export class FastPath {
   }
 
   #markIdle(socket: Socket): void {
+    this.#options.onResponseSent(socket);
     this.#options.connections.markIdle(socket);
     // Turn off the socket timeout, which each read and write would restart. `#closeIdleConnections` is cheaper.
     if (socket.timeout !== 0) socket.setTimeout(0);

@@ -158,6 +158,7 @@ export class HttpServer {
       idleTimeoutMs,
       slowClientTimeoutMs: this.#bodyTimeoutMs,
       disconnectSlowClient: (socket) => this.#disconnectSlowClient(socket),
+      onResponseSent: (socket) => options.tls?.denyList?.releaseToken(socket),
       // Only routes that are marked `isFrequent` take the fast path.
       findRoute: (method, path) =>
         this.#routes.find(
@@ -288,6 +289,7 @@ export class HttpServer {
     if (routesAtPath.length === 0) throw this.#createUnknownPathError(path);
     const route = routesAtPath.find((candidate) => candidate.method === (method === 'HEAD' ? 'GET' : method));
     if (route === undefined) return buildMethodNotAllowed(method, path, routesAtPath);
+    this.#authorizer.registerResponse(request.socket, response);
     const caller = this.#authorizer.authorize(request.socket, request.headers, route);
     const sender = createSender(request.headers, caller, request.socket);
     const rest = path.slice(route.path.length);

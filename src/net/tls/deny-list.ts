@@ -12,12 +12,17 @@ const POLL_INTERVAL_MS = 1_000;
 const SETTLE_MS = 100;
 const REFUSAL_LOG_INTERVAL_MS = 60_000;
 
+/** The names that a connection is using. A proxy sends the tokens of several clients over it, one at a time. */
+interface ConnectionNames {
+  certificate?: string;
+  token?: string | undefined;
+}
+
 /** The clients that a node refuses, from a file that may change. Closes a client's connections when it is listed. */
 export class DenyList {
   readonly #file: string;
   readonly #logger: Logger;
-  /** A proxy may send the tokens of several clients over one connection. */
-  readonly #namesBySocket = new Map<Socket, Set<string>>();
+  readonly #namesBySocket = new Map<Socket, ConnectionNames>();
   /** Holds only listed names, so the list bounds its size. */
   readonly #refusalLoggedAtMs = new Map<string, number>();
   #names: ReadonlySet<string> = new Set();
@@ -43,16 +48,23 @@ export class DenyList {
   }
 
   /** Returns false for a listed client. Otherwise remembers its connection, to close it if it is listed later. */
-  admit(socket: Socket, caller: Caller): boolean {
+  admit(socket: Socket, caller: Caller, source: keyof ConnectionNames): boolean {
     if (caller.role === 'peer') return true;
     const name = normalizeName(caller.name);
     if (this.#names.has(name)) return false;
     if (!this.#namesBySocket.has(socket) && !socket.destroyed) {
-      this.#namesBySocket.set(socket, new Set());
+      this.#namesBySocket.set(socket, {});
       socket.once('close', () => this.#namesBySocket.delete(socket));
     }
-    this.#namesBySocket.get(socket)?.add(name);
+    const names = this.#namesBySocket.get(socket);
+    if (names !== undefined) names[source] = name;
     return true;
+  }
+
+  /** Call this when a request is over, so that listing its token does not close the connection for others. */
+  releaseToken(socket: Socket): void {
+    const names = this.#namesBySocket.get(socket);
+    if (names !== undefined) names.token = undefined;
   }
 
   /** Repeats the warning while refusals continue, so that the log shows whether a credential is still in use. */
@@ -97,7 +109,7 @@ export class DenyList {
     const listed = [...this.#names];
     this.#digest = createHash('sha256').update(listed.join('\n')).digest('hex').slice(0, 16);
     for (const [socket, names] of this.#namesBySocket)
-      if ([...names].some((name) => this.#names.has(name))) socket.destroy();
+      if (Object.values(names).some((name) => this.#names.has(name))) socket.destroy();
     this.#logger.info(`the deny file ${this.#file} lists ${pluralize(listed.length, 'client')}`);
     // Another CA may issue such a name, but more often it is a comment, several names, a file name or a token.
     const odd = listed.find((name) => !/^[\w.@-]{1,64}$/.test(name) || name.endsWith('.pem'));

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { connect } from 'node:tls';
+import { connect, type TLSSocket } from 'node:tls';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { STREAM_TARGET } from '../../../src/net/http/paths.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
@@ -41,14 +41,21 @@ async function prepare(listed: string) {
   const send = async (name: string, target: string, tokenName?: string) => {
     const socket = connect({ host: '127.0.0.1', port, ...new Credentials([join(directory, `${name}.pem`)]).client });
     onTestFinished(() => void socket.destroy());
+    return sendOn(
+      socket.on('error', () => {}),
+      target,
+      tokenName,
+    );
+  };
+  const sendOn = async (socket: TLSSocket, target: string, tokenName?: string) => {
     const token = tokenName && authority.issueToken({ name: tokenName, role: 'read' }, 1);
     const header = token === undefined ? '' : `Authorization: Bearer ${token}\r\n`;
-    socket.on('error', () => {}).write(`${target} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n${header}\r\n`);
+    socket.write(`${target} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n${header}\r\n`);
     return { socket, status: Number(String(await once(socket, 'data')).split(' ')[1]) };
   };
   const waitForStatus = (name: string, status: number) =>
     eventually(`${name} gets ${status}`, async () => (await send(name, STATUS)).status === status || undefined);
-  return { dataDir, denyFile, tls, warnings, start, send, waitForStatus };
+  return { dataDir, denyFile, tls, warnings, start, send, sendOn, waitForStatus };
 }
 
 it('a listed client loses its connections and is refused, unlike peers and other clients', async () => {
@@ -67,6 +74,26 @@ it('a listed client loses its connections and is refused, unlike peers and other
   expect((await send('2', STATUS)).status).toBe(200);
   expect(kept.map(({ socket }) => socket.closed)).toEqual([false, false]);
 });
+
+it.each(['GET /raft/id', 'GET /kv/color'])(
+  'a token that has finished %s does not affect a reused connection',
+  async (target) => {
+    const { denyFile, tls, start, send, sendOn } = await prepare('');
+    await start({ tls, denyFile });
+    const kept = await sendOn((await send('bob', target, 'eve')).socket, WATCH, 'ann');
+    const ended = await sendOn((await send('bob', target, 'ann')).socket, WATCH, 'eve');
+    const idle = await send('bob', target, 'eve');
+
+    writeFileSync(denyFile, 'eve\n');
+    await eventually('its own watch is closed', () => ended.socket.closed || undefined);
+    expect((await send('bob', STATUS, 'eve')).status).toBe(403);
+    expect([kept.socket.closed, idle.socket.closed]).toEqual([false, false]);
+    expect((await sendOn(idle.socket, target, 'ann')).status).toBe(200);
+
+    writeFileSync(denyFile, 'bob\n');
+    await eventually("the proxy's certificate still counts", () => kept.socket.closed || undefined);
+  },
+);
 
 it('the log names each refused client once a minute', async () => {
   const { denyFile, tls, warnings, start, send } = await prepare('ann\neve\nidle');

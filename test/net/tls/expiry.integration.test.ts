@@ -47,16 +47,21 @@ it('open connections close when their certificate or token expires', async () =>
   const [short, long] = [await issue('2', 1), await issue('3', 5)];
   const watch = 'GET /raft/watch?prefix=';
   const valid = await open(long, watch);
+  const toHeader = (days: number) =>
+    `Authorization: Bearer ${authority.issueToken({ name: 'ann', role: 'read' }, days)}\r\n`;
+  const reused = await open(long, 'GET /kv/color', toHeader(1));
+  reused.write(`${watch} HTTP/1.1\r\nHost: localhost\r\n${toHeader(5)}\r\n`);
+  await once(reused, 'data');
   const expiring = [
     await open(short, 'GET /kv/color'),
     await open(short, watch),
     await open(short, `CONNECT ${STREAM_TARGET}`),
-    await open(long, watch, `Authorization: Bearer ${authority.issueToken({ name: 'ann', role: 'read' }, 1)}\r\n`),
+    await open(long, watch, toHeader(1)),
   ];
 
   skipDays(2);
   await eventually('they are closed', () => expiring.every(({ closed }) => closed) || undefined);
-  expect(valid.closed).toBe(false);
+  expect([valid.closed, reused.closed]).toEqual([false, false]);
 });
 
 it('a node closes its stream to a peer whose certificate expires', async () => {
