@@ -23,7 +23,7 @@ export { RaftError, type RaftErrorCode } from './lib/errors.ts';
 export type { Logger } from './lib/logger.ts';
 export type { ClientTlsOptions, CredentialsOptions, Identity } from './net/tls/credentials.ts';
 export { Credentials } from './net/tls/credentials.ts';
-export type { Caller, Role as CallerRole } from './net/tls/roles.ts';
+export type { Caller, Role as CallerRole, Scope as CallerScope } from './net/tls/roles.ts';
 export type { Validity } from './net/tls/validity.ts';
 export { type ApplyFunction, type CreateServerOptions, createServer } from './node/create-server.ts';
 export type { TlsOptions } from './node/http-transport.ts';
