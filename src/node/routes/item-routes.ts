@@ -13,6 +13,7 @@ import {
 } from '../../net/http/route.ts';
 import type { IndexedValue } from '../../raft/kv/get-query.ts';
 import type { KvRequest, KvResponse } from '../../raft/kv/protocol.ts';
+import type { IndexedPage, ListQuery } from './read-page.ts';
 
 /** Runs the key-value commands and queries of HTTP requests, and returns the parsed JSON responses. */
 export interface ItemStore {
@@ -20,7 +21,7 @@ export interface ItemStore {
     request: FastPathRequest,
     command: KvRequest,
   ): Promise<{ readonly index: number; readonly storeResponse: unknown }>;
-  query(request: FastPathRequest, query: KvRequest): Promise<unknown>;
+  list(request: FastPathRequest, query: ListQuery): Promise<IndexedPage>;
   get(request: FastPathRequest, key: string): Promise<IndexedValue | undefined>;
 }
 
@@ -97,11 +98,10 @@ async function handleList(store: ItemStore, request: FastPathRequest): Promise<R
   const prefix = query.get('prefix') ?? '';
   const after = query.get('after');
   const limit = parseLimit(query);
-  const page = (await store.query(request, { op: 'list', prefix, limit, after })) as StoreResponse<'list'>;
-  const items = page?.items;
+  const { items, more, index } = await store.list(request, { op: 'list', prefix, limit, after });
   const lastKey = items?.at(-1)?.key;
   const nextQuery = new URLSearchParams({ ...Object.fromEntries(query), prefix, after: String(lastKey) });
-  return buildJsonResponse(200, { items, next: page?.more === true ? `${PATHS.items}?${nextQuery}` : null });
+  return buildJsonResponse(200, { items, next: more === true ? `${PATHS.items}?${nextQuery}` : null, index });
 }
 
 /** Writes an item, or deletes it if the value is null. */

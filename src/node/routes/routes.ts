@@ -44,6 +44,7 @@ import { type CallerOptions, type CallerRequest, toCallerOptions } from './calle
 import { createCommandsRoute } from './commands-route.ts';
 import { createItemRoutes, type ItemStore } from './item-routes.ts';
 import { METRICS_CONTENT_TYPE, renderPrometheusMetrics } from './metrics.ts';
+import { readPage } from './read-page.ts';
 import { createScopedStore, type GetStore, type StoreService } from './scoped-store.ts';
 import { createStoredRoutes, type StoredRoutesOptions } from './stored-routes.ts';
 import { handleWatch } from './watch-route.ts';
@@ -193,12 +194,7 @@ function createItemStore(getStore: GetStore, clusterId: string): ItemStore {
       if (typeof errorMessage === 'string') throw new RaftError('bad-request', `Nothing was written: ${errorMessage}.`);
       return { index, storeResponse };
     },
-    query: async (request, query) => {
-      const options = toOptions(request);
-      return tryParseJsonBytes(
-        await getStore(request).query(encodeKvRequest(query), parseConsistency(request), options),
-      );
-    },
+    list: (request, query) => readPage(getStore(request), query, parseConsistency(request), toOptions(request)),
     get: (request, key) => {
       const [options, query] = [toOptions(request), createGetQuery(key)];
       return parseConsistency(request) === 'stale'

@@ -1,11 +1,15 @@
 import { createHash } from 'node:crypto';
+import { assert } from '../../lib/assert.ts';
 import { confineCommand, confineQuery, requireAccess, type ScopedCaller } from '../../raft/kv/scope.ts';
 import { decodeSessionId, type SessionPlace } from '../../raft/model/session-command.ts';
 import { type ClientCommand, type RaftService, READ_TYPED } from '../../raft/service.ts';
 import type { CallerRequest } from './caller-options.ts';
 
 /** All that a route with `checksScope` may use of a node. */
-export type StoreService = Pick<RaftService, 'command' | 'commands' | 'query' | typeof READ_TYPED | 'watch' | 'status'>;
+export type StoreService = Pick<
+  RaftService,
+  'command' | 'commands' | 'query' | typeof READ_TYPED | 'watch' | 'status' | 'readIndex'
+>;
 
 /** Returns the store as the sender of a request may use it. */
 export type GetStore = (request: CallerRequest) => StoreService;
@@ -21,6 +25,7 @@ export function createScopedStore(
 ): StoreService {
   return {
     status: () => store.status(),
+    readIndex: (options) => store.readIndex(options),
     async command(command, options) {
       await requireSupport();
       const place = separateSession(caller, options?.place);
@@ -51,7 +56,11 @@ export function createScopedStore(
       return await store.query(confineQuery(caller, query), consistency, { ...options, ...WITHOUT_ADMIN_CHECK });
     },
     async [READ_TYPED](query, options) {
-      return query.decode(await this.query(query.encode(), 'linearizable', options));
+      await requireSupport();
+      const bytes = query.encode();
+      const confined = confineQuery(caller, bytes);
+      assert(confined === bytes, 'A typed query cannot be limited to the leases of its caller');
+      return await store[READ_TYPED](query, options);
     },
     async watch(selector, options) {
       await requireSupport();

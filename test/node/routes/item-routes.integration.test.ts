@@ -19,6 +19,7 @@ async function startStore() {
       return { index: logIndex(index), term: term(1), response };
     },
     query: async (query) => machine.query(query),
+    readIndex: async () => logIndex(index),
   });
   const node = await startNode({ identity: identity('1'), service });
   closing.push(() => node.stop());
@@ -107,7 +108,7 @@ describe('an item of the store', () => {
     ];
     expect(refused.map(errorIn)).toEqual(refused.map(() => [400, 'bad-request']));
     expect((await ask('PUT', '/kv/k', 'v'.repeat(COMMAND_BYTES_MAX + 1)))[0]).toBe(413);
-    expect(JSON.parse((await ask('GET', '/kv/'))[2])).toEqual({ items: [], next: null });
+    expect(JSON.parse((await ask('GET', '/kv/'))[2])).toEqual({ items: [], next: null, index: 1 });
   });
 
   it('is listed in pages', async () => {

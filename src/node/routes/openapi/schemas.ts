@@ -281,6 +281,7 @@ export const watchLine = object<WatchLine>({
 export const itemPage = object({
   items: array(object({ key: string, value: string, index: integer, lease: optional(integer) })),
   next: annotate('The address of the next page, if there is one.', nullable(string)),
+  index: annotate("The page reflects all entries up to this index. Watch from the first page's plus one.", integer),
 });
 
 export const writeResult = object({ index: annotate('The index of the command in the log.', integer) });
