@@ -26,6 +26,7 @@ import {
 } from '../../net/http/route.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import { createGetQuery } from '../../raft/kv/get-query.ts';
+import { explainResponse } from '../../raft/kv/invalid-field.ts';
 import { encodeKvRequest } from '../../raft/kv/protocol.ts';
 import { describeMismatch, isUserMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
 import { createNotReadyError } from '../../raft/runtime/validation.ts';
@@ -146,7 +147,8 @@ function createStoreRoutes(getStore: GetStore, node: ClientRoutesOptions['node']
       ...commandRoute,
       path: PATHS.command,
       cost: { kind: 'write' },
-      handle: (request) => handleCommand(getStore(request), request, toOptions(request), parseSessionHeaders),
+      handle: (request) =>
+        handleCommand(getStore(request), request, toOptions(request), parseSessionHeaders, node.machine === 'kv'),
     },
     {
       ...commandRoute,
@@ -218,6 +220,7 @@ function handleCommand(
   request: FastPathRequest,
   { forwarded, caller, lacksAdmin }: CallerOptions,
   parsePlace: typeof parseSessionHeaders,
+  namesInvalidField = false,
 ): Promise<RouteResponse> {
   // `place` is the command's session id and sequence number, by which retries are deduplicated.
   const place = parsePlace(request.headers);
@@ -227,14 +230,18 @@ function handleCommand(
     });
   }
   const options = { place, forwarded, caller, lacksAdmin };
-  return service.command(request.body, options).then(buildCommandResponse, throwCommandError);
+  return service.command(request.body, options).then((result) => {
+    // A forwarding node needs the replicated bytes, which it may pass on to the library or a stream.
+    const body = namesInvalidField && !forwarded ? explainResponse(result.response, request.body) : result.response;
+    return buildCommandResponse(result, body);
+  }, throwCommandError);
 }
 
 function throwCommandError(error: unknown): never {
   throw unwrapMachineError(error);
 }
 
-function buildCommandResponse({ index, term, response }: CommandResult): RouteResponse {
+function buildCommandResponse({ index, term }: CommandResult, response: Uint8Array): RouteResponse {
   const headers = { [HEADERS.index]: String(index), [HEADERS.term]: String(term) };
   return { status: 200, contentType: detectContentType(response), body: response, headers };
 }

@@ -3,6 +3,7 @@
 import { isBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { explainProblem } from './invalid-field.ts';
 import { parseKvCommand, tryParseLeaseQuery } from './kv-command.ts';
 import { type CommandInputProblem, normalizeCommand } from './normalize-command.ts';
 import type { KvCommand, KvProblem, LeaseQuery } from './protocol.ts';
@@ -20,12 +21,12 @@ export function correctKvCommand(command: Uint8Array, isLine: boolean): Uint8Arr
 /** Throws `machine-error` for an invalid query. */
 export function parseKvQuery(query: Uint8Array): KvQuery | LeaseQuery {
   const leaseQuery = tryParseLeaseQuery(query);
-  if (leaseQuery?.ok === false) throw createInvalidQueryError(leaseQuery.problem);
+  if (leaseQuery?.ok === false) throw createInvalidQueryError(explainProblem(leaseQuery.problem, 'query', query));
   if (leaseQuery !== undefined) return leaseQuery.command;
   const normalized = normalizeCommand(query, /* isLine */ true);
   if (!isBytes(normalized)) throw createInvalidQueryError(normalized);
   const parsed = parseKvCommand(normalized);
-  if (!parsed.ok) throw createInvalidQueryError(parsed.problem);
+  if (!parsed.ok) throw createInvalidQueryError(explainProblem(parsed.problem, 'query', query));
   const { command } = parsed;
   if (command.op !== 'get' && command.op !== 'list') {
     throw new RaftError('machine-error', `"${command.op}" is not a query.`, {

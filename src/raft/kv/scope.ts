@@ -3,6 +3,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import { describeScope, type Scope } from '../../net/tls/roles.ts';
 import { LAST_RUN_PREFIX } from '../model/lock.ts';
+import { explainProblem } from './invalid-field.ts';
 import { parseKvCommand } from './kv-command.ts';
 import { correctKvCommand, parseKvQuery } from './kv-input.ts';
 import { normalizeCommand } from './normalize-command.ts';
@@ -24,7 +25,10 @@ export interface ScopedCaller {
 export function confineCommand(caller: ScopedCaller, rawCommand: Uint8Array, isLine: boolean): Uint8Array {
   const command = correctKvCommand(rawCommand, isLine);
   const parsed = parseKvCommand(command);
-  if (!parsed.ok) throw new RaftError('bad-request', `The command was not applied: ${parsed.problem.message}.`);
+  if (!parsed.ok) {
+    const { message } = explainProblem(parsed.problem, 'command', command);
+    throw new RaftError('bad-request', `The command was not applied: ${message}.`);
+  }
   // Each node on the way corrects the command again, which must not change what was checked. JSON is never corrected.
   const isFinal = normalizeCommand(command, /* isLine */ true) === command;
   return confine(caller, parsed.command, isFinal ? command : encodeKvRequest(parsed.command));

@@ -20,6 +20,7 @@ interface DescribedResponse {
 
 /** A schema, or for a text of many JSON documents, that of one. */
 type LineSchema = Readonly<Record<string, unknown>> & {
+  readonly 'x-json'?: Readonly<Record<string, unknown>>;
   readonly 'x-line'?: Readonly<Record<string, unknown>>;
 };
 
@@ -57,10 +58,10 @@ export class DescribedAnswers {
     if (content === undefined) return text === '' ? undefined : `the body ${text}`;
     const schema = content[type]?.schema;
     if (schema === undefined) return `the type ${type}`;
-    const line = schema['x-line'];
+    const line = schema['x-line'] ?? schema['x-json'];
     const isValid = this.#ajv.compile({ ...(line ?? schema), components: this.#description.components });
     const documents = line === undefined ? [text] : text.trim().split('\n');
-    const values = documents.map((each) => (type.includes('json') ? JSON.parse(each) : each));
+    const values = documents.map((each) => (line !== undefined || type.includes('json') ? JSON.parse(each) : each));
     return values.every((value) => isValid(value)) ? undefined : this.#ajv.errorsText(isValid.errors);
   }
 

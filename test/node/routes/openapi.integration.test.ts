@@ -2,11 +2,13 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { createClient } from '@hey-api/openapi-ts';
 import { Validator } from '@seriousme/openapi-schema-validator';
+import { Ajv } from 'ajv';
 import { expect, it, onTestFinished } from 'vitest';
 import type { RunningNode } from '../../../src/node/open-node.ts';
 import { addOpenApiRoute, renderOpenApiDocument } from '../../../src/node/routes/openapi/document.ts';
 import { OPERATIONS } from '../../../src/node/routes/openapi/operations.ts';
 import { createClientRoutes } from '../../../src/node/routes/routes.ts';
+import { REQUEST_SCHEMAS } from '../../../src/raft/kv/request-schemas.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { DEFAULT_TIMING } from '../../../src/raft/model/timing.ts';
 import { createPeerRoutes } from '../../../src/raft/transport/http-wire.ts';
@@ -161,11 +163,11 @@ it('a node answers each request as it says', async () => {
   expect([...answers.successes].toSorted()).toEqual(Object.keys(OPERATIONS).toSorted());
 });
 
-it('a generated client writes, reads, replaces and lists items', async () => {
+it('a generated client writes, reads, replaces and lists items, and sends a transaction', async () => {
   const { url } = await startStore('1');
   const output = temporaryDirectory();
   await createClient({ input: `${url}/openapi.json`, output, logs: { level: 'silent', file: false } });
-  const { putItem, getItem, listItems } = await import(pathToFileURL(join(output, 'sdk.gen.ts')).href);
+  const { putItem, getItem, listItems, sendCommand } = await import(pathToFileURL(join(output, 'sdk.gen.ts')).href);
   const item = { baseUrl: url, path: { key: 'user/1 ü?' } };
   const written = await putItem({ ...item, body: 'ann' });
   expect(written.data).toEqual({ index: expect.any(Number) });
@@ -177,4 +179,99 @@ it('a generated client writes, reads, replaces and lists items', async () => {
   });
   const { data } = await listItems({ baseUrl: url, query: { prefix: 'user/' } });
   expect(data).toMatchObject({ items: [{ key: 'user/1 ü?', value: 'bob' }], next: null });
+  const body = { op: 'txn', changes: [{ op: 'delete', key: 'k' }] };
+  const sent = await sendCommand({ baseUrl: url, body, parseAs: 'json' });
+  expect(sent.data).toEqual({ ok: true, applied: true, index: expect.any(Number) });
+});
+
+async function post(url: string, request: object, headers = {}) {
+  const response = await fetch(url, { method: 'POST', body: JSON.stringify(request), headers });
+  return { status: response.status, body: JSON.parse(await response.text()) };
+}
+
+async function fetchMatcher(url: string): Promise<(name: string, value: unknown) => boolean> {
+  const { components } = JSON.parse(await (await fetch(`${url}/openapi.json`)).text());
+  const ajv = new Ajv({ strict: false, validateFormats: false }).addSchema({ components }, 'api');
+  return (name, value) => ajv.validate(`api#/components/schemas/${name}`, value);
+}
+
+const PUT = { op: 'put', key: 'k', value: '' };
+const TXN = { op: 'txn', changes: [PUT] };
+const LOCK = { op: 'lock', lock: 'job', owner: 'ann', ttlMs: 600_000 };
+
+it('the store takes and answers each operation as described, also with its errors', async () => {
+  const { url } = await startStore('1');
+  const matches = await fetchMatcher(url);
+  const { lease } = (await post(`${url}/raft/command`, LOCK)).body;
+  const conditions = [
+    { key: 'k', value: '' },
+    { key: 'k', index: 1 },
+    { key: 'k', exists: false },
+    { lock: 'job', token: lease },
+  ];
+  const changes = Array.from({ length: 1_001 }, (_, i) => ({ ...PUT, key: `k${i}` }));
+  const steps = [
+    ['Command', PUT],
+    ['Command', { op: 'cas', key: 'k', expect: null, value: 'v' }],
+    ['Command', { op: 'replace', key: 'k', index: null, value: null }],
+    ['Command', { op: 'delete', key: 'k' }],
+    ['Command', { op: 'grant', ttlMs: 600_000 }],
+    ['Command', { ...TXN, conditions, ttlMs: 1_000 }],
+    ['Command', { ...TXN, lease }],
+    ['Command', { ...TXN, lease, changes }, 'lease-full'],
+    ['Command', { ...LOCK, wait: true }],
+    ['Command', { ...LOCK, slots: 2 }, 'other-slots'],
+    ['Query', { op: 'get', key: 'k' }],
+    ['Query', { op: 'list', prefix: null, limit: null, after: null }],
+    ['Query', { op: 'renew', leases: [lease, 999] }],
+    ['Query', { op: 'lease', lease, waitMs: 0 }],
+    ['Query', { op: 'locks', prefix: '', after: '' }],
+    ['Command', { op: 'release', lease, lock: 'job' }],
+    ['Command', { ...TXN, lease }, 'no-lease'],
+  ] as const;
+  for (const [kind, request, code] of steps) {
+    const { status, body } = await post(`${url}/raft/${kind.toLowerCase()}`, request);
+    expect([status, body.error?.code], request.op).toEqual([200, code]);
+    expect([matches(`Store${kind}`, request), matches('StoreResponse', body)], request.op).toEqual([true, true]);
+  }
+  expect(new Set(steps.map(([, { op }]) => op))).toEqual(new Set(Object.keys(REQUEST_SCHEMAS)));
+});
+
+it('any node names an invalid field, and the replicated response stays as it is', async () => {
+  const leader = await startStore('1');
+  const follower = await startStore('2', leader);
+  const matches = await fetchMatcher(leader.url);
+  let sequence = 0;
+  for (const [field, request] of [
+    ['conditions', { ...TXN, conditions: null }],
+    ['lease', { ...TXN, lease: 0 }],
+    ['ttlMs', { ...TXN, ttlMs: '600000' }],
+    ['changes', { op: 'txn' }],
+    ['changes[0]', { op: 'txn', changes: [null] }],
+    ['changes[1].value', { op: 'txn', changes: [PUT, { op: 'delete', key: 'x', value: '' }] }],
+    ['changes[0].ttlMs', { op: 'txn', changes: [{ ...PUT, ttlMs: 1_000 }] }],
+    ['conditions[0].value', { ...TXN, conditions: [{ key: 'k', value: '', index: 3 }] }],
+    ['conditions[0].index', { ...TXN, conditions: [{ key: 'k', index: 0 }] }],
+    ['slots', { ...LOCK, slots: 0 }],
+    ['wait', { ...LOCK, wait: null }],
+    ['lock', { op: 'release', lease: 1, lock: '' }],
+    ['key', { ...PUT, key: '' }],
+    ['constructor', { ...PUT, constructor: 1 }],
+    ['op', { Op: 'put' }],
+  ] as const) {
+    expect(matches('StoreCommand', request), field).toBe(false);
+    for (const { url } of [leader, follower]) {
+      const headers = { ...SESSION, 'raft-sequence': String(++sequence) };
+      const named = await post(`${url}/raft/command`, request, headers);
+      const stored = (await post(`${url}/raft/sessioncommand`, request, headers)).body.error;
+      expect(stored).toEqual({ code: field === 'key' ? 'bad-key' : 'bad-command', message: expect.any(String) });
+      const error = { ...stored, field, detail: expect.stringContaining(field) };
+      expect(named).toEqual({ status: 200, body: { ok: false, error } });
+      expect(matches('StoreResponse', named.body)).toBe(true);
+    }
+  }
+  for (const op of ['list', 'locks']) {
+    const { status, body } = await post(`${follower.url}/raft/query`, { op, key: '' });
+    expect([status, body.error.message]).toEqual([400, expect.stringContaining('"key" is not allowed')]);
+  }
 });

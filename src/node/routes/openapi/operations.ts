@@ -1,6 +1,7 @@
 import type { RaftErrorCode } from '../../../lib/errors.ts';
 import { HEADERS } from '../../../net/http/paths.ts';
 import { NDJSON_CONTENT_TYPE } from '../../../net/http/route.ts';
+import { COMMAND_SCHEMA, QUERY_SCHEMA } from '../../../raft/kv/request-schemas.ts';
 import { bytes, enumeration, integer, type Schema, string } from './schema-builders.ts';
 import * as schemas from './schemas.ts';
 
@@ -39,8 +40,16 @@ const TEXT_CONTENT: BodySchemas = { 'text/plain': { schema: string } };
 
 const BYTES_CONTENT: BodySchemas = { 'application/octet-stream': { schema: bytes } };
 
-/** The body of a state machine command or response: text for the key-value store, otherwise arbitrary bytes. */
+/** The body of a state machine command or query: text for the key-value store, otherwise arbitrary bytes. */
 const MACHINE_CONTENT: BodySchemas = { ...TEXT_CONTENT, ...BYTES_CONTENT };
+
+/** Nodes label every machine's response as text or bytes, also the store's JSON, hence the extension `x-json`. */
+const MACHINE_RESPONSE: BodySchemas = {
+  'text/plain': {
+    schema: { ...string, description: 'From the store: a `StoreResponse` as JSON.', 'x-json': schemas.storeResponse },
+  },
+  ...BYTES_CONTENT,
+};
 
 export function toJsonContent(schema: Schema<never>): BodySchemas {
   return { 'application/json': { schema } };
@@ -131,8 +140,8 @@ const IF_MATCH_PARAMETER = defineHeaderParameter(
 
 const COMMON_COMMAND_FIELDS = {
   tag: 'commands',
-  body: MACHINE_CONTENT,
-  response: MACHINE_CONTENT,
+  body: { ...MACHINE_CONTENT, ...toJsonContent(COMMAND_SCHEMA) },
+  response: MACHINE_RESPONSE,
   responseHeaders: [HEADERS.index, HEADERS.term],
   errors: WRITE_ERRORS,
 };
@@ -189,7 +198,10 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     response: toJsonContent(schemas.writeResult),
     responseHeaders: ['ETag'],
     errors: WRITE_ERRORS,
-    extraStatuses: { 400: BAD_WRITE_DESCRIPTION, 412: 'The precondition failed. Nothing was written.' },
+    extraStatuses: {
+      400: BAD_WRITE_DESCRIPTION,
+      412: 'The precondition failed. Nothing was written, unless a proxy sent the request twice.',
+    },
   },
   'DELETE /kv/{key}': {
     id: 'deleteItem',
@@ -201,7 +213,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     extraStatuses: {
       400: BAD_WRITE_DESCRIPTION,
       404: 'There is no such key.',
-      412: 'The precondition failed. Nothing was deleted.',
+      412: 'The precondition failed. Nothing was deleted, unless a proxy sent the request twice.',
     },
   },
   'POST /raft/command': {
@@ -230,8 +242,8 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     tag: 'commands',
     summary: 'Query the state machine.',
     parameters: [CONSISTENCY_PARAMETER, ...READER_PARAMETERS],
-    body: MACHINE_CONTENT,
-    response: MACHINE_CONTENT,
+    body: { ...MACHINE_CONTENT, ...toJsonContent(QUERY_SCHEMA) },
+    response: MACHINE_RESPONSE,
     errors: [...READ_ERRORS, 'too-large'],
   },
   'POST /raft/batch/commands': {

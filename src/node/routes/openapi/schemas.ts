@@ -11,7 +11,9 @@ import type {
 } from '../../../client/protocol/schema.ts';
 import type { Denial } from '../../../lib/denial.ts';
 import type { ErrorBody } from '../../../net/http/error-body.ts';
-import type { LockState } from '../../../raft/model/lock.ts';
+import type { KvErrorResponse, KvListItem, KvProblem, KvResponse } from '../../../raft/kv/protocol.ts';
+import { COMMAND_SCHEMA, QUERY_SCHEMA, REQUEST_SCHEMAS } from '../../../raft/kv/request-schemas.ts';
+import type { LeaseTimes, LockHolder, LockState } from '../../../raft/model/lock.ts';
 import type { MachineVersion } from '../../../raft/model/machine-versions.ts';
 import type { ReservationRequest, ReservationResult, TransferResult, UpgradeResult } from '../../../raft/service.ts';
 import type { Latency, LinkStats, PeerStats, RecentLatency, ServiceEvent, ServiceStats } from '../../../raft/stats.ts';
@@ -31,10 +33,18 @@ import {
 /** A node id is a string, because many ids exceed 2^53. */
 const id = annotate('An unsigned 64-bit integer as a decimal string.', string);
 
+const lockHolder = object<LockHolder>({
+  owner: string,
+  lease: integer,
+  slot: integer,
+  token: integer,
+  sinceMs: integer,
+});
+
 const lockState = object<LockState>({
   name: string,
   slots: integer,
-  holders: array(object({ owner: string, lease: integer, slot: integer, token: integer, sinceMs: integer })),
+  holders: array(lockHolder),
   waiting: integer,
 });
 
@@ -278,8 +288,38 @@ export const watchLine = object<WatchLine>({
   error: optional(error),
 });
 
+const items = array(object<KvListItem>({ key: string, value: string, index: integer, lease: optional(integer) }));
+
+const storeError = object<KvProblem & { field?: string; detail?: string }>({
+  code: enumeration('bad-command', 'bad-key', 'no-lease', 'lease-full', 'other-slots'),
+  message: string,
+  field: optional(annotate('The first invalid field, such as `changes[0].value`. Only from `/raft/command`.', string)),
+  detail: optional(annotate('What is wrong with `field`.', string)),
+});
+
+export const storeResponse = object<KvResponse | KvErrorResponse>({
+  ok: annotate('If false, nothing was changed and `error` is set, although the status is 200.', boolean),
+  error: optional(storeError),
+  index: optional(integer),
+  found: optional(boolean),
+  value: optional(string),
+  swapped: optional(boolean),
+  replaced: optional(boolean),
+  items: optional(items),
+  more: optional(boolean),
+  applied: optional(annotate('`txn`: whether all conditions held.', boolean)),
+  failed: optional(annotate('`txn`: the positions of the conditions that did not hold.', array(integer))),
+  lease: optional(integer),
+  holder: optional(annotate('`lock`, `lease`: set if the lease holds the lock.', lockHolder)),
+  taken: optional(annotate('`lock`: set if others hold the lock.', lockState)),
+  ended: optional(annotate('`renew`: the leases that no longer exist.', array(integer))),
+  times: optional(array(object<LeaseTimes>({ beganMs: optional(integer), sinceMs: optional(integer) }))),
+  beganMs: optional(integer),
+  locks: optional(array(lockState)),
+});
+
 export const itemPage = object({
-  items: array(object({ key: string, value: string, index: integer, lease: optional(integer) })),
+  items,
   next: annotate('The address of the next page, if there is one.', nullable(string)),
   index: annotate("The page reflects all entries up to this index. Watch from the first page's plus one.", integer),
 });
@@ -326,6 +366,16 @@ export const upgradeResult = object<UpgradeResult>({
 export const SCHEMAS = {
   ErrorBody: errorBody,
   ItemPage: itemPage,
+  StoreCommand: COMMAND_SCHEMA,
+  StoreQuery: QUERY_SCHEMA,
+  ...Object.fromEntries(
+    Object.entries(REQUEST_SCHEMAS).map(([op, schema]) => [
+      `${op.charAt(0).toUpperCase()}${op.slice(1)}Request`,
+      schema,
+    ]),
+  ),
+  StoreResponse: storeResponse,
+  StoreError: storeError,
   Written: writeResult,
   NodeStatus: nodeStatus,
   Member: member,
