@@ -1,0 +1,178 @@
+"""Uses raft over HTTP, with only the standard library. See docs/guides/any-language.md.
+
+Usage: RAFT_TOKEN=... SSL_CERT_FILE=ca.crt python3 client.py URL PREFIX NAME
+"""
+import http.client, itertools, json, os, secrets, sys, threading, time, traceback
+from urllib.error import HTTPError
+from urllib.parse import urlencode
+from urllib.request import Request, urlopen
+
+TTL_MS = 10_000
+RETRY_SECONDS = 120
+NETWORK_ERRORS = (OSError, http.client.HTTPException)
+
+
+class Refused(Exception):
+    """An error that sending the same request again does not fix."""
+
+    def __init__(self, error):
+        super().__init__(error)
+        self.code = error["code"]
+
+
+class Raft:
+    """Sends one command at a time, so each thread needs its own."""
+
+    def __init__(self, url, token):
+        self.url, self.session = url.rstrip("/"), None
+        self.headers = {"Authorization": f"Bearer {token}"} if token else {}
+
+    def open(self, path, body=None, headers={}, timeout=10):
+        request = Request(self.url + path, body and json.dumps(body).encode(), {**self.headers, **headers})
+        try:
+            return urlopen(request, timeout=timeout)
+        except HTTPError as error:
+            if error.code in (421, 500, 502, 503, 504):
+                raise
+            if error.headers.get_content_type() == "application/json":
+                raise Refused(json.load(error)["error"]) from None
+            raise Refused({"code": "proxy", "message": str(error)}) from None
+
+    def call(self, path, body=None, headers={}):
+        deadline = time.monotonic() + RETRY_SECONDS
+        for attempt in itertools.count():
+            try:
+                with self.open(path, body, headers) as response:
+                    return json.load(response)
+            except Refused as error:
+                if attempt > 0 and "raft-session" in headers:  # An earlier attempt may have been applied.
+                    raise Refused({"code": "outcome-unknown"}) from error
+                raise
+            except NETWORK_ERRORS as error:
+                if time.monotonic() > deadline:
+                    raise
+                print(f"Retrying {path}: {error}", file=sys.stderr)
+                time.sleep(min(0.1 * (attempt + 1), 1))
+
+    def query(self, **query):
+        return self.call("/raft/query", query)
+
+    def command(self, **command):
+        """Applies a command at most once: every attempt has the same session and sequence number."""
+        if self.session is None:
+            opened = self.call("/raft/status")["lastApplied"]
+            self.session = {"raft-session": secrets.token_hex(16), "raft-session-opened": opened}
+            self.sequence = 0
+        self.sequence += 1
+        headers = {**self.session, "raft-sequence": self.sequence, "raft-acknowledged": self.sequence}
+        try:
+            result = self.call("/raft/command", command, headers)
+        except Refused as error:
+            if error.code != "session-expired":
+                raise
+            self.session = None
+            return self.command(**command)
+        if not result["ok"]:  # The store's own errors have status 200.
+            raise Refused(result["error"])
+        return result
+
+
+def follow(raft, prefix):
+    """Yields the items under a prefix, by key: at first, and after each change or transaction."""
+    while True:
+        pages = [raft.call("/kv/?" + urlencode({"prefix": prefix}))]
+        while pages[-1]["next"]:
+            pages.append(raft.call(pages[-1]["next"]))
+        items = {item["key"]: item for page in pages for item in page["items"]}
+        yield items
+        for changes in watch(raft, prefix, pages[0]["index"]):
+            for change in changes:
+                key = change["key"]
+                if key in items and items[key]["index"] >= change["index"]:
+                    continue  # A later page was already newer.
+                if change["type"] == "put":
+                    items[key] = change
+                else:
+                    items.pop(key, None)
+            yield items
+
+
+def watch(raft, prefix, index):
+    """Yields the changes of each entry after `index`. Returns if they are no longer available."""
+    while True:
+        path = "/raft/watch?" + urlencode({"prefix": prefix, "from": index + 1, "together": "true"})
+        changes = []
+        try:
+            with raft.open(path, timeout=3) as stream:
+                for line in map(json.loads, stream):
+                    if line["type"] == "heartbeat":
+                        if line["leaderId"] is None or line["index"] < index:
+                            break  # This node is cut off or behind.
+                        index = line["index"]
+                    elif line["type"] in ("put", "delete"):
+                        changes.append(line)
+                        if not line.get("more"):
+                            yield changes
+                            index, changes = line["index"], []
+        except Refused as error:
+            if error.code == "compacted":
+                return
+            raise
+        except (*NETWORK_ERRORS, ValueError):  # ValueError: the last line was cut short.
+            pass
+        time.sleep(0.2)
+
+
+def register(raft, key, value):
+    """Keeps a key for as long as this process runs, and writes it again if its lease has expired."""
+    while True:
+        lease = raft.command(op="grant", ttlMs=TTL_MS)["lease"]
+        try:
+            raft.command(op="txn", lease=lease, changes=[{"op": "put", "key": key, "value": value}])
+        except Refused as error:
+            if error.code != "no-lease":
+                raise
+        while not raft.query(op="renew", leases=[lease])["ended"]:
+            time.sleep(TTL_MS / 1000 / 3)
+
+
+def increment(raft, key, owner):
+    """Adds one under a lock. If the lock expires first, the token stops the write."""
+    while True:
+        holder = raft.command(op="lock", lock=key, owner=owner, ttlMs=TTL_MS).get("holder")
+        if holder is None:
+            time.sleep(0.2)
+            continue
+        count = int(raft.query(op="get", key=key).get("value", 0)) + 1
+        fence = {"lock": key, "token": holder["token"]}
+        result = raft.command(op="txn", conditions=[fence], changes=[{"op": "put", "key": key, "value": str(count)}])
+        raft.command(op="release", lease=holder["lease"])
+        if result["applied"]:
+            return count
+
+
+def main(url, prefix, name):
+    def connect():
+        return Raft(url, os.environ.get("RAFT_TOKEN"))
+
+    def show(**fields):
+        print(json.dumps(fields) + "\n", end="", flush=True)
+
+    def show_cache():
+        for items in follow(connect(), prefix):
+            show(cache={key: item["value"] for key, item in items.items()})
+
+    def crash(failure):  # Do not run on with a frozen cache, or unregistered.
+        traceback.print_exception(*failure[:3])
+        os._exit(1)
+
+    threading.excepthook = crash
+    threading.Thread(target=show_cache, daemon=True).start()
+    threading.Thread(target=register, args=(connect(), f"{prefix}workers/{name}", "up"), daemon=True).start()
+    raft = connect()
+    for _ in sys.stdin:
+        show(count=increment(raft, prefix + "counter", name))
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]) if len(sys.argv) == 4 else __doc__)
