@@ -22,17 +22,23 @@ export function encodeCommandLines(commands: readonly Uint8Array[]): Uint8Array 
   return concatBytes(commands.flatMap((command) => [command, LINE_FEED_BYTES]));
 }
 
+/** JSON allows these three characters in a string, but some clients, such as Python's httpx, end a line at them. */
+export function formatStreamLine(line: object): string {
+  const toEscape = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return `${JSON.stringify(line).replace(/[\u0085\u2028\u2029]/g, toEscape)}\n`;
+}
+
 export function formatResultLine({ index, term, response }: CommandResult): string {
   const text = tryDecodeUtf8(response);
   const line: CommandResultLine =
     text === undefined
       ? { index, term, responseBase64: Buffer.from(response).toString('base64') }
       : { index, term, response: text };
-  return `${JSON.stringify(line)}\n`;
+  return formatStreamLine(line);
 }
 
 export function formatCommandErrorLine(error: RaftError): string {
-  return `${JSON.stringify(toErrorBody(error))}\n`;
+  return formatStreamLine(toErrorBody(error));
 }
 
 /** Removes the last line of `body` if it does not end with a line feed, as in a truncated response. */

@@ -1,3 +1,4 @@
+import { formatStreamLine } from '../../client/protocol/command-lines.ts';
 import type { WatchLine } from '../../client/protocol/schema.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
@@ -99,7 +100,7 @@ function listMemberUrls(service: StoreService): readonly string[] {
 }
 
 function formatWatchLine(line: WatchLine): string {
-  return `${JSON.stringify(line)}\n`;
+  return formatStreamLine(line);
 }
 
 function parseSelector(query: URLSearchParams): ChangeSelector {

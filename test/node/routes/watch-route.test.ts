@@ -1,8 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { formatCommandErrorLine, formatResultLine } from '../../../src/client/protocol/command-lines.ts';
+import { RaftError } from '../../../src/lib/errors.ts';
 import type { RouteRequest } from '../../../src/net/http/route.ts';
 import { handleWatch } from '../../../src/node/routes/watch-route.ts';
-import { logIndex } from '../../../src/raft/model/brands.ts';
+import { logIndex, term } from '../../../src/raft/model/brands.ts';
 import type { RaftService } from '../../../src/raft/service.ts';
 
 const createChange = (index: number, length: number) => ({
@@ -51,4 +53,15 @@ it('a large change reaches only a few watchers in each turn of the event loop', 
   await setImmediate();
   expect(served).toBeLessThan(10);
   await Promise.all(watchers);
+});
+
+it('no line of a stream contains a character at which Python splits lines', async () => {
+  const text = 'a\n\r\v\f\x1c\x1d\x1e\u0085\\\u2028\u2029z';
+  const lines = [
+    ...(await streamPage([{ ...createChange(1, 1), key: text, value: text }])),
+    formatResultLine({ index: logIndex(1), term: term(1), response: Buffer.from(text) }),
+    formatCommandErrorLine(new RaftError('bad-request', text)),
+  ];
+  for (const line of lines) expect(line).toMatch(/^[ -~]+\n$/);
+  expect(parseChunks(lines).slice(0, 2)).toMatchObject([{ key: text, value: text }, { response: text }]);
 });
