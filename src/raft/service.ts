@@ -292,6 +292,8 @@ export interface OpenWatchOptions extends RequestOptions {
    * reach the leader or catch up promptly.
    */
   readonly relay?: boolean;
+  /** Refuses the watch if the node already has this many. It can only lower the node's limit. */
+  readonly watchesMax?: number;
 }
 
 /** An open watch. It counts toward the node's limit until it is closed. */

@@ -55,4 +55,8 @@ export interface ChangeHistory {
   readonly oldestIndex: LogIndex;
   /** Reads a page of matching changes, starting at index `from`. */
   read(from: LogIndex, selector: ChangeSelector): ChangePage;
+  /** Reports each matching entry and each restore as it happens, until cancelled. Without it, writes wake all watches. */
+  listenForChanges?(selector: ChangeSelector, listener: (index: LogIndex) => void): () => void;
+  /** Whether `read` certainly misses no matching change, although `from` is before `oldestIndex`. */
+  isCompleteFor?(from: LogIndex, selector: ChangeSelector): boolean;
 }

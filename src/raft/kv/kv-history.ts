@@ -7,6 +7,8 @@ import {
 } from '../../lib/limits.ts';
 import { INDEX_ZERO, type LogIndex, logIndex } from '../model/brands.ts';
 import type { Change, ChangeHistory, ChangePage, ChangeSelector } from '../state-machine.ts';
+import { ChangeListeners } from './change-listeners.ts';
+import { EvictedKeys } from './evicted-keys.ts';
 
 /** Limits of the history, and of one page of it. */
 export interface HistoryLimits {
@@ -39,6 +41,9 @@ export class KvHistory implements ChangeHistory {
   #bytes = 0;
   /** The most recently evicted change, or the index of the snapshot from which the store was restored. */
   #lastEvicted: { readonly index: LogIndex } = { index: INDEX_ZERO };
+  #restoredIndex = INDEX_ZERO;
+  #evictedKeys = new EvictedKeys();
+  readonly #listeners = new ChangeListeners();
 
   constructor(limits: Partial<HistoryLimits> = {}) {
     this.#limits = { ...DEFAULT_LIMITS, ...limits };
@@ -61,6 +66,7 @@ export class KvHistory implements ChangeHistory {
     this.#bytes += bytes;
     // This evicts even the new change if it alone exceeds the limit.
     while (this.#bytes > this.#limits.bytesMax) this.#evictOldest();
+    this.#listeners.notify(change);
   }
 
   /** Clears the history after a restore from a snapshot taken at `index`. A snapshot contains no past changes. */
@@ -70,6 +76,17 @@ export class KvHistory implements ChangeHistory {
     this.#count = 0;
     this.#bytes = 0;
     this.#lastEvicted = { index };
+    this.#restoredIndex = index;
+    this.#evictedKeys = new EvictedKeys();
+    this.#listeners.notifyAll(index);
+  }
+
+  listenForChanges(selector: ChangeSelector, listener: (index: LogIndex) => void): () => void {
+    return this.#listeners.add(selector, listener);
+  }
+
+  isCompleteFor(from: LogIndex, selector: ChangeSelector): boolean {
+    return from > this.#restoredIndex && !this.#evictedKeys.mayInclude(from, selector);
   }
 
   /** Returns a page of changes; `next` is the next page's first index. An entry's changes are never split. */
@@ -98,6 +115,7 @@ export class KvHistory implements ChangeHistory {
     const oldest = this.#getChange(0);
     assert(oldest !== undefined && this.#count > 0, 'The history has nothing to drop');
     this.#lastEvicted = oldest;
+    this.#evictedKeys.add(oldest);
     // Clear the slot, or the value would stay in memory until the buffer wraps around.
     this.#changes[this.#head] = undefined;
     this.#bytes -= this.#changeSizes[this.#head] ?? 0;

@@ -1,12 +1,18 @@
 import { getErrorMessage, type LeaderHint, RaftError } from '../../lib/errors.ts';
 import { WATCH_HEARTBEAT_MS, WATCHES_MAX } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { TurnQueue } from '../../lib/turn-queue.ts';
 import type { CoreState } from '../core/state.ts';
 import { type LogIndex, logIndex } from '../model/brands.ts';
 import type { Clock } from '../ports.ts';
 import type { OpenWatchOptions, Watch, WatchNews } from '../service.ts';
 import type { Change, ChangeHistory, ChangePage, ChangeSelector, StateMachine } from '../state-machine.ts';
 import type { Applier } from './applier.ts';
+
+/** The memory of a page for each change. Pages must not be read faster than their readers can take them. */
+const POINTER_BYTES = 8;
+/** Heartbeats are due at multiples of this. Sent together, they cost less and leave most turns to other work. */
+const HEARTBEAT_STEP_MS = 250;
 
 export interface WatchesDeps {
   readonly machine: StateMachine;
@@ -20,17 +26,21 @@ export interface WatchesDeps {
 
 /**
  * The open watches of one server. Each is a cursor into the state machine's change history, so nothing is buffered
- * for a slow reader. A reader that falls behind the retained history gets the error `compacted`.
+ * for a slow reader. A reader gets the error `compacted` if the history has evicted a change that it may need.
  */
 export class Watches {
   readonly #deps: WatchesDeps;
   readonly #openWatches = new Set<OpenWatch>();
+  /** The watches of a history that does not report its changes. */
+  readonly #pollingWatches = new Set<OpenWatch>();
+  readonly #readQueue: TurnQueue;
   /** The number of watches that are still determining their start index. They count toward the limit. */
   #openingCount = 0;
   #isStopped = false;
 
   constructor(deps: WatchesDeps) {
     this.#deps = deps;
+    this.#readQueue = new TurnQueue(deps.clock);
   }
 
   get count(): number {
@@ -42,22 +52,27 @@ export class Watches {
     const { machine, applier } = this.#deps;
     const history = machine.changes;
     if (history === undefined) throw createWatchUnsupportedError();
-    if (this.#openWatches.size + this.#openingCount >= WATCHES_MAX) throw createTooManyWatchesError();
+    const limit = Math.min(WATCHES_MAX, options.watchesMax ?? WATCHES_MAX);
+    if (this.#openWatches.size + this.#openingCount >= limit) throw createTooManyWatchesError(limit);
     this.#openingCount++;
     try {
       // Index 0 precedes the first entry, so a watch from 0 starts at 1.
       const from = logIndex(Math.max(1, options.from ?? (await this.#fetchStartIndex(history, options))));
       if (this.#isStopped) throw createStoppingError();
-      if (from <= applier.lastApplied && from < history.oldestIndex)
-        throw createCompactedError(from, history.oldestIndex);
+      if (from <= applier.lastApplied) throwIfCompacted(history, from, selector);
       const watch: OpenWatch = new OpenWatch(this.#deps, {
         history,
         selector,
         from,
         allowsMultiKeyEntries: options.together === true,
-        onClose: () => this.#openWatches.delete(watch),
+        readQueue: this.#readQueue,
+        onClose: () => {
+          this.#openWatches.delete(watch);
+          this.#pollingWatches.delete(watch);
+        },
       });
       this.#openWatches.add(watch);
+      if (history.listenForChanges === undefined) this.#pollingWatches.add(watch);
       return watch;
     } finally {
       this.#openingCount--;
@@ -66,7 +81,7 @@ export class Watches {
 
   /** Call this after entries are applied. */
   wake(): void {
-    for (const watch of this.#openWatches) watch.wake();
+    for (const watch of this.#pollingWatches) watch.wake();
   }
 
   stop(): void {
@@ -101,6 +116,7 @@ interface Subscription {
   readonly selector: ChangeSelector;
   readonly from: LogIndex;
   readonly allowsMultiKeyEntries: boolean;
+  readonly readQueue: TurnQueue;
   onClose(): void;
 }
 
@@ -109,6 +125,9 @@ class OpenWatch implements Watch {
   readonly #subscription: Subscription;
   /** Changes before this index have been delivered. */
   #nextIndex: LogIndex;
+  /** No applied entry after this index concerns the watch. */
+  #lastMatchIndex: number;
+  readonly #stopListening: (() => void) | undefined;
   /** `new` until the first `next`; `closed` by the reader; `stopped` because the node is stopping. */
   #phase: 'new' | 'open' | 'closed' | 'stopped' = 'new';
   #resolveWait: () => void = () => {};
@@ -117,6 +136,12 @@ class OpenWatch implements Watch {
     this.#deps = deps;
     this.#subscription = subscription;
     this.#nextIndex = subscription.from;
+    this.#stopListening = subscription.history.listenForChanges?.(subscription.selector, (index) => {
+      this.#skipOtherEntries();
+      this.#lastMatchIndex = index;
+      this.wake();
+    });
+    this.#lastMatchIndex = this.#stopListening === undefined ? Number.POSITIVE_INFINITY : deps.applier.lastApplied;
   }
 
   /** Waits for changes, or returns an empty heartbeat update. The first call does not wait. Undefined once closed. */
@@ -124,20 +149,28 @@ class OpenWatch implements Watch {
     const { clock } = this.#deps;
     const isFirstCall = this.#phase === 'new';
     if (isFirstCall) this.#phase = 'open';
-    const heartbeatDueAtMs = clock.nowMs() + (isFirstCall ? 0 : WATCH_HEARTBEAT_MS);
+    const latestMs = clock.nowMs() + (isFirstCall ? 0 : WATCH_HEARTBEAT_MS);
+    const heartbeatDueAtMs = Math.floor(latestMs / HEARTBEAT_STEP_MS) * HEARTBEAT_STEP_MS;
     for (;;) {
       if (this.#phase === 'stopped') throw createStoppingError();
       if (this.#phase === 'closed') return undefined;
-      const { changes, hasMore } = this.#readPage();
+      this.#skipOtherEntries();
+      const changes = this.#hasUnread
+        ? await this.#subscription.readQueue.run(() => this.#readPage(), {}, countPageBytes)
+        : [];
+      if (this.#phase !== 'open') continue;
+      this.#skipOtherEntries();
       const remainingMs = heartbeatDueAtMs - clock.nowMs();
       if (changes.length > 0 || remainingMs <= 0) return this.#buildUpdate(changes);
-      await this.#waitForWake(hasMore ? 0 : remainingMs);
+      // A timer can fire a millisecond early, and the watch would need a second one.
+      await this.#waitForWake(this.#hasUnread ? 0 : Math.ceil(remainingMs) + 1);
     }
   }
 
   close(): void {
     if (this.#phase === 'closed') return;
     this.#phase = 'closed';
+    this.#stopListening?.();
     this.#subscription.onClose();
     this.#resolveWait();
   }
@@ -148,19 +181,28 @@ class OpenWatch implements Watch {
 
   stop(): void {
     if (this.#phase !== 'closed') this.#phase = 'stopped';
+    this.#stopListening?.();
     this.#resolveWait();
   }
 
-  #readPage(): { readonly changes: readonly Change[]; readonly hasMore: boolean } {
+  get #hasUnread(): boolean {
+    return this.#nextIndex <= this.#deps.applier.lastApplied;
+  }
+
+  #skipOtherEntries(): void {
+    if (this.#hasUnread && this.#nextIndex > this.#lastMatchIndex)
+      this.#nextIndex = logIndex(this.#deps.applier.lastApplied + 1);
+  }
+
+  #readPage(): readonly Change[] {
     const { lastApplied } = this.#deps.applier;
-    if (this.#nextIndex > lastApplied) return { changes: [], hasMore: false };
+    if (this.#phase !== 'open') return [];
     const { history, selector, allowsMultiKeyEntries } = this.#subscription;
-    const { oldestIndex } = history;
-    if (this.#nextIndex < oldestIndex) throw createCompactedError(this.#nextIndex, oldestIndex);
+    throwIfCompacted(history, this.#nextIndex, selector);
     const page = history.read(this.#nextIndex, selector);
     const { changes, next } = allowsMultiKeyEntries ? page : truncateAtMultiKeyEntry(page);
     this.#nextIndex = next ?? logIndex(lastApplied + 1);
-    return { changes, hasMore: next !== undefined };
+    return changes;
   }
 
   #buildUpdate(changes: readonly Change[]): WatchNews {
@@ -187,6 +229,15 @@ class OpenWatch implements Watch {
   }
 }
 
+function countPageBytes(changes: readonly Change[]): number {
+  return changes.length * POINTER_BYTES;
+}
+
+function throwIfCompacted(history: ChangeHistory, from: LogIndex, selector: ChangeSelector): void {
+  if (from < history.oldestIndex && history.isCompleteFor?.(from, selector) !== true)
+    throw createCompactedError(from, history.oldestIndex);
+}
+
 /** Truncates a page before the first entry that changes several keys. Throws if nothing would be left. */
 function truncateAtMultiKeyEntry(page: ChangePage): ChangePage {
   const { changes } = page;
@@ -205,9 +256,12 @@ function createWatchUnsupportedError(): RaftError {
   });
 }
 
-function createTooManyWatchesError(): RaftError {
-  return new RaftError('too-many', `This node has reached its limit of ${WATCHES_MAX} watches.`, {
-    suggestions: ['Use another node, or watch a prefix instead of many keys.'],
+function createTooManyWatchesError(limit: number): RaftError {
+  return new RaftError('too-many', `This node has reached its limit of ${limit} watches.`, {
+    suggestions: [
+      'Use another node, or watch a prefix instead of many keys.',
+      ...(limit < WATCHES_MAX ? ["Raise the node's limit of open files (ulimit -n)."] : []),
+    ],
   });
 }
 

@@ -151,3 +151,22 @@ function replay(commands: readonly Command[]): readonly Change[] {
 function isWanted({ key }: Change, selector: ChangeSelector): boolean {
   return selector.type === 'key' ? key === selector.key : key.startsWith(selector.prefix);
 }
+
+it('a change reaches exactly the listeners that select it, and its eviction is never overlooked', () => {
+  const history = new KvHistory({ bytesMax: 0 });
+  const keys = Array.from({ length: 3_000 }, (_, i) => ((i * 7_919) % 3_001).toString(3));
+  const cases = ['', '1', '10', '102', '12', '2', '2001', ...keys.slice(0, 40)].flatMap((text) =>
+    [{ type: 'key', key: text } as const, { type: 'prefix', prefix: text } as const].map((selector) => {
+      const heard: number[] = [];
+      history.listenForChanges(selector, (index) => heard.push(index));
+      history.listenForChanges(selector, () => heard.push(-1))();
+      const isSelected = (key: string) => (selector.type === 'key' ? key === text : key.startsWith(text));
+      return { selector, heard, expected: keys.flatMap((key, i) => (isSelected(key) ? i + 1 : [])) };
+    }),
+  );
+  for (const [i, key] of keys.entries()) history.add({ index: logIndex(i + 1), type: 'delete', key, value: null });
+  for (const { selector, heard, expected } of cases) {
+    expect(heard).toEqual(expected);
+    expect(history.isCompleteFor(logIndex(expected.at(-1) ?? 0), selector)).toBe(false);
+  }
+});

@@ -1,5 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { WATCHES_MAX } from '../../../src/lib/limits.ts';
+import { KvHistory } from '../../../src/raft/kv/kv-history.ts';
+import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { EchoMachine } from '../../../src/raft/machine/echo-machine.ts';
 import { INDEX_ZERO, logIndex } from '../../../src/raft/model/brands.ts';
 import type { Watch } from '../../../src/raft/service.ts';
@@ -181,4 +183,60 @@ describe('a watch of a server', () => {
     await expect(waiting[1]).rejects.toMatchObject({ code: 'stopping' });
     await expect(server.watches.open(EVERYTHING, {})).rejects.toMatchObject({ code: 'stopping' });
   });
+});
+
+describe('writes to other keys', () => {
+  const QUIET: ChangeSelector = { type: 'prefix', prefix: 'b/' };
+
+  function start() {
+    const history = new KvHistory({ changesMax: 4 });
+    return { history, server: new WatchedMachine({ machine: new KvMachine(history) }) };
+  }
+
+  it('cause no read of the history, and do not end a watch that nobody reads', async () => {
+    const { history, server } = start();
+    const read = vi.spyOn(history, 'read');
+    const open = () => server.watches.open({ type: 'key', key: 'k100x' }, {});
+    const [idle, slow] = [await open(), await open()];
+    server.fill(3_000);
+    expect(await idle.next()).toMatchObject({ changes: [], index: 3_000 });
+    expect(read).not.toHaveBeenCalled();
+    server.apply('put k100x 1');
+    expect(await nextIndexes(slow, 1)).toEqual([3_001]);
+  });
+
+  it('do not keep a watch from resuming, unless it has missed a change', async () => {
+    const { server } = start();
+    server.apply('put b/1 v');
+    for (let i = 0; i < 3_000; i++) server.apply(`put a/${i} v`, `put c/${i} v`);
+    server.apply('put b/2 v');
+    expect(await nextIndexes(await server.watches.open(QUIET, { from: logIndex(2) }), 1)).toEqual([6_002]);
+    await expect(server.watches.open(QUIET, { from: logIndex(1) })).rejects.toMatchObject({ code: 'compacted' });
+  });
+
+  it('end a watch if they come as a snapshot, which may hide any change', async () => {
+    const { history, server } = start();
+    const watch = await server.watches.open(QUIET, {});
+    history.resetAfter(logIndex(2));
+    server.apply('delete absent', 'delete absent');
+    await expect(watch.next()).rejects.toMatchObject({ code: 'compacted' });
+  });
+
+  it('are skipped by a history without the optional methods', async () => {
+    const { history, server } = start();
+    Object.assign(history, { listenForChanges: undefined, isCompleteFor: undefined });
+    const watch = await server.watches.open(QUIET, {});
+    await watch.next();
+    const next = watch.next();
+    server.apply('put a 1', 'put b/1 1');
+    expect(await Promise.race([next, new Promise((resolve) => setImmediate(resolve))])).toMatchObject({
+      changes: [{ index: 2 }],
+    });
+  });
+});
+
+it('a lower limit of watches applies', async () => {
+  const { watches } = new WatchedMachine();
+  await watches.open(EVERYTHING, { watchesMax: 1 });
+  await expect(watches.open(EVERYTHING, { watchesMax: 1 })).rejects.toMatchObject({ code: 'too-many' });
 });

@@ -280,7 +280,7 @@ export function findWatchOverload(observation: Observation, diagnosed: ReadonlyS
     if (diagnosed.has(node) || watches < MANY_WATCHES || coreFraction < WATCH_CPU_MIN || !isSlowed) return [];
     const loopDelayMs = Math.round(latencies.loopDelay.recent.p99Ms ?? 0);
     const message =
-      `${node.name} serves ${watches} watches, and each of them slows down every write: ` +
+      `${node.name} serves ${watches} watches, and each slows down the writes to its keys: ` +
       `it uses ${Math.round(100 * coreFraction)}% of a core, and its timers fire up to ${loopDelayMs} ms late.`;
     const suggestions = [
       ...(status.role === 'leader' && canTransferLeadership(observation)

@@ -22,7 +22,7 @@ describe('hundreds of watches', () => {
         code: 'many-watches',
         nodes: ['node1'],
         message:
-          'node1 serves 200 watches, and each of them slows down every write: it uses 43% of a core, and its timers fire up to 110 ms late.',
+          'node1 serves 200 watches, and each slows down the writes to its keys: it uses 43% of a core, and its timers fire up to 110 ms late.',
         suggestions: ['raft leader transfer   # the watches stay on node1', expect.stringContaining('prefix')],
       },
     ]);
