@@ -115,7 +115,7 @@ export class HttpClient extends Coordinator implements RaftClient {
   readonly #commandAttemptTimeoutMs: number;
   /** These pools close idle connections before the server does. A command sent as the server closes could be lost. */
   readonly #agents: HttpAgents;
-  /** Pools without a limit: long polls would occupy all connections, and lease renewals must not wait for one. */
+  /** Pools without a limit: watches and long polls would occupy all connections, and lease renewals must not wait. */
   readonly #leaseAgents: HttpAgents;
   /** Carries commands and queries. Undefined in a light client. */
   readonly #undici: UndiciConnections | undefined;
@@ -341,7 +341,12 @@ export class HttpClient extends Coordinator implements RaftClient {
   }
 
   #watch(options: WatchOptions, allowsBatches: boolean): AsyncIterable<WatchEvent> {
-    const client = { agents: this.#agents, cluster: this.#cluster, servers: this.#servers, timeoutMs: this.#timeoutMs };
+    const client = {
+      agents: this.#leaseAgents,
+      cluster: this.#cluster,
+      servers: this.#servers,
+      timeoutMs: this.#timeoutMs,
+    };
     return watchChanges({ ...client, allowsBatches, closed: this.closed }, options);
   }
 

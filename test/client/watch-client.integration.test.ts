@@ -4,7 +4,7 @@ import { createClient } from '../../src/client/client.ts';
 import type { WatchEvent } from '../../src/client/protocol/schema.ts';
 import type { WatchNotice, WatchOptions } from '../../src/client/watch.ts';
 import { assert } from '../../src/lib/assert.ts';
-import { WATCH_HEARTBEAT_MS } from '../../src/lib/limits.ts';
+import { CLIENT_CONNECTIONS_MAX, WATCH_HEARTBEAT_MS } from '../../src/lib/limits.ts';
 import { EchoMachine } from '../../src/raft/machine/echo-machine.ts';
 import { fakeService, IDLE_STATUS, identity, startNode, type TestNode } from '../raft/transport/nodes.ts';
 import { eventually } from '../support/eventually.ts';
@@ -401,4 +401,15 @@ describe.concurrent('a watch that has seen index 50, and then gets heartbeats of
     await watch.return?.();
     expect(outcome).toMatchObject(fails ? { code: 'configuration' } : { value: { index: 1000 } });
   });
+});
+
+it('a client can have more watches than connections for requests', async () => {
+  const node = await new Node('1').start();
+  const client = createClient({ servers: [node.url], timeoutMs: 60_000 });
+  closing.push(() => client.close());
+  const watch = () => client.watch({ key: 'a', from: 1 })[Symbol.asyncIterator]().next();
+  const events = Array.from({ length: CLIENT_CONNECTIONS_MAX + 1 }, watch);
+  await eventually('all are open', () => node.machine.watches.count >= events.length || undefined);
+  node.machine.apply('put a 1');
+  for (const { value } of await Promise.all(events)) expect(value).toMatchObject({ key: 'a' });
 });
