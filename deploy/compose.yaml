@@ -33,6 +33,8 @@ x-node: &node
     timeout: 5s
     start_period: 1m
   restart: unless-stopped
+  # Each watch takes a file descriptor.
+  ulimits: { nofile: 65536 }
   read_only: true
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']

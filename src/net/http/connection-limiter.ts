@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { requirePresent } from '../../lib/assert.ts';
-import { CONNECTIONS_MAX, DESCRIPTORS_RESERVED } from '../../lib/limits.ts';
+import { CONNECTIONS_MAX, DESCRIPTORS_RESERVED, WATCHES_MAX } from '../../lib/limits.ts';
 import { getField } from './json.ts';
 
 interface ConnectionState {
@@ -90,6 +90,12 @@ export function computeConnectionLimit(processReport: object = getProcessReport(
   const openFilesMax = Number(getField(getField(getField(processReport, 'userLimits'), 'open_files'), 'soft'));
   if (Number.isNaN(openFilesMax)) return CONNECTIONS_MAX;
   return Math.max(1, Math.min(CONNECTIONS_MAX, openFilesMax - DESCRIPTORS_RESERVED));
+}
+
+/** A watch is never closed as idle, so watches get only half of a low limit, or 256 if that leaves 16 connections. */
+export function computeWatchLimit(connectionsMax = computeConnectionLimit()): number {
+  const share = Math.max(Math.floor(connectionsMax / 2), Math.min(256, connectionsMax - 16));
+  return Math.max(share, WATCHES_MAX - (CONNECTIONS_MAX - connectionsMax));
 }
 
 let cachedProcessReport: object | undefined;

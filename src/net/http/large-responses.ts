@@ -3,12 +3,15 @@ import type { Writable } from 'node:stream';
 import { assert } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
+import { TurnQueue } from '../../lib/turn-queue.ts';
 import type { ConnectionLimiter } from './connection-limiter.ts';
 import type { Claim, ResponseBudget } from './response-budget.ts';
 import type { AnyRoute, Route, RouteRequest, RouteResponse, StreamedRouteResponse } from './route.ts';
 
 /** A write shows no progress until it is complete, and TLS keeps an encrypted copy of all of it. */
 const SLICE_BYTES = 256 * 1024;
+/** Once this many writes are waiting, the slices are smaller. */
+const FULL_SLICES_MAX = 32;
 
 type AnyResponse = RouteResponse | StreamedRouteResponse;
 
@@ -16,6 +19,15 @@ type AnyResponse = RouteResponse | StreamedRouteResponse;
 export class LargeResponses {
   readonly #budget: ResponseBudget;
   readonly #connections: ConnectionLimiter;
+  readonly #writeQueue = new TurnQueue({
+    nowMs: () => performance.now(),
+    soon: setImmediate,
+    after(delayMs, callback) {
+      const timer = setTimeout(callback, delayMs);
+      return () => clearTimeout(timer);
+    },
+  });
+  #waitingCount = 0;
 
   constructor(budget: ResponseBudget, connections: ConnectionLimiter) {
     this.#budget = budget;
@@ -31,15 +43,29 @@ export class LargeResponses {
 
   /** Writes a body and releases its claim. Resolves when `output` can take more, or has closed. */
   async writeBody(socket: Socket, output: Writable, body: Uint8Array): Promise<void> {
-    await this.writeChunk(socket, output, body);
+    for (let offset = 0; offset < body.length && !output.destroyed; offset += SLICE_BYTES) {
+      if (!output.write(body.subarray(offset, offset + SLICE_BYTES)))
+        await this.#budget.waitForReader(socket, waitForDrain(output));
+    }
     this.#budget.release(socket);
   }
 
-  /** Resolves when `output` can take more, or has closed. */
+  /** Writes a part of a stream. Resolves when `output` can take more, or has closed. */
   async writeChunk(socket: Socket, output: Writable, bytes: Uint8Array): Promise<void> {
-    for (let offset = 0; offset < bytes.length && !output.destroyed; offset += SLICE_BYTES) {
-      if (!output.write(bytes.subarray(offset, offset + SLICE_BYTES)))
-        await this.#budget.waitForReader(socket, waitForDrain(output));
+    for (let offset = 0; offset < bytes.length && !output.destroyed; ) {
+      const sliceBytes = this.#waitingCount < FULL_SLICES_MAX ? SLICE_BYTES : SMALL_RESPONSE_BYTES_MAX;
+      const slice = bytes.subarray(offset, offset + sliceBytes);
+      offset += sliceBytes;
+      if (output.write(slice)) continue;
+      this.#waitingCount++;
+      await this.#budget.waitForReader(socket, waitForDrain(output));
+      // Thousands of watchers can become writable in one turn of the event loop.
+      await this.#writeQueue.run(
+        () => slice,
+        {},
+        ({ length }) => Math.max(length, SMALL_RESPONSE_BYTES_MAX),
+      );
+      this.#waitingCount--;
     }
   }
 
@@ -89,7 +115,8 @@ export class LargeResponses {
   async *#claimChunks(socket: Socket, group: string, { chunks }: StreamedRouteResponse) {
     for await (const chunk of chunks) {
       // Watchers share a long line, so the cap keeps one change from using up the headroom of other clients.
-      if (!isSmall(chunk)) this.#budget.claim(socket, { group, bytes: Math.min(chunk.length, 2 * SLICE_BYTES) });
+      const bytesMax = this.#budget.hasRoom(group) ? 2 * SLICE_BYTES : SMALL_RESPONSE_BYTES_MAX;
+      if (!isSmall(chunk)) this.#budget.claim(socket, { group, bytes: Math.min(chunk.length, bytesMax) });
       yield chunk;
       this.#budget.release(socket);
     }

@@ -2,9 +2,9 @@ import { formatStreamLine } from '../../client/protocol/command-lines.ts';
 import type { WatchLine } from '../../client/protocol/schema.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { INDEX_MAX, KEY_BYTES_MAX } from '../../lib/limits.ts';
+import { INDEX_MAX, KEY_BYTES_MAX, SMALL_RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
 import { TurnQueue } from '../../lib/turn-queue.ts';
-import { isSmall } from '../../net/http/large-responses.ts';
+import { computeWatchLimit } from '../../net/http/connection-limiter.ts';
 import {
   NDJSON_CONTENT_TYPE,
   type RouteRequest,
@@ -17,7 +17,13 @@ import type { Watch, WatchNews } from '../../raft/service.ts';
 import type { Change, ChangeSelector } from '../../raft/state-machine.ts';
 import type { StoreService } from './scoped-store.ts';
 
-/** Shared by all watches, because one large transaction can wake hundreds of them. */
+/** Even the shortest write to a socket takes as long as sending this many bytes. */
+const WRITE_OVERHEAD_BYTES = 10_000;
+const SHORT_LINE_BYTES_MAX = 16 * 1024;
+const SHARED_PAGE_LINES_MIN = 256;
+const HEARTBEAT_CACHE_MS = 100;
+
+/** Shared by all watches, because one change can wake thousands of them. */
 const formatQueue = new TurnQueue(systemClock);
 
 /** A long line is bytes, which all sockets can share. Short lines are text, which is cheaper to join. */
@@ -25,6 +31,12 @@ type EncodedLine = Uint8Array | string;
 
 /** Each change is encoded once for all watchers. Whether it is marked `more` depends on a watcher's selector. */
 const lineCaches = { last: new WeakMap<Change, EncodedLine>(), more: new WeakMap<Change, EncodedLine>() };
+
+/** Long pages that are being sent, by their first change. Even a list of shared lines is too large for each watcher. */
+const pageCache = new WeakMap<Change, WeakRef<readonly EncodedLine[]>>();
+
+/** Idle watchers share a heartbeat line. It expires, because the members can change without an applied entry. */
+const heartbeatCache = new WeakMap<StoreService, { news: WatchNews; line: Uint8Array; untilMs: number }>();
 
 /** `GET /raft/watch` streams a JSON line for each change, with heartbeats in between. */
 export async function handleWatch(
@@ -37,6 +49,7 @@ export async function handleWatch(
   const watch = await service.watch(parseSelector(query), {
     signal,
     together,
+    watchesMax: computeWatchLimit(),
     relay: query.get('relay') === 'true',
     ...(startIndex === undefined ? {} : { from: startIndex }),
   });
@@ -49,7 +62,7 @@ export async function handleWatch(
 async function* streamWatchLines(watch: Watch, service: StoreService): AsyncGenerator<EncodedLine, void> {
   try {
     for (let lines = await readLines(watch, service); lines !== undefined; lines = await readLines(watch, service))
-      yield* joinShortLines(lines);
+      for (const chunk of joinShortLines(lines)) yield chunk;
   } catch (error) {
     yield formatWatchLine({ type: 'error', ...toErrorBody(toRaftError(error)) });
   } finally {
@@ -60,15 +73,25 @@ async function* streamWatchLines(watch: Watch, service: StoreService): AsyncGene
 /** Returns only the lines, so that a stalled watcher does not also hold values that the history has evicted. */
 async function readLines(watch: Watch, service: StoreService): Promise<readonly EncodedLine[] | undefined> {
   const update = await watch.next();
-  // A shared line is free to encode, but writing it to every socket in one turn would delay the heartbeats.
-  const countBytes = (lines: readonly EncodedLine[]) => lines.reduce((total, { length }) => total + length, 0);
-  return update && formatQueue.run(() => encodeUpdate(update, listMemberUrls(service)), {}, countBytes);
+  return update && formatQueue.run(() => encodeUpdate(update, service), {}, estimateFirstWrite);
 }
 
-function encodeUpdate({ changes, index, leader }: WatchNews, members: readonly string[]): readonly EncodedLine[] {
-  if (changes.length > 0)
-    return changes.map((change, i) => encodeChange(change, changes[i + 1]?.index === change.index));
-  return [formatWatchLine({ type: 'heartbeat', index, leaderId: leader?.id ?? null, members })];
+/** Writing to every socket in one turn would delay Raft's heartbeats. The HTTP server paces the rest of a long page. */
+function estimateFirstWrite(lines: readonly EncodedLine[]): number {
+  const bytes = lines.reduce((total, { length }) => total + length, WRITE_OVERHEAD_BYTES);
+  return Math.min(bytes, SMALL_RESPONSE_BYTES_MAX);
+}
+
+function encodeUpdate(news: WatchNews, service: StoreService): readonly EncodedLine[] {
+  const { changes } = news;
+  const [first, last] = [changes[0], changes.at(-1)];
+  if (first === undefined || last === undefined) return [encodeHeartbeat(news, service)];
+  // Of two selectors that match one key, one includes the other. So pages with the same ends and length are equal.
+  const cached = pageCache.get(first)?.deref();
+  if (cached?.length === changes.length && cached.at(-1) === encodeChange(last, false)) return cached;
+  const lines = changes.map((change, i) => encodeChange(change, changes[i + 1]?.index === change.index));
+  if (lines.length >= SHARED_PAGE_LINES_MIN) pageCache.set(first, new WeakRef(lines));
+  return lines;
 }
 
 function encodeChange(change: Change, more: boolean): EncodedLine {
@@ -76,27 +99,39 @@ function encodeChange(change: Change, more: boolean): EncodedLine {
   const cached = cache.get(change);
   if (cached !== undefined) return cached;
   const text = formatWatchLine(more ? { ...change, more } : change);
-  const line = isSmall(text) ? text : encodeUtf8(text);
+  const line = Buffer.byteLength(text) <= SHORT_LINE_BYTES_MAX ? text : encodeUtf8(text);
   cache.set(change, line);
   return line;
 }
 
 /** Joins on demand, so that a stalled watcher holds a copy of only a part of a large transaction. */
 function* joinShortLines(lines: readonly EncodedLine[]): Generator<EncodedLine> {
-  let text = '';
+  const texts: string[] = [];
+  let bytes = 0;
   for (const line of lines) {
-    if (typeof line === 'string' ? !isSmall(text) : text !== '') {
-      yield text;
-      text = '';
+    if (typeof line === 'string' ? bytes > SMALL_RESPONSE_BYTES_MAX : bytes > 0) {
+      // As text, the chunk would stay in memory beside its bytes.
+      yield Buffer.from(texts.splice(0).join(''));
+      bytes = 0;
     }
-    if (typeof line === 'string') text += line;
-    else yield line;
+    if (typeof line === 'string') {
+      texts.push(line);
+      bytes += Buffer.byteLength(line);
+    } else yield line;
   }
-  if (text !== '') yield text;
+  if (bytes > 0) yield Buffer.from(texts.splice(0).join(''));
 }
 
-function listMemberUrls(service: StoreService): readonly string[] {
-  return service.status().members.flatMap(({ url }) => url ?? []);
+function encodeHeartbeat(news: WatchNews, service: StoreService): Uint8Array {
+  const { index, leader } = news;
+  const nowMs = systemClock.nowMs();
+  const cached = heartbeatCache.get(service);
+  if (cached?.news.index === index && cached.news.leader?.id === leader?.id && nowMs < cached.untilMs)
+    return cached.line;
+  const members = service.status().members.flatMap(({ url }) => url ?? []);
+  const line = Buffer.from(formatWatchLine({ type: 'heartbeat', index, leaderId: leader?.id ?? null, members }));
+  heartbeatCache.set(service, { news, line, untilMs: nowMs + HEARTBEAT_CACHE_MS });
+  return line;
 }
 
 function formatWatchLine(line: WatchLine): string {

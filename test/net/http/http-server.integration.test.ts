@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { CONNECTIONS_MAX, DESCRIPTORS_RESERVED } from '../../../src/lib/limits.ts';
-import { computeConnectionLimit } from '../../../src/net/http/connection-limiter.ts';
+import { computeConnectionLimit, computeWatchLimit } from '../../../src/net/http/connection-limiter.ts';
 import { HttpServer } from '../../../src/net/http/http-server.ts';
 import { type Route, TEXT_CONTENT_TYPE } from '../../../src/net/http/route.ts';
 import { latch } from '../../support/latch.ts';
@@ -483,4 +483,8 @@ describe('the number of connections', () => {
     expect(computeConnectionLimit()).toBeGreaterThan(0);
     expect(computeConnectionLimit()).toBeLessThanOrEqual(CONNECTIONS_MAX);
   });
+});
+
+it('watches leave connections for other requests', () => {
+  expect([1, 128, 384, 896, 5_000, CONNECTIONS_MAX].map(computeWatchLimit)).toEqual([0, 112, 256, 448, 3_000, 4_096]);
 });

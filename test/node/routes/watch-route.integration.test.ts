@@ -105,11 +105,10 @@ describe.concurrent('GET /raft/watch', () => {
   });
 
   it('answers HEAD with its headers, and leaves no watch open', async () => {
-    const { url } = await start();
-    for (let i = 0; i < 300; i++) {
-      const response = await fetch(`${url}/raft/watch?prefix=`, { method: 'HEAD' });
-      expect(response.status).toBe(200);
-    }
+    const { machine, url } = await start();
+    const response = await fetch(`${url}/raft/watch?prefix=`, { method: 'HEAD' });
+    expect(response.status).toBe(200);
+    expect(machine.watches.count).toBe(0);
   });
 
   it('ends with a last line that says why, where the reader is overtaken or the node stops', async () => {

@@ -44,14 +44,17 @@ it('a large transaction is sent in parts', async () => {
   expect(parseChunks(chunks)).toHaveLength(300);
 });
 
-it('a large change reaches only a few watchers in each turn of the event loop', async () => {
-  const changes = [createChange(1, 330_000)];
+it.each([
+  [1, 400],
+  [330_000, 64],
+])('a change of %i characters reaches at most %i watchers in two turns', async (length, servedMax) => {
+  const changes = [createChange(1, length)];
   await streamPage(changes);
   await setImmediate();
   let served = 0;
-  const watchers = Array.from({ length: 50 }, () => streamPage(changes).then(() => served++));
+  const watchers = Array.from({ length: 1_000 }, () => streamPage(changes).then(() => served++));
   await setImmediate();
-  expect(served).toBeLessThan(10);
+  expect(served).toBeLessThanOrEqual(servedMax);
   await Promise.all(watchers);
 });
 
@@ -62,6 +65,12 @@ it('no line of a stream contains a character at which Python splits lines', asyn
     formatResultLine({ index: logIndex(1), term: term(1), response: Buffer.from(text) }),
     formatCommandErrorLine(new RaftError('bad-request', text)),
   ];
-  for (const line of lines) expect(line).toMatch(/^[ -~]+\n$/);
+  for (const line of lines) expect(Buffer.from(line).toString()).toMatch(/^[ -~]+\n$/);
   expect(parseChunks(lines).slice(0, 2)).toMatchObject([{ key: text, value: text }, { response: text }]);
+});
+
+it('pages that only start alike are not confused', async () => {
+  const changes = Array.from({ length: 300 }, (_, i) => createChange(i + 1, 1));
+  const pages = [changes, changes.toSpliced(5, 1), changes.slice(0, -1)];
+  expect((await Promise.all(pages.map(streamPage))).map(parseChunks)).toEqual(pages);
 });
