@@ -48,7 +48,7 @@ import { METRICS_CONTENT_TYPE, renderPrometheusMetrics } from './metrics.ts';
 import { readPage } from './read-page.ts';
 import { createScopedStore, type GetStore, type StoreService } from './scoped-store.ts';
 import { createStoredRoutes, type StoredRoutesOptions } from './stored-routes.ts';
-import { handleWatch } from './watch-route.ts';
+import { type HeartbeatCache, handleWatch } from './watch-route.ts';
 
 export interface ClientRoutesOptions {
   readonly service: RaftService;
@@ -172,8 +172,9 @@ function createStoreRoutes(getStore: GetStore, node: ClientRoutesOptions['node']
 /** If the node runs a user's machine, the key-value routes return an error, because a 404 looks like a missing key. */
 function createKvRoutes(getStore: GetStore, { machine, clusterId }: ClientRoutesOptions['node']): readonly AnyRoute[] {
   const itemRoutes = createItemRoutes(createItemStore(getStore, clusterId));
+  const heartbeats: HeartbeatCache = {};
   const watchRoute = createGetRoute(PATHS.watch, 'read', { kind: 'read' }, (request) =>
-    handleWatch(getStore(request), requireSameCluster(clusterId, request)),
+    handleWatch(getStore(request), requireSameCluster(clusterId, request), heartbeats),
   );
   if (!isUserMachine(machine)) return [...(machine === 'kv' ? itemRoutes : []), watchRoute];
   const handle = (): never => {

@@ -35,13 +35,18 @@ const lineCaches = { last: new WeakMap<Change, EncodedLine>(), more: new WeakMap
 /** Long pages that are being sent, by their first change. Even a list of shared lines is too large for each watcher. */
 const pageCache = new WeakMap<Change, WeakRef<readonly EncodedLine[]>>();
 
-/** Idle watchers share a heartbeat line. It expires, because the members can change without an applied entry. */
-const heartbeatCache = new WeakMap<StoreService, { news: WatchNews; line: Uint8Array; untilMs: number }>();
+/** A node's idle watchers share a heartbeat line. It expires, because the members can change without an applied entry. */
+export interface HeartbeatCache {
+  latest?: { readonly news: WatchNews; readonly line: Uint8Array; readonly untilMs: number };
+}
+
+type NewsEncoder = (news: WatchNews) => readonly EncodedLine[];
 
 /** `GET /raft/watch` streams a JSON line for each change, with heartbeats in between. */
 export async function handleWatch(
   service: StoreService,
   { query, signal, isHeadRequest }: RouteRequest,
+  heartbeats: HeartbeatCache = {},
 ): Promise<StreamedRouteResponse> {
   const startIndex = parseStartIndex(query);
   // Whether the client accepts several changes with the same index. All but the last of them are marked `more`.
@@ -55,13 +60,14 @@ export async function handleWatch(
   });
   if (signal.aborted || isHeadRequest) watch.close();
   else signal.addEventListener('abort', () => watch.close(), { once: true });
-  return { status: 200, contentType: NDJSON_CONTENT_TYPE, chunks: streamWatchLines(watch, service) };
+  const encode: NewsEncoder = (news) => encodePage(news.changes) ?? [encodeHeartbeat(news, service, heartbeats)];
+  return { status: 200, contentType: NDJSON_CONTENT_TYPE, chunks: streamWatchLines(watch, encode) };
 }
 
 /** Yields response lines until the watch is closed. If the watch fails, the last line is its error. */
-async function* streamWatchLines(watch: Watch, service: StoreService): AsyncGenerator<EncodedLine, void> {
+async function* streamWatchLines(watch: Watch, encode: NewsEncoder): AsyncGenerator<EncodedLine, void> {
   try {
-    for (let lines = await readLines(watch, service); lines !== undefined; lines = await readLines(watch, service))
+    for (let lines = await readLines(watch, encode); lines !== undefined; lines = await readLines(watch, encode))
       for (const chunk of joinShortLines(lines)) yield chunk;
   } catch (error) {
     yield formatWatchLine({ type: 'error', ...toErrorBody(toRaftError(error)) });
@@ -71,9 +77,9 @@ async function* streamWatchLines(watch: Watch, service: StoreService): AsyncGene
 }
 
 /** Returns only the lines, so that a stalled watcher does not also hold values that the history has evicted. */
-async function readLines(watch: Watch, service: StoreService): Promise<readonly EncodedLine[] | undefined> {
+async function readLines(watch: Watch, encode: NewsEncoder): Promise<readonly EncodedLine[] | undefined> {
   const update = await watch.next();
-  return update && formatQueue.run(() => encodeUpdate(update, service), {}, estimateFirstWrite);
+  return update && formatQueue.run(() => encode(update), {}, estimateFirstWrite);
 }
 
 /** Writing to every socket in one turn would delay Raft's heartbeats. The HTTP server paces the rest of a long page. */
@@ -82,10 +88,9 @@ function estimateFirstWrite(lines: readonly EncodedLine[]): number {
   return Math.min(bytes, SMALL_RESPONSE_BYTES_MAX);
 }
 
-function encodeUpdate(news: WatchNews, service: StoreService): readonly EncodedLine[] {
-  const { changes } = news;
+function encodePage(changes: readonly Change[]): readonly EncodedLine[] | undefined {
   const [first, last] = [changes[0], changes.at(-1)];
-  if (first === undefined || last === undefined) return [encodeHeartbeat(news, service)];
+  if (first === undefined || last === undefined) return undefined;
   // Of two selectors that match one key, one includes the other. So pages with the same ends and length are equal.
   const cached = pageCache.get(first)?.deref();
   if (cached?.length === changes.length && cached.at(-1) === encodeChange(last, false)) return cached;
@@ -122,15 +127,15 @@ function* joinShortLines(lines: readonly EncodedLine[]): Generator<EncodedLine> 
   if (bytes > 0) yield Buffer.from(texts.splice(0).join(''));
 }
 
-function encodeHeartbeat(news: WatchNews, service: StoreService): Uint8Array {
+function encodeHeartbeat(news: WatchNews, service: StoreService, cache: HeartbeatCache): Uint8Array {
   const { index, leader } = news;
   const nowMs = systemClock.nowMs();
-  const cached = heartbeatCache.get(service);
+  const cached = cache.latest;
   if (cached?.news.index === index && cached.news.leader?.id === leader?.id && nowMs < cached.untilMs)
     return cached.line;
   const members = service.status().members.flatMap(({ url }) => url ?? []);
   const line = Buffer.from(formatWatchLine({ type: 'heartbeat', index, leaderId: leader?.id ?? null, members }));
-  heartbeatCache.set(service, { news, line, untilMs: nowMs + HEARTBEAT_CACHE_MS });
+  cache.latest = { news, line, untilMs: nowMs + HEARTBEAT_CACHE_MS };
   return line;
 }
 
