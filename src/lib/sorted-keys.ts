@@ -70,3 +70,9 @@ function splitChunk({ lowerBound, keys }: Chunk): [Chunk, Chunk] {
   for (const key of keys) (key < median ? lower : upper).keys.push(key);
   return [lower, upper];
 }
+
+export function measureCommonPrefix(a: string, b: string): number {
+  let length = 0;
+  while (length < a.length && a.charCodeAt(length) === b.charCodeAt(length)) length++;
+  return length;
+}

@@ -1,6 +1,7 @@
+import { findFirstPosition } from '../../lib/binary-search.ts';
+import { measureCommonPrefix } from '../../lib/sorted-keys.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { Change, ChangeSelector } from '../state-machine.ts';
-import { findBoundary, measureCommonPrefix } from './key-search.ts';
 
 type Listener = (index: LogIndex) => void;
 
@@ -47,7 +48,7 @@ export class ChangeListeners {
 }
 
 function findFloor(groups: readonly Group[], key: string): Group | undefined {
-  const count = findBoundary(groups, ({ text }) => text <= key);
+  const count = findFirstPosition(groups, ({ text }) => text > key);
   return count === 0 ? undefined : groups[count - 1];
 }
 

@@ -1,5 +1,6 @@
+import { findFirstPosition } from '../../lib/binary-search.ts';
+import { measureCommonPrefix } from '../../lib/sorted-keys.ts';
 import type { Change, ChangeSelector } from '../state-machine.ts';
-import { findBoundary, measureCommonPrefix } from './key-search.ts';
 
 const RANGES_MAX = 1_024;
 const KEY_LENGTH_MAX = 256;
@@ -12,7 +13,7 @@ export class EvictedKeys {
   add(change: Change): void {
     // This makes a copy. A plain slice would keep the whole command in memory.
     const key = ` ${change.key.slice(0, KEY_LENGTH_MAX)}`.slice(1);
-    const position = findBoundary(this.#ranges, ({ last }) => last < key);
+    const position = findFirstPosition(this.#ranges, ({ last }) => last >= key);
     const range = this.#ranges[position];
     if (range !== undefined && range.first <= key) range.index = change.index;
     else this.#ranges.splice(position, 0, { first: key, last: key, index: change.index });
