@@ -1,4 +1,5 @@
 import type { RaftClient } from '../../client/client-types.ts';
+import { listKvItems } from '../../client/kv-list.ts';
 import { createNotKvStoreError, parseKvResponse } from '../../client/kv-response.ts';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
@@ -12,6 +13,8 @@ import type { Consistency } from '../../raft/service.ts';
 import { requiredArgument } from '../flags/arguments.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
 import { readStandardInput } from '../io/standard-input.ts';
+
+const HINT_TIMEOUT_MS = 2_000;
 
 export const keyArgument = requiredArgument('The key.');
 
@@ -43,6 +46,13 @@ export async function queryKv<Query extends KvRequest>(
 ): Promise<KvResponse<Query['op']>> {
   const responseBytes = await client.query(encodeKvRequest(query), { consistency, machine: 'kv' });
   return parseKvResponse(responseBytes) as KvResponse<Query['op']>;
+}
+
+/** Only for hints: false if the listing is refused, fails or is slow. */
+export async function isPrefixOfOtherKeys(client: RaftClient, prefix: string): Promise<boolean> {
+  const items = listKvItems(client, { prefix, limit: 1, timeoutMs: HINT_TIMEOUT_MS });
+  const first = await items.next().catch(() => undefined);
+  return first?.done === false && first.value.key !== prefix;
 }
 
 export async function readValueArgument(argument: string): Promise<string> {

@@ -1,25 +1,86 @@
+import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
+import { HELP_SUGGESTION } from '../../cli/failure.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { writeFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
-import { keyArgument, sendKvCommand } from '../../cli/kv/kv.ts';
+import { BulkWrite } from '../../cli/kv/bulk-write.ts';
+import { isPrefixOfOtherKeys, sendKvCommand } from '../../cli/kv/kv.ts';
+import type { RaftClient } from '../../client/client-types.ts';
+import { listKvItems } from '../../client/kv-list.ts';
+import { createUsageError } from '../../lib/errors.ts';
+import { TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { getField } from '../../net/http/json.ts';
 
+/** Deleting these keys by accident would let the jobs of `raft lock --at-most-every` run again early. */
+const OWN_PREFIX = 'raft/';
+
 export class KvDelete extends BaseCommand {
-  static override summary = 'Delete a key.';
-  static override description = prose`The exit code is 0 even if the key does not exist.`;
-  static override examples = ['<%= config.bin %> <%= command.id %> greeting'];
-  static override args = { key: keyArgument };
-  static override flags = writeFlags;
+  static override summary = 'Delete a key, or all keys with a prefix.';
+
+  static override description = prose`The exit code is 0 even if the key does not exist.
+
+With --prefix, up to ${TRANSACTION_ITEMS_MAX} keys are deleted atomically, if their transaction fits in 1 MiB. Keys
+under ${OWN_PREFIX} are kept, unless the prefix begins with ${OWN_PREFIX} too.`;
+
+  static override examples = [
+    '<%= config.bin %> <%= command.id %> greeting',
+    '<%= config.bin %> <%= command.id %> --prefix user/ --dry-run',
+  ];
+
+  static override args = { key: optionalArgument('The key.') };
+
+  static override flags = {
+    prefix: Flags.string({ description: 'Delete all keys with this prefix.', helpValue: 'PREFIX' }),
+    'dry-run': Flags.boolean({ description: 'List the keys without deleting them.', dependsOn: ['prefix'] }),
+    yes: Flags.boolean({ description: 'Allow an empty prefix, which selects all keys.', dependsOn: ['prefix'] }),
+    ...writeFlags,
+  };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(KvDelete);
     const { key } = args;
-    const { response, index } = await this.sendWithInterruptNotice(() =>
-      withClient(flags, (client) => sendKvCommand(client, { op: 'delete', key })),
-    );
+    const { prefix, 'dry-run': isDryRun = false } = flags;
+    if (prefix === undefined) {
+      if (key === undefined) throw createUsageError('An argument is missing: KEY or --prefix.', [HELP_SUGGESTION]);
+      return await withClient(flags, (client) => this.#deleteKey(client, key));
+    }
+    if (key !== undefined) throw createUsageError('Give KEY or --prefix, not both.');
+    if (prefix === '' && !flags.yes && !isDryRun)
+      throw createUsageError('The empty prefix selects all keys. Nothing was deleted.', ['To delete them, add --yes.']);
+    await withClient(flags, (client) => this.#deletePrefix(client, prefix, isDryRun));
+  }
+
+  async #deleteKey(client: RaftClient, key: string): Promise<void> {
+    const { response, index } = await this.sendWithInterruptNotice(() => sendKvCommand(client, { op: 'delete', key }));
     const didExist = getField(response, 'found') === true;
     const outcome = didExist ? 'was deleted' : 'did not exist';
     this.printResult({ key, found: didExist, index }, () => `${escapeLineIfTty(key)} ${outcome} at index ${index}`);
+    if (!didExist && (await isPrefixOfOtherKeys(client, key)))
+      this.note(`This key is a prefix of other keys.\n  ${suggest('kv delete', [{ prefix: key, 'dry-run': true }])}`);
+  }
+
+  async #deletePrefix(client: RaftClient, prefix: string, isDryRun: boolean): Promise<void> {
+    const counts = { keys: 0, skipped: 0 };
+    async function* listDeletions() {
+      for await (const { key } of listKvItems(client, { prefix })) {
+        const isKept = key.startsWith(OWN_PREFIX) && !prefix.startsWith(OWN_PREFIX);
+        counts[isKept ? 'skipped' : 'keys']++;
+        if (!isKept) yield { op: 'delete', key } as const;
+      }
+    }
+    const write = new BulkWrite('Deleted');
+    if (isDryRun) {
+      for await (const { key } of listDeletions())
+        if (!this.jsonEnabled()) await this.write(`${escapeLineIfTty(key)}\n`);
+    } else await this.sendWithInterruptNotice(() => write.send(client, listDeletions()), write.describeInterruption);
+    if (counts.skipped > 0) this.print(`Skipped ${pluralize(counts.skipped, 'internal key')} under ${OWN_PREFIX}.`);
+    this.printResult(
+      { prefix, ...counts, dryRun: isDryRun, index: write.index },
+      () => `${isDryRun ? 'Without --dry-run, this deletes' : 'Deleted'} ${pluralize(counts.keys, 'key')}.`,
+    );
   }
 }
