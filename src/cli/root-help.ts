@@ -22,7 +22,7 @@ RUN A CLUSTER
   upgrade finish              Enable new features after a rolling upgrade
 
 READ AND WRITE
-  kv get|put|delete|list      Use the key-value store (also: watch, cas, txn)
+  kv get|put|delete|list      Key-value store (also: watch, cas, txn, import)
   lock NAME -- COMMAND        Run a command while holding a distributed lock
   command, query              Write to or read from your own state machine
 

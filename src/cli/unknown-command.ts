@@ -24,6 +24,7 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   'kv get': ['read', 'fetch'],
   'kv delete': ['del', 'rm', 'remove', 'unset'],
   'kv list': ['ls', 'keys', 'scan', 'range'],
+  'kv import': ['load'],
   'cluster up': ['create', 'new', 'init', 'run', 'launch'],
   'cluster down': ['destroy', 'shutdown'],
 
@@ -43,7 +44,7 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
 const DESTRUCTIVE_COMMANDS: ReadonlySet<string> = new Set([
   ...['down', 'kill', 'partition', 'pause', 'remove', 'restart', 'stop'].map((verb) => `cluster ${verb}`),
   ...['chaos', 'config remove', 'config set', 'guard', 'kv delete', 'kv txn', 'log repair', 'node rejoin'],
-  ...['recover apply', 'snapshot restore', 'tls renew', 'upgrade finish'],
+  ...['kv import', 'recover apply', 'snapshot restore', 'tls renew', 'upgrade finish'],
 ]);
 
 /** Words that get only a help page: `demote` needs other arguments, and `stop` may be a typo of `top`. */

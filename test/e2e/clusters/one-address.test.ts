@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { postToServer } from '../../../src/client/transport/http-request.ts';
@@ -47,6 +48,10 @@ const DATA: Scenarios = {
   'kv:txn': ({ check }) => check('kv txn --if color=green --put shape=round'),
   'kv:list': ({ check }) => check('kv list shape', 'round'),
   'kv:delete': ({ check }) => check('kv delete shape'),
+  'kv:import': async ({ check, cwd }) => {
+    await writeFile(join(cwd, 'keys.json'), '{"key":"size","value":"1"}');
+    await check('kv import keys.json', 'Imported 1 key');
+  },
   'kv:watch': async ({ cluster, start }) => {
     const { child, ended } = start('kv watch tick --count 1');
     await eventually('the watch ends', () =>

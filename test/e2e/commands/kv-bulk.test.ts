@@ -1,0 +1,41 @@
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { patient, raft, startNode } from './runner.ts';
+
+async function startStore() {
+  const node = await startNode(join(temporaryDirectory(), 'data'));
+  onTestFinished(async () => void (await node.stop('SIGKILL')));
+  const importKeys = (keys: readonly string[], ...flags: readonly string[]) =>
+    raft(patient(['kv', 'import', '-', '--server', node.url, ...flags]), {
+      input: keys.map((key) => JSON.stringify({ key, value: 'v' })).join('\n'),
+    });
+  return { importKeys, kv: (...args: readonly string[]) => node.run('kv', ...args) };
+}
+
+it('checks a whole file first, and deletes ten pages of keys in one entry', async () => {
+  const { importKeys, kv } = await startStore();
+  const keys = [...Array.from({ length: 10_000 }, (_, at) => `app/${at}`), 'apple'];
+
+  expect((await importKeys([...keys, ''])).code).toBe(2);
+  expect((await importKeys(keys, '--dry-run')).stdout).toBe('Without --dry-run, this imports 10001 keys.\n');
+  expect((await kv('list')).stdout).toBe('');
+  const imported = JSON.parse((await importKeys(keys, '--json')).stdout);
+  expect(imported).toEqual({ keys: 10_001, skipped: 0, duplicates: 0, dryRun: false, index: expect.any(Number) });
+  const deleted = JSON.parse((await kv('delete', '--prefix', 'app/', '--json')).stdout);
+  expect(deleted).toEqual({ prefix: 'app/', keys: 10_000, skipped: 0, dryRun: false, index: imported.index + 1 });
+  expect((await kv('list')).stdout).toBe('apple\tv\n');
+});
+
+it('deletes a prefix, all keys or internal keys only if asked to', async () => {
+  const { importKeys, kv } = await startStore();
+  await importKeys(['a/1', 'b', 'raft/last-run/job']);
+
+  for (const args of [[], ['--prefix', ''], ['b', '--dry-run'], ['b', '--prefix', 'a/']])
+    expect((await kv('delete', ...args)).code).toBe(2);
+  expect(await kv('delete', 'a/')).toMatchObject({ code: 0, stderr: expect.stringContaining('--prefix a/') });
+  expect(await kv('delete', 'c')).toMatchObject({ code: 0, stderr: '' });
+  expect((await kv('delete', '--prefix', 'a/', '--dry-run')).stdout).toMatch(/^a\/1\n.* 1 key\.\n$/);
+  expect((await kv('delete', '--prefix', '', '--yes')).stdout).toMatch(/^Skipped 1 .*\nDeleted 2 keys/);
+  expect((await kv('delete', '--prefix', 'raft/')).stdout).toBe('Deleted 1 key.\n');
+});
