@@ -11,7 +11,10 @@ import type { RaftService } from '../../../src/raft/service.ts';
 it('incomplete query batches hold a bounded total of large answers, and keep small ones', async () => {
   const large = new Uint8Array(1024 * 1024);
   const service = { query: async (query: Uint8Array) => (query.length > 0 ? large : query) };
-  const routes = createBatchRoutes(() => service as unknown as RaftService, () => ({}));
+  const routes = createBatchRoutes(
+    () => service as unknown as RaftService,
+    () => ({}),
+  );
   const route = requirePresent(
     routes.find(({ path }) => path === PATHS.queryBatch),
     'route',
