@@ -2,9 +2,9 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
+import { isValidCallerName } from '../../lib/caller-name.ts';
 import { createApplyError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
-import { isValidCallerName } from '../../net/tls/roles.ts';
 import { logIndex, parseSessionId, term } from '../../raft/model/brands.ts';
 import { type SessionPlace, validateSessionPlace } from '../../raft/model/session-command.ts';
 import type { CommandResult } from '../../raft/service.ts';

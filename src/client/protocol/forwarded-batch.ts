@@ -1,8 +1,8 @@
 // The body of `POST /raft/batch/forwarded` (docs/internals/protocol.md). Each command is encoded as in a log entry,
 // which has room for its session and its caller. The response is that of a client's batch.
 
+import { isValidCallerName } from '../../lib/caller-name.ts';
 import { CALLER_NAME_BYTES_MAX } from '../../lib/limits.ts';
-import { isValidCallerName } from '../../net/tls/roles.ts';
 import { decodeCallerName, decodePayload, encodePayload } from '../../raft/model/entry.ts';
 import type { ClientCommand } from '../../raft/service.ts';
 import { BATCH_CALLS } from './call-batch.ts';

@@ -14,9 +14,7 @@ import { TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { getField } from '../../net/http/json.ts';
-
-/** Deleting these keys by accident would let the jobs of `raft lock --at-most-every` run again early. */
-const OWN_PREFIX = 'raft/';
+import { RESERVED_PREFIX } from '../../net/tls/roles.ts';
 
 export class KvDelete extends BaseCommand {
   static override summary = 'Delete a key, or all keys with a prefix.';
@@ -24,7 +22,7 @@ export class KvDelete extends BaseCommand {
   static override description = prose`The exit code is 0 even if the key does not exist.
 
 With --prefix, up to ${TRANSACTION_ITEMS_MAX} keys are deleted atomically, if their transaction fits in 1 MiB. Keys
-under ${OWN_PREFIX} are kept, unless the prefix begins with ${OWN_PREFIX} too.`;
+under ${RESERVED_PREFIX} are kept, unless the prefix begins with ${RESERVED_PREFIX} too.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> greeting',
@@ -67,7 +65,8 @@ under ${OWN_PREFIX} are kept, unless the prefix begins with ${OWN_PREFIX} too.`;
     const counts = { keys: 0, skipped: 0 };
     async function* listDeletions() {
       for await (const { key } of listKvItems(client, { prefix })) {
-        const isKept = key.startsWith(OWN_PREFIX) && !prefix.startsWith(OWN_PREFIX);
+        // Deleting these keys by accident would let the jobs of `raft lock --at-most-every` run again early.
+        const isKept = key.startsWith(RESERVED_PREFIX) && !prefix.startsWith(RESERVED_PREFIX);
         counts[isKept ? 'skipped' : 'keys']++;
         if (!isKept) yield { op: 'delete', key } as const;
       }
@@ -77,7 +76,8 @@ under ${OWN_PREFIX} are kept, unless the prefix begins with ${OWN_PREFIX} too.`;
       for await (const { key } of listDeletions())
         if (!this.jsonEnabled()) await this.write(`${escapeLineIfTty(key)}\n`);
     } else await this.sendWithInterruptNotice(() => write.send(client, listDeletions()), write.describeInterruption);
-    if (counts.skipped > 0) this.print(`Skipped ${pluralize(counts.skipped, 'internal key')} under ${OWN_PREFIX}.`);
+    if (counts.skipped > 0)
+      this.print(`Skipped ${pluralize(counts.skipped, 'internal key')} under ${RESERVED_PREFIX}.`);
     this.printResult(
       { prefix, ...counts, dryRun: isDryRun, index: write.index },
       () => `${isDryRun ? 'Without --dry-run, this deletes' : 'Deleted'} ${pluralize(counts.keys, 'key')}.`,

@@ -1,5 +1,5 @@
 import { encodeUtf8 } from '../../lib/bytes.ts';
-import { CALLER_NAME_BYTES_MAX } from '../../lib/limits.ts';
+import { isValidCallerName } from '../../lib/caller-name.ts';
 
 /**
  * The access roles, in increasing order: each includes those before it. A node (`peer`) may do everything, because it
@@ -10,6 +10,9 @@ export type Role = (typeof ROLES)[number];
 
 /** The roles available to clients, as opposed to nodes. */
 export const CLIENT_ROLES = ['read', 'write', 'admin'] as const;
+
+/** Names under this prefix belong to raft itself, and are in no scope. */
+export const RESERVED_PREFIX = 'raft/';
 
 /** The keys and locks to which a client is limited. A scope without prefixes allows nothing. */
 export interface Scope {
@@ -47,7 +50,8 @@ export function findScopeProblem(role: Role, { prefixes, readPrefixes }: Scope):
   if (role !== 'read' && role !== 'write')
     return 'Only clients with the role read or write can be limited to prefixes.';
   if (all.includes('')) return 'A prefix cannot be empty.';
-  if (all.some((prefix) => prefix.startsWith('raft/'))) return 'Prefixes under raft/ are reserved for the cluster.';
+  if (all.some((prefix) => prefix.startsWith(RESERVED_PREFIX)))
+    return `Prefixes under ${RESERVED_PREFIX} are reserved for the cluster.`;
   if (all.some((prefix) => /\p{Surrogate}/u.test(prefix))) return 'A prefix must be valid Unicode.';
   if (all.length > SCOPE_PREFIXES_MAX)
     return `A credential can have up to ${SCOPE_PREFIXES_MAX} prefixes, not ${all.length}.`;
@@ -127,10 +131,6 @@ function parseScopedUnits(name: string, units: readonly string[]): Caller | unde
     // A prefix has invalid percent-encoding.
     return undefined;
   }
-}
-
-export function isValidCallerName(name: string): boolean {
-  return name !== '' && encodeUtf8(name).length <= CALLER_NAME_BYTES_MAX;
 }
 
 /** Whether `role` grants at least the permissions of `requiredRole`. */

@@ -1,5 +1,6 @@
 import { type KeyObject, sign, verify, type X509Certificate } from 'node:crypto';
-import { type Caller, CLIENT_ROLES, formatRole, isValidCallerName, parseScopedCaller } from './roles.ts';
+import { isValidCallerName } from '../../lib/caller-name.ts';
+import { type Caller, CLIENT_ROLES, formatRole, parseScopedCaller } from './roles.ts';
 
 /** Tokens are JSON Web Tokens (RFC 7519). Only this exact header is accepted. */
 const JWT_HEADER = encodeJwtPart({ alg: 'ES256', typ: 'JWT' });

@@ -2,9 +2,9 @@
 // the log that makes all nodes apply an entry the same way, whatever release they run.
 
 import { encodeUtf8, startsWith, tryDecodeUtf8 } from '../../lib/bytes.ts';
+import { isValidCallerName } from '../../lib/caller-name.ts';
 import { isRecord, tryParseJson } from '../../lib/json.ts';
 import { LIST_ITEMS_MAX } from '../../lib/limits.ts';
-import { isValidCallerName } from '../../net/tls/roles.ts';
 import { LEASE_LEVEL, LEVEL_MAX, REPLACE_LEVEL, SCOPE_LEVEL } from '../model/level.ts';
 import {
   type CommandFields,

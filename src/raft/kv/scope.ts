@@ -1,7 +1,7 @@
 // Decides what a caller with a scoped credential may do in the store (docs/internals/decisions/0035-scopes.md).
 
 import { RaftError } from '../../lib/errors.ts';
-import { describeScope, type Scope } from '../../net/tls/roles.ts';
+import { describeScope, RESERVED_PREFIX, type Scope } from '../../net/tls/roles.ts';
 import { LAST_RUN_PREFIX } from '../model/lock.ts';
 import { explainProblem } from './invalid-field.ts';
 import { parseKvCommand } from './kv-command.ts';
@@ -9,9 +9,6 @@ import { correctKvCommand, parseKvQuery } from './kv-input.ts';
 import { normalizeCommand } from './normalize-command.ts';
 import { type Access, listAccesses, type ParsedRequest } from './operations.ts';
 import { encodeKvRequest } from './protocol.ts';
-
-/** Names under this prefix belong to raft itself, and are in no scope. */
-const RESERVED_PREFIX = 'raft/';
 
 /** A condition's key can be as long as its command. */
 const SHOWN_NAME_LENGTH_MAX = 200;
