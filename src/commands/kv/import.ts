@@ -8,6 +8,8 @@ import { planImport } from '../../cli/kv/import-plan.ts';
 import { readJsonDocuments } from '../../cli/kv/json-documents.ts';
 import { TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import type { Caller } from '../../net/tls/roles.ts';
+import { requireAccess } from '../../raft/kv/scope.ts';
 
 export class KvImport extends BaseCommand {
   static override summary = 'Import keys that were exported from raft, etcd or Consul.';
@@ -41,7 +43,11 @@ lease. Up to ${TRANSACTION_ITEMS_MAX} keys are written atomically, if their tran
       this.note(`Warning: The file has ${pluralize(duplicates, 'duplicate key')}. The last value wins.`);
     if (flagged > 0) this.note(`Warning: The Consul flags of ${pluralize(flagged, 'key')} are not imported.`);
     const write = new BulkWrite('Imported');
-    const send = () => withClient(flags, (client) => write.send(client, puts.values(), puts.size));
+    const send = () =>
+      withClient(flags, (client, credentials) => {
+        requireKeysInScope(credentials?.identity.caller, puts.keys());
+        return write.send(client, puts.values(), puts.size);
+      });
     if (!isDryRun) await this.sendWithInterruptNotice(send, write.describeInterruption);
     if (skipped > 0) this.print(`Skipped ${pluralize(skipped, 'key')} with a lease.`);
     this.printResult(
@@ -49,4 +55,11 @@ lease. Up to ${TRANSACTION_ITEMS_MAX} keys are written atomically, if their tran
       () => `${isDryRun ? 'Without --dry-run, this imports' : 'Imported'} ${pluralize(puts.size, 'key')}.`,
     );
   }
+}
+
+/** The cluster would refuse such a key only after the transactions before it have been written. */
+function requireKeysInScope(caller: Caller | undefined, keys: Iterable<string>): void {
+  if (caller?.scope === undefined) return;
+  const { name, scope } = caller;
+  for (const key of keys) requireAccess({ name, scope }, { mode: 'write', type: 'key', name: key });
 }

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
@@ -81,4 +81,21 @@ it('0.6.0 rejects scoped credentials and does not renew them, but accepts others
   const before = readFileSync(file, 'utf8');
   execFileSync(process.execPath, [old.program, 'tls', 'renew', directory, '--new-ca']);
   expect(readFileSync(file, 'utf8')).toBe(before);
+});
+
+it('an import writes nothing if a key of a later transaction is outside the scope', async () => {
+  const { directory, issue, nodeOptions, file } = await prepare();
+  await issue(...WRITER, '--prefix', 'a/');
+  const node = await startNode(nodeOptions);
+  onTestFinished(() => node.stop());
+  const kv = (...args: string[]) => raft(['kv', ...args, '--server', node.url, '--tls', file]);
+  const importKeys = (...keys: string[]) => {
+    const path = join(directory, 'consul.json');
+    writeFileSync(path, JSON.stringify(keys.map((key) => ({ key, flags: 0, value: btoa('x'.repeat(600_000)) }))));
+    return kv('import', path);
+  };
+
+  expect(await importKeys('a/1', 'a/2', 'b/1')).toMatchObject({ code: 77, stderr: expect.stringContaining('"b/1"') });
+  expect(await importKeys('a/3')).toMatchObject({ code: 0 });
+  expect(JSON.parse((await kv('delete', '--prefix', 'a/', '--json')).stdout)).toMatchObject({ keys: 1 });
 });
