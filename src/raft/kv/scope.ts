@@ -53,7 +53,11 @@ export function requireAccess({ name, scope }: ScopedCaller, access: Access): vo
     access.type === 'leases'
       ? 'use leases'
       : `${access.mode} the ${access.type} ${JSON.stringify(access.name.slice(0, SHOWN_NAME_LENGTH_MAX))}`;
-  throw new RaftError('not-permitted', `${name} is limited to ${describeScope(scope)}, and may not ${object}.`);
+  const reason = coversReservedNames(access) ? `, which covers the reserved ${RESERVED_PREFIX}` : '';
+  throw new RaftError(
+    'not-permitted',
+    `${name} is limited to ${describeScope(scope)}, and may not ${object}${reason}.`,
+  );
 }
 
 function isAllowed({ prefixes, readPrefixes }: Scope, access: Access): boolean {
@@ -62,6 +66,10 @@ function isAllowed({ prefixes, readPrefixes }: Scope, access: Access): boolean {
   // The record of a lock's last run goes with the right to that lock.
   const isLastRun = access.type === 'key' && access.name.startsWith(LAST_RUN_PREFIX);
   const name = isLastRun ? access.name.slice(LAST_RUN_PREFIX.length) : access.name;
-  const isReserved = name.startsWith(RESERVED_PREFIX) || (access.type === 'prefix' && RESERVED_PREFIX.startsWith(name));
+  const isReserved = name.startsWith(RESERVED_PREFIX) || coversReservedNames(access);
   return !isReserved && allowed.some((prefix) => name.startsWith(prefix));
+}
+
+function coversReservedNames(access: Access): boolean {
+  return access.type === 'prefix' && RESERVED_PREFIX.startsWith(access.name);
 }
