@@ -46,7 +46,7 @@ const NO_CERTIFICATE_FAILURE: ExchangeResult = {
   type: 'failed',
   sent: false,
   cause: 'certificate',
-  reason: 'an https address needs a certificate (--tls FILE or RAFT_TLS)',
+  reason: 'an https address needs a certificate (--tls FILE or RAFT_TLS; in a program, the option credentials)',
 };
 
 function sendAndAwaitResponse(request: ClientRequest, options: ExchangeRequest): Promise<ExchangeResult> {
