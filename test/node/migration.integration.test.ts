@@ -1,5 +1,5 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, readdirSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { assert, expect, it, onTestFinished } from 'vitest';
 import { createClient, defineMachine, type RaftNode, startNode } from '../../src/index.ts';
 import { decodeSnapshot } from '../../src/logfmt/snapshot.ts';
@@ -50,41 +50,41 @@ async function stopWhenCaughtUp(nodes: readonly Pick<RaftNode, 'status' | 'stop'
   await Promise.all(nodes.map((node) => node.stop()));
 }
 
-it.for([
-  { leader: '0.4.0', migrate: undefined },
-  { leader: 'this release', migrate: undefined },
-  { leader: '0.4.0', migrate: (old: Accounts) => old.set('new', openAccount()) },
-  { leader: 'this release', migrate: (old: Accounts) => old.set('new', openAccount()) },
-])('mixed releases agree on the state after an upgrade under $leader with $migrate', async (scenario, context) => {
-  requireReleaseHistory(context);
-  const { library } = await loadRelease('0.4.0');
-  const peers = (await reservePorts(2)).map((port) => `127.0.0.1:${port}`);
-  const dataDirs = peers.map(() => temporaryDirectory());
-  const startAll = (machine: typeof v1) =>
-    Promise.all(
-      [library.startNode, startNode].map(async (launch, i) => {
-        const options = { machine, dataDir: String(dataDirs[i]), listen: peers[i], peers, electionTimeoutMs: 1_000 };
-        const node = await launch(options);
-        onTestFinished(node.stop);
-        return node;
-      }),
-    );
-  const first = await startAll(v1);
-  await first[0]?.commands.open('before', PATIENT);
-  await stopWhenCaughtUp(first);
-  const nodes = await startAll(defineMachine({ ...v1, version: 2, previous: v1, migrate: scenario.migrate }));
-  using client = createClient({ servers: peers, ...PATIENT });
-  await nodes[0]?.commands.open('ann', PATIENT);
-  await client.transferLeadership(nodeId(scenario.leader === '0.4.0' ? '1' : '2'));
+it.for([{ migrate: undefined }, { migrate: (old: Accounts) => old.set('new', openAccount()) }])(
+  'replays an upgrade of 0.4.0 with $migrate to the same state',
+  async ({ migrate }, context) => {
+    requireReleaseHistory(context);
+    const { library } = await loadRelease('0.4.0');
+    const listen = `127.0.0.1:${(await reservePorts(1))[0]}`;
+    const [original, copy] = [temporaryDirectory(), temporaryDirectory()];
+    const start = async (launch: typeof startNode, machine: typeof v1, dataDir: string) => {
+      const node = await launch({ machine, dataDir, listen, electionTimeoutMs: 1_000 });
+      onTestFinished(node.stop);
+      return node;
+    };
+    const v2 = defineMachine({ ...v1, version: 2, previous: v1, migrate });
+    const first = await start(library.startNode, v1, original);
+    await first.commands.open('before', PATIENT);
+    await first.stop();
+    // The copy gets no snapshot from after the upgrade, so that its node must migrate too.
+    cpSync(original, copy, { recursive: true });
+    const old = await start(library.startNode, v2, original);
+    await old.commands.open('ann', PATIENT);
+    expect(await old.finishUpgrade()).toMatchObject({ machineVersion: 2 });
+    expect(await old.commands.use('ann', PATIENT)).toEqual([false, 10]);
+    const { lastApplied } = old.status();
+    await old.stop();
+    cpSync(original, copy, { recursive: true, filter: (path) => basename(path) !== 'snapshots' });
 
-  expect(await client.finishUpgrade()).toMatchObject({ machineVersion: 2 });
+    const node = await start(startNode, v2, copy);
+    await eventually('it has replayed the log', () => node.status().lastApplied >= lastApplied || undefined);
+    await node.stop();
 
-  expect(await nodes[0]?.commands.use('ann', PATIENT)).toEqual([false, 10]);
-  await stopWhenCaughtUp(nodes);
-  const [oldState, newState] = dataDirs.map(readNewestState);
-  expect(Buffer.from(newState ?? '').toString()).toContain('"used",1');
-  expect(newState).toEqual(oldState);
-});
+    const [oldState, newState] = [original, copy].map(readNewestState);
+    expect(Buffer.from(newState ?? '').toString()).toContain('"used",1');
+    expect(newState).toEqual(oldState);
+  },
+);
 
 it('a leader finishes an upgrade at an index that its log had at the start, before a truncation', async () => {
   const peers = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);

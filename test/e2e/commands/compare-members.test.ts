@@ -88,12 +88,14 @@ it('top opens compacted logs, and the table follows the members and a new data d
 
 it('compares through one address without a leader, and names each member that is unknown', async (context) => {
   requireReleaseHistory(context);
-  const cluster = await RealCluster.start(4);
+  const cluster = await RealCluster.start(4, undefined, { program: (await loadRelease('0.5.0')).program });
   const getNode = (number: number) => requirePresent(cluster.nodes[number - 1], 'a node');
   const { flags, env } = await openOneAddress(cluster, [getNode(1)]);
   const run = (...args: string[]) => raft(['log', ...args, ...flags], { env });
-  await cluster.stop(getNode(4));
-  cluster.restart(getNode(4), [], (await loadRelease('0.5.0')).program);
+  for (const node of [1, 2, 3].map(getNode)) {
+    await cluster.stop(node);
+    cluster.restart(node);
+  }
   await cluster.settle();
   const mixed = await run('diff');
   expect(mixed.stdout).toMatch(/node4: unknown\. .*upgrade.*The 3 fetched logs \(of 4\) agree/s);
