@@ -58,13 +58,6 @@ describe('production nodes under random faults', () => {
     expect(report).toMatchObject({ violation: undefined, disaster });
   });
 
-  it('pass seed 76 of three nodes, which once failed: the sync of a snapshot fails, and is repeated', async () => {
-    const { violation, transcript } = await simulate({ seed: 76, nodes: 3, durationMs: 60_000 });
-
-    expect(violation).toBeUndefined();
-    expect(transcript.join()).toMatch(/Cannot fdatasync \S+\.incoming/);
-  });
-
   it.each([
     [6, 1, false],
     [15, 1, true],

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { encodeUtf8 } from '../../../../src/lib/bytes.ts';
 import type { Input } from '../../../../src/raft/core/inputs.ts';
 import type { InstallSnapshot } from '../../../../src/raft/core/messages.ts';
@@ -17,7 +17,7 @@ const SNAPSHOT = {
 };
 
 /** A node without a log that receives snapshot 9. Writes wait for `finishWrite`. */
-function receiver() {
+function receiver(received = async () => SNAPSHOT) {
   const inputs: Input[] = [];
   let finishWrite = (): void => unused();
   const receive = () =>
@@ -27,7 +27,7 @@ function receiver() {
   const transfer = new SnapshotTransfer({
     core: restoredCore({ size: 3, entries: 0 }),
     clusterId: 'cluster',
-    snapshots: { ...UNUSED_SNAPSHOTS, receive, received: async () => SNAPSHOT },
+    snapshots: { ...UNUSED_SNAPSHOTS, receive, received },
     conflictGuard: { mayReplaceLog: true },
     logger: { info: () => {}, warn: unused },
     driver: { enqueue: (input) => inputs.push(input) },
@@ -68,4 +68,14 @@ it('a new leader begins again, even if a part of the last one is still being wri
   const again = store('3', 0, 'defg');
   finishWrite();
   expect(await again).toBe(4);
+});
+
+it('the transfer begins again after a failed sync, although a second sync would succeed', async () => {
+  const { inputs, store, finishWrite } = receiver(vi.fn(async () => SNAPSHOT).mockRejectedValueOnce(new Error('EIO')));
+  const first = store('2', 0, 'abc');
+  finishWrite();
+  await first;
+  await expect(store('2', 3, '')).rejects.toThrow('EIO');
+  expect(await store('2', 3, '')).toBe(0);
+  expect(inputs).toEqual([]);
 });
