@@ -14,6 +14,7 @@ import { EchoMachine } from '../../src/raft/machine/echo-machine.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { createInitialPosition } from '../../src/raft/runtime/applier.ts';
+import type { WatchNews } from '../../src/raft/service.ts';
 import { eventually } from '../support/eventually.ts';
 import { measureHeap } from '../support/heap.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -128,17 +129,24 @@ describe('timers get their turn', () => {
     const server = await startServer(new KvMachine());
     await server.command(encodeUtf8('put a 1'));
     const turns = new Set<number>();
-    const status = server.status.bind(server);
-    // The route asks for the members whenever it formats an update.
-    vi.spyOn(server, 'status').mockImplementation(() => {
-      turns.add(getTurn());
-      spend(25);
-      return status();
+    // The route reads an update's changes when it formats them.
+    const slowDown = (news: WatchNews): WatchNews => ({
+      ...news,
+      get changes() {
+        turns.add(getTurn());
+        spend(25);
+        return news.changes;
+      },
+    });
+    const openWatch = server.watch.bind(server);
+    vi.spyOn(server, 'watch').mockImplementation(async (...args) => {
+      const watch = await openWatch(...args);
+      return { next: () => watch.next().then((news) => news && slowDown(news)), close: () => watch.close() };
     });
     const request = { query: new URLSearchParams('prefix=&from=1'), signal: new AbortController().signal };
     const watchOnce = async () => {
       for await (const line of (await handleWatch(server, request as Parameters<typeof handleWatch>[1])).chunks)
-        return line;
+        return Buffer.from(line).toString();
       return undefined;
     };
     expect(await Promise.all([watchOnce(), watchOnce(), watchOnce()])).toEqual(
