@@ -205,6 +205,18 @@ describe('writes to other keys', () => {
     expect(await nextIndexes(slow, 1)).toEqual([3_001]);
   });
 
+  it('do not wake a watch', async () => {
+    const { server } = start();
+    const watch = await server.watches.open(QUIET, {});
+    const wake = vi.spyOn(watch as Watch & { wake(): void }, 'wake');
+    const indexes = nextIndexes(watch, 1);
+    server.apply('put a/1 v');
+    expect(wake).not.toHaveBeenCalled();
+    server.apply('put b/1 v');
+    expect(wake).toHaveBeenCalled();
+    expect(await indexes).toEqual([2]);
+  });
+
   it('do not keep a watch from resuming, unless it has missed a change', async () => {
     const { server } = start();
     server.apply('put b/1 v');
