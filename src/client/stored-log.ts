@@ -7,7 +7,7 @@ import { getField } from '../net/http/json.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { Entry } from '../raft/model/entry.ts';
-import type { StoredLogView } from '../raft/service.ts';
+import type { PageLimits, StoredLogView } from '../raft/service.ts';
 import { openStream, type StreamOptions } from './transport/http-stream.ts';
 import { createUnreachableError } from './transport/response-outcome.ts';
 
@@ -60,8 +60,13 @@ export class StoredLogClient {
   }
 
   /** Fetches entries, including uncommitted ones, from one view of the member's log. */
-  async fetchPage(id: string, from: number, options: FetchOptions): Promise<StoredLogPage> {
-    const { body, headers } = await this.#fetch(id, `${PATHS.storedLog}?member=${id}&from=${from}`, options);
+  async fetchPage(
+    id: string,
+    from: number,
+    { to = Infinity, bytes, ...options }: FetchOptions & PageLimits,
+  ): Promise<StoredLogPage> {
+    const limits = `${to < INDEX_AFTER_ANY_LOG ? `&to=${to}` : ''}${bytes === undefined ? '' : `&bytes=${bytes}`}`;
+    const { body, headers } = await this.#fetch(id, `${PATHS.storedLog}?member=${id}&from=${from}${limits}`, options);
     const view = tryParseJson(headers[HEADERS.logView] ?? '');
     const { entries, stopReason } = decodeEntries(body);
     if (
@@ -73,12 +78,17 @@ export class StoredLogClient {
     return { ...view, snapshotIndex: view.snapshots[0]?.index ?? 0, entries };
   }
 
+  /** Describes the member's log without fetching entries. */
+  fetchView(id: string, options: FetchOptions): Promise<Omit<StoredLogPage, 'entries'>> {
+    return this.fetchPage(id, INDEX_AFTER_ANY_LOG, options);
+  }
+
   /**
    * Opens the member's oldest snapshot that its log continues, and that is at `indexMin` or later. `chunks` throws
    * `compacted` if the member deletes the file meanwhile.
    */
   async openSnapshot(id: string, options: FetchOptions, indexMin = 0) {
-    const { snapshots } = await this.fetchPage(id, INDEX_AFTER_ANY_LOG, options);
+    const { snapshots } = await this.fetchView(id, options);
     const file = snapshots.find(({ index }) => index >= indexMin);
     return file && { ...file, chunks: this.#readSnapshot(id, file, options) };
   }

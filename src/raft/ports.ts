@@ -54,8 +54,18 @@ export interface LogStore {
   firstIndex(): LogIndex;
   /** Returns the size of the log, without preallocated space. */
   logBytes(): number;
+  /** Finds the entries from `from` to `to` in the log's files, without I/O. Optional for backward compatibility. */
+  locate?(from: number, to: number): readonly LogExtent[];
   /** Closes the files and trims preallocated space. */
   close(): Promise<void>;
+}
+
+/** Consecutive entries in one file of the log. */
+export interface LogExtent {
+  /** The first index of the file, which is also its name. */
+  readonly segment: number;
+  readonly offset: number;
+  readonly bytes: number;
 }
 
 /** Stores a node's snapshots, both those that it takes and those that it receives from a leader. */

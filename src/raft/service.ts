@@ -9,6 +9,7 @@ import type { PeerAddress } from './model/configuration.ts';
 import type { Entry } from './model/entry.ts';
 import type { SessionPlace } from './model/session-command.ts';
 import type { SnapshotInfo } from './model/snapshot.ts';
+import type { LogExtent } from './ports.ts';
 import type { Change, ChangeSelector, StateMachine } from './state-machine.ts';
 import type { ServiceStats } from './stats.ts';
 
@@ -184,9 +185,17 @@ export const STORED = Symbol('stored');
 
 export interface StoredLogService {
   /** Reads entries from `from`, or from the first one. They belong to the log that `view` describes. */
-  readPage(from: LogIndex): Promise<{ view: StoredLogView; entries: readonly Entry[] }>;
+  readPage(from: LogIndex, limits?: PageLimits): Promise<{ view: StoredLogView; entries: readonly Entry[] }>;
   /** Reads a part of a snapshot file. Errors: `compacted`. */
   readSnapshot(index: LogIndex, offset: number): Promise<Uint8Array>;
+}
+
+/** Release 0.6.0 ignores these, and sends a full page. */
+export interface PageLimits {
+  /** The last index that is wanted. */
+  readonly to?: number | undefined;
+  /** About how large the page may be. It has at least one entry. */
+  readonly bytes?: number | undefined;
 }
 
 /** A node's durable log at one moment. */
@@ -200,6 +209,10 @@ export interface StoredLogView {
   readonly previousTerm: number | undefined;
   /** The snapshot files that the log continues, oldest first. */
   readonly snapshots: readonly { readonly index: number; readonly term: number; readonly bytes: number }[];
+  /** Where the page's entries are in the node's files. Release 0.6.0 omits this and `remainingBytes`. */
+  readonly extents?: readonly LogExtent[] | undefined;
+  /** The size of the wanted entries after the page. */
+  readonly remainingBytes?: number | undefined;
 }
 
 export interface ReservationRequest {

@@ -40,7 +40,8 @@ export function createStoredRoutes(
     });
   return [
     createRoute(PATHS.storedLog, LOG_PAGE_COST, async ({ id, incarnation, getService }, query) => {
-      const { view, entries } = await getService().readPage(logIndex(parseInteger(query, 'from', '1')));
+      const [to, bytes] = ['to', 'bytes'].map((name) => (query.has(name) ? parseInteger(query, name) : undefined));
+      const { view, entries } = await getService().readPage(logIndex(parseInteger(query, 'from', '1')), { to, bytes });
       const headers = { [HEADERS.logView]: JSON.stringify({ id, incarnation, ...view }) };
       return { body: encodeFrames(entries), headers };
     }),

@@ -1,15 +1,19 @@
 import { RaftError } from '../../lib/errors.ts';
 import { APPEND_BYTES_MAX, APPEND_ENTRIES_MAX, LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
+import { sum } from '../../lib/math.ts';
 import { getFrameBytes } from '../../logfmt/frame.ts';
 import { getTermAt } from '../core/log.ts';
 import type { CoreState } from '../core/state.ts';
 import { type LogIndex, logIndex } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { LogStore, OpenedStore } from '../ports.ts';
-import type { StoredLogService, StoredLogView } from '../service.ts';
+import type { PageLimits, StoredLogService, StoredLogView } from '../service.ts';
 
 /** Bounds the time that it takes to encode a page of small entries. */
 const PAGE_ENTRIES_MAX = 4 * APPEND_ENTRIES_MAX;
+
+/** The view lists them, and must fit in an HTTP header. */
+const PAGE_SEGMENTS_MAX = 64;
 
 /** Serves what is on this node's disk, committed or not, to log tools on other hosts. */
 export class StoredLog implements StoredLogService {
@@ -21,21 +25,25 @@ export class StoredLog implements StoredLogService {
     this.#storage = storage;
   }
 
-  async readPage(from: LogIndex): Promise<{ view: StoredLogView; entries: readonly Entry[] }> {
+  async readPage(from: LogIndex, limits: PageLimits = {}): Promise<{ view: StoredLogView; entries: readonly Entry[] }> {
     const core = this.#core;
     const { store, snapshots } = this.#storage;
     const files = (await snapshots.list?.()) ?? [];
     const finalThrough = Math.min(core.commitIndex, core.durableIndex);
     const start = logIndex(Math.max(from, store.firstIndex()));
-    const entries = await readEntries(store, start, () => Math.min(core.durableIndex, start + PAGE_ENTRIES_MAX - 1));
+    const { to = Infinity, bytes = Infinity } = limits;
+    const end = Math.min(start + PAGE_ENTRIES_MAX, store.locate?.(start, to)[PAGE_SEGMENTS_MAX]?.segment ?? Infinity);
+    const getLastIndex = () => Math.min(core.durableIndex, to, end - 1);
+    const entries = await readEntries(store, start, getLastIndex, Math.min(bytes || 1, LOG_PAGE_BYTES_MAX));
     const firstIndex = store.firstIndex();
     // The log may have changed during the read. An index and a term identify an entry (§5.3).
     const isCurrent = ({ index, term }: Entry) =>
       index <= finalThrough || (index <= core.durableIndex && getTermAt(core.log, index) === term);
-    if (start < firstIndex || !entries.every(isCurrent)) return await this.readPage(from);
-    if (entries.length === 0 && start <= finalThrough)
+    if (start < firstIndex || !entries.every(isCurrent)) return await this.readPage(from, limits);
+    if (entries.length === 0 && start <= Math.min(to, finalThrough))
       throw new RaftError('damaged', `Node ${core.options.id} has lost the file with entry ${start}.`);
     const lastIndex = Math.max(core.durableIndex, firstIndex - 1);
+    const remaining = store.locate?.(start + entries.length, Math.min(to, lastIndex));
     const view = {
       term: core.currentTerm,
       commitIndex: Math.min(core.commitIndex, lastIndex),
@@ -43,6 +51,8 @@ export class StoredLog implements StoredLogService {
       lastIndex,
       previousTerm: getTermAt(core.log, logIndex(start - 1)),
       snapshots: files.filter(({ index }) => index >= firstIndex - 1 && index <= lastIndex),
+      extents: store.locate?.(start, start + entries.length - 1),
+      remainingBytes: remaining && sum(remaining.map((extent) => extent.bytes)),
     };
     return { view, entries };
   }
@@ -56,13 +66,20 @@ export class StoredLog implements StoredLogService {
   }
 }
 
-/** Reads about `LOG_PAGE_BYTES_MAX` at most. The end is asked for before each read, because it can move. */
-export async function readEntries(store: LogStore, from: LogIndex, getLastIndex: () => number): Promise<Entry[]> {
+/** Reads about `bytesMax` at most. The end is asked for before each read, because it can move. */
+export async function readEntries(
+  store: LogStore,
+  from: LogIndex,
+  getLastIndex: () => number,
+  bytesMax = LOG_PAGE_BYTES_MAX,
+): Promise<Entry[]> {
   const entries: Entry[] = [];
-  for (let bytes = 0; bytes < LOG_PAGE_BYTES_MAX; ) {
+  // A page may exceed its limit by one read.
+  const readBytesMax = Math.min(APPEND_BYTES_MAX, bytesMax / 4);
+  for (let bytes = 0; bytes < bytesMax; ) {
     const next = logIndex(from + entries.length);
     const count = Math.min(APPEND_ENTRIES_MAX, getLastIndex() - next + 1);
-    const batch = count > 0 ? await store.read(next, APPEND_BYTES_MAX, count) : [];
+    const batch = count > 0 ? await store.read(next, readBytesMax, count) : [];
     if (batch.length === 0) break;
     for (const entry of batch) bytes += getFrameBytes(entry);
     entries.push(...batch);

@@ -5,7 +5,7 @@ import { encodeHardState, type HardStateRecord } from '../../logfmt/records.ts';
 import type { HardState } from '../core/effects.ts';
 import { INDEX_ZERO, type LogIndex, logIndex } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
-import type { LogStore } from '../ports.ts';
+import type { LogExtent, LogStore } from '../ports.ts';
 import type { CommitHint } from './commit-hint.ts';
 import type { Disk } from './disk.ts';
 import { ROOT_DIRECTORY } from './disk-path.ts';
@@ -54,6 +54,10 @@ export class DurableStore implements LogStore {
 
   logBytes(): number {
     return this.#deps.log.bytes;
+  }
+
+  locate(from: number, to: number): readonly LogExtent[] {
+    return this.#deps.log.locate(from, to);
   }
 
   async isFindable(): Promise<boolean> {

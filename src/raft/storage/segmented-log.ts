@@ -6,6 +6,7 @@ import type { TermRun } from '../core/log.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, type Term } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
+import type { LogExtent } from '../ports.ts';
 import type { Disk } from './disk.ts';
 import { ROOT_DIRECTORY } from './disk-path.ts';
 import { installReceivedSnapshot } from './install-snapshot.ts';
@@ -80,6 +81,15 @@ export class SegmentedLog {
 
   listTermRuns(): readonly TermRun[] {
     return this.#terms.list();
+  }
+
+  locate(from: number, to: number): readonly LogExtent[] {
+    return [...this.#closedSegments, this.#openSegment.segment].flatMap((segment) => {
+      const [first, last] = [Math.max(from, segment.firstIndex), Math.min(to, segment.lastIndex)];
+      if (first > last) return [];
+      const offset = segment.getOffset(logIndex(first));
+      return { segment: segment.firstIndex, offset, bytes: segment.getOffset(logIndex(last + 1)) - offset };
+    });
   }
 
   /** Makes entries durable. This takes one write and one sync, unless the batch is too large or the segment is full. */

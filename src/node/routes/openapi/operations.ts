@@ -300,7 +300,12 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     id: 'getStoredLog',
     tag: 'cluster',
     summary: "Download a member's entries, committed or not. The header `raft-log-view` describes its log.",
-    parameters: [MEMBER_PARAMETER, defineQueryParameter('from', 'The first index. Default: the oldest.', integer)],
+    parameters: [
+      MEMBER_PARAMETER,
+      defineQueryParameter('from', 'The first index. Default: the oldest.', integer),
+      defineQueryParameter('to', 'The last index. Default: the newest.', integer),
+      defineQueryParameter('bytes', 'About how much to send, at least one entry. Default and maximum: 4 MiB.', integer),
+    ],
     response: BYTES_CONTENT,
     errors: ['bad-request', 'unreachable', 'unsupported', 'damaged'],
   },
