@@ -8,7 +8,7 @@ import { sleep } from '../../lib/sys/sleep.ts';
 import { FETCH_SILENCE_MS_MAX, LogMirror, type MirrorOptions } from '../../operate/staging/log-mirror.ts';
 import { StagedLog } from '../../operate/staging/staged-log.ts';
 import { nodeId } from '../../raft/model/brands.ts';
-import { ProgressBar, withThroughputBar } from '../io/progress-bar.ts';
+import { formatMibPerSecond, ProgressBar, withThroughputBar } from '../io/progress-bar.ts';
 import type { ChosenLog, LogUse, OpenedLog } from './chosen-log.ts';
 import { connectToLogs, type LogConnection } from './connect-logs.ts';
 import { LiveLog } from './live-log.ts';
@@ -37,7 +37,7 @@ export async function chooseRemoteLog(argument: string | undefined, use: LogUse,
     // A selection is resolved against the whole log.
     if (use.replay === 'on-demand' && describeSelection(use.flags) === undefined) await live.startFetching(fetchLog);
     else {
-      const bar = new ProgressBar('Fetching the log', (perSecond) => `${Math.round(perSecond)} entries/s`);
+      const bar = new ProgressBar('Fetching the log', formatMibPerSecond);
       note(await fetchLog({ onProgress: bar.update }).finally(() => bar.clear()));
     }
     if (use.replay === 'state' || use.replay === 'history')

@@ -1,5 +1,7 @@
 import type { StoredLogClient, StoredLogPage } from '../../client/stored-log.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { sum } from '../../lib/math.ts';
+import { getFrameBytes } from '../../logfmt/frame.ts';
 import type { StagedLog } from './staged-log.ts';
 
 /** Long, so that one stall of a tunnel does not waste a download. */
@@ -12,7 +14,7 @@ export interface MirrorOptions {
   readonly signal?: AbortSignal | undefined;
   /** How long the member may be silent. */
   readonly timeoutMs?: number | undefined;
-  /** Counts entries for `update`, and bytes for `fetchSnapshot`. */
+  /** Counts the bytes of this call. The total is an estimate if the member runs release 0.6.0. */
   readonly onProgress?: ((done: number, total: number) => void) | undefined;
 }
 
@@ -24,6 +26,8 @@ type LogSource = Pick<StoredLogClient, 'fetchPage' | 'openSnapshot'>;
  */
 export class LogMirror {
   readonly staged: StagedLog;
+  /** Later entries are not asked for. */
+  lastWantedIndex = Infinity;
   readonly #client: LogSource;
   readonly #member: { readonly id: string; readonly name: string };
   /** The terms of the staged entries from the commit index on, by index. */
@@ -48,6 +52,11 @@ export class LogMirror {
     return this.#commitIndex;
   }
 
+  /** Leaves out the entries before `index`, which the member must have committed. Call it before the first update. */
+  startAt(index: number): void {
+    this.#restartAt(index);
+  }
+
   /** Fetches at least what the member has now, but does not chase later writes. Concurrent calls share one update. */
   update(options: MirrorOptions = {}): Promise<void> {
     this.#updating ??= this.#fetchEntries(options).finally(() => (this.#updating = undefined));
@@ -69,6 +78,7 @@ export class LogMirror {
       const indexMin = attempt * 2 > SNAPSHOT_ATTEMPTS_MAX ? this.#view?.snapshots.at(-1)?.index : 0;
       const file = await this.#client.openSnapshot(this.#member.id, options, indexMin);
       if (file === undefined) continue;
+      if (file.index > this.lastWantedIndex) return;
       try {
         if (file.index > this.#commitIndex) await this.update(options);
         if (file.index <= this.#commitIndex) await staged.writeSnapshot(file.index, trackProgress(file, onProgress));
@@ -83,9 +93,14 @@ export class LogMirror {
     const { staged } = this;
     // Compacted entries are dropped one update late, so that a reader gets to see all that was fetched.
     staged.dropBefore(Math.min(this.#view?.firstIndex ?? 1, staged.lastIndex));
-    let endIndex = Number.POSITIVE_INFINITY;
+    let endIndex = this.lastWantedIndex;
+    let [doneBytes, doneCount] = [0, 0];
     for (let from = staged.lastIndex + 1; ; ) {
-      const page = await this.#client.fetchPage(this.#member.id, from, { signal, timeoutMs });
+      const page = await this.#client.fetchPage(this.#member.id, from, {
+        signal,
+        timeoutMs,
+        to: Math.max(endIndex, staged.lastIndex),
+      });
       this.#recordView(page);
       if (!this.#continuesStaged(page, from)) {
         // Even committed entries can go: a compaction or a snapshot from the leader drops them, and so may a repair.
@@ -97,7 +112,10 @@ export class LogMirror {
       this.#merge(page, from);
       from += page.entries.length;
       endIndex = Math.min(endIndex, page.lastIndex);
-      onProgress?.(from - staged.firstIndex, endIndex + 1 - staged.firstIndex);
+      doneBytes += sum(page.entries.map(getFrameBytes));
+      doneCount += page.entries.length;
+      const remainingBytes = page.remainingBytes ?? Math.round((doneBytes / (doneCount || 1)) * (endIndex + 1 - from));
+      onProgress?.(doneBytes, doneBytes + (from > endIndex ? 0 : remainingBytes));
       if (from > Math.max(endIndex, staged.lastIndex)) return;
     }
   }
@@ -124,11 +142,11 @@ export class LogMirror {
   }
 
   /** Acts like a follower that receives AppendEntries: only the entries that the page vouches for become committed. */
-  #merge({ entries, lastIndex, commitIndex }: StoredLogPage, from: number): void {
+  #merge({ entries, extents, lastIndex, commitIndex }: StoredLogPage, from: number): void {
     const { staged } = this;
     const conflict = entries.find(({ index, term }) => term !== this.#terms.get(index));
     staged.truncateFrom(conflict?.index ?? lastIndex + 1);
-    staged.append(entries.slice(staged.lastIndex + 1 - from));
+    staged.append(entries.slice(staged.lastIndex + 1 - from), extents);
     this.#commitIndex = Math.max(this.#commitIndex, Math.min(commitIndex, from - 1 + entries.length));
     staged.setCommitIndex(this.#commitIndex);
     for (const { index, term } of entries) this.#terms.set(index, term);

@@ -14,6 +14,7 @@ import { encodeCommitHint } from '../../logfmt/records.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import type { Entry } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
+import type { LogExtent } from '../../raft/ports.ts';
 import {
   COMMIT_FILE,
   getIncomingSnapshotPath,
@@ -76,16 +77,19 @@ export class StagedLog {
     return { ...(await locateLog(this.dir)), path: this.#name, isStaged: true };
   }
 
-  /** The entries must continue the log, unless it is empty. */
-  append(entries: readonly Entry[]): void {
+  /** The entries must continue the log, unless it is empty. With `extents`, the files are divided like the node's. */
+  append(entries: readonly Entry[], extents?: readonly LogExtent[]): void {
     const [first] = entries;
     if (first === undefined) return;
     if (this.lastIndex < this.firstIndex && first.index !== this.firstIndex) this.reset(first.index);
     assert(first.index === this.lastIndex + 1, 'The entries do not continue the staged log');
-    if (this.#lastSegment.endOffset >= SEGMENT_BYTES_MAX) this.#startSegment(first.index);
-    const segment = this.#lastSegment;
-    this.#appendTo(segment.path, encodeFrames(entries));
-    for (const entry of entries) segment.append(getFrameBytes(entry));
+    if (!extents && this.#lastSegment.endOffset >= SEGMENT_BYTES_MAX) this.#startSegment(first.index);
+    for (const { segment } of extents ?? []) {
+      if (segment < first.index || segment === this.#lastSegment.firstIndex) continue;
+      this.#appendToSegment(entries.slice(this.lastIndex + 1 - first.index, segment - first.index));
+      this.#startSegment(segment);
+    }
+    this.#appendToSegment(entries.slice(this.lastIndex + 1 - first.index));
   }
 
   /** Leaves a gap before `index`. Readers list the entries on both sides of it, but cannot replay across it. */
@@ -156,6 +160,11 @@ export class StagedLog {
     const segment = new Segment(logIndex(firstIndex));
     this.#appendTo(segment.path, EMPTY_BYTES);
     this.#segments.push(segment);
+  }
+
+  #appendToSegment(entries: readonly Entry[]): void {
+    this.#appendTo(this.#lastSegment.path, encodeFrames(entries));
+    for (const entry of entries) this.#lastSegment.append(getFrameBytes(entry));
   }
 
   #removeSnapshot(): void {
