@@ -8,13 +8,22 @@ import { createRemoteTable, fetchMemberLogs, locateMemberLog } from '../../log/m
 import { type InspectorExit, runInspector } from './run-inspector.ts';
 import { runTable, type ViewOptions } from './table/run-table.ts';
 
+interface OpeningOptions {
+  /** Cancels the view until it opens. */
+  readonly signal?: AbortSignal;
+  /** Called before the view takes over the terminal. */
+  readonly onOpen?: () => void;
+}
+
 /** Shows the named members, or all. If one is named, it shows that log alone. */
 export async function inspectMembers(
   flags: ServerFlags,
   names: readonly string[],
-  options: ViewOptions,
+  { signal, onOpen, ...options }: ViewOptions & OpeningOptions,
 ): Promise<InspectorExit> {
   using cluster = await fetchMemberLogs(flags, names, true);
+  signal?.throwIfAborted();
+  onOpen?.();
   const inspectOne = async (chosen: MirroredMember | undefined, view: ViewOptions) => {
     const member = requirePresent(chosen, 'the selected member');
     using live = new LiveLog(member.mirror);
