@@ -209,10 +209,11 @@ export interface StoredLogView {
   readonly previousTerm: number | undefined;
   /** The snapshot files that the log continues, oldest first. */
   readonly snapshots: readonly { readonly index: number; readonly term: number; readonly bytes: number }[];
-  /** Where the page's entries are in the node's files. Release 0.6.0 omits this and `remainingBytes`. */
+  /** Where the page's entries are in the node's files. Release 0.6.0 omits this and the fields below. */
   readonly extents?: readonly LogExtent[] | undefined;
   /** The size of the wanted entries after the page. */
   readonly remainingBytes?: number | undefined;
+  readonly segmentCount?: number | undefined;
 }
 
 export interface ReservationRequest {

@@ -1,3 +1,5 @@
+import { formatBytes } from '../../lib/text/format.ts';
+
 /** The bar appears only after this delay, so that short tasks show none. */
 const APPEAR_DELAY_MS = 400;
 
@@ -126,3 +128,6 @@ export async function withThroughputBar<T>(label: string, work: (bar: ProgressBa
 export function formatMibPerSecond(bytesPerSecond: number): string {
   return `${Math.round(bytesPerSecond / MIB)} MiB/s`;
 }
+
+export const describeDownload: DescribeRate = (_, { done, total }) =>
+  total === undefined ? formatBytes(done) : `${formatBytes(done)} of ${formatBytes(total)}`;

@@ -19,10 +19,13 @@ export interface LogUse {
   readonly codeIfMissing?: 'no-such-file';
   /** A replay needs a snapshot. It yields one `state` or the whole `history`; the inspector starts one `on-demand`. */
   readonly replay: 'none' | 'on-demand' | 'state' | 'history';
+  /** Whether the output says what a configuration changes, which depends on the one before it. */
+  readonly describesMembers?: boolean;
   readonly flags: SourceFlags &
     SelectionRequest & {
       readonly json?: boolean | undefined;
       readonly follow?: boolean;
+      readonly machine?: string | undefined;
       readonly at?: bigint | Date | undefined;
     };
 }
@@ -40,6 +43,8 @@ export interface ChosenLog {
 export interface OpenedLog extends ResolvedLog {
   /** Set if the log is a copy from a running node. */
   readonly live?: LiveLog | undefined;
+  /** Set if the copy ends before the node's commit index. */
+  readonly nodeCommitIndex?: bigint | undefined;
   /** Replaces the log's name in the viewer, which hides the notes on standard error. */
   readonly title?: string | undefined;
   /** The parts of a backup before `location`, oldest first. A gap follows each, so each needs its own replay. */

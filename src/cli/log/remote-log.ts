@@ -2,15 +2,18 @@
 
 import { NodeProbe } from '../../client/node-probe.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
+import { readFirstCommand } from '../../inspect/log/log-machine.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
+import { formatBytes } from '../../lib/text/format.ts';
 import { FETCH_SILENCE_MS_MAX, LogMirror, type MirrorOptions } from '../../operate/staging/log-mirror.ts';
 import { StagedLog } from '../../operate/staging/staged-log.ts';
 import { nodeId } from '../../raft/model/brands.ts';
-import { formatMibPerSecond, ProgressBar, withThroughputBar } from '../io/progress-bar.ts';
+import { describeDownload, ProgressBar } from '../io/progress-bar.ts';
 import type { ChosenLog, LogUse, OpenedLog } from './chosen-log.ts';
 import { connectToLogs, type LogConnection } from './connect-logs.ts';
+import { planDownload } from './download-plan.ts';
 import { LiveLog } from './live-log.ts';
 import { describeSelection } from './selection-flags.ts';
 
@@ -26,7 +29,6 @@ export async function chooseRemoteLog(argument: string | undefined, use: LogUse,
   const flags = { server: use.flags.server?.join(','), tls: use.flags.tls?.join(',') };
   const name = `${node.name} via ${new URL(connection.server).host}`;
   const stage = async (): Promise<OpenedLog> => {
-    note(`Reading the log of ${name}.`);
     // Until the first change of members, they are the initial ones, which no entry lists.
     const founders = node.configuration.index === 0 ? node.members : [];
     const peers = founders.flatMap(({ id, url }) => (url === null ? [] : { id: nodeId(id), url }));
@@ -34,20 +36,38 @@ export async function chooseRemoteLog(argument: string | undefined, use: LogUse,
     const mirror = new LogMirror(connection.client, node, staged);
     const fetchLog = (options: MirrorOptions) => fetchAcknowledged(connection, node, mirror, options);
     const live = new LiveLog(mirror);
-    // A selection is resolved against the whole log.
-    if (use.replay === 'on-demand' && describeSelection(use.flags) === undefined) await live.startFetching(fetchLog);
-    else {
-      const bar = new ProgressBar('Fetching the log', formatMibPerSecond);
-      note(await fetchLog({ onProgress: bar.update }).finally(() => bar.clear()));
+    if (use.replay === 'on-demand') {
+      note(`Reading the log of ${name}.`);
+      // A selection is resolved against the whole log.
+      if (describeSelection(use.flags) === undefined) await live.startFetching(fetchLog);
+      else note(await withDownloadBar('log', fetchLog));
+      return { location: await staged.locate(), writerStatus: 'running', live };
     }
-    if (use.replay === 'state' || use.replay === 'history')
-      await withThroughputBar('Fetching the snapshot', ({ update }) => mirror.fetchSnapshot({ onProgress: update }));
-    return { location: await staged.locate(), writerStatus: 'running', live };
+    const { from, to, bytes, ...layout } = await planDownload(connection.client, node, use);
+    note(`Reading the log of ${name}${bytes === undefined ? '' : ` (${formatBytes(bytes)})`}.`);
+    mirror.startAt(from);
+    mirror.lastWantedIndex = to;
+    note(await withDownloadBar('log', fetchLog));
+    // A defined machine's first command selects its initial state, also for the entries before it.
+    if (use.flags.machine && use.replay === 'state' && from === 1 && !(await readFirstCommand(await staged.locate()))) {
+      mirror.lastWantedIndex = Infinity;
+      await withDownloadBar('log', fetchLog);
+    }
+    if (use.replay !== 'none') await withDownloadBar('snapshot', (options) => mirror.fetchSnapshot(options));
+    // If the node has compacted `from` meanwhile, the copy begins with a whole file.
+    const location = { ...(await staged.locate()), ...(staged.firstIndex === from && layout) };
+    const nodeCommitIndex = mirror.commitIndex < to ? undefined : BigInt(mirror.view?.commitIndex ?? 0);
+    return { location, writerStatus: 'running', live, nodeCommitIndex };
   };
   return { name, args: argument === undefined ? [flags] : [argument, flags], stage };
 }
 
-/** Fetches the log until it has committed every write that was acknowledged so far. Otherwise returns a warning. */
+function withDownloadBar<T>(what: string, download: (options: MirrorOptions) => Promise<T>): Promise<T> {
+  const bar = new ProgressBar(`Fetching the ${what}`, describeDownload);
+  return download({ onProgress: bar.update }).finally(() => bar.clear());
+}
+
+/** Fetches the log until it has committed every wanted write that was acknowledged so far. Otherwise returns a warning. */
 async function fetchAcknowledged(
   connection: LogConnection,
   node: NodeStatus,
@@ -62,7 +82,8 @@ async function fetchAcknowledged(
   if (leader?.role !== 'leader')
     return `Warning: ${name} has no contact with a leader, so recent writes may be missing.`;
   // A new leader's commit index may still be behind what its predecessor acknowledged, but its last index is not.
-  for (const deadlineMs = performance.now() + CATCH_UP_MS_MAX; mirror.commitIndex < leader.lastIndex; ) {
+  const lastIndex = Math.min(leader.lastIndex, mirror.lastWantedIndex);
+  for (const deadlineMs = performance.now() + CATCH_UP_MS_MAX; mirror.commitIndex < lastIndex; ) {
     if (performance.now() > deadlineMs)
       return `Warning: ${name} has committed up to index ${mirror.commitIndex} of ${leader.lastIndex}, so recent writes may be missing.`;
     await sleep(CATCH_UP_POLL_MS);

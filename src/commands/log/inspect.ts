@@ -20,6 +20,7 @@ import {
   type InspectRow,
   inspectLog,
   maskItemSecrets,
+  moveToOrigin,
   type OutputRowOptions,
   readSelectedItems,
   toInspectRow,
@@ -90,6 +91,7 @@ the same logs as raft log diff, which also has the JSON output.`;
       command: 'log inspect',
       flags,
       replay: isFullScreen ? 'on-demand' : 'none',
+      describesMembers: !this.jsonEnabled(),
     });
     if (flags.follow && !log.stage && (await isStreamOrArchive(log.name)))
       throw createUsageError('--follow does not work with standard input or an archive.', [
@@ -200,7 +202,7 @@ the same logs as raft log diff, which also has the JSON output.`;
       this.#commitIndex = undefined;
       this.noteText(await live?.poll());
     };
-    let nextIndex = 1n;
+    let nextIndex = location.segments[0].firstIndex ?? 1n;
     for await (const event of tailLog(location, { onCaughtUp })) {
       if (event.type === 'cut') {
         const { name, firstIndex = 1n } = event.segment;
@@ -214,9 +216,10 @@ the same logs as raft log diff, which also has the JSON output.`;
       }
       if (event.item.type === 'entry') nextIndex = event.item.frame.index + 1n;
       this.#members.observeItem(event);
-      const { isShown, shouldStop } = selector.evaluate(event.item);
+      const placed = moveToOrigin(event, location);
+      const { isShown, shouldStop } = selector.evaluate(placed.item);
       const hasWarned = masker.hasShownSecret;
-      if (isShown) await this.#printRow(toInspectRow(maskItemSecrets(event, masker), this.#rowOptions), location);
+      if (isShown) await this.#printRow(toInspectRow(maskItemSecrets(placed, masker), this.#rowOptions), location);
       if (!hasWarned) warnIfSecretsShown();
       if (shouldStop) return;
     }

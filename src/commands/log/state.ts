@@ -204,9 +204,9 @@ defineMachine.`;
     { at, ...flags }: StateFlags,
     readState: (location: LogLocation, options: ReplayReadOptions & Pick<StateFlags, 'at'>) => Promise<State>,
   ) {
-    const { location, writerStatus, indexAtTime } = await this.openLog(log, flags);
+    const { location, writerStatus, indexAtTime, nodeCommitIndex } = await this.openLog(log, flags);
     this.note(describeTimeFlags({ at }));
-    const committedThrough = await createLogSource(location).readCommitIndex();
+    const committedThrough = nodeCommitIndex ?? (await createLogSource(location).readCommitIndex());
     const commitIndex = await readKnownCommitIndex(location, committedThrough);
     let isSuspect = false;
     const onDamage = () => {

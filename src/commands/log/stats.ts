@@ -61,7 +61,12 @@ backup, counts rows by type or key prefix.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogStats);
-    const log = await this.chooseLog(args.log, { command: 'log stats', flags, replay: 'none' });
+    const log = await this.chooseLog(args.log, {
+      command: 'log stats',
+      flags,
+      replay: 'none',
+      describesMembers: !this.jsonEnabled(),
+    });
     if (!log.stage && (await this.#reportStateFile(log.name, flags))) return;
     const { location, writerStatus } = await this.openLog(log, flags, chooseLogFinder(flags));
     const selection = await resolveSelection(location, flags, this.note);

@@ -48,6 +48,10 @@ export interface LogLocation {
    * without a snapshot.
    */
   readonly isStaged?: true;
+  /** Set if a staged log begins in the middle of one of the node's files: that file, and the offset in it. */
+  readonly origin?: { readonly name: string; readonly offset: number } | undefined;
+  /** Set if a staged log has only some of the node's files. */
+  readonly segmentCount?: number | undefined;
   /** Finds the current files of a foreign log in a directory, where a running server adds and deletes some. */
   readonly relocate?: () => Promise<LogLocation>;
   /** Set if the log is on another disk, as with etcd's --wal-dir: where it would be in the data directory. */

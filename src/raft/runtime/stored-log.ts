@@ -52,6 +52,7 @@ export class StoredLog implements StoredLogService {
       previousTerm: getTermAt(core.log, logIndex(start - 1)),
       snapshots: files.filter(({ index }) => index >= firstIndex - 1 && index <= lastIndex),
       extents: store.locate?.(start, start + entries.length - 1),
+      segmentCount: store.locate?.(firstIndex, lastIndex).length,
       remainingBytes: remaining && sum(remaining.map((extent) => extent.bytes)),
     };
     return { view, entries };

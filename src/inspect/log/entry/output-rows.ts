@@ -128,8 +128,9 @@ export async function* readSelectedItems(
   { selection, progress, matches, secrets, members, ...options }: OutputRowOptions,
 ): AsyncGenerator<SegmentItem, void> {
   const selector = selection === undefined ? undefined : new Selector(selection, location);
-  for await (const segmentItem of createLogSource(selection?.skipEarlierSegments(location) ?? location).read(options)) {
-    progress?.(segmentItem);
+  for await (const stored of createLogSource(selection?.skipEarlierSegments(location) ?? location).read(options)) {
+    progress?.(stored);
+    const segmentItem = moveToOrigin(stored, location);
     members?.observeItem(segmentItem);
     const decision = selector?.evaluate(segmentItem.item) ?? { isShown: true, shouldStop: false };
     matches?.observe(segmentItem.item, decision);
@@ -139,6 +140,14 @@ export async function* readSelectedItems(
     }
     if (decision.shouldStop) return;
   }
+}
+
+/** Gives an entry of a partial copy the file name and the offset that it has on its node. */
+export function moveToOrigin(stored: SegmentItem, { origin, segments }: LogLocation): SegmentItem {
+  const { segment, item } = stored;
+  if (origin === undefined || item.type !== 'entry' || segment.path !== segments[0].path) return stored;
+  const frame = { ...item.frame, offset: origin.offset + item.frame.offset };
+  return { segment: { ...segment, name: origin.name }, item: { ...item, frame } };
 }
 
 function addEstimatedTime(segmentItem: SegmentItem, selection: Selection | undefined): SegmentItem {

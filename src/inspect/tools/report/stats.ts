@@ -205,7 +205,7 @@ class StatsCollector {
     const clientsByPrefix = this.#groupClientsByPrefix();
     return {
       log: location.path,
-      segments: location.segments.length,
+      segments: location.segmentCount || location.segments.length,
       entries: this.#entryCount,
       bytes: this.#totalBytes,
       problems: this.problemCount,

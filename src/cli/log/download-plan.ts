@@ -1,0 +1,43 @@
+// Chooses the part of a node's log that a command needs to print what it would print for the whole log.
+
+import { basename } from 'node:path';
+import type { NodeStatus } from '../../client/protocol/schema.ts';
+import type { StoredLogClient } from '../../client/stored-log.ts';
+import type { LogLocation } from '../../inspect/log/locate.ts';
+import { FETCH_SILENCE_MS_MAX } from '../../operate/staging/log-mirror.ts';
+import { logIndex } from '../../raft/model/brands.ts';
+import { getSegmentPath } from '../../raft/storage/layout.ts';
+import type { LogUse } from './chosen-log.ts';
+
+interface DownloadPlan extends Pick<LogLocation, 'origin' | 'segmentCount'> {
+  readonly from: number;
+  readonly to: number;
+  /** Includes the snapshot of a replay. Undefined if the node does not tell. */
+  readonly bytes?: number;
+}
+
+export async function planDownload(client: StoredLogClient, node: NodeStatus, use: LogUse): Promise<DownloadPlan> {
+  const { flags, replay, describesMembers } = use;
+  const options = { timeoutMs: FETCH_SILENCE_MS_MAX };
+  const { firstIndex, commitIndex, snapshots, segmentCount } = await client.fetchView(node.id, options);
+  // Release 0.6.0 does not describe its files, so only the whole log gives the offsets and the number of files.
+  if (segmentCount === undefined && replay === 'none') return { from: firstIndex, to: Infinity };
+  const to = Number((typeof flags.at === 'bigint' ? flags.at : flags.to) ?? Infinity);
+  if (segmentCount === undefined) return { from: firstIndex, to };
+  // An entry without a timestamp inherits the time of an earlier one.
+  const wanted = flags.since || flags.until ? 1 : Number(flags.from ?? 1);
+  const from = Math.max(firstIndex, Math.min(wanted, commitIndex));
+  const { extents: [first] = [], remainingBytes = 0 } = await client.fetchPage(node.id, from, {
+    ...options,
+    to,
+    bytes: 1,
+  });
+  const snapshot = replay === 'none' || firstIndex === 1 ? undefined : snapshots.find(({ index }) => index <= to);
+  const bytes = (first?.bytes ?? 0) + remainingBytes + (snapshot?.bytes ?? 0);
+  if (first === undefined) return { from, to, bytes, segmentCount };
+  // The readers learn the earlier members from the start of the file.
+  if (describesMembers && node.configuration.index >= from)
+    return { from: first.segment, to, bytes: bytes + first.offset, segmentCount };
+  const origin = { name: basename(getSegmentPath(logIndex(first.segment))), offset: first.offset };
+  return { from, to, bytes, segmentCount, origin };
+}
