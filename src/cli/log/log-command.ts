@@ -20,7 +20,7 @@ import { chooseLog } from './choose-log.ts';
 import type { ChosenLog, LogUse, OpenedLog, SourceFlags } from './chosen-log.ts';
 import type { EncryptionFlag } from './encryption-flag.ts';
 import { findEtcdDatabase, findLog, isBackupDirectory, type ResolvedLog } from './find-log.ts';
-import { describeIgnoredServer } from './server-flags.ts';
+import { explainIgnoredServer } from './server-flags.ts';
 import { chooseLogFinder } from './wal-dir-flag.ts';
 
 /** The flag of commands whose output preserves the exact bytes. Secrets are shown by default. */
@@ -63,7 +63,7 @@ export abstract class LogCommand extends BaseCommand {
   protected async chooseLog(argument: string | undefined, use: LogUse): Promise<ChosenLog> {
     if (use.flags.server !== undefined)
       return await (await import('./remote-log.ts')).chooseRemoteLog(argument, use, this.noteText);
-    if (argument === undefined) this.noteText(describeIgnoredServer(use.command, this.argv, use.flags));
+    this.noteText(await explainIgnoredServer(this.argv, { ...use, names: argument === undefined ? [] : [argument] }));
     const name = await chooseLog(argument, { ...use, note: this.note });
     if (!(await isBackupDirectory(name))) return { name, args: [name] };
     const { stageBackup } = await import('./stage-backup.ts');

@@ -13,7 +13,7 @@ import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
-import { describeIgnoredServer, logServerFlags } from '../../cli/log/server-flags.ts';
+import { explainIgnoredServer, logServerFlags } from '../../cli/log/server-flags.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { MemberHistory } from '../../inspect/log/entry/members.ts';
 import {
@@ -154,7 +154,7 @@ the same logs as raft log diff, which also has the JSON output.`;
       throw createUsageError('--all shows a whole cluster. Omit it, or the names of the logs.');
     if (flags.follow && !canUseFullScreen()) throw createUsageError('--follow needs a terminal to show several logs.');
     if (flags.server !== undefined) return await this.#showMembers(names, flags);
-    if (names.length === 0) this.noteText(describeIgnoredServer('log inspect', this.argv, flags));
+    this.noteText(await explainIgnoredServer(this.argv, { command: 'log inspect', flags, names }));
     const { formatLogTable, openLogTable } = await import('../../cli/log/log-table.ts');
     const { dir } = flags;
     const table = await openLogTable(names, {
