@@ -2,10 +2,11 @@ import { createHash, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import { createServer, get } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
+import { sum } from '../../../src/lib/math.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import { segmentName } from '../../inspect/temp-dir.ts';
@@ -38,6 +39,7 @@ async function compact(
 /** Opens an HTTP proxy that lists the requests, and holds each one until `intercept` has finished or says `drop`. */
 async function openProxy({ url }: RealNode, intercept: (path: string) => unknown = () => {}) {
   const paths: string[] = [];
+  const sockets: Socket[] = [];
   const server = createServer(async ({ url: path = '' }, response) => {
     paths.push(path);
     if ((await intercept(path)) === 'drop') return void response.destroy();
@@ -46,20 +48,22 @@ async function openProxy({ url }: RealNode, intercept: (path: string) => unknown
       () => response.destroy(),
     );
   });
+  server.on('connection', (socket) => sockets.push(socket));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => server.close().closeAllConnections());
+  const countBytes = () => sum(sockets.map(({ bytesWritten }) => bytesWritten));
   const hasSentSnapshot = () => paths.some((path) => path.startsWith(SNAPSHOT_PATH));
-  return { flag: `--server=127.0.0.1:${(server.address() as AddressInfo).port}`, hasSentSnapshot };
+  return { flag: `--server=127.0.0.1:${(server.address() as AddressInfo).port}`, hasSentSnapshot, countBytes };
 }
 
-/** Leaves out positions in files, and what depends on the commit file, which a node writes late. */
+/** Leaves out the log's name, and what depends on the commit file, which a node writes late. */
 async function runLog(...args: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await raft(['log', ...args, '--json']);
   expect(code, stdout.slice(0, 500) + stderr).toBe(0);
   expect(stdout.length).toBeGreaterThan(0);
   return stdout
     .replaceAll(/[^"]+/g, (text) => (text.length < 1000 ? text : createHash('sha1').update(text).digest('hex')))
-    .replaceAll(/"(offset|segment|file|knownCommitted|committedThrough)":[^,}]+/g, '');
+    .replaceAll(/"(log|file|knownCommitted|committedThrough)":[^,}]+/g, '');
 }
 
 async function expectSameAsOnHost(node: RealNode, flags: readonly string[], ...commands: readonly string[][]) {
@@ -224,6 +228,54 @@ describe('a store that has compacted its log several times', () => {
   });
 });
 
+describe('a log of several files', () => {
+  const getCluster = shareCluster(async (atEnd) => {
+    const cluster = await RealCluster.start(1, undefined, { atEnd });
+    for (let i = 0; i < 100; i++) await cluster.client.put(`key${i}`, 'x'.repeat(100_000));
+    return cluster;
+  });
+
+  it.for([
+    'dump --from=98',
+    'dump --to=5',
+    'dump --from=82 --to=89',
+    'dump --from=40 --to=45 --where=offset>4000000',
+    'inspect --from=98',
+    'inspect --from=50 --to=52 --follow',
+    'export --format=ndjson --from=50 --to=52',
+    'stats --from=50 --to=52',
+    'state --at=5',
+    'state --at=0',
+  ])("%s gives the host's answer from a tenth of the log", async (line) => {
+    const node = await getCluster().leader();
+    const { flag, countBytes } = await openProxy(node);
+
+    await expectSameAsOnHost(node, [flag], line.split(' '));
+
+    expect(countBytes()).toBeLessThan(1_000_000);
+  });
+
+  it("reports the node's commit index and last index, whatever it fetches", async () => {
+    const { url } = await getCluster().leader();
+    const { commitIndex } = await getCluster().client.status(url);
+    const run = (...args: string[]) => raft(['log', ...args, '--server', url]);
+
+    expect((await run('state', '--at=2', '--json')).stdout).toContain(`"committedThrough":"${commitIndex}"`);
+    expect((await run('state', '--at=999')).stderr).toContain(`after the last index, ${commitIndex}.`);
+    expect(await run('dump', `--from=${2n ** 64n - 1n}`)).toMatchObject({ code: 0, stdout: '' });
+    expect((await run('stats')).stderr).toContain('(10.0 MB)');
+  });
+});
+
+it('selects a range from a node of 0.6.0', async (context) => {
+  requireReleaseHistory(context);
+  const cluster = await RealCluster.start(1, undefined, await loadRelease('0.6.0'));
+  for (let i = 0; i < 60; i++) await cluster.client.put(`key${i}`, 'x'.repeat(100_000));
+  const node = await cluster.leader();
+
+  await expectSameAsOnHost(node, ['--server', node.url], ['dump', '--from=50', '--to=52'], ['state', '--at=5']);
+});
+
 it('replays a defined machine with the role read, and warns once the node has no leader', async () => {
   const authority = await CertificateAuthority.create(temporaryDirectory());
   const machine = `--machine=${join(FIXTURES, 'machines/queue.js')}`;
@@ -301,3 +353,22 @@ it.for(['blame a', 'dump', 'inspect --all', 'diff', 'verify'])(
     expect(named.stderr).not.toContain('RAFT_SERVER');
   },
 );
+
+it.for([
+  ['blame a', 66],
+  ['dump', 2],
+  ['inspect node-2', 66],
+  ['inspect --all', 2],
+  ['diff', 2],
+  ['diff node-1 node-2', 66],
+] as const)('with only RAFT_SERVER, %s suggests one command', async ([line, code]) => {
+  const env = { RAFT_SERVER: await unusedUrl() };
+
+  const ended = await raft(['log', ...line.split(' ')], { cwd: temporaryDirectory(), env });
+
+  expect(ended.code).toBe(code);
+  expect(ended.stderr.trim().split('\n')).toEqual([
+    expect.stringMatching(/^Error: .*RAFT_SERVER/),
+    `  raft log ${line} --server ${env.RAFT_SERVER}`,
+  ]);
+});
