@@ -359,7 +359,7 @@ describe('the status of servers', () => {
     await expect(client.status(stranger)).rejects.toMatchObject({ code: 'unsupported' });
     const hanging = await startServer(() => {});
     await expect(client.status(hanging, { timeoutMs: 50 })).rejects.toMatchObject({
-      message: expect.stringMatching(/no answer within \d+ ms/),
+      message: expect.stringMatching(/timed out after \d+ ms/),
     });
   });
 });

@@ -161,7 +161,7 @@ export class CallBatcher {
     const cleanups: (() => void)[] = [];
     if (timeoutMs < batchTimeoutMs)
       cleanups.push(
-        this.#clock.after(timeoutMs, () => abandon('time', `there was no answer within ${Math.round(timeoutMs)} ms`)),
+        this.#clock.after(timeoutMs, () => abandon('time', `the request timed out after ${Math.round(timeoutMs)} ms`)),
       );
     if (signal === undefined) return cleanups;
     return [...cleanups, onAbort(signal, () => abandon('cancelled', 'the request was cancelled'))];

@@ -67,7 +67,7 @@ function sendAndAwaitResponse(request: ClientRequest, options: ExchangeRequest):
     };
     const cancel = (): void => fail('cancelled', 'the request was cancelled');
     const timer = setTimeout(
-      () => fail('time', `there was no answer within ${Math.round(options.timeoutMs)} ms`),
+      () => fail('time', `the request timed out after ${Math.round(options.timeoutMs)} ms`),
       options.timeoutMs,
     );
     const unsubscribe = onAbort(signal, cancel);

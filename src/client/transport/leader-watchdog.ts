@@ -58,7 +58,7 @@ export class LeaderWatchdog {
     if (!abortController.signal.aborted) this.#spareControllers.push(abortController);
     if (exchange.status === 200) this.#recordAnswer(request);
     if (exchange.type === 'answered' || exchange.cause !== 'cancelled' || callSignal?.aborted === true) return exchange;
-    const reason = `there was no answer within ${Math.round(performance.now() - startedMs)} ms`;
+    const reason = `the request timed out after ${Math.round(performance.now() - startedMs)} ms`;
     return { ...exchange, cause: 'time', reason };
   }
 

@@ -82,7 +82,7 @@ class ExchangeHandler implements Dispatcher.DispatchHandler {
     this.#request = request;
     this.#resolve = resolve;
     this.#timer = setTimeout(
-      () => this.#fail('time', `there was no answer within ${Math.round(request.timeoutMs)} ms`),
+      () => this.#fail('time', `the request timed out after ${Math.round(request.timeoutMs)} ms`),
       request.timeoutMs,
     );
     const cancel = (): void => this.#fail('cancelled', 'the request was cancelled');
