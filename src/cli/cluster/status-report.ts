@@ -34,7 +34,7 @@ export function renderClusterStatus(overview: ClusterOverview, render: Suggestio
       hasSplitOff(node, overview) ? 'split off' : formatNodeRole(node, overview.leader),
       node.part ?? '-',
       ...numbers.map((value) => (value === null ? '-' : String(value))),
-      node.url,
+      node.advertisedUrl ?? node.url,
     ];
   });
   const health = [

@@ -3,6 +3,7 @@ import type { History } from '../../raft/stats.ts';
 import { mergeNodeEvents } from './cluster-events.ts';
 import { diagnose } from './diagnose.ts';
 import { countToleratedFailures } from './fault-tolerance.ts';
+import { findAdvertisedUrl } from './indirect-nodes.ts';
 import { listLeaderships } from './leaderships.ts';
 import { listCutLinks } from './links.ts';
 import { hasProbeFailure, isRunning, type Observation, type ObservedNode } from './observation.ts';
@@ -34,7 +35,7 @@ export function buildOverview(observation: Observation, context: SuggestionConte
     // If a link is slow, the remaining nodes may fail to elect a new leader, so no failure counts as tolerated.
     toleratedFailures:
       findSlowLink(observation) === undefined ? countToleratedFailures(markLostLogsAsDown(observation)) : 0,
-    nodes: nodes.map((node) => buildNodeOverview(node, observation)),
+    nodes: nodes.map((node) => buildNodeOverview(node, observation, context)),
     cutLinks: listCutLinks(observation),
     configuration: membershipSource?.configuration ?? null,
     upgrade: computeUpgradeProgress(observation),
@@ -59,13 +60,17 @@ function classifyWrites(observation: Observation): ClusterOverview['writes'] {
   const areAllDown = nodes.every((node) => hasProbeFailure(node, 'stopped', 'paused'));
   const isUnknown =
     unresponsiveLeader !== null ||
-    nodes.some(({ state }) => state === 'incompatible') ||
+    nodes.some(({ state, probeFailure }) => state === 'incompatible' || probeFailure?.isUnobserved) ||
     (membershipSource === null && !areAllDown) ||
     listUnreachableMajority(observation).length > 0;
   return isUnknown ? 'unknown' : 'refused';
 }
 
-function buildNodeOverview(node: ObservedNode, { atMs, leader, membershipSource, nodes }: Observation): NodeOverview {
+function buildNodeOverview(
+  node: ObservedNode,
+  { atMs, leader, membershipSource, nodes }: Observation,
+  { isLocal }: SuggestionContext,
+): NodeOverview {
   const { id, name, url, state, report, probeFailure, answeredAtMs = null } = node;
   const member = membershipSource?.members.find((each) => each.id === id);
   const hasNoConfiguration = report?.status.members.length === 0;
@@ -73,6 +78,8 @@ function buildNodeOverview(node: ObservedNode, { atMs, leader, membershipSource,
   const isLeader = leader !== null && leader.status.id === id;
   // A match index of 0 means that the leader has not reached the node yet.
   const knownLastIndex = report?.status.lastIndex ?? (member?.matchIndex || null);
+  // A local node at another address has moved.
+  const advertisedUrl = isLocal ? undefined : findAdvertisedUrl(node);
   const stopCause = probeFailure?.stopCause;
   const { disk, loopDelay } = report?.stats.latencies ?? {};
   const startedAtMs = report === null ? Number.POSITIVE_INFINITY : report.stats.atMs - report.stats.uptimeMs;
@@ -84,7 +91,9 @@ function buildNodeOverview(node: ObservedNode, { atMs, leader, membershipSource,
     id,
     name,
     url,
+    ...(advertisedUrl && { advertisedUrl }),
     state,
+    ...(probeFailure?.isUnobserved && { isUnobserved: true }),
     reachable: probeFailure === undefined,
     reason: probeFailure?.reason ?? null,
     ...(stopCause === undefined ? {} : { stopCause, reason: `it ${stopCause}` }),

@@ -18,6 +18,7 @@ export function getNodeLabelById({ nodes }: Pick<ClusterOverview, 'nodes'>, id: 
 export function formatNodeRole(node: NodeOverview, leaderId: string | null): string {
   const { state, role, part, id } = node;
   if (part === 'removed') return part;
+  if (node.isUnobserved) return 'unknown';
   switch (state) {
     case 'stopped':
       return 'down';

@@ -43,6 +43,8 @@ export interface ProbeFailure {
   readonly denial?: Denial;
   /** Whether the node has reported that its data is damaged or gone. */
   readonly isDamaged?: boolean;
+  /** Whether the failure may be that of this host's link alone. */
+  readonly isUnobserved?: true;
   /** Which command stopped the node, as a phrase to follow its name. */
   readonly stopCause?: string | undefined;
   /** The id of the node that responded instead of the expected one. */

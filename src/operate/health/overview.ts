@@ -7,6 +7,8 @@ export interface ClusterOverview {
   readonly atMs: number;
   /** Present only for a cluster of another system, such as etcd. */
   readonly system?: SystemReport;
+  /** Present while `raft top` has lost contact with the cluster: the time of the last response, and the nodes then. */
+  readonly lostContact?: { readonly sinceMs: number; readonly nodes: readonly NodeOverview[] };
   /** The id of the leader that a majority follows, or null. */
   readonly leader: string | null;
   /** How long the leader has been leading; null if unknown. */
@@ -80,7 +82,11 @@ export interface NodeOverview {
   readonly id: string | null;
   readonly name: string | null;
   readonly url: string;
+  /** The node's own address, if `url` is another that leads to it, such as a tunnel. */
+  readonly advertisedUrl?: string;
   readonly reachable: boolean;
+  /** Present if neither the node nor a peer can report its state. `state` is then `unreachable`, but it may be running. */
+  readonly isUnobserved?: true;
   /** Why this host gets no response from the node, as a clause; else null. A peer may still relay the node's report. */
   readonly reason: string | null;
   /** Present if a command stopped this node of a local cluster: `was killed with raft cluster kill`. */

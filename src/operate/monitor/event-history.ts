@@ -25,10 +25,13 @@ export class ClusterEventHistory {
       const atMs = Math.min(event.atMs, this.#eventsByKey.get(key)?.atMs ?? event.atMs);
       this.#eventsByKey.set(key, { ...event, atMs });
     }
-    for (const node of overview.nodes) this.#recordStateChange(node, overview);
+    for (const node of overview.nodes) if (!node.isUnobserved) this.#recordStateChange(node, overview);
     if (this.#previousOverview === undefined)
       for (const event of overview.events.flatMap(inferOutageStart)) this.#eventsByKey.set(getEventKey(event), event);
-    this.#previousOverview = overview;
+    // A node that comes back into view is compared with its last known state.
+    const previous = this.#previousOverview ?? overview;
+    const nodes = overview.nodes.map((node) => (node.isUnobserved && findLaneNode(previous, node)) || node);
+    this.#previousOverview = { ...overview, nodes };
     const events = [...this.#eventsByKey].sort(([, a], [, b]) => b.atMs - a.atMs).slice(0, RETAINED_EVENTS_MAX);
     this.#eventsByKey = new Map(events);
     return events.slice(0, OVERVIEW_EVENTS_MAX).map(([, event]) => event);
@@ -39,6 +42,7 @@ export class ClusterEventHistory {
     // Find the same node in the previous overview, by its id or else by its address.
     const previousNode = this.#previousOverview && findLaneNode(this.#previousOverview, node);
     if (previousNode?.state === 'stopped' && previousNode.stopCause !== node.stopCause) this.#addStopCause(node);
+    if (previousNode?.isUnobserved && node.state === 'running') return;
     const previousState = previousNode?.state ?? (hasGoneQuiet(node, overview.atMs) ? 'running' : node.state);
     // A removed node is meant to exit, and its removal is already an event.
     if (previousState === node.state || hasLeftCluster(node)) return;

@@ -9,6 +9,7 @@ import { sleep } from '../../lib/sys/sleep.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { buildOverview } from '../health/build-overview.ts';
 import { HealedLinkFilter } from '../health/healing-links.ts';
+import { deferToPeers } from '../health/indirect-nodes.ts';
 import {
   buildObservation,
   estimateClockOffset,
@@ -29,6 +30,7 @@ import { findNodeProcess } from '../local/node-process.ts';
 import { readLastError } from '../local/output.ts';
 import { readRequestedStopTimes, readStopCause } from '../local/stop-record.ts';
 import type { ClusterPoller, TargetCluster } from '../target-cluster.ts';
+import { ContactTracker } from './contact-tracker.ts';
 import { ClusterEventHistory } from './event-history.ts';
 import { computeLastMinuteHistory } from './timeline/cells.ts';
 import { Timeline } from './timeline/timeline.ts';
@@ -47,8 +49,8 @@ export interface WatchClusterOptions extends TargetCluster {
   readonly signal?: AbortSignal;
 }
 
-/** The responses that this process received directly, without the probes between nodes. */
-interface DirectView {
+/** An observation, and what it was built from. */
+interface PollView {
   readonly results: readonly ProbeResult[];
   readonly context: ObservationContext;
   readonly observation: Observation;
@@ -68,21 +70,23 @@ export async function fetchClusterOverview(options: TargetCluster): Promise<Clus
 }
 
 /** Polls the cluster once and returns the raw observation from which an overview is built. */
-export function observeCluster(options: TargetCluster): Promise<Observation> {
+export async function observeCluster(options: TargetCluster): Promise<Observation> {
   const poller = new NativeClusterPoller(options);
-  return poller.observe(FIRST_POLL_WAIT_MS).finally(() => poller.close());
+  return (await poller.observe(FIRST_POLL_WAIT_MS).finally(() => poller.close())).observation;
 }
 
 /** Yields an overview immediately, and then every `intervalMs` until `signal` is aborted. */
 export async function* watchCluster(options: WatchClusterOptions): AsyncGenerator<ClusterOverview> {
   const poller = options.foreignPoller ?? new NativeClusterPoller(options);
   const { signal, intervalMs } = options;
+  const contactTracker = options.localCluster ? undefined : new ContactTracker(options.servers);
   const problemDebouncer = new ProblemDebouncer();
   const eventHistory = new ClusterEventHistory();
   const timeline = new Timeline({ intervalMs });
   try {
     for (let waitMs = FIRST_POLL_WAIT_MS; signal?.aborted !== true; waitMs = POLL_WAIT_MS) {
-      const polledOverview = await poller.poll(waitMs);
+      const rawOverview = await poller.poll(waitMs);
+      const polledOverview = contactTracker?.update(rawOverview) ?? rawOverview;
       const overview = { ...polledOverview, events: eventHistory.update(polledOverview) };
       timeline.add(overview);
       const polledAtMs = performance.now();
@@ -113,6 +117,7 @@ class NativeClusterPoller implements ClusterPoller {
   #memberUrls: readonly string[] = [];
   /** The nodes seen so far, so that they keep their names when they are down. Keyed by id, or by a second address. */
   readonly #knownNodes = new Map<string, KnownNode>();
+  #lastClusterId: string | undefined;
 
   constructor(options: TargetCluster) {
     this.#options = options;
@@ -121,14 +126,16 @@ class NativeClusterPoller implements ClusterPoller {
   }
 
   async poll(waitMs: number): Promise<ClusterOverview> {
-    const { localCluster } = this.#options;
-    return buildOverview(await this.observe(waitMs), {
+    const { localCluster, servers } = this.#options;
+    const { results, context, observation } = await this.observe(waitMs);
+    const judged = results.map((each) => deferToPeers(each, observation, servers));
+    return buildOverview(localCluster ? observation : buildObservation(judged, context, observation.atMs), {
       isLocal: localCluster !== undefined,
       tlsDirectory: localCluster && join(localCluster.dir, TLS_DIR),
     });
   }
 
-  async observe(waitMs: number): Promise<Observation> {
+  async observe(waitMs: number): Promise<PollView> {
     this.#pollStartedAtMs = performance.now();
     if (waitMs > POLL_WAIT_MS) {
       // This poll may wait long for slow nodes, so start the peer probes early and let them run meanwhile.
@@ -141,11 +148,14 @@ class NativeClusterPoller implements ClusterPoller {
     throwIfForbidden(results);
     const peerProbes = await this.#probePeers(planPeerProbes(observation), waitMs);
     const restartCauses = await this.#readRestartCauses(observation);
-    return buildObservation(results, { ...context, peerProbes, ...restartCauses }, observation.atMs);
+    for (const { id, name } of listStatuses(peerProbes))
+      if (!this.#knownNodes.has(id)) this.#knownNodes.set(id, { id, name: name || null, url: '' });
+    const fullContext = { ...context, peerProbes, ...restartCauses };
+    return { results, context: fullContext, observation: buildObservation(results, fullContext, observation.atMs) };
   }
 
   /** Probes the configured servers, and then the other members that they report. */
-  async #observeDirectly(waitMs: number): Promise<DirectView> {
+  async #observeDirectly(waitMs: number): Promise<PollView> {
     const { servers } = this.#options;
     await this.#probeAll(servers, waitMs);
     const members = listStatuses(this.#responses.listLastResponses()).flatMap((status) => status.members);
@@ -158,14 +168,14 @@ class NativeClusterPoller implements ClusterPoller {
   }
 
   /** Probes again: a leader may have been elected while this poll waited for the old leader to time out. */
-  async #reprobeResponsiveNodes({ observation }: DirectView): Promise<DirectView> {
+  async #reprobeResponsiveNodes({ observation }: PollView): Promise<PollView> {
     const urls = observation.nodes.filter(({ probeFailure }) => probeFailure === undefined).map(({ url }) => url);
     await this.#probeAll(urls, POLL_WAIT_MS, performance.now());
     return this.#buildDirectView();
   }
 
-  async #buildDirectView(): Promise<DirectView> {
-    const { localCluster, clusterId, servers } = this.#options;
+  async #buildDirectView(): Promise<PollView> {
+    const { localCluster, servers } = this.#options;
     // Mark a response as late if a newer request is still pending: the node may have just been paused or partitioned.
     const responses = this.#responses.listWithLateFlag();
     // The links that the user has blocked to simulate a partition.
@@ -176,8 +186,12 @@ class NativeClusterPoller implements ClusterPoller {
     const names = current ? [...current.nodes, ...current.removed].map(({ id, name }) => ({ id, name, url: '' })) : [];
     // Also include the nodes of `cluster.json`, which still lists the old address of a node that has moved.
     const knownNodes = [...this.#knownNodes.values(), ...(localCluster?.nodes ?? []), ...names];
+    // If a tunnel drops, another cluster at the advertised addresses must not take the place of this one.
+    const isServerUp = results.some(({ url, response }) => servers.includes(url) && response.type === 'report');
+    const clusterId = this.#options.clusterId ?? (isServerUp ? undefined : this.#lastClusterId);
     const context = { knownNodes, clusterId, servers, isCutByUser: userCuts.length > 0, userCuts };
     const observation = buildObservation(results, context, Date.now());
+    this.#lastClusterId = observation.membershipSource?.clusterId ?? this.#lastClusterId;
     this.#rememberNodes(observation, results);
     return { results, context, observation };
   }

@@ -35,7 +35,8 @@ export function buildRecordedTimeline(
     atMs: overviews.at(-1)?.atMs ?? 0,
     events: addFirstElection(events, overviews[0]),
   });
-  const [listPolls, listEvents] = [indexByTime(overviews), indexByTime(events.toReversed())];
+  const observed = overviews.filter(({ lostContact }) => lostContact === undefined);
+  const [listPolls, listEvents] = [indexByTime(observed), indexByTime(events.toReversed())];
   const timeline = new Timeline({ intervalMs });
   for (const overview of overviews) timeline.add(overview);
   const recordingStartMs = overviews[0]?.atMs ?? 0;
@@ -66,7 +67,7 @@ export function buildRecordedTimeline(
     for (const span of unobservedSpans) if (!span.isReported) periods = replaceSpan(periods, span, []);
     return { ...lane, periods };
   });
-  return { lanes: alignContactLosses(lanes, overviews), steps: timeline.steps.filter(endsAfterStart) };
+  return { lanes: alignContactLosses(lanes, observed), steps: timeline.steps.filter(endsAfterStart) };
 }
 
 /** Nodes keep only their recent events, which may not include the election of the recording's first leader. */

@@ -150,7 +150,10 @@ function describeEnd(last: ClusterOverview): NarrativeEvent {
   const outageSentences = describeOutages(last);
   const laggingNodes = nodes.filter((node) => !isOutagePhase(classifyPhase(node, last)) && isBehind(node));
   const sentences = ['The recording ends.', ...outageSentences];
-  if (laggingNodes.length > 0) sentences.push(`${joinWithAnd(laggingNodes.map(getNodeLabel))} had not caught up yet.`);
+  const unknownNames = nodes.filter((node) => node.isUnobserved).map(getNodeLabel);
+  if (unknownNames.length > 0) sentences.push(`The state of ${joinWithAnd(unknownNames)} is unknown.`);
+  else if (laggingNodes.length > 0)
+    sentences.push(`${joinWithAnd(laggingNodes.map(getNodeLabel))} had not caught up yet.`);
   else if (outageSentences.length === 0)
     sentences.push(`All ${pluralize(nodes.length, 'node')} are running and up to date.`);
   return { atMs, text: [...sentences, describeWriteAvailability(last)].join(' ') };
@@ -176,7 +179,9 @@ function describeOutages(overview: ClusterOverview): readonly string[] {
   return Object.entries(OUTAGE_PHRASES).flatMap(([phase, [one, several]]) => {
     // Without a leader, no node has contact with one, so that is not worth mentioning.
     if (phase === 'no-contact' && overview.leader === null) return [];
-    const names = overview.nodes.filter((node) => classifyPhase(node, overview) === phase).map(getNodeLabel);
+    const names = overview.nodes
+      .filter((node) => !node.isUnobserved && classifyPhase(node, overview) === phase)
+      .map(getNodeLabel);
     return names.length === 0 ? [] : [`${joinWithAnd(names)} ${names.length === 1 ? one : several}.`];
   });
 }
@@ -188,9 +193,10 @@ function describeUnknownSpan({ fromMs, toMs }: TimeSpan): NarrativeEvent {
   };
 }
 
-function describeUnobservedSpan({ fromMs, toMs, isReported }: UnobservedSpan): NarrativeEvent {
+function describeUnobservedSpan({ fromMs, toMs, isReported, isContactLost }: UnobservedSpan): NarrativeEvent {
+  const cause = isContactLost ? 'The recording host lost contact with the cluster' : 'Nothing was recorded';
   const sourceText = isReported ? ' The page shows what the nodes later reported about this time.' : '';
-  return { atMs: fromMs, text: `Nothing was recorded for ${formatPreciseDuration(toMs - fromMs)}.${sourceText}` };
+  return { atMs: fromMs, text: `${cause} for ${formatPreciseDuration(toMs - fromMs)}.${sourceText}` };
 }
 
 /** `events` are newest first. */
@@ -202,7 +208,8 @@ function collectClusterEvents(events: readonly ClusterEvent[]): readonly Narrati
     // In recordings of earlier releases, a configuration has no index, and `node` is the node that reported it.
     if (type === 'configuration')
       eventsByKey.set(`${index ?? message}`, { atMs, text: `${(index !== undefined && node) || 'The'} ${message}.` });
-    if (type === 'other' || type === 'healed')
+    // An event without a node is the end of an unobserved span.
+    if ((type === 'other' && node !== '') || type === 'healed')
       eventsByKey.set(`${atMs} ${node}`, { atMs, text: `${node} ${message}.` });
   }
   return [...eventsByKey.values()];
@@ -252,7 +259,7 @@ function omitPauseEchoes({ problems, nodes, events }: ClusterOverview): Pick<Clu
 /** Collects the lasting problems that the lanes do not show, each at the time when it was first seen. */
 function collectLastingProblems(overviews: readonly ClusterOverview[]): readonly NarrativeEvent[] {
   const eventsByKey = new Map<string, NarrativeEvent & { readonly lastSeenAtMs: number }>();
-  for (const overview of overviews)
+  for (const overview of overviews.filter(({ lostContact }) => lostContact === undefined))
     for (const { code, nodes, message } of mergeBusyHosts(omitPauseEchoes(overview))) {
       const { atMs } = overview;
       const key = `${code} ${nodes.join()}`;

@@ -6,10 +6,11 @@ import { getNodeLabel } from '../health/describe-overview.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview } from '../health/overview.ts';
 
-/** A time without polls, for example because the recorder was suspended. */
+/** A time without responses, because the recorder was suspended or had lost contact. */
 export interface UnobservedSpan extends TimeSpan {
   /** Whether the nodes' later reports show who led during this time. */
   readonly isReported: boolean;
+  readonly isContactLost?: true;
 }
 
 /** How much nodes that do not respond can delay a poll. */
@@ -23,11 +24,15 @@ export function computeMedianIntervalMs(overviews: readonly ClusterOverview[]): 
 export function findUnobservedSpans(overviews: readonly ClusterOverview[]): readonly UnobservedSpan[] {
   const intervalMsMax = 2 * computeMedianIntervalMs(overviews) + POLL_DELAY_MS_MAX;
   return overviews.flatMap((before, i) => {
-    const after = overviews[i + 1];
-    if (after === undefined || after.atMs - before.atMs <= intervalMsMax) return [];
+    if (before.lostContact && i > 0) return [];
+    let next = i + 1;
+    const isContactLost = overviews[next]?.lostContact !== undefined;
+    while (overviews[next]?.lostContact && next < overviews.length - 1) next++;
+    const after = overviews[next];
+    if (after === undefined || (!isContactLost && after.atMs - before.atMs <= intervalMsMax)) return [];
     // The first poll afterwards may have started before, so the second one counts too.
-    const isReported = overviews.slice(i + 1, i + 3).some((each) => reportsTimeSince(before, each));
-    return [{ fromMs: before.atMs, toMs: after.atMs, isReported }];
+    const isReported = overviews.slice(next, next + 2).some((each) => reportsTimeSince(before, each));
+    return [{ fromMs: before.atMs, toMs: after.atMs, isReported, ...(isContactLost && { isContactLost }) }];
   });
 }
 
@@ -67,6 +72,12 @@ export function indexByTime<T extends { readonly atMs: number }>(items: readonly
     [latestMs, setBackMs] = [Math.max(latestMs, atMs), Math.max(setBackMs, latestMs - atMs)];
   const findPosition = (afterMs: number) => findFirstPosition(items, ({ atMs }) => atMs > afterMs);
   return ({ fromMs, toMs }) => items.slice(findPosition(fromMs - setBackMs), findPosition(toMs + setBackMs));
+}
+
+/** Drops the first polls if their addresses turn out to be tunnels that were not open yet. */
+export function omitPollsBeforeTunnel(overviews: readonly ClusterOverview[]): readonly ClusterOverview[] {
+  const first = overviews.findIndex(({ nodes }) => nodes.some(({ id }) => id !== null));
+  return overviews[first]?.nodes.some(({ advertisedUrl }) => advertisedUrl) ? overviews.slice(first) : overviews;
 }
 
 /** Drops nodes while they are not members, so that a removed node that exits does not count as a failure. */

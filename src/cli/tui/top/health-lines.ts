@@ -45,7 +45,8 @@ export function renderTerm({ nodes, leader }: ClusterOverview): Line {
 
 /** Names the leader, or else says whether one can be elected. */
 export function describeLeader(overview: ClusterOverview): string {
-  const { leader, leaderForMs, atMs, canWrite } = overview;
+  const { leader, leaderForMs, atMs, canWrite, lostContact } = overview;
+  if (lostContact) return `Last seen ${formatDuration(atMs - lostContact.sinceMs, 'compact')} ago`;
   if (leader === null && !canWrite) return describeQuorum(overview);
   const name = leader === null ? 'none' : getNodeLabelById(overview, leader);
   if (leaderForMs === null) return `Leader: ${name}`;
@@ -54,7 +55,7 @@ export function describeLeader(overview: ClusterOverview): string {
 
 /** Renders a dot for each voter, the state of the leader's log, and the latest event. */
 export function renderClusterFacts({ nodes, leader, events, atMs }: ClusterOverview): readonly Line[] {
-  const voters = nodes.filter(isVoter);
+  const voters = nodes.some((node) => node.isUnobserved) ? [] : nodes.filter(isVoter);
   const dots = voters.map(({ state }) => (state === 'running' ? span('● ', 'healthy') : span('○ ', 'fatal')));
   const upCount = voters.filter(({ state }) => state === 'running').length;
   const logs = nodes
@@ -71,7 +72,7 @@ export function renderClusterFacts({ nodes, leader, events, atMs }: ClusterOverv
 
 function describeQuorum({ nodes, configuration, canElect }: ClusterOverview): string {
   const voters = nodes.filter(isVoter);
-  if (voters.length === 0) return 'No node answers.';
+  if (voters.every((node) => node.isUnobserved)) return 'No node answers.';
   const respondingCount = voters.filter(({ state }) => state === 'running').length;
   const summary = `${respondingCount} of ${pluralize(voters.length, 'voter')} ${pluralizeNoun(respondingCount, 'is', 'are')} responding`;
   // A joint configuration needs a majority of both the old and the new voters, so no single number applies.

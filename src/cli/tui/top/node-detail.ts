@@ -53,7 +53,7 @@ function renderOutage(
 ): readonly Line[] {
   if (node.state === 'running') return [];
   const { atMs } = overview;
-  const downSinceMs = findNodeStateSinceMs(node, overview);
+  const downSinceMs = overview.lostContact?.sinceMs ?? findNodeStateSinceMs(node, overview);
   const lastSeenText =
     downSinceMs === null
       ? 'The node has not answered since raft top started.'
@@ -111,7 +111,7 @@ function listMetrics(node: NodeOverview): readonly Field[] {
 
 function listStatusFields(node: NodeOverview): readonly Field[] {
   return [
-    ['process', node.state],
+    ['process', node.isUnobserved ? 'unknown' : node.state],
     ['role', formatNullable(node.role)],
     ['membership', formatNullable(node.part)],
     ['term', formatNullable(node.term)],
@@ -120,6 +120,6 @@ function listStatusFields(node: NodeOverview): readonly Field[] {
     ['applied index', formatNullable(node.lastApplied)],
     ['id', formatNullable(node.id)],
     ['version', formatNullable(node.version)],
-    ['address', node.url],
+    ['address', node.advertisedUrl ?? node.url],
   ];
 }

@@ -74,7 +74,15 @@ export function renderNodeTable(
     const isSelected = node.url === selectedUrl;
     return [
       span((isSelected ? '>' : '').padEnd(MARKER_WIDTH)),
-      ...fitLine([span(getNodeLabel(node), isSelected ? 'selected' : node.reachable ? 'bold' : 'fatal')], nameWidth),
+      ...fitLine(
+        [
+          span(
+            getNodeLabel(node),
+            isSelected ? 'selected' : node.state === 'running' || node.isUnobserved ? 'bold' : 'fatal',
+          ),
+        ],
+        nameWidth,
+      ),
       span(COLUMN_GAP),
       span((isScreen && role === 'leader' ? '★ LEADER' : role).padEnd(ROLE_WIDTH), getRoleStyle(node, role)),
       ...visibleColumns.map((column) => renderCell(column, node, overview)),
@@ -101,19 +109,22 @@ function formatTitle(column: Column): string {
 }
 
 /** Renders one value. If it is the evidence for a problem, it gets a `!`, which takes one column of the gap. */
-function renderCell(column: Column, node: NodeOverview, { problems }: ClusterOverview): Span {
+function renderCell(column: Column, node: NodeOverview, { problems, lostContact }: ClusterOverview): Span {
   const showsProblem = problems.some(
     ({ code, nodes }) => column.problemCodes?.includes(code) === true && nodes.includes(getNodeLabel(node)),
   );
-  const text = column.format(hideZeroLag(node));
+  const text = column.format(hideZeroLag(lostContact?.nodes.find(({ url }) => url === node.url) ?? node));
   const width = getColumnWidth(column);
   if (showsProblem && text !== UNKNOWN_VALUE) return span(`!${text}`.padStart(width), 'note');
-  return span(text.padStart(width), text === UNKNOWN_VALUE ? 'dim' : node.reachable ? 'plain' : 'removed');
+  return span(
+    text.padStart(width),
+    text === UNKNOWN_VALUE || node.isUnobserved ? 'dim' : node.state === 'running' ? 'plain' : 'removed',
+  );
 }
 
-function getRoleStyle({ reachable }: NodeOverview, role: string): Style {
-  if (role === 'removed') return 'dim';
-  if (!reachable) return 'alarm';
+function getRoleStyle({ state, isUnobserved }: NodeOverview, role: string): Style {
+  if (role === 'removed' || isUnobserved) return 'dim';
+  if (state !== 'running') return 'alarm';
   if (role === 'leader') return 'leader';
   return role === 'follower' ? 'plain' : 'note';
 }

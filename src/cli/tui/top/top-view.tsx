@@ -147,7 +147,7 @@ function Nodes({ overview, nodes, selectedUrl, state, layout: { tableHeight: hei
     <Panel
       title={title}
       titleRight={hasRoom ? [rates, ...order] : order}
-      footer={line(describeMembershipChange(overview), 'note')}
+      footer={line(overview.lostContact ? describeLeader(overview) : describeMembershipChange(overview), 'note')}
       height={height}
     >
       {({ columns }) => renderNodeTable(visible, overview, columns, selectedUrl)}

@@ -12,7 +12,8 @@ import { DAY_MS } from '../../../lib/time.ts';
 import { isDueForRenewal, RENEW_AUTHORITY_SUGGESTION } from '../../../net/tls/validity.ts';
 import { isUserMachine } from '../../../raft/machine/machine-name.ts';
 import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../finding.ts';
-import { hasProbeFailure, isRunning, type Observation, type ObservedNode } from '../observation.ts';
+import { isTunnelled, mayBeLinkFailure } from '../indirect-nodes.ts';
+import { hasProbeFailure, isRunning, type Observation, type ObservedNode, type ProbeFailure } from '../observation.ts';
 import { isCutOffFromLeader } from './availability-rules.ts';
 
 /** Reports nodes of another cluster at this cluster's addresses. */
@@ -259,9 +260,11 @@ function suggestCertificateFix(
 
 /** Reports nodes that other members reach but this host does not. The cluster itself is not affected. */
 export function findNodesOutOfReach({ nodes }: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
+  // Through a tunnel, the advertised addresses are not expected to work.
+  const isExpected = (failure: ProbeFailure) => isTunnelled(nodes) && mayBeLinkFailure(failure);
   // Skip stopped and paused nodes: other members may have relayed a report from just before the node stopped.
   const outOfReach = nodes
-    .filter((node) => isRunning(node) && node.probeFailure !== undefined)
+    .filter((node) => isRunning(node) && node.probeFailure && !isExpected(node.probeFailure))
     .filter((node) => !diagnosed.has(node) && !hasProbeFailure(node, 'stopped', 'paused'));
   if (outOfReach.length === 0) return [];
   const reasons = outOfReach.map(({ name, probeFailure }) => `${name} (${probeFailure?.reason})`);

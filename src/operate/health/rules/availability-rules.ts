@@ -62,6 +62,8 @@ const REPAIR_SUGGESTION: Suggestion = {
 /** For when the nodes may be healthy and only this host is cut off. */
 const OTHER_HOST_SUGGESTION = "Run this command on another host: this one's network may be down or slow.";
 
+const TUNNEL_SUGGESTION = 'If you use a tunnel, the nodes may be running: reopen it, or forward it to another node.';
+
 export const HEAL_SUGGESTION: Suggestion = {
   localCommand: suggest('cluster heal'),
   fallbackText: suggest('cluster heal'),
@@ -101,7 +103,11 @@ export function findLostQuorum(observation: Observation, diagnosed: ReadonlySet<
     const subject = nodesWithoutReport.length === nodes.length ? 'No node' : 'No other node';
     const message = `${subject} answers: ${describeMissingNodes(nodesWithoutReport, { isTotalOutage: true })}.`;
     const mayBeCutOff = nodesWithoutReport.every((node) => hasProbeFailure(node, ...NO_RESPONSE_FAILURES));
-    const suggestions = [...(mayBeCutOff ? [OTHER_HOST_SUGGESTION] : []), ...suggestRestarts(nodesWithoutReport)];
+    const suggestions = [
+      ...(mayBeCutOff ? [OTHER_HOST_SUGGESTION] : []),
+      ...suggestRestarts(nodesWithoutReport),
+      ...(nodes.every(({ id }) => id === null) ? [TUNNEL_SUGGESTION] : []),
+    ];
     return [{ code: 'no-quorum', nodes: nodesWithoutReport, message, suggestions }];
   }
   const largestGroup = findLargestVoterGroup(observation);

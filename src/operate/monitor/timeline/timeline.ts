@@ -72,6 +72,8 @@ export class Timeline {
   readonly #intervalMs: number;
   #lanes: readonly (Lane & { readonly periods: PhasePeriod[] })[] = [];
   #steps: ThroughputStep[] = [];
+  /** The nodes that the previous overview could not observe. */
+  #unobservedIds: readonly (string | null)[] = [];
   #firstOverviewAtMs: number | undefined;
   #lastOverviewAtMs = Number.NEGATIVE_INFINITY;
   /** The highest commit index reported so far. Its `atMs` is that of the latest sample, even if that sample was lower. */
@@ -103,11 +105,12 @@ export class Timeline {
     const isContinuous = atMs >= previousAtMs && atMs - previousAtMs <= MISSED_INTERVALS_MAX * this.#intervalMs;
     for (const node of nodes) {
       const { periods } = this.#upsertLane(node);
-      if (hasLeftCluster(node)) continue;
-      if (isContinuous) extendPeriods(periods, node, overview, previousAtMs);
+      if (hasLeftCluster(node) || node.isUnobserved) continue;
+      if (isContinuous && !this.#unobservedIds.includes(node.id)) extendPeriods(periods, node, overview, previousAtMs);
       else periods.push(...reconstructPeriods(node, overview, periods.at(-1)?.toMs));
       if (periods.length > PERIODS_MAX) periods.splice(0, PERIODS_MAX / 10);
     }
+    this.#unobservedIds = nodes.filter((node) => node.isUnobserved).map(({ id }) => id);
     const commit = findHighestCommitSample(overview);
     if (!isContinuous) this.#steps.push(...reconstructSteps(overview, previousAtMs));
     else if (atMs > previousAtMs) this.#steps.push(this.#buildStep(overview, commit));
@@ -134,7 +137,8 @@ export class Timeline {
     const { url, id } = node;
     const isNodeLane = (lane: Lane) => (id === null || lane.id === null ? lane.url === url : lane.id === id);
     const existing = this.#lanes.find(isNodeLane);
-    const periods = existing?.periods ?? [];
+    // An address that never responded may turn out to be a tunnel, whose failures were not the node's.
+    const periods = existing === undefined || (existing.id === null && node.advertisedUrl) ? [] : existing.periods;
     const lane = { url, id: id ?? existing?.id ?? null, name: node.name ?? existing?.name ?? url, periods };
     this.#lanes =
       existing === undefined ? [...this.#lanes, lane] : this.#lanes.map((each) => (each === existing ? lane : each));

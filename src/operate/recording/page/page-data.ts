@@ -9,6 +9,7 @@ import type { RecordingHeader } from '../format.ts';
 import { findWriteInterruptions } from '../interruptions.ts';
 import { buildRecordedTimeline } from '../lanes.ts';
 import { buildHeadline, buildNarrative, type NarrativeEvent } from '../narrative.ts';
+import { omitPollsBeforeTunnel } from '../polls.ts';
 
 /** The data embedded in the recording page. All times except `fromMs` are milliseconds since `fromMs`. */
 export interface PageData {
@@ -59,8 +60,9 @@ export type PageFrame = readonly [
   nodes: readonly (readonly [term: number, lastIndex: number, commitIndex: number] | null)[],
 ];
 
-/** `overviews` must not be empty. */
-export function buildPageData(header: RecordingHeader, overviews: readonly ClusterOverview[]): PageData {
+/** `allOverviews` must not be empty. */
+export function buildPageData(header: RecordingHeader, allOverviews: readonly ClusterOverview[]): PageData {
+  const overviews = omitPollsBeforeTunnel(allOverviews);
   const { lanes, steps } = buildRecordedTimeline(header.intervalMs, overviews);
   const fromMs = overviews[0]?.atMs ?? 0;
   const spanMs = Math.max(1, Math.round((overviews.at(-1)?.atMs ?? 0) - fromMs));
