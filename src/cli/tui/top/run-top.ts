@@ -10,8 +10,9 @@ import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import type { ServerFlags } from '../../cluster/cluster-flags.ts';
 import type { LocalNodeFiles } from '../../node/local-node-files.ts';
 import { type InspectorExit, runInspector } from '../inspector/run-inspector.ts';
-import { runTable } from '../inspector/table/run-table.ts';
+import { runTable, type ViewOptions } from '../inspector/table/run-table.ts';
 import { getTerminalSize } from '../screen/full-screen.ts';
+import { getKeyName } from '../screen/keys.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
 import { findSelectedNode } from './top-pages.ts';
 import { reduceTop } from './top-reducer.ts';
@@ -108,9 +109,8 @@ class TopScreen {
       const { nodeFiles, serverFlags } = this.#request;
       const options = { isFollowing: showsAll, areSecretsMasked: true };
       if (nodeFiles === undefined) {
-        const { inspectMembers } = await import('../inspector/remote-views.ts');
         const id = findSelectedNode(this.#state, this.#overview ?? EMPTY_OVERVIEW)?.id ?? nodeName;
-        return serverFlags && (await inspectMembers(serverFlags, showsAll ? [] : [id], options));
+        return serverFlags && (await this.#inspectRemote(serverFlags, showsAll ? [] : [id], options));
       }
       if (showsAll) return await runTable(await nodeFiles.openAllLogs(), options);
       const log = await nodeFiles.locateLog(nodeName);
@@ -123,11 +123,45 @@ class TopScreen {
     }
   }
 
-  #handleScreenOpened(): Promise<void> {
+  /** Keeps the cluster on the screen until the first rows have arrived, so that a key can cancel the wait. */
+  async #inspectRemote(flags: ServerFlags, names: readonly string[], options: ViewOptions): Promise<InspectorExit> {
+    this.#screen = new ScreenSession();
+    const screen = this.#screen;
+    const cancel = new AbortController();
+    const message = { text: 'Fetching the first entries... q or Esc cancels', isFailure: false };
+    this.#state = { ...this.#state, exitReason: undefined, message };
+    const waiting = screen.run({
+      onStart: () => this.#handleScreenOpened(),
+      onKey: (key) => {
+        if (key.type === 'interrupt') screen.finish('interrupted');
+        else if (key.type === 'escape' || getKeyName(key) === 'q') screen.finish('quit');
+      },
+      onResize: () => this.#handleResize(),
+    });
+    const onOpen = () => {
+      screen.finish('inspect');
+      // The inspector takes the terminal before `waiting` settles.
+      screen.canvas.leave();
+    };
+    const inspecting = import('../inspector/remote-views.ts').then(({ inspectMembers }) =>
+      inspectMembers(flags, names, { ...options, signal: cancel.signal, onOpen }),
+    );
+    inspecting.catch(screen.fail);
+    try {
+      const exitReason = await waiting;
+      return exitReason === 'quit' || exitReason === 'interrupted' ? exitReason : await inspecting;
+    } finally {
+      cancel.abort();
+    }
+  }
+
+  async #handleScreenOpened(): Promise<void> {
     this.#draw();
     // The screen reopens after each visit to the inspector, but sampling starts only once.
     this.#samplingTask ??= this.#consumeSamples();
-    return this.#samplingTask;
+    await this.#samplingTask;
+    // A signal has ended the recording, and with it the samples.
+    this.#screen.finish('interrupted');
   }
 
   async #consumeSamples(): Promise<void> {

@@ -1,4 +1,6 @@
+import { PassThrough } from 'node:stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import * as remoteViews from '../../../../src/cli/tui/inspector/remote-views.ts';
 import { Canvas, renderRows } from '../../../../src/cli/tui/screen/canvas.ts';
 import { type ScreenHandlers, ScreenSession } from '../../../../src/cli/tui/screen/screen-session.ts';
 import { runTop } from '../../../../src/cli/tui/top/run-top.ts';
@@ -65,4 +67,40 @@ it('applies a key to the row on the screen, not to that of a sample that is yet 
   }
 
   await runTop({ samples: play(), intervalMs: 1000 });
+});
+
+it.each([
+  ['q', 'quit'],
+  ['\u001b', 'quit'],
+  ['\u0003', 'interrupted'],
+])('cancels the wait for remote logs with %j, and keeps sampling meanwhile', async (key, exitReason) => {
+  mockTerminal();
+  vi.useRealTimers();
+  vi.mocked(ScreenSession.prototype.run).mockRestore();
+  vi.spyOn(Canvas.prototype, 'enter').mockReturnValue();
+  const stdin = new PassThrough();
+  vi.spyOn(process, 'stdin', 'get').mockReturnValue(stdin as never);
+  const inspect = vi.spyOn(remoteViews, 'inspectMembers').mockReturnValue(new Promise(() => {}));
+  const waitForScreen = (text: string) =>
+    vi.waitUntil(() => {
+      const [view] = vi.mocked(Canvas.prototype.draw).mock.lastCall ?? [];
+      return view && renderRows(view, 80).join().includes(text);
+    }, 20_000);
+  const samples = new PassThrough({ objectMode: true });
+  samples.write(HEALTHY);
+  const exit = runTop({ samples, intervalMs: 1000, serverFlags: { server: ['http://tunnel'], tls: undefined } });
+  await waitForScreen('node1');
+  stdin.write('a');
+  await waitForScreen('Fetching');
+  samples.write(NEWER);
+  await waitForScreen('has news');
+
+  stdin.write(key);
+
+  await vi.waitUntil(() => inspect.mock.lastCall?.[2].signal?.aborted, 20_000);
+  if (exitReason === 'quit') {
+    await waitForScreen('all logs');
+    stdin.write('q');
+  }
+  expect(await exit).toBe(exitReason);
 });
