@@ -25,7 +25,7 @@ export interface StoredLogPage extends StoredLogView {
   readonly entries: readonly Entry[];
 }
 
-interface FetchOptions {
+export interface FetchOptions {
   /** How long the member may be silent. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;

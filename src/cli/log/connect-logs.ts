@@ -9,6 +9,7 @@ import {
   getFirstContactGraceMs,
   rejectOtherCluster,
 } from '../../client/survey.ts';
+import { linkSignals } from '../../lib/abort.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { HttpAgents } from '../../net/http/agents.ts';
 import type { TargetCluster } from '../../operate/target-cluster.ts';
@@ -28,10 +29,11 @@ export interface LogConnection {
 }
 
 /** Connects to the cluster of `--server`. Needs no leader. Errors: `unreachable`, `not-permitted`, `configuration`. */
-export async function connectToLogs(flags: ServerFlags): Promise<LogConnection> {
+export async function connectToLogs(flags: ServerFlags, signal?: AbortSignal): Promise<LogConnection> {
   const target = await findCluster(flags);
   const agents = new HttpAgents({}, target.credentials);
   const grace = new AbortController();
+  const unlink = linkSignals(grace, signal);
   const reports = await Promise.all(
     target.servers.map(async (server) => {
       const report = await retryQuickFailure(
@@ -41,7 +43,8 @@ export async function connectToLogs(flags: ServerFlags): Promise<LogConnection> 
       if (report.type === 'status') setTimeout(() => grace.abort(), getFirstContactGraceMs(CLIENT_TIMEOUT_MS)).unref();
       return report;
     }),
-  );
+  ).finally(unlink);
+  signal?.throwIfAborted();
   const answers = reports.filter((report) => report.type === 'status');
   const answer = answers.find(({ status }) => status.leaderId !== null) ?? answers[0];
   if (answer === undefined)

@@ -1,4 +1,5 @@
 import { isTransientClusterError } from '../../client/coordination/kv-connection.ts';
+import { type Backlog, computeBacklog, lacksEntries } from '../../inspect/log/index/coverage.ts';
 import type { LogLocation } from '../../inspect/log/locate.ts';
 import { TAIL_POLL_INTERVAL_MS } from '../../inspect/log/tail-log.ts';
 import { toRaftError } from '../../lib/errors.ts';
@@ -10,8 +11,7 @@ const RETRY_MS = 500;
 
 /** Keeps the copy of a node's log current for `raft log inspect`. */
 export class LiveLog {
-  /** Why the copy is not being updated. */
-  problem: string | undefined;
+  #problem: { readonly text: string; readonly view: LogMirror['view'] } | undefined;
   readonly #mirror: LogMirror;
   readonly #abortController = new AbortController();
   #firstFetch: Promise<string | undefined> | undefined;
@@ -23,17 +23,26 @@ export class LiveLog {
     this.#mirror = mirror;
   }
 
+  /** Why the copy is not being updated. The next page ends that, long before a large download does. */
+  get problem(): string | undefined {
+    return this.#problem?.view === this.#mirror.view ? this.#problem?.text : undefined;
+  }
+
+  get backlog(): Backlog {
+    const { coverage } = this.#mirror;
+    return computeBacklog(coverage ? [coverage] : [], this.problem !== undefined);
+  }
+
   /** Resolves with the first page, and continues in the background. `fetchLog` may return a warning. */
   startFetching(fetchLog: (options: MirrorOptions) => Promise<string | undefined>): Promise<void> {
     return new Promise((resolve, reject) => {
-      const onProgress = (done: number, total: number) => {
-        resolve();
-        this.#onChange(formatProgress('log', done, total));
+      const options = {
+        signal: this.#abortController.signal,
+        timeoutMs: CLIENT_TIMEOUT_MS,
+        onProgress: () => resolve(),
       };
       // If a later page fails, the next poll resumes or reports it.
-      this.#firstFetch = fetchLog({ signal: this.#abortController.signal, onProgress }).catch(
-        (error) => void reject(error),
-      );
+      this.#firstFetch = fetchLog(options).catch((error) => void reject(error));
     });
   }
 
@@ -43,12 +52,13 @@ export class LiveLog {
     const wasLost = this.problem !== undefined;
     if (wasLost) await sleep(RETRY_MS, signal);
     try {
-      await this.#mirror.update({ signal, timeoutMs: CLIENT_TIMEOUT_MS });
-      this.problem = undefined;
+      const options = { signal, timeoutMs: CLIENT_TIMEOUT_MS };
+      await this.#mirror.update(options);
+      await this.#mirror.fetchEarlier(options);
       return wasLost ? 'Reconnected.' : undefined;
     } catch (error) {
       if (!isOutage(error)) throw error;
-      this.problem = `Lost contact, retrying. ${toRaftError(error).message}`;
+      this.#problem = { text: `Lost contact, retrying. ${toRaftError(error).message}`, view: this.#mirror.view };
       return wasLost ? undefined : this.problem;
     }
   }
@@ -57,11 +67,14 @@ export class LiveLog {
   async keepCurrent(onChange: (message?: string) => void): Promise<void> {
     const { signal } = this.#abortController;
     this.#onChange = (message) => signal.aborted || onChange(message);
-    this.#onChange(await this.#firstFetch);
+    void this.#firstFetch?.then(this.#onChange);
     try {
-      for (; !signal.aborted; await sleep(TAIL_POLL_INTERVAL_MS, signal)) if (await this.poll()) this.#onChange();
+      while (!signal.aborted) {
+        if (await this.poll()) this.#onChange();
+        if (!lacksEntries(this.#mirror.coverage)) await sleep(TAIL_POLL_INTERVAL_MS, signal);
+      }
     } catch (error) {
-      this.problem = `No longer updated. ${toRaftError(error).message}`;
+      this.#problem = { text: `No longer updated. ${toRaftError(error).message}`, view: this.#mirror.view };
       this.#onChange();
     }
   }
@@ -69,6 +82,7 @@ export class LiveLog {
   /** Returns undefined if the log can be replayed. Otherwise fetches the snapshot, and returns what to show meanwhile. */
   requestSnapshot({ segments: [{ firstIndex = 1n }], snapshotIndex = 0n }: LogLocation): string | undefined {
     if (firstIndex <= snapshotIndex + 1n) return undefined;
+    if (this.backlog.earlierCount > 0) return 'Waiting for the earlier entries.';
     if (this.#snapshotStatus === undefined) void this.#fetchSnapshot();
     return this.#snapshotStatus;
   }
@@ -83,11 +97,11 @@ export class LiveLog {
       this.#snapshotStatus = status;
       this.#onChange();
     };
-    this.#snapshotStatus = formatProgress('snapshot', 0, 1);
+    this.#snapshotStatus = formatProgress(0, 1);
     try {
       await this.#mirror.fetchSnapshot({
         signal,
-        onProgress: (done, total) => setStatus(formatProgress('snapshot', done, total)),
+        onProgress: (done, total) => setStatus(formatProgress(done, total)),
       });
     } catch (error) {
       setStatus(toRaftError(error).message);
@@ -99,10 +113,10 @@ export class LiveLog {
 }
 
 /** While a node is down, a proxy in front of it answers like another program: `unsupported`. */
-function isOutage(error: unknown): boolean {
+export function isOutage(error: unknown): boolean {
   return isTransientClusterError(error) || toRaftError(error).code === 'unsupported';
 }
 
-function formatProgress(what: string, done: number, total: number): string {
-  return `Fetching the ${what}: ${done < total ? Math.floor((100 * done) / total) : 100}%`;
+function formatProgress(done: number, total: number): string {
+  return `Fetching the snapshot: ${done < total ? Math.floor((100 * done) / total) : 100}%`;
 }

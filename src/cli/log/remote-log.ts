@@ -15,7 +15,6 @@ import type { ChosenLog, LogUse, OpenedLog } from './chosen-log.ts';
 import { connectToLogs, type LogConnection } from './connect-logs.ts';
 import { planDownload } from './download-plan.ts';
 import { LiveLog } from './live-log.ts';
-import { describeSelection } from './selection-flags.ts';
 
 const CATCH_UP_MS_MAX = 3_000;
 const CATCH_UP_POLL_MS = 25;
@@ -38,9 +37,9 @@ export async function chooseRemoteLog(argument: string | undefined, use: LogUse,
     const live = new LiveLog(mirror);
     if (use.replay === 'on-demand') {
       note(`Reading the log of ${name}.`);
-      // A selection is resolved against the whole log.
-      if (describeSelection(use.flags) === undefined) await live.startFetching(fetchLog);
-      else note(await withDownloadBar('log', fetchLog));
+      const { follow, from = 1, to = Infinity } = use.flags;
+      mirror.firstShownIndex = Number(follow ? to : from);
+      await live.startFetching(fetchLog);
       return { location: await staged.locate(), writerStatus: 'running', live };
     }
     const { from, to, bytes, ...layout } = await planDownload(connection.client, node, use);

@@ -141,7 +141,7 @@ cluster at their newest common revision. The exit code is 3 if there are differe
         "Run it on the node's host, or on copies of the data directories.",
       ]);
     const { fetchMemberLogs, listFetchedLogs } = await import('../../cli/log/member-logs.ts');
-    using cluster = await fetchMemberLogs(flags, names);
+    using cluster = await fetchMemberLogs(flags, names, this.note);
     const { logs, identities, unknown } = await listFetchedLogs(cluster);
     const summary = await this.#compare(logs, flags.entries ? this.createMasker(flags) : undefined, cluster.names);
     if (!this.jsonEnabled() && flags.entries && summary.divergeAt !== null) await this.write('\n');

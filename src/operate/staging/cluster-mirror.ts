@@ -1,34 +1,25 @@
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import type { StoredLogClient } from '../../client/stored-log.ts';
-import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
-import { INDEX_MAX } from '../../lib/limits.ts';
+import { lacksEntries } from '../../inspect/log/index/coverage.ts';
+import { TAIL_POLL_INTERVAL_MS } from '../../inspect/log/tail-log.ts';
+import { createUsageError, RaftError } from '../../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { sum } from '../../lib/math.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { compareNaturally } from '../../lib/text/format.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { watchCluster } from '../monitor/watch-cluster.ts';
 import type { TargetCluster } from '../target-cluster.ts';
 import { LogMirror } from './log-mirror.ts';
+import { MirroredMember } from './mirrored-member.ts';
 import { StagedLog } from './staged-log.ts';
 
 /** How often the members are listed, and a failed fetch is repeated. */
 const POLL_INTERVAL_MS = 1_000;
 
-/** How long a live view waits for a member after the fastest one has answered. */
-const GRACE_MS_MIN = 1_000;
-const GRACE_STEP_MS = 50;
-
-const PENDING = new RaftError('unreachable', 'Waiting for its log.');
-const SILENT = new RaftError('unreachable', 'The node does not answer, directly or through another one.');
-
-export interface MirroredMember {
-  readonly id: string;
-  /** The ID, until a name is known. */
-  name: string;
-  mirror: LogMirror;
-  isRemoved: boolean;
-  /** Set unless the copy is up to date. */
-  failure: RaftError | undefined;
-}
+/** How long a view waits for the names and for slower members before it opens. */
+const GRACE_MS = 1_000;
+const GRACE_STEP_MS = 25;
 
 /** Keeps a copy of each member's log, and follows the membership. Needs no leader. */
 export class ClusterMirror implements Disposable {
@@ -39,10 +30,11 @@ export class ClusterMirror implements Disposable {
   readonly #client: StoredLogClient;
   readonly #status: NodeStatus;
   readonly #stop = new AbortController();
-  readonly #busy = new Set<MirroredMember>();
   readonly #firstOverview: Promise<void>;
   #watchError: unknown;
   #hasSelection = false;
+  /** Set once a view follows the members. */
+  #firstShownIndex: number | undefined;
 
   constructor({ cluster, status, client }: { cluster: TargetCluster; status: NodeStatus; client: StoredLogClient }) {
     this.#client = client;
@@ -70,69 +62,73 @@ export class ClusterMirror implements Disposable {
     this.#hasSelection = true;
   }
 
-  /** Waits until each log has arrived or failed. */
-  async fetchAll(): Promise<void> {
-    await Promise.all([this.#firstOverview, ...this.#startFetches()]);
-    // The first fetches end far apart. Without a second round, the fastest member would seem to be behind.
-    await Promise.all(this.#startFetches());
+  /** Waits until each log has arrived or failed. `onProgress` counts bytes, and knows whether all have answered. */
+  async fetchAll(onProgress: (done: number, total: number, hasAllSizes: boolean) => void): Promise<void> {
+    const downloads: { done: number; total: number }[] = [];
+    const report = () =>
+      onProgress(
+        sum(downloads.map(({ done }) => done)),
+        sum(downloads.map(({ total }) => total)),
+        this.#haveAllAnswered,
+      );
+    const fetch = async (member: MirroredMember) => {
+      if (member.isRemoved || member.failure) return;
+      const position = downloads.push({ done: 0, total: 0 }) - 1;
+      await member.fetch({
+        signal: this.#stop.signal,
+        onProgress: (done, total) => {
+          downloads[position] = { done, total };
+          report();
+        },
+      });
+    };
+    await Promise.all([this.#firstOverview, ...this.members.map(fetch)]);
+    this.throwIfRejected();
+    // The fetches end far apart. A member lacks an entry only if it was asked after another one had it.
+    const lastIndex = Math.max(...this.members.map(({ mirror }) => mirror.staged.lastIndex));
+    for (const { mirror } of this.members) mirror.lastWantedIndex = lastIndex;
+    await Promise.all(this.members.map(fetch));
   }
 
-  /** Like `fetchAll`, but leaves slow members to finish in the background, and retries the failed ones there. */
-  async refresh(): Promise<void> {
-    const startedAtMs = performance.now();
-    const fetches = this.#startFetches();
-    const done = new AbortController();
-    const waitForOthers = async (fetch: Promise<boolean>) => {
-      if (!(await fetch)) return void (await Promise.all(fetches));
-      const graceMs = Math.max(GRACE_MS_MIN, performance.now() - startedAtMs);
-      // In steps, so that a stall of this process, such as a slow write, does not count against the members.
-      for (let ms = 0; ms < graceMs && !done.signal.aborted; ms += GRACE_STEP_MS)
-        await sleep(GRACE_STEP_MS, done.signal);
-    };
-    await Promise.race([Promise.all([this.#firstOverview, ...fetches]), ...fetches.map(waitForOthers)]);
-    done.abort();
+  /** Keeps the copies current until disposal. Resolves once there are rows to show, or every member has failed. */
+  async follow(firstShownIndex: number): Promise<void> {
+    const { signal } = this.#stop;
+    this.#firstShownIndex = firstShownIndex;
+    for (const member of this.members) void this.#keepCurrent(member);
+    // In steps, so that a stall of this process, such as a slow write, does not count against the members.
+    for (let ms = 0; !signal.aborted; ms += GRACE_STEP_MS) {
+      const isReady =
+        ms < GRACE_MS
+          ? this.#haveAllAnswered && this.names.size > 0
+          : this.#haveAllAnswered || this.members.some(({ mirror }) => mirror.coverage);
+      if (isReady) return;
+      await sleep(GRACE_STEP_MS, signal);
+    }
+  }
+
+  /** Throws if the cluster no longer lets this client list its members. */
+  throwIfRejected(): void {
+    if (this.#watchError !== undefined) throw this.#watchError;
   }
 
   [Symbol.dispose](): void {
     this.#stop.abort();
     this.#client.close();
-    for (const { mirror } of this.members) clearLog(mirror.staged);
+    for (const { mirror } of this.members) mirror.clear();
   }
 
-  /** Returns the fetches that are worth waiting for: not those of members that failed last time. */
-  #startFetches(): readonly Promise<boolean>[] {
-    if (this.#watchError !== undefined) throw this.#watchError;
-    return this.members.flatMap((member) => {
-      member.failure ??= PENDING;
-      if (member.isRemoved || this.#busy.has(member)) return [];
-      const fetch = this.#fetch(member);
-      return member.failure === PENDING ? [fetch] : [];
-    });
+  get #haveAllAnswered(): boolean {
+    return this.members.every(({ mirror, failure }) => mirror.coverage ?? failure);
   }
 
-  async #fetch(member: MirroredMember): Promise<boolean> {
+  async #keepCurrent(member: MirroredMember): Promise<void> {
     const { signal } = this.#stop;
-    this.#busy.add(member);
-    try {
-      if (member.failure !== PENDING) await sleep(POLL_INTERVAL_MS, signal);
-      // A mirror is pinned to one incarnation.
-      if (member.failure?.code === 'configuration') {
-        clearLog(member.mirror.staged);
-        member.mirror = new LogMirror(this.#client, member, member.mirror.staged);
-      }
-      await member.mirror.update({ signal }).catch((error) => {
-        // The view of this log alone shares the update, and aborts it when it closes.
-        if (signal.aborted || error?.name !== 'AbortError') throw error;
-        return member.mirror.update({ signal });
-      });
-      member.failure = undefined;
-    } catch (error) {
-      const failure = toRaftError(error);
-      // The client's message may name the address of a healthy relay.
-      member.failure = failure.code === 'unreachable' ? SILENT : failure;
+    member.mirror.firstShownIndex = this.#firstShownIndex;
+    while (!signal.aborted) {
+      if (!member.isRemoved) await member.fetch({ signal, timeoutMs: CLIENT_TIMEOUT_MS });
+      if (member.isRemoved || member.failure) await sleep(POLL_INTERVAL_MS, signal);
+      else if (!lacksEntries(member.mirror.coverage)) await sleep(TAIL_POLL_INTERVAL_MS, signal);
     }
-    this.#busy.delete(member);
-    return member.failure === undefined;
   }
 
   async #watch(cluster: TargetCluster, onOverview: () => void): Promise<void> {
@@ -165,14 +161,10 @@ export class ClusterMirror implements Disposable {
       if (this.#hasSelection || this.members.some((member) => member.id === id)) continue;
       const name = `node ${id}`;
       const mirror = new LogMirror(this.#client, { id, name }, new StagedLog({ name, machine: this.#status.machine }));
-      this.members.push({ id, name: id, mirror, isRemoved: false, failure: PENDING });
+      const member = new MirroredMember(id, mirror, () => this.members);
+      this.members.push(member);
+      if (this.#firstShownIndex !== undefined) void this.#keepCurrent(member);
     }
     for (const member of this.members) member.isRemoved = listed.every(({ id }) => id !== member.id);
   }
-}
-
-/** The first reset drops the snapshot too, because no snapshot reaches that far. */
-function clearLog(staged: StagedLog): void {
-  staged.reset(INDEX_MAX);
-  staged.reset();
 }

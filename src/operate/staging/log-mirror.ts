@@ -1,14 +1,24 @@
-import type { StoredLogClient, StoredLogPage } from '../../client/stored-log.ts';
+import type { FetchOptions, StoredLogClient, StoredLogPage } from '../../client/stored-log.ts';
+import type { Coverage } from '../../inspect/log/index/coverage.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
 import { sum } from '../../lib/math.ts';
 import { getFrameBytes } from '../../logfmt/frame.ts';
-import type { StagedLog } from './staged-log.ts';
+import { StagedLog } from './staged-log.ts';
 
 /** Long, so that one stall of a tunnel does not waste a download. */
 export const FETCH_SILENCE_MS_MAX = 30_000;
 
 /** The first half of them ask for the oldest snapshot, and the rest for the newest, which the member keeps longest. */
 const SNAPSHOT_ATTEMPTS_MAX = 4;
+
+/** A view's first page is quick on a slow link. Later ones grow until each takes about `VIEW_PAGE_MS`. */
+const VIEW_PAGE_BYTES_MIN = 64 * 1024;
+const VIEW_PAGE_MS = 1_000;
+const VIEW_PAGE_GROWTH_MAX = 4;
+
+/** Readers start over when the copy gets earlier entries, so each batch of them multiplies its length. */
+const EARLIER_BATCH_FACTOR = 7;
 
 export interface MirrorOptions {
   readonly signal?: AbortSignal | undefined;
@@ -18,7 +28,7 @@ export interface MirrorOptions {
   readonly onProgress?: ((done: number, total: number) => void) | undefined;
 }
 
-type LogSource = Pick<StoredLogClient, 'fetchPage' | 'openSnapshot'>;
+type LogSource = Pick<StoredLogClient, 'fetchPage' | 'fetchView' | 'openSnapshot'>;
 
 /**
  * Keeps a staged log equal to one member's own log, including its uncommitted entries. Errors: those of the client and
@@ -28,6 +38,9 @@ export class LogMirror {
   readonly staged: StagedLog;
   /** Later entries are not asked for. */
   lastWantedIndex = Infinity;
+  /** Set for a view: the entry that it needs first, or `Infinity` for the newest. `fetchEarlier` adds the rest. */
+  firstShownIndex: number | undefined;
+  getClusterLastIndex = () => 0;
   readonly #client: LogSource;
   readonly #member: { readonly id: string; readonly name: string };
   /** The terms of the staged entries from the commit index on, by index. */
@@ -35,6 +48,11 @@ export class LogMirror {
   #commitIndex = 0;
   #view: Omit<StoredLogPage, 'entries'> | undefined;
   #updating: Promise<void> | undefined;
+  #coverage: Omit<Coverage, 'earlierCount'> | undefined;
+  #pageBytes = VIEW_PAGE_BYTES_MIN;
+  /** The batch of earlier entries that is arriving. */
+  #earlier: StagedLog | undefined;
+  #fetchingEarlier: Promise<void> | undefined;
 
   constructor(client: LogSource, member: { readonly id: string; readonly name: string }, staged: StagedLog) {
     this.#client = client;
@@ -45,6 +63,19 @@ export class LogMirror {
   /** What the member last reported about its log. */
   get view(): Omit<StoredLogPage, 'entries'> | undefined {
     return this.#view;
+  }
+
+  /** Undefined until the first page has arrived. */
+  get coverage(): Coverage | undefined {
+    const count = this.staged.firstIndex - (this.#coverage?.firstIndex ?? 1);
+    // A batch counts as it arrives, but a compaction must not make an unfinished one look complete.
+    const earlierCount = count > 0 ? Math.max(1, count - this.#batchedCount) : 0;
+    return this.#coverage && { ...this.#coverage, earlierCount };
+  }
+
+  /** The number of entries in the batch that `fetchEarlier` has not finished. */
+  get #batchedCount(): number {
+    return this.#earlier ? this.#earlier.lastIndex + 1 - this.#earlier.firstIndex : 0;
   }
 
   /** The staged entries are known to be committed up to this index. */
@@ -61,6 +92,20 @@ export class LogMirror {
   update(options: MirrorOptions = {}): Promise<void> {
     this.#updating ??= this.#fetchEntries(options).finally(() => (this.#updating = undefined));
     return this.#updating;
+  }
+
+  /** Fetches one page of the entries before a view's copy, if the member has any. Concurrent calls share it. */
+  fetchEarlier(options: MirrorOptions = {}): Promise<void> {
+    this.#fetchingEarlier ??= this.#fetchEarlierPage(options).finally(() => (this.#fetchingEarlier = undefined));
+    return this.#fetchingEarlier;
+  }
+
+  /** Empties the copy, and forgets the member's data directory. */
+  clear(): void {
+    this.staged.clear();
+    this.#restartAt(1);
+    this.#view = undefined;
+    this.#coverage = undefined;
   }
 
   /**
@@ -91,17 +136,14 @@ export class LogMirror {
 
   async #fetchEntries({ signal, timeoutMs = FETCH_SILENCE_MS_MAX, onProgress }: MirrorOptions): Promise<void> {
     const { staged } = this;
+    if (this.#view === undefined) await this.#skipToFirstShown({ signal, timeoutMs });
     // Compacted entries are dropped one update late, so that a reader gets to see all that was fetched.
     staged.dropBefore(Math.min(this.#view?.firstIndex ?? 1, staged.lastIndex));
     let endIndex = this.lastWantedIndex;
     let [doneBytes, doneCount] = [0, 0];
     for (let from = staged.lastIndex + 1; ; ) {
-      const page = await this.#client.fetchPage(this.#member.id, from, {
-        signal,
-        timeoutMs,
-        to: Math.max(endIndex, staged.lastIndex),
-      });
-      this.#recordView(page);
+      const asked = { atMs: Date.now(), clusterLastIndex: this.getClusterLastIndex() };
+      const page = await this.#fetchPage(from, Math.max(endIndex, staged.lastIndex), { signal, timeoutMs });
       if (!this.#continuesStaged(page, from)) {
         // Even committed entries can go: a compaction or a snapshot from the leader drops them, and so may a repair.
         if (from <= this.#commitIndex + 1) this.#restartAt(page.firstIndex);
@@ -111,13 +153,60 @@ export class LogMirror {
       }
       this.#merge(page, from);
       from += page.entries.length;
-      endIndex = Math.min(endIndex, page.lastIndex);
+      const { firstIndex, lastIndex, commitIndex } = page;
+      const laterCount = Math.max(0, Math.min(lastIndex, this.lastWantedIndex) - staged.lastIndex);
+      // Staged entries after the page may yet turn out to be replaced.
+      if (from > staged.lastIndex) this.#coverage = { ...asked, firstIndex, lastIndex, commitIndex, laterCount };
+      endIndex = Math.min(endIndex, lastIndex);
       doneBytes += sum(page.entries.map(getFrameBytes));
       doneCount += page.entries.length;
       const remainingBytes = page.remainingBytes ?? Math.round((doneBytes / (doneCount || 1)) * (endIndex + 1 - from));
       onProgress?.(doneBytes, doneBytes + (from > endIndex ? 0 : remainingBytes));
       if (from > Math.max(endIndex, staged.lastIndex)) return;
     }
+  }
+
+  /** Skips only committed entries, so that they still fit the copy when they arrive. A short log comes at once. */
+  async #skipToFirstShown(options: FetchOptions): Promise<void> {
+    const { firstShownIndex = 1 } = this;
+    if (firstShownIndex <= 1) return;
+    const { id } = this.#member;
+    const { firstIndex, commitIndex, segmentCount } = await this.#client.fetchView(id, options);
+    const start =
+      firstIndex === 1 && segmentCount === 1 && (await this.#client.fetchPage(id, 1, { ...options, bytes: 1 }));
+    if (start && (start.remainingBytes ?? Infinity) <= VIEW_PAGE_BYTES_MIN) return;
+    this.startAt(Math.max(firstIndex, Math.min(firstShownIndex, commitIndex)));
+  }
+
+  async #fetchEarlierPage({ signal, timeoutMs = FETCH_SILENCE_MS_MAX }: MirrorOptions): Promise<void> {
+    if (this.firstShownIndex === undefined || !this.coverage?.earlierCount) return;
+    const { firstIndex, lastIndex } = this.staged;
+    this.#earlier ??= new StagedLog({ name: this.#member.name });
+    const earlier = this.#earlier;
+    const batchStart = Math.max(1, firstIndex - EARLIER_BATCH_FACTOR * Math.max(1, lastIndex + 1 - firstIndex));
+    const from = this.#batchedCount > 0 ? earlier.lastIndex + 1 : batchStart;
+    const page = await this.#fetchPage(from, firstIndex - 1, { signal, timeoutMs });
+    if (this.staged.firstIndex !== firstIndex) return;
+    if (page.firstIndex > from) earlier.clear();
+    // Release 0.6.0 sends more than it was asked for.
+    earlier.append(
+      page.entries.filter(({ index }) => index < firstIndex),
+      page.extents,
+    );
+    if (earlier.lastIndex + 1 === firstIndex) this.staged.prepend(earlier);
+  }
+
+  async #fetchPage(from: number, to: number, options: FetchOptions): Promise<StoredLogPage> {
+    const startMs = performance.now();
+    const bytes = this.firstShownIndex === undefined ? undefined : this.#pageBytes;
+    const page = await this.#client.fetchPage(this.#member.id, from, { ...options, to, bytes });
+    options.signal?.throwIfAborted();
+    this.#recordView(page);
+    if (bytes !== undefined && page.remainingBytes) {
+      const growth = Math.min(VIEW_PAGE_GROWTH_MAX, VIEW_PAGE_MS / (performance.now() - startMs));
+      this.#pageBytes = Math.max(VIEW_PAGE_BYTES_MIN, Math.min(Math.round(bytes * growth), LOG_PAGE_BYTES_MAX));
+    }
+    return page;
   }
 
   #recordView({ entries: _, ...view }: StoredLogPage): void {
@@ -137,6 +226,7 @@ export class LogMirror {
 
   #restartAt(firstIndex: number): void {
     this.staged.reset(firstIndex);
+    this.#earlier?.clear();
     this.#terms.clear();
     this.#commitIndex = firstIndex - 1;
   }

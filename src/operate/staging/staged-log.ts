@@ -92,6 +92,23 @@ export class StagedLog {
     this.#appendToSegment(entries.slice(this.lastIndex + 1 - first.index));
   }
 
+  /** Takes over the entries of a log that ends where this one begins. */
+  prepend(earlier: StagedLog): void {
+    assert(earlier.lastIndex + 1 === this.firstIndex, 'The entries do not precede the staged log');
+    // Backwards, so that the files never have a gap.
+    for (const segment of earlier.#segments.splice(0).reverse()) {
+      this.#change(segment.path, (path) => renameSync(join(earlier.dir, segment.path), path));
+      this.#segments.unshift(segment);
+    }
+    earlier.#startSegment(1);
+  }
+
+  /** Removes all entries and the snapshot. */
+  clear(): void {
+    this.#removeSnapshot();
+    this.reset();
+  }
+
   /** Leaves a gap before `index`. Readers list the entries on both sides of it, but cannot replay across it. */
   skipTo(index: number): void {
     if (this.lastIndex < this.firstIndex) this.reset(index);

@@ -27,6 +27,7 @@ it("shows a deposed leader's entry and its replacement, and a silent member as u
   await terminal.shows(/first conflict.*!\d.*real/s);
   const diff = await raft(['log', 'diff', '--entries', ...server]);
   expect(diff.stdout).toMatch(/node1: .*ghost.*node1: matches up to .* from a deposed leader/s);
+  expect(diff.stderr).toMatch(/Reading the members' logs \(\d/);
   expect(diff.code).toBe(0);
   expect((await raft(['log', 'inspect', '--all', ...server])).stdout).toMatch(/!\d.*\(term \d+: .*ghost/);
 
@@ -81,7 +82,7 @@ it('top opens compacted logs, and the table follows the members and a new data d
   await cluster.do('config set node1 node3 node4');
   await terminal.shows(/4 logs, removed: \(node2\)/);
 
-  await press('q', /Events/);
+  await press('\u001b', /Events/);
   expect(listSnapshots()).toEqual([]);
   await press('i', /node1.*no damage/);
 });

@@ -48,6 +48,7 @@ function createMirror(getLog: (pageCount: number) => MemberLog): LogMirror {
   }
   const client = {
     fetchPage: async (_id: string, from: number) => readPage(getLog(pageCount++), from),
+    fetchView: async () => readPage(getLog(pageCount), 99),
     openSnapshot: async () => ({ index: 2, term: 1, bytes: 2, chunks: readSnapshot() }),
   };
   return new LogMirror(client, { id: '1', name: 'node1' }, staged);

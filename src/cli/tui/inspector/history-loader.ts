@@ -159,7 +159,8 @@ export class EntryEffectLoader {
       keyPosition: operations.indexOf(operation) + 1,
       keyCount: operations.length,
       mayBeRetry,
-      history,
+      // The next change may not have arrived.
+      history: history.type === 'changes' && state.backlog?.laterCount ? { ...history, isReading: true } : history,
       ...this.#describeDeletion(operation, history),
     };
   }

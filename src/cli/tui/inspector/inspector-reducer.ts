@@ -15,6 +15,7 @@ import {
   hasPendingKeyChangeJump,
   type InspectorEvent,
   type InspectorState,
+  isEndLoaded,
   type ListFilter,
   type PaneMode,
   type Prompt,
@@ -28,6 +29,7 @@ import {
   jumpRememberingOrigin,
   jumpToEnd,
   jumpToIndex,
+  limitToFetched,
   locateBookmark,
   moveCursor,
   restoreCursor,
@@ -113,7 +115,8 @@ function handleRowsAdded(before: InspectorState, log: RowNavigation): InspectorS
   const state = restoreCursor(before, log);
   const { pendingJump } = state;
   const afterJump = { ...state, pendingJump: undefined, message: undefined };
-  if (pendingJump === 'end' && areRowsLoaded(state)) return setCursor(afterJump, log.rowCount - 1, log);
+  if (pendingJump === 'start') return setCursor(state.backlog?.earlierCount ? state : afterJump, 0, log);
+  if (pendingJump === 'end' && isEndLoaded(state)) return setCursor(afterJump, log.rowCount - 1, log);
   if (typeof pendingJump === 'bigint') {
     const match = log.findRowByIndex(pendingJump);
     if (match?.isExact === true || areRowsLoaded(state)) return jumpToIndex(afterJump, pendingJump, log);
@@ -160,7 +163,10 @@ function handleSearchEnded(
         message: outcome.note && (describeBareTime('Earliest possible match for', search) ?? outcome.note),
       };
     case 'nothing':
-      return { ...withoutSearch, message: describeBareTime('No entry since', search) ?? describeNoMatch(search) };
+      return {
+        ...withoutSearch,
+        message: describeBareTime('No entry since', search) ?? limitToFetched(state, describeNoMatch(search)),
+      };
     case 'refused':
       // An invalid pattern is forgotten, so that `n` does not repeat it.
       return 'time' in search
@@ -235,7 +241,10 @@ function handleMovementKey(state: InspectorState, key: Key, log: RowNavigation):
     case '<':
     case 'g':
     case 'home':
-      return jumpRememberingOrigin(state, 0, log);
+      return {
+        ...jumpRememberingOrigin(state, 0, log),
+        pendingJump: state.backlog?.earlierCount ? 'start' : undefined,
+      };
     case '>':
     case 'G':
     case 'end':
@@ -323,8 +332,13 @@ function handleCommandKey(state: InspectorState, key: Key, log: RowNavigation): 
 function handleEscape(state: InspectorState, log: RowNavigation): InspectorState {
   const { search, pendingJump, filter, pane } = state;
   const isScanning = filter?.scannedFraction !== undefined && !filter.isStopped;
-  if (search === undefined && pendingJump === undefined && !isScanning)
-    return pane === 'detail' ? scrollToCursor({ ...state, pane: 'split', detailTop: 0 }, log) : state;
+  if (search === undefined && pendingJump === undefined && !isScanning) {
+    if (pane === 'detail') return scrollToCursor({ ...state, pane: 'split', detailTop: 0 }, log);
+    // In a table, Esc first ends the search.
+    return state.quitsOnEscape && (state.selectedLog === undefined || state.pattern === undefined)
+      ? { ...state, exitReason: 'quit' }
+      : state;
+  }
   const stoppedFilter = isScanning ? { ...filter, isStopped: true } : filter;
   return { ...state, search: undefined, pendingJump: undefined, filter: stoppedFilter };
 }

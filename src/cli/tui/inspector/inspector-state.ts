@@ -1,6 +1,7 @@
 // The state, events and layout of the log inspector. A row is one line of its list: an entry or a damaged region. Row
 // numbers count from 0 and are not log indexes.
 
+import { type Backlog, lacksEntries } from '../../../inspect/log/index/coverage.ts';
 import type { IndexerProgress } from '../../../inspect/log/index/log-indexer.ts';
 import type { IndexName } from '../../../inspect/log/locate.ts';
 import type { SearchRequest } from '../../../inspect/tools/browse/search.ts';
@@ -119,8 +120,8 @@ export interface InspectorState {
   readonly rowBeforeJump: Bookmark | undefined;
   /** Selects one of the keys that the selected entry writes, modulo the number of those keys. */
   readonly storeKeyPosition: number;
-  /** A jump to a log index or the end that waits for indexing, or a `KeyChangeJump` that waits for a key's history. */
-  readonly pendingJump: bigint | 'end' | KeyChangeJump | undefined;
+  /** A jump to a log index or either end that waits for rows, or a `KeyChangeJump` that waits for a key's history. */
+  readonly pendingJump: bigint | 'start' | 'end' | KeyChangeJump | undefined;
   /** Each new request triggers a copy to the clipboard. */
   readonly copyRequest: { readonly what: 'value' | 'undelete command' } | undefined;
   /** A message that the status line shows until it expires or a key is pressed. */
@@ -129,6 +130,10 @@ export interface InspectorState {
   readonly readError: string | undefined;
   /** The progress of indexing; undefined once the whole log is indexed. */
   readonly progress: IndexerProgress | undefined;
+  /** Set if the rows come from other hosts. */
+  readonly backlog?: Backlog | undefined;
+  /** Whether Esc quits if it has nothing else to stop. */
+  readonly quitsOnEscape?: boolean | undefined;
   readonly exitReason: 'quit' | 'interrupted' | undefined;
 }
 
@@ -209,9 +214,20 @@ export function hasPendingKeyChangeJump({ pendingJump }: Pick<InspectorState, 'p
   return pendingJump === 'next change' || pendingJump === 'previous change';
 }
 
-/** Whether the list is complete: indexing has finished, and any filter has finished or was cancelled. */
-export function areRowsLoaded({ progress, filter }: Pick<InspectorState, 'progress' | 'filter'>): boolean {
-  return progress === undefined && (filter?.scannedFraction === undefined || filter.isStopped);
+/** Whether the list is complete: fetching and indexing have finished, and any filter has finished or was cancelled. */
+export function areRowsLoaded({
+  progress,
+  filter,
+  backlog,
+}: Pick<InspectorState, 'progress' | 'filter' | 'backlog'>): boolean {
+  return (
+    progress === undefined && !lacksEntries(backlog) && (filter?.scannedFraction === undefined || filter.isStopped)
+  );
+}
+
+/** Like `areRowsLoaded`, but earlier entries may still be arriving. */
+export function isEndLoaded({ progress, filter, backlog }: InspectorState): boolean {
+  return areRowsLoaded({ progress, filter }) && !backlog?.laterCount;
 }
 
 type LayoutState = Pick<InspectorState, 'size' | 'pane' | 'stateView' | 'selectedLog'>;

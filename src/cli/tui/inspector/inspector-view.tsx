@@ -3,8 +3,10 @@
 import { Box } from 'ink';
 import type { ReactElement } from 'react';
 import type { SelectionLabel } from '../../../inspect/log/entry/selection.ts';
+import type { Backlog } from '../../../inspect/log/index/coverage.ts';
 import type { IndexedRow, RowLookup } from '../../../inspect/log/index/row-index.ts';
 import { isPastCommitIndex } from '../../../inspect/log/known-commit.ts';
+import { formatLocalClock } from '../../../lib/sys/format-time.ts';
 import { groupDigits } from '../../../lib/text/format.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { Page, Panel, Screen } from '../screen/components.tsx';
@@ -275,8 +277,15 @@ function listActivities(state: InspectorState): readonly string[] {
       ? ''
       : `${filter.isStopped ? 'filter stopped at' : 'filtering'} ${formatProgress(filter.scannedFraction, 1)}`,
     progress === undefined ? '' : `indexing ${formatProgress(progress.doneBytes, progress.totalBytes)}`,
+    state.backlog === undefined ? '' : describeBacklog(state.backlog),
     isFollowing ? 'following' : '',
   ].filter((text) => text !== '');
+}
+
+function describeBacklog({ staleSinceMs, earlierCount, laterCount }: Backlog): string {
+  if (staleSinceMs !== undefined) return `view behind, as of ${formatLocalClock(staleSinceMs)}`;
+  if (laterCount > 0) return `fetching, ${formatCountWithNoun(laterCount, 'entry', 'entries')} behind`;
+  return earlierCount > 0 ? `fetching ${formatCountWithNoun(earlierCount, 'earlier entry', 'earlier entries')}` : '';
 }
 
 function describeSearch(search: RunningSearch): string {

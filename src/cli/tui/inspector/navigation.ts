@@ -1,9 +1,10 @@
 // Pure state transitions that move the inspector's cursor and scroll its panes. A row is one line of the list: an
 // entry or a damaged region.
 
+import { lacksEntries } from '../../../inspect/log/index/coverage.ts';
 import type { RowNavigation } from '../../../inspect/log/index/row-index.ts';
 import { type Bookmark, createBookmark, findBookmark } from './bookmark.ts';
-import { areRowsLoaded, computeInspectorLayout, type InspectorState } from './inspector-state.ts';
+import { areRowsLoaded, computeInspectorLayout, type InspectorState, isEndLoaded } from './inspector-state.ts';
 
 /** Jumps to the entry with a log index. If that part of the log is not loaded yet, the jump is deferred. */
 export function jumpToIndex(state: InspectorState, index: bigint, log: RowNavigation): InspectorState {
@@ -38,7 +39,7 @@ function findLastIndex(log: RowNavigation): bigint | undefined {
 /** Jumps to the last row loaded so far. If more rows are loading, jumps again once they are complete. */
 export function jumpToEnd(state: InspectorState, log: RowNavigation): InspectorState {
   const atLastRow = jumpRememberingOrigin(state, log.rowCount - 1, log);
-  if (areRowsLoaded(state)) return atLastRow;
+  if (isEndLoaded(state)) return atLastRow;
   return { ...atLastRow, pendingJump: 'end' };
 }
 
@@ -51,13 +52,20 @@ export function jumpRememberingOrigin(state: InspectorState, row: number, log: R
   return moveCursor({ ...state, listTop, rowBeforeJump: createBookmark(state.cursor, log) }, row, log);
 }
 
+/** Qualifies a message that says that something was not found. */
+export function limitToFetched({ backlog }: InspectorState, message: string): string {
+  return lacksEntries(backlog) ? `Still fetching. ${message}` : message;
+}
+
 export function jumpIfFound(
   state: InspectorState,
   row: number | undefined,
   notFoundMessage: string,
   log: RowNavigation,
 ): InspectorState {
-  return row === undefined ? { ...state, message: notFoundMessage } : jumpRememberingOrigin(state, row, log);
+  return row === undefined
+    ? { ...state, message: limitToFetched(state, notFoundMessage) }
+    : jumpRememberingOrigin(state, row, log);
 }
 
 /** Moves the cursor at the user's request, which stops following new entries and cancels a deferred jump. */

@@ -1,10 +1,10 @@
 // Runs the inspector on the members of a cluster that is reached by its addresses.
 
 import { requirePresent } from '../../../lib/assert.ts';
-import type { MirroredMember } from '../../../operate/staging/cluster-mirror.ts';
+import type { MirroredMember } from '../../../operate/staging/mirrored-member.ts';
 import type { ServerFlags } from '../../cluster/cluster-flags.ts';
 import { LiveLog } from '../../log/live-log.ts';
-import { createRemoteTable, fetchMemberLogs, locateMemberLog } from '../../log/member-logs.ts';
+import { createRemoteTable, locateMemberLog, openMemberLogs } from '../../log/member-logs.ts';
 import { type InspectorExit, runInspector } from './run-inspector.ts';
 import { runTable, type ViewOptions } from './table/run-table.ts';
 
@@ -19,9 +19,10 @@ interface OpeningOptions {
 export async function inspectMembers(
   flags: ServerFlags,
   names: readonly string[],
-  { signal, onOpen, ...options }: ViewOptions & OpeningOptions,
+  { signal, onOpen, ...viewOptions }: ViewOptions & OpeningOptions,
 ): Promise<InspectorExit> {
-  using cluster = await fetchMemberLogs(flags, names, true);
+  const options = { ...viewOptions, quitsOnEscape: onOpen !== undefined };
+  using cluster = await openMemberLogs(flags, names, (each) => each.follow(options.isFollowing ? Infinity : 1), signal);
   signal?.throwIfAborted();
   onOpen?.();
   const inspectOne = async (chosen: MirroredMember | undefined, view: ViewOptions) => {

@@ -55,6 +55,8 @@ export interface InspectRequest extends IndexerOptions {
   /** The entry to select at first. */
   readonly startIndex?: bigint | undefined;
   readonly areSecretsMasked: boolean;
+  /** Set if another screen has opened this one. */
+  readonly quitsOnEscape?: boolean;
   /** The command-line flags that select entries, as shown in the title. */
   readonly selectionLabel?: SelectionLabel;
 }
@@ -132,7 +134,12 @@ class Inspector {
     // With --follow or a selection, the user has already said which entries to show.
     const isSeekingDamage = !isFollowing && request.selectionLabel === undefined && request.startIndex === undefined;
     const options = { isFollowing, isSeekingDamage, areSecretsMasked, indexName, pendingJump: request.startIndex };
-    this.#state = { ...createInspectorState(getTerminalSize()), ...options };
+    this.#state = {
+      ...createInspectorState(getTerminalSize()),
+      ...options,
+      quitsOnEscape: request.quitsOnEscape,
+      backlog: request.live?.backlog,
+    };
   }
 
   async run(): Promise<InspectorExit> {
@@ -176,7 +183,15 @@ class Inspector {
       this.#isContentStale = true;
       if (!signal.aborted) await this.#handleEvent({ type: 'names-loaded' });
     };
-    await keepIndexed(this.#indexer, onEvent, { signal });
+    const update: Indexer['update'] = async (options) => {
+      // Read first, so that the rows are never older than the screen says.
+      const backlog = this.#request.live?.backlog;
+      const isChanged = await this.#indexer.update(options);
+      if (isDeepStrictEqual(backlog, this.#state.backlog)) return isChanged;
+      this.#state = { ...this.#state, backlog };
+      return true;
+    };
+    await keepIndexed({ update }, onEvent, { signal });
   }
 
   #handleResize(): void {
@@ -292,7 +307,10 @@ class Inspector {
     const timeMs = parseTime(time, { what: 'an index or a time' }).getTime();
     for (;;) {
       const wereRowsLoaded = areRowsLoaded(this.#state);
-      const match = await findRowByTime(location, this.#filter.rows, timeMs, signal);
+      // An earlier entry may be the first match.
+      const match = this.#state.backlog?.earlierCount
+        ? undefined
+        : await findRowByTime(location, this.#filter.rows, timeMs, signal);
       if (match !== undefined || wereRowsLoaded || signal.aborted) return match;
       await sleep(SEARCH_PROGRESS_INTERVAL_MS, signal);
     }

@@ -146,7 +146,10 @@ export class LogIndexer implements Indexer {
     const segment = this.#currentSegment;
     const { endOffset: startOffset, rowCount, skippedCount, continuity } = this.#checkpoint;
     // A log that ends before the commit hint has lost entries. Ignore an unreadable hint: `raft log verify` reports it.
-    const requiredLastIndex = await readRequiredLastIndex(this.#location, segment).catch(() => 0n);
+    // The hint of a growing copy may already cover a file that was not listed.
+    const requiredLastIndex = this.#location.isStaged
+      ? 0n
+      : await readRequiredLastIndex(this.#location, segment).catch(() => 0n);
     const scanOptions = buildScanOptions(this.#location, segment, continuity);
     await using file = await LogFile.open(segment.path);
     const { bytes: fileBytes, modifiedAtMs } = await file.readSizeAndMtime();

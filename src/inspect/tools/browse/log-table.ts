@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { requirePresent } from '../../../lib/assert.ts';
 import type { RaftError } from '../../../lib/errors.ts';
 import { minBigInt, sum } from '../../../lib/math.ts';
+import type { Backlog } from '../../log/index/coverage.ts';
 import type { UpdateOptions } from '../../log/index/log-indexer.ts';
 import { decodeRowEntry, readEntryExcerpts } from '../../log/index/row-content.ts';
 import { collectVersions, findLowestIndex, type ServerLog } from '../report/diff.ts';
@@ -15,7 +16,10 @@ import { TableRows, type TableRun } from './table-rows.ts';
 const INDEXING_FRACTION = 0.15;
 
 /** Each report draws a frame, so more of them would slow the comparison. */
-const PROGRESS_INTERVAL_ROWS = 32_768;
+const PROGRESS_INTERVAL_MS = 250;
+
+/** At most this many rows are compared before the logs are indexed to their ends. */
+const FIRST_ROWS = 256n;
 
 export interface TableMembers {
   /** The numbers of the columns whose nodes have left the cluster. */
@@ -26,6 +30,9 @@ export interface TableMembers {
   readonly names?: readonly string[];
   /** For each column, its `unknownReason`. Absent for logs on this host. */
   readonly unknownReasons?: readonly (string | undefined)[];
+  readonly backlog?: Backlog;
+  /** Why no log is being fetched. */
+  readonly problem?: string | undefined;
 }
 
 /** Keeps the comparison of logs up to date. After a change, it compares only the indexes from there on. */
@@ -51,27 +58,21 @@ export class LogTable {
     const added = (this.rows.isComplete && (await this.openAddedColumns?.())) || [];
     const columns = [...this.columns, ...added];
     // Later updates replace the rows all at once.
-    const report = async (fraction: number, runs: readonly TableRun[] = []) => {
+    const report = async (fraction: number, runs: readonly TableRun[]) => {
       if (this.rows.isComplete) return;
       this.rows = new TableRows(runs, columns, false);
       await onProgress?.({ doneBytes: fraction, totalBytes: 1 });
     };
     let isChanged = !this.rows.isComplete;
-    for (const [i, column] of columns.entries()) {
-      const options: UpdateOptions = {
-        ...(signal && { signal }),
-        onProgress: ({ doneBytes, totalBytes }) =>
-          report((INDEXING_FRACTION * (i + doneBytes / Math.max(1, totalBytes))) / columns.length),
-      };
-      if (await column.update(options)) isChanged = true;
-    }
+    if (isChanged && onProgress) await indexWithPreview(columns, report, signal);
+    else for (const column of columns) if (await column.update(signal ? { signal } : {})) isChanged = true;
     const members = (await this.readMembers?.(columns)) ?? this.members;
     isChanged ||= !isDeepStrictEqual(members, this.members);
     this.members = members;
     // The data of a removed node may well be deleted.
     this.failure = columns.find(({ failure }, i) => failure && !members.removedColumns.includes(i))?.failure;
     const changedIndexes = columns.flatMap((column) => column.findChangedIndex() ?? []);
-    if (added.length > 0) changedIndexes.push(0n);
+    if (added.length > 0 || !this.rows.isComplete) changedIndexes.push(0n);
     if (changedIndexes.length === 0 && !isChanged) return false;
     const runs =
       changedIndexes.length === 0
@@ -105,6 +106,41 @@ export class LogTable {
   }
 }
 
+/** Indexes the logs. Each pauses after its first chunk until their first rows have been compared. */
+async function indexWithPreview(
+  columns: readonly TableColumn[],
+  report: (fraction: number, runs: readonly TableRun[]) => Promise<void>,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const fractions = new Map<TableColumn, number>();
+  let onAllStarted = () => {};
+  const preview = new Promise<void>((resolve) => (onAllStarted = resolve)).then(() => compareStart(columns));
+  const advance = async (column: TableColumn, fraction: number) => {
+    if (fractions.set(column, fraction).size === columns.length) onAllStarted();
+    await report((INDEXING_FRACTION * sum(fractions.values())) / columns.length, await preview);
+  };
+  await Promise.all(
+    columns.map(async (column) => {
+      const onProgress: UpdateOptions['onProgress'] = async ({ doneBytes, totalBytes }) => {
+        if (column.rows.entryCount > 0) await advance(column, doneBytes / Math.max(1, totalBytes));
+      };
+      await column.update({ ...(signal && { signal }), onProgress });
+      await advance(column, 1);
+    }),
+  );
+}
+
+/** Stops before a conflict, because a log of etcd may replace the entry further on. */
+async function compareStart(columns: readonly TableColumn[]): Promise<readonly TableRun[]> {
+  const ends = columns.flatMap(({ rows }) => (rows.entryCount > 0 ? rows.extent.index : []));
+  const runs: TableRun[] = [];
+  const isPastEnd = (index: bigint) =>
+    ends.some((end) => index > end) || index >= (runs[0]?.from ?? index) + FIRST_ROWS;
+  for await (const _ of compareRest(columns, runs, isPastEnd));
+  const end = runs.findIndex(({ versions }) => versions.length !== 1);
+  return end < 0 ? runs : runs.slice(0, end);
+}
+
 function keepRunsBefore(runs: readonly TableRun[], index: bigint): TableRun[] {
   return runs
     .filter(({ from }) => from < index)
@@ -112,12 +148,17 @@ function keepRunsBefore(runs: readonly TableRun[], index: bigint): TableRun[] {
 }
 
 /** Appends the indexes after the last of `runs`. Now and then, yields how many rows of the logs are done. */
-async function* compareRest(columns: readonly TableColumn[], runs: TableRun[]): AsyncGenerator<number, void> {
+async function* compareRest(
+  columns: readonly TableColumn[],
+  runs: TableRun[],
+  isPastEnd?: (index: bigint) => boolean,
+): AsyncGenerator<number, void> {
   const cursors = await Promise.all(columns.map((column, i) => column.openCursor(findLastRow(runs, i))));
   const entries = cursors.map((cursor) => cursor.entries);
   const getCells = (index: bigint) => columns.map((column, i) => column.getCell(cursors[i] as ColumnCursor, index));
-  for (let count = 1; ; count++) {
+  for (let reportedAtMs = performance.now(); ; ) {
     const index = findLowestIndex(entries);
+    if (isPastEnd && (index === undefined || isPastEnd(index))) return;
     const last = runs.at(-1);
     const firstRow = last === undefined ? 0 : last.firstRow + last.length;
     const nextIndex = last === undefined ? (index ?? 2n) - 1n : last.from + BigInt(last.length);
@@ -147,7 +188,9 @@ async function* compareRest(columns: readonly TableColumn[], runs: TableRun[]): 
       position.previousRow = position.row;
       await cursor.advance();
     }
-    if (count % PROGRESS_INTERVAL_ROWS === 0) yield sum(cursors.map(({ position }) => position.row));
+    if (performance.now() - reportedAtMs < PROGRESS_INTERVAL_MS) continue;
+    yield sum(cursors.map(({ position }) => position.row));
+    reportedAtMs = performance.now();
   }
   for (const [i, column] of columns.entries()) column.markCompared(requirePresent(cursors[i], 'a cursor'));
 }

@@ -3,6 +3,7 @@
 import { type RaftError, toRaftError } from '../../../lib/errors.ts';
 import { minBigInt } from '../../../lib/math.ts';
 import { createLogSource } from '../../log/create-source.ts';
+import type { Coverage } from '../../log/index/coverage.ts';
 import type { Indexer, UpdateOptions } from '../../log/index/log-indexer.ts';
 import { readRowItems } from '../../log/index/row-content.ts';
 import type { RowIndex } from '../../log/index/row-index.ts';
@@ -29,6 +30,9 @@ export class TableColumn {
   failure: RaftError | undefined;
   /** Why the log, a copy of another host's, is out of date. Its entries then prove nothing, and are not compared. */
   unknownReason: string | undefined;
+  /** Set for a copy. Only this tells why it lacks an entry. */
+  coverage: Coverage | undefined;
+  #comparedCoverage: Coverage | undefined;
   #comparedAbsence: Absence | undefined;
   #repeatedIndex: bigint | undefined;
   #comparedRowCount = 0;
@@ -46,7 +50,7 @@ export class TableColumn {
 
   /** What every cell shows, if the log cannot be compared. */
   get #absence(): Absence | undefined {
-    return this.unknownReason === undefined ? this.failure && 'missing' : 'unknown';
+    return this.unknownReason === undefined ? this.failure && (this.coverage ? 'unknown' : 'missing') : 'unknown';
   }
 
   get committedThrough(): bigint {
@@ -63,6 +67,11 @@ export class TableColumn {
   findChangedIndex(): bigint | undefined {
     if (this.#absence !== this.#comparedAbsence) return 0n;
     if (this.#absence) return undefined;
+    const [inRows, inCoverage] = [this.#findChangedEntry(), findChangedAbsence(this.#comparedCoverage, this.coverage)];
+    return inRows === undefined ? inCoverage : minBigInt(inRows, inCoverage ?? inRows);
+  }
+
+  #findChangedEntry(): bigint | undefined {
     const { rows } = this;
     const unchanged = this.#unchangedRowCount;
     if (unchanged === this.#comparedRowCount && unchanged === rows.rowCount) return undefined;
@@ -91,6 +100,7 @@ export class TableColumn {
 
   markCompared({ entries }: ColumnCursor): void {
     this.#comparedAbsence = this.#absence;
+    this.#comparedCoverage = this.coverage;
     this.#repeatedIndex = entries.repeatedIndex;
     this.#comparedRowCount = this.rows.rowCount;
     this.#unchangedRowCount = this.rows.rowCount;
@@ -104,6 +114,7 @@ export class TableColumn {
   getCell({ entries, position }: ColumnCursor, index: bigint): Cell {
     if (entries.current?.index === index) return position.row;
     if (this.#absence) return this.#absence;
+    if (this.coverage) return explainAbsence(this.coverage, index);
     const damage = this.rows.findNextFatalDamage(position.previousRow);
     const hasEnded = entries.current === undefined;
     const isDamaged = damage !== undefined && (hasEnded || damage.row < position.row);
@@ -112,4 +123,18 @@ export class TableColumn {
     if (isDamaged && (!isBeforeFiles || damage.problem.kind === 'index-gap')) return 'damaged';
     return hasEnded && !isBeforeFiles ? 'missing' : 'compacted';
   }
+}
+
+function explainAbsence({ firstIndex, lastIndex, clusterLastIndex }: Coverage, index: bigint): Absence {
+  if (index < firstIndex) return 'compacted';
+  return index > lastIndex && index <= clusterLastIndex ? 'missing' : 'unknown';
+}
+
+/** Returns the lowest index for which `explainAbsence` may have changed. */
+function findChangedAbsence(before: Coverage | undefined, after: Coverage | undefined): bigint | undefined {
+  if (before === undefined || after === undefined) return undefined;
+  const changed = (['firstIndex', 'lastIndex', 'clusterLastIndex'] as const).filter(
+    (key) => before[key] !== after[key],
+  );
+  return changed.length === 0 ? undefined : BigInt(Math.min(...changed.flatMap((key) => [before[key], after[key]])));
 }

@@ -2,6 +2,7 @@
 
 import { requirePresent } from '../../../lib/assert.ts';
 import { findPartitionPoint } from '../../log/index/columns.ts';
+import { type Coverage, lacksEntries } from '../../log/index/coverage.ts';
 import type { IndexedEntry, RaftIndexMatch, RowNavigation } from '../../log/index/row-index.ts';
 import type { TermRun } from '../../log/log-cursor.ts';
 import { areContradictory, getHighestCommitIndex, rankLogs } from '../report/diff.ts';
@@ -46,6 +47,10 @@ export class TableRows implements RowNavigation {
   readonly runs: readonly TableRun[];
   /** False while the logs are compared for the first time. */
   readonly isComplete: boolean;
+  /** Whether the rows leave out entries, which are not yet fetched or compared. */
+  readonly isPartial: boolean;
+  readonly coverages: readonly (Coverage | undefined)[];
+  readonly unknownColumns: readonly number[];
   readonly rowCount: number;
   readonly commitIndex: bigint;
   readonly logs: readonly (ComparedLog & Partial<LogStanding>)[];
@@ -58,10 +63,19 @@ export class TableRows implements RowNavigation {
     this.rowCount = (runs.at(-1)?.firstRow ?? 0) + (runs.at(-1)?.length ?? 0);
     this.commitIndex = getHighestCommitIndex(columns);
     this.logs = columns.map((column, i) => summarizeColumn(column, listTermRuns(runs, i)));
-    if (!isComplete) return;
+    this.coverages = columns.map(({ coverage }) => coverage);
+    this.unknownColumns = columns.flatMap(({ unknownReason }, i) => (unknownReason === undefined ? [] : i));
+    this.isPartial = !isComplete || this.coverages.some(lacksEntries);
+    // Logs are ranked by their ends.
+    if (!isComplete || this.coverages.some((coverage) => coverage?.laterCount)) return;
     const hasConflict = runs.some(({ firstRow }) => this.at(firstRow).isContradictory);
     const { standings } = rankLogs(this.logs, hasConflict);
-    this.logs = this.logs.map((log, i) => ({ ...log, ...standings[i] }));
+    this.logs = this.logs.map((log, i) => {
+      const coverage = this.coverages[i];
+      const isOnlyCopyBehind =
+        standings[i]?.standing === 'behind' && coverage && coverage.lastIndex >= coverage.clusterLastIndex;
+      return isOnlyCopyBehind ? log : { ...log, ...standings[i] };
+    });
   }
 
   at(row: number): TableRow {
@@ -107,6 +121,15 @@ export class TableRows implements RowNavigation {
       to: (this.runs[i + 1]?.from ?? 0n) - 1n,
     }));
     return gaps.find(({ from, to }) => from <= to);
+  }
+
+  /** Finds the last range of indexes in which every compared log is known. */
+  findComparedRange(): { readonly from: bigint; readonly to: bigint } | undefined {
+    let range: { from: bigint; to: bigint } | undefined;
+    for (const { from, length, cells } of this.runs)
+      if (cells.every((cell, i) => cell !== 'unknown' || this.unknownColumns.includes(i)))
+        range = { from: range?.to === from - 1n ? range.from : from, to: from + BigInt(length - 1) };
+    return range;
   }
 
   findNextDamage(row: number): number | undefined {

@@ -160,3 +160,17 @@ it.each([
   }
   expect(restarts).toBe(expected);
 });
+
+it('compares the first rows before the logs are indexed', async () => {
+  const dir = temporaryDirectory();
+  const contents = Array(30).fill([1, 'x'.repeat(200_000)]);
+  const names = await Promise.all(
+    ['a', 'b'].map((name) => writeNode({ path: dir }, name, contents, { committed: 30 })),
+  );
+  const table = await openLogTable(names, { dir, note() {}, requireLog: (name) => findLog(name, dir, () => {}) });
+  const rowCounts: number[] = [];
+  await table.update({ onProgress: async () => void rowCounts.push(table.rows.rowCount) });
+  expect(rowCounts[0]).toBeGreaterThan(0);
+  expect(rowCounts[0]).toBeLessThan(30);
+  expect(table.rows.rowCount).toBe(30);
+});

@@ -25,7 +25,7 @@ import { buildTableView, describeReplacement, reduceTable } from './table-view.t
 /** Drawing reads only one copy of each entry. The others are checked for new damage this often. */
 const CHECK_INTERVAL_MS = 500;
 
-export type ViewOptions = Pick<InspectRequest, 'isFollowing' | 'areSecretsMasked' | 'startIndex'>;
+export type ViewOptions = Pick<InspectRequest, 'isFollowing' | 'areSecretsMasked' | 'startIndex' | 'quitsOnEscape'>;
 
 interface TableOptions extends ViewOptions {
   /** Shows one log alone. Default: the inspector, on the column's files. */
@@ -59,10 +59,12 @@ class TableScreen {
     this.#table = table;
     this.#options = options;
     this.#rows = table.rows;
-    const { isFollowing } = options;
+    const { isFollowing, quitsOnEscape } = options;
     this.#state = {
       ...createInspectorState(getTerminalSize()),
       selectedLog: 0,
+      quitsOnEscape,
+      backlog: table.members.backlog,
       isFollowing,
       isSeekingDamage: !isFollowing,
     };
@@ -109,7 +111,9 @@ class TableScreen {
       const { listTop } = this.#state;
       await this.#table.checkRows(listTop, listTop + computeInspectorLayout(this.#state).listRows);
     }
-    return await this.#table.update(options);
+    const isChanged = await this.#table.update(options);
+    if (isChanged) this.#state = { ...this.#state, backlog: this.#table.members.backlog };
+    return isChanged;
   }
 
   async #openSelectedLog(): Promise<InspectorExit | undefined> {
@@ -152,7 +156,7 @@ class TableScreen {
     const [state, { rows, members }, names] = [this.#state, this.#table, this.#names];
     const listEnd = state.listTop + computeInspectorLayout(state).listRows;
     const secrets = new SecretMasker(this.#options.areSecretsMasked);
-    let readError = this.#table.failure?.message ?? state.readError;
+    let readError = members.problem ?? this.#table.failure?.message ?? state.readError;
     const visibleRows = await readDescribedRows(this.#table, state.listTop, listEnd, secrets).catch((error) => {
       readError = toRaftError(error).message;
       return [];

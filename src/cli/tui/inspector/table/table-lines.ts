@@ -49,7 +49,7 @@ const ENTRY_COLUMNS_MIN = 16;
 const ONE_LINE_COLUMNS_MIN = 70;
 
 export function formatLegend({ runs }: TableRows): string {
-  return runs[0]?.cells.includes('unknown') ? `${LEGEND}  - unknown` : LEGEND;
+  return runs.some(({ cells }) => cells.includes('unknown')) ? `${LEGEND}  - unknown` : LEGEND;
 }
 
 /** Drops the directories that all names start or end with, as in `raft-data/node1` and `node1/member/wal`. */

@@ -1,5 +1,6 @@
 // The inspector's view of several logs side by side: its keys, and its panels. `selectedLog` is the number of a column.
 
+import { lacksEntries } from '../../../../inspect/log/index/coverage.ts';
 import type { TableMembers } from '../../../../inspect/tools/browse/log-table.ts';
 import type { TableRows } from '../../../../inspect/tools/browse/table-rows.ts';
 import { getKeyName, type Key, type KeyHelp, renderKeys } from '../../screen/keys.ts';
@@ -63,7 +64,7 @@ export function reduceTable(state: InspectorState, event: InspectorEvent, rows: 
   if (event.type !== 'indexed' || !state.isSeekingDamage) return next;
   // The view opens at the first conflict or damage, or else at the end.
   const row = rows.findNextDamage(-1);
-  if (row === undefined) return setCursor(next, rows.isComplete ? rows.rowCount - 1 : 0, rows);
+  if (row === undefined) return setCursor(next, rows.isPartial ? 0 : rows.rowCount - 1, rows);
   const { cells, versions, afterDamage } = rows.at(row);
   const damagedLog = cells.includes('damaged') ? cells.indexOf('damaged') : afterDamage[0];
   const selectedLog = damagedLog ?? versions.at(-1)?.columns[0];
@@ -87,7 +88,7 @@ function handleTableKey(state: InspectorState, key: Key, rows: TableRows): Inspe
     case 'right':
       return { ...state, selectedLog: Math.min(rows.logs.length - 1, selectedLog + 1) };
     case 'enter':
-      if (rows.runs[0]?.cells[selectedLog] === 'unknown') return { ...state, message: 'This log cannot be fetched.' };
+      if (rows.unknownColumns.includes(selectedLog)) return { ...state, message: 'This log cannot be fetched.' };
       return { ...state, isOpeningLog: true };
     default:
       if (!SINGLE_LOG_KEYS.has(name)) return undefined;
@@ -174,22 +175,38 @@ function renderTitle(data: TableData): Line {
 function describeFaults(data: TableData): Line {
   const { rows } = data;
   const row = rows.findNextDamage(-1);
-  const gap = row === undefined ? rows.findGap() : undefined;
+  const gap = row === undefined && !rows.isPartial ? rows.findGap() : undefined;
   if (gap !== undefined) return line(`no log has index ${gap.from} to ${gap.to}`, 'note');
   if (row === undefined && listUnknown(data).length > 0) return line('not all compared', 'note');
-  if (row === undefined) return line(`no conflict${rows.isComplete ? '' : ' so far'}`, 'healthy');
+  if (row === undefined) {
+    if (!rows.isPartial) return line('no conflict', 'healthy');
+    const range = rows.findComparedRange();
+    return range
+      ? line(`no conflict so far, in ${range.from} to ${range.to}`, 'healthy')
+      : line('not compared so far', 'note');
+  }
   const { index, versions } = rows.at(row);
-  return versions.length > 1
-    ? line(`first conflict at index ${index}`, 'note')
-    : line(`first damage at index ${index}`, 'fatal');
+  if (versions.length <= 1) return line(`first damage at index ${index}`, 'fatal');
+  const isFirst = rows.coverages.every(
+    (each) => !each?.earlierCount && !(each?.laterCount && each.lastIndex - each.laterCount < index),
+  );
+  return line(
+    isFirst ? `first conflict at index ${index}` : `conflict at index ${index}, earlier ones unknown`,
+    'note',
+  );
 }
 
 function renderLogs({ selectedLog }: InspectorState, { rows, names, members }: TableData): readonly Line[] {
   const table = [
     ['', 'first', 'last', 'commit'],
-    ...rows.logs.map(({ first, last, committedThrough }, i) =>
-      [names[i], first?.index, last?.index, committedThrough || undefined].map((value) => String(value ?? '-')),
-    ),
+    ...rows.logs.map(({ first, last, committedThrough }, i) => {
+      const coverage = rows.coverages[i];
+      const indexes =
+        coverage && lacksEntries(coverage)
+          ? [coverage.firstIndex, coverage.lastIndex, coverage.commitIndex]
+          : [first?.index, rows.isComplete ? last?.index : undefined, committedThrough];
+      return [names[i], ...indexes].map((value) => String(value || '-'));
+    }),
   ];
   const widths = [0, 1, 2, 3].map((i) => Math.max(...table.map((cells) => measureText(cells[i] ?? ''))));
   return table.map((cells, row) => {
