@@ -1,14 +1,13 @@
 /**
  * What six operations on a large store cost the leader of three nodes, with default timeouts, beside etcd.
  *
- *   npm run build && npx tsx bench/size.ts [--system raft|etcd | --logs] [size…]      DIR=where the data goes (a real disk)
+ *   npm run build && npx tsx bench/size.ts [--system raft|etcd] [size…]      DIR=where the data goes (a real disk)
  */
 import { execFile } from 'node:child_process';
 import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
-import { PtyTerminal } from '../test/support/pty-terminal.ts';
 import { killOnExit } from './cleanup.ts';
 import { openEtcd3 } from './clients.ts';
 import { buildEtcdCommand, Cluster, findFreePorts, Node } from './compared-cluster.ts';
@@ -80,64 +79,6 @@ async function measureSize(system: System, size: Size): Promise<void> {
   });
   await printStarted('(the restarted follower)', follower, beforeMib);
   await member.kill();
-}
-
-/** Runs the log commands under writes, on the nodes' directories and through the leader. */
-async function measureLogs(size: Size): Promise<void> {
-  await using cluster = await Cluster.create('raft', { prefix: PROBE_PREFIX });
-  await cluster.start();
-  await fill(cluster, size);
-  await measureLogCommands(cluster, size, 'full log');
-  await saveSnapshots(cluster);
-  await measureLogCommands(cluster, size, 'compacted');
-}
-
-async function measureLogCommands(cluster: Cluster, size: Size, phase: string): Promise<void> {
-  const leader = await waitFor(() => cluster.waitForLeader());
-  let isWriting = true;
-  const writing = (async () => {
-    for (; isWriting; await sleep(10))
-      await waitFor(() => fetchJson(`${leader.url}/kv/busy`, { method: 'PUT', body: 'x'.repeat(size.valueBytes) }));
-  })();
-  const takePause = async () => Math.max(...(await Promise.all(cluster.nodes.map(takeLongestPauseMs))));
-  const print = async (name: string, operate: (markFirstRows: () => void) => Promise<unknown>) => {
-    const { term } = await cluster.fetchStatus(leader);
-    await takePause();
-    const startMs = performance.now();
-    const getSeconds = () => ((performance.now() - startMs) / 1_000).toFixed(1);
-    let firstRows = '';
-    await operate(() => (firstRows = getSeconds()));
-    const seconds = getSeconds();
-    await sleep(1_000);
-    printRow([
-      `${phase}: ${name}`,
-      (await takePause()).toFixed(0),
-      (await cluster.fetchStatus(leader)).term - term,
-      firstRows,
-      seconds,
-    ]);
-  };
-  const inspect = (args: readonly string[]) => async (markFirstRows: () => void) => {
-    const terminal = new PtyTerminal(['log', 'inspect', ...args], { columns: 160, rows: 40 });
-    try {
-      await waitFor(async () => /size\/|busy/.test(terminal.text), 20);
-      markFirstRows();
-      await waitFor(async () => /no conflict/.test(terminal.text) && !/so far/.test(terminal.text), 20);
-      terminal.type('q');
-      await terminal.left();
-    } finally {
-      terminal.close();
-    }
-  };
-  const dataDirs = cluster.nodes.map((_, position) => join(cluster.directory, String(position + 1)));
-  const [host = '', server] = [dataDirs[cluster.nodes.indexOf(leader)], `--server=${leader.url}`];
-  await print('writes alone', () => sleep(5_000));
-  await print('blame, on the host', () => runRaft('log', 'blame', 'size/0', host));
-  await print('blame --server', () => runRaft('log', 'blame', 'size/0', server));
-  await print('all logs, on the host', inspect(dataDirs));
-  await print('inspect --all --server', inspect(['--all', server]));
-  isWriting = false;
-  await writing;
 }
 
 /** Prints what `operate` costs the node that leads when it begins. */
@@ -292,7 +233,7 @@ function runRaft(...args: readonly string[]): Promise<string> {
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { system: { type: 'string' }, logs: { type: 'boolean' } },
+  options: { system: { type: 'string' } },
 });
 const systems = (['raft', 'etcd'] as const).filter((system) => system === (values.system ?? system));
 if (systems.length === 0) throw new Error(`--system must be raft or etcd, not "${values.system}".`);
@@ -302,11 +243,6 @@ const sizes = (positionals.length > 0 ? positionals : Object.keys(SIZES)).map((n
   return { name, size };
 });
 for (const { name, size } of sizes) {
-  if (values.logs) {
-    printHeader([name, 'pause (ms)', 'elections', 'first rows (s)', 'time (s)']);
-    await measureLogs(size);
-    continue;
-  }
   for (const system of systems) {
     printHeader([`${system}, ${name}`, 'pause (ms)', 'elections', 'MiB before', 'peak', 'after', 'CPU (s)']);
     await measureSize(system, size);
