@@ -9,7 +9,7 @@ import type { Envelope, Request, Response } from './core/messages.ts';
 import type { LoggedConfiguration } from './core/quorum.ts';
 import type { LogIndex, NodeId, Term } from './model/brands.ts';
 import type { Member, PeerAddress, VoterGroups } from './model/configuration.ts';
-import type { Entry } from './model/entry.ts';
+import type { Entry, LogExtent } from './model/entry.ts';
 import type { MachineCode } from './model/machine-versions.ts';
 import type { Snapshot, SnapshotInfo } from './model/snapshot.ts';
 import type { Timeouts } from './model/timing.ts';
@@ -58,14 +58,6 @@ export interface LogStore {
   locate?(from: number, to: number): readonly LogExtent[];
   /** Closes the files and trims preallocated space. */
   close(): Promise<void>;
-}
-
-/** Consecutive entries in one file of the log. */
-export interface LogExtent {
-  /** The first index of the file, which is also its name. */
-  readonly segment: number;
-  readonly offset: number;
-  readonly bytes: number;
 }
 
 /** Stores a node's snapshots, both those that it takes and those that it receives from a leader. */

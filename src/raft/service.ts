@@ -6,10 +6,9 @@ import type { Reader } from '../lib/fair-queue.ts';
 import type { Role } from './core/effects.ts';
 import type { LogIndex, NodeId, Term } from './model/brands.ts';
 import type { PeerAddress } from './model/configuration.ts';
-import type { Entry } from './model/entry.ts';
+import type { Entry, LogExtent } from './model/entry.ts';
 import type { SessionPlace } from './model/session-command.ts';
 import type { SnapshotInfo } from './model/snapshot.ts';
-import type { LogExtent } from './ports.ts';
 import type { Change, ChangeSelector, StateMachine } from './state-machine.ts';
 import type { ServiceStats } from './stats.ts';
 

@@ -12,9 +12,8 @@ import { encodeIdentity, IDENTITY_FORMAT_VERSION, type NodeIdentity } from '../.
 import { computeJsonChecksum, encodeJsonFile } from '../../logfmt/json-file.ts';
 import { encodeCommitHint } from '../../logfmt/records.ts';
 import { logIndex } from '../../raft/model/brands.ts';
-import type { Entry } from '../../raft/model/entry.ts';
+import type { Entry, LogExtent } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
-import type { LogExtent } from '../../raft/ports.ts';
 import {
   COMMIT_FILE,
   getIncomingSnapshotPath,

@@ -239,3 +239,11 @@ function encodeTimed(kindByte: number, timeMs: number, content: Uint8Array): Uin
   bytes.set(content, TIMED_CONTENT_OFFSET);
   return bytes;
 }
+
+/** Consecutive entries in one file of the log. */
+export interface LogExtent {
+  /** The first index of the file, which is also its name. */
+  readonly segment: number;
+  readonly offset: number;
+  readonly bytes: number;
+}

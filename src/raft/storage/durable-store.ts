@@ -4,8 +4,8 @@ import { encodeIdentity, IDENTITY_FORMAT_VERSION, type NodeIdentity } from '../.
 import { encodeHardState, type HardStateRecord } from '../../logfmt/records.ts';
 import type { HardState } from '../core/effects.ts';
 import { INDEX_ZERO, type LogIndex, logIndex } from '../model/brands.ts';
-import type { Entry } from '../model/entry.ts';
-import type { LogExtent, LogStore } from '../ports.ts';
+import type { Entry, LogExtent } from '../model/entry.ts';
+import type { LogStore } from '../ports.ts';
 import type { CommitHint } from './commit-hint.ts';
 import type { Disk } from './disk.ts';
 import { ROOT_DIRECTORY } from './disk-path.ts';
