@@ -143,7 +143,9 @@ export class LogMirror {
     let [doneBytes, doneCount] = [0, 0];
     for (let from = staged.lastIndex + 1; ; ) {
       const asked = { atMs: Date.now(), clusterLastIndex: this.getClusterLastIndex() };
-      const page = await this.#fetchPage(from, Math.max(endIndex, staged.lastIndex), { signal, timeoutMs });
+      // If the wanted entries are compacted, only a later one tells a reader to stop waiting for them.
+      const to = Math.max(endIndex, staged.firstIndex, staged.lastIndex);
+      const page = await this.#fetchPage(from, to, { signal, timeoutMs });
       if (!this.#continuesStaged(page, from)) {
         // Even committed entries can go: a compaction or a snapshot from the leader drops them, and so may a repair.
         if (from <= this.#commitIndex + 1) this.#restartAt(page.firstIndex);

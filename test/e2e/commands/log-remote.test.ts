@@ -147,6 +147,14 @@ describe('a store that has compacted its log several times', () => {
     expect(disturbance).toBeDefined();
   });
 
+  it('stops following if the whole range is compacted', async () => {
+    const { node } = await findFollower();
+
+    const ended = await raft(['log', 'inspect', '--follow', '--to=3', '--json', '--server', node.url]);
+
+    expect(ended).toMatchObject({ code: 0, stdout: '' });
+  });
+
   it('reads the member that is named', async () => {
     const { leader, node } = await findFollower();
     const run = (name: string) => raft(['log', 'stats', name, '--server', node.url]);
