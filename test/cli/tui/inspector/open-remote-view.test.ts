@@ -6,8 +6,10 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createRemoteTable } from '../../../../src/cli/log/member-logs.ts';
 import { createInspectorState } from '../../../../src/cli/tui/inspector/inspector-state.ts';
+import { readDescribedRows } from '../../../../src/cli/tui/inspector/table/table-lines.ts';
 import { buildTableView } from '../../../../src/cli/tui/inspector/table/table-view.ts';
 import { toPlainText } from '../../../../src/cli/tui/screen/line.ts';
+import { SecretMasker } from '../../../../src/inspect/log/entry/secrets.ts';
 import type { LogTable } from '../../../../src/inspect/tools/browse/log-table.ts';
 import { RaftError } from '../../../../src/lib/errors.ts';
 import { createPrng, nextUint32 } from '../../../../src/lib/prng.ts';
@@ -191,4 +193,18 @@ it('blames no member while the link fails and returns, but one that fails alone'
   nodes[1].isCut = true;
   await run(5);
   expect(table.rows.at(19).cells).toEqual([19, 'unknown', 19]);
+});
+
+it('does not pass the end of the download off as the commit index', async () => {
+  const { table, run } = await openView(1);
+  const readList = async () => {
+    const { rows, members } = table;
+    const visibleRows = await readDescribedRows(table, 0, 1, new SecretMasker(true));
+    const data = { rows, members, names: members.names ?? [], visibleRows };
+    return JSON.stringify(buildTableView(createInspectorState({ columns: 80, rows: 24 }), data).list);
+  };
+  await run(3);
+  expect(await readList()).toContain('committed at least up to');
+  await run(10);
+  expect(await readList()).toContain('committed up to 18');
 });

@@ -166,8 +166,11 @@ function centre(text: string, width: number): string {
 }
 
 /** Renders the line below the last committed row. `arrow` points to that row if it is out of view. */
-export function renderCommitLine(commitIndex: bigint, width: number, arrow = ''): Line {
-  const text = commitIndex === 0n ? 'the logs do not show what is committed' : `committed up to ${commitIndex}${arrow}`;
+export function renderCommitLine(commitIndex: bigint, width: number, arrow = '', isLowerBound = false): Line {
+  const text =
+    commitIndex === 0n
+      ? 'the logs do not show what is committed'
+      : `committed ${isLowerBound ? 'at least ' : ''}up to ${commitIndex}${arrow}`;
   return line(`────── ${text} `.padEnd(width, '─'), commitIndex === 0n || arrow !== '' ? 'dim' : 'healthy');
 }
 

@@ -148,9 +148,10 @@ function renderTable(state: InspectorState, { rows, names, visibleRows }: TableD
   if (first === undefined || last === undefined) return [renderTableHeading(layout)];
   const arrow = commitIndex > last ? ' ↓' : commitIndex + 1n < first ? ' ↑' : '';
   const committedCount = visibleRows.filter(({ index }) => index <= commitIndex).length;
+  const isLowerBound = rows.coverages.some((each) => each?.laterCount && each.commitIndex > commitIndex);
   return [
     renderTableHeading(layout),
-    ...lines.toSpliced(committedCount, 0, renderCommitLine(commitIndex, listColumns, arrow)),
+    ...lines.toSpliced(committedCount, 0, renderCommitLine(commitIndex, listColumns, arrow, isLowerBound)),
   ];
 }
 
