@@ -13,7 +13,7 @@ it.each([
   const urls = cluster.nodes.map(({ url }) => url);
   using link = await openSlowLink(urls[0] ?? '', urls, { bytesPerMs: 500 + 1_000 * args.length });
   const terminal = inspect(link.flag, [...args, '--follow'], { columns: 80, rows: 24, env: link.env });
-  await terminal.shows(/so far.*key39.*earlier entries/s);
+  await terminal.shows(/so far, in \d+ to \d+ .*key39.*earlier entries/s);
   terminal.type('g');
   await terminal.shows(/going to the start/);
 

@@ -200,7 +200,7 @@ function buildListPanel(state: InspectorState, data: InspectorData): PanelConten
   const soFar = areRowsLoaded(state) && state.filter?.isStopped !== true ? '' : ' so far';
   const damage =
     log.damageCount === 0
-      ? span(`no damage${soFar}`, 'healthy')
+      ? span(`no damage${soFar}${soFar && formatListedRange(log)}`, 'healthy')
       : span(`${formatCountWithNoun(log.damageCount, 'damaged range')}${soFar}`, 'fatal');
   const legend = isPastCommitIndex(log.extent, log.commitIndex) ? `  ? ${PAST_COMMIT_TEXT}` : '';
   const position = groupDigits(Math.min(state.cursor + 1, log.rowCount));
@@ -214,6 +214,14 @@ function buildListPanel(state: InspectorState, data: InspectorData): PanelConten
     ],
     ...(isWide ? { width: listColumns + PANEL_FRAME.columns } : { height: listRows + 1 + PANEL_FRAME.rows }),
   };
+}
+
+/** Formats `, in 3 to 9`. Empty if a filter hides entries, because the rows then do not show what was checked. */
+function formatListedRange(log: RowLookup): string {
+  const first = findRow(log, 0);
+  return first?.type === 'entry' && log.entryCount === log.readCount
+    ? `, in ${first.index} to ${log.extent.index}`
+    : '';
 }
 
 /** Lists the active filters: those from command-line flags, and the pattern typed at the `&` prompt. */
