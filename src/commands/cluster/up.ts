@@ -33,6 +33,7 @@ import {
   stopChildren,
 } from '../../operate/local/launch.ts';
 import { clearLinkFaults } from '../../operate/local/link-faults.ts';
+import { MembershipSteps } from '../../operate/local/membership-steps.ts';
 import { DEFAULT_CLUSTER_DIR, omitDefaultDir } from '../../operate/local/names.ts';
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS, prepareCluster, saveElectionTimeout } from '../../operate/local/prepare.ts';
@@ -189,12 +190,13 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
 
   async #superviseNodes(cluster: Cluster, children: readonly LaunchedNode[]): Promise<void> {
     const nodeNames = new NodeNameResolver(cluster.dir);
+    const steps = new MembershipSteps();
     const stoppedCleanly = await superviseCluster(cluster, children, {
       stopSignal: this.#stopController.signal,
       onLine: async (line) => {
         const text = await nodeNames.replaceIds(line.line);
         if (this.jsonEnabled()) this.printJson(line);
-        else this.printVerbatim(formatOutputLine(line.node, text));
+        else if (steps.admit(line)) this.printVerbatim(formatOutputLine(line.node, text));
       },
       onExit: (node, exit) => void this.#reportExit(cluster, node, exit),
     });

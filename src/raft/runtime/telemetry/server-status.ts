@@ -136,6 +136,9 @@ export function getKnownMembers(core: CoreState): KnownMembers {
   return { inForce: listAllMembers(core.configuration), all: listKnownMembers(core) };
 }
 
+/** `raft cluster up` finds the steps of a membership change in the nodes' output by this prefix. */
+export const CONFIGURATION_LOG_PREFIX = 'using the configuration at index';
+
 export function describeCoreEvent(event: CoreEvent): string {
   switch (event.type) {
     case 'role':
@@ -147,7 +150,7 @@ export function describeCoreEvent(event: CoreEvent): string {
     case 'outdated':
       return `node ${event.by} has seen newer data from this node: this node will not vote`;
     case 'configuration':
-      return `using the configuration at index ${event.index}: ${formatConfiguration(event.configuration)}`;
+      return `${CONFIGURATION_LOG_PREFIX} ${event.index}: ${formatConfiguration(event.configuration)}`;
     case 'removed':
       return `removed from the cluster by the configuration at index ${event.index}`;
   }
