@@ -53,6 +53,8 @@ export interface ServiceStats {
   readonly membersBeforeEvents?: MemberIds;
   /** The step-downs in `events` that happened during a leadership transfer. An older node may omit it. */
   readonly transfers?: readonly TransferAttempt[];
+  /** The elections in `events` that this node won, with the votes that it had counted. An older node may omit it. */
+  readonly electionsWon?: readonly { readonly term: Term; readonly votes: readonly NodeId[] }[];
 }
 
 export interface Totals {
@@ -282,7 +284,7 @@ export interface TransferAttempt {
 export type ServiceEvent = { readonly atMs: number } & (
   | { readonly type: 'started' }
   | Exclude<CoreEvent, { readonly type: 'configuration' | 'role' }>
-  // This released type omits the core's `transferTarget`, which `ServiceStats.transfers` reports instead.
+  // This released type omits the core's `transferTarget` and `votes`, which `ServiceStats` reports separately.
   | {
       readonly type: 'role';
       readonly role: Role;

@@ -156,6 +156,8 @@ export type CoreEvent =
       readonly reason: string;
       /** Set if a leader steps down during a transfer: the node that it has asked to campaign. */
       readonly transferTarget?: NodeId;
+      /** Set if the node becomes leader: the nodes whose votes it has counted, including itself. */
+      readonly votes?: readonly NodeId[];
     }
   | { readonly type: 'leader'; readonly leaderId: NodeId; readonly term: Term }
   // This node has received the entries through `index` again, after truncating them: see `HardState.abstainThrough`.

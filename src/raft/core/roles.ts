@@ -130,10 +130,11 @@ export function becomeLeader(draft: Draft): void {
 }
 
 function enterRole(draft: Draft, role: Role, reason: string): void {
-  const { role: previous, transfer } = draft.state;
+  const { role: previous, transfer, ballot, currentTerm } = draft.state;
   draft.state.role = role;
   const targetField = previous === 'leader' && transfer?.sentMs != null && { transferTarget: transfer.target };
-  draft.events.push({ type: 'role', role, previous, term: draft.state.currentTerm, reason, ...targetField });
+  const votesField = role === 'leader' && ballot !== null && { votes: [...ballot.granted] };
+  draft.events.push({ type: 'role', role, previous, term: currentTerm, reason, ...targetField, ...votesField });
 }
 
 function describeStepDown(reason: StepDownReason): string {

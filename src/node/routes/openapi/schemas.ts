@@ -235,6 +235,7 @@ const serviceStats = object<ServiceStats>({
     object({ voters: array(string), oldVoters: nullable(array(string)), learners: array(string) }),
   ),
   transfers: optional(array(object({ term: integer, target: string }))),
+  electionsWon: optional(array(object({ term: integer, votes: array(string) }))),
 });
 
 export const nodeReport = object<NodeReport>({

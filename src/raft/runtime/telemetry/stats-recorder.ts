@@ -57,6 +57,7 @@ const CONTACT_GAP_MS = 3_000;
 const SLOW_EVENT_MS = 500;
 const SLOW_EVENT_INTERVAL_MS_MIN = 10_000;
 
+type ElectionWon = NonNullable<ServiceStats['electionsWon']>[number];
 type WithoutTimestamp<E> = E extends unknown ? Omit<E, 'atMs'> : never;
 
 /** Collects the statistics of one node. It has no timer of its own, and its memory is bounded. */
@@ -259,6 +260,7 @@ export class StatsRecorder {
       events: this.#events.list(),
       membersBeforeEvents: this.#events.earlierMembers,
       transfers: this.#events.listTransfers(),
+      electionsWon: this.#events.listElectionsWon(),
     };
   }
 
@@ -338,6 +340,7 @@ class EventHistory {
   readonly #clock: Clock;
   readonly #events: ServiceEvent[] = [];
   readonly #transfers = new WeakMap<ServiceEvent, TransferAttempt>();
+  readonly #electionsWon = new WeakMap<ServiceEvent, ElectionWon>();
   readonly #lastSlowEventAtMs = { disk: Number.NEGATIVE_INFINITY, process: Number.NEGATIVE_INFINITY };
 
   constructor(clock: Clock) {
@@ -349,6 +352,10 @@ class EventHistory {
     return [...this.#events];
   }
 
+  listElectionsWon(): readonly ElectionWon[] {
+    return this.#events.flatMap((event) => this.#electionsWon.get(event) ?? []);
+  }
+
   listTransfers(): readonly TransferAttempt[] {
     return this.#events.flatMap((event) => this.#transfers.get(event) ?? []);
   }
@@ -356,9 +363,11 @@ class EventHistory {
   recordCoreEvent(event: CoreEvent): void {
     if (event.type === 'configuration') {
       this.#add({ type: 'configuration', index: event.index, ...toMemberIds(event.configuration) });
-    } else if (event.type === 'role' && event.transferTarget !== undefined) {
-      const { transferTarget: target, ...stepDown } = event;
-      this.#transfers.set(this.#add(stepDown), { term: event.term, target });
+    } else if (event.type === 'role') {
+      const { transferTarget: target, votes, ...roleChange } = event;
+      const added = this.#add(roleChange);
+      if (target !== undefined) this.#transfers.set(added, { term: event.term, target });
+      if (votes !== undefined) this.#electionsWon.set(added, { term: event.term, votes });
     } else {
       this.#add(event);
     }

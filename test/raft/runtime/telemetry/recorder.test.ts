@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest';
+import { createDraft } from '../../../../src/raft/core/draft.ts';
+import { campaign, countSelfVote, receiveVoteResponse } from '../../../../src/raft/core/election.ts';
 import { logIndex, nodeId, term } from '../../../../src/raft/model/brands.ts';
 import type { Hello } from '../../../../src/raft/ports.ts';
 import { StatsRecorder } from '../../../../src/raft/runtime/telemetry/stats-recorder.ts';
@@ -135,6 +137,25 @@ it('a node reports the target of a transfer for as long as it reports the step-d
 
   for (let i = 0; i < 300; i++) recorder.recordCoreEvent({ type: 'caughtUp', index: logIndex(4) });
   expect(report().transfers).toEqual([]);
+});
+
+it('a winner reports the votes that it counted, and no pre-vote or refusal', () => {
+  const core = restoredCore({ size: 5, entries: 0 });
+  const draft = createDraft(core);
+  const respond = (id: string, type: 'preVoteResponse' | 'requestVoteResponse', voteGranted: boolean) => {
+    const requestId = draft.sendAfterPersist.findLast(({ to }) => to === id)?.requestId ?? 0;
+    receiveVoteResponse(draft, nodeId(id), requestId, { type, term: core.currentTerm, voteGranted });
+  };
+  campaign(draft);
+  for (const id of ['2', '3']) respond(id, 'preVoteResponse', true);
+  countSelfVote(draft, Number.POSITIVE_INFINITY);
+  for (const id of ['2', '4', '5']) respond(id, 'requestVoteResponse', id !== '2');
+  const recorder = new StatsRecorder(new SimClock(), () => null);
+  for (const event of draft.events) if (event.type !== 'conflict') recorder.recordCoreEvent(event);
+
+  const stats = recorder.report(core, logIndex(0), { logBytes: 0, freeBytes: null, isAlmostFull: false });
+  expect(stats.electionsWon).toEqual([{ term: core.currentTerm, votes: ['1', '4', '5'] }]);
+  expect(stats.events.filter((event) => 'votes' in event)).toEqual([]);
 });
 
 it('a backlog of reads counts for as long as it lasts, and is forgotten five seconds later', async () => {
