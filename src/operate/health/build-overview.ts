@@ -77,7 +77,12 @@ function buildNodeOverview(
   const peer = leader?.stats.peers.find((each) => each.id === id);
   const isLeader = leader !== null && leader.status.id === id;
   // A match index of 0 means that the leader has not reached the node yet.
-  const knownLastIndex = report?.status.lastIndex ?? (member?.matchIndex || null);
+  const matchIndex = isLeader ? leader.status.lastIndex : member?.matchIndex || null;
+  // Entries that are neither committed nor matched may be from a deposed leader, so they do not count.
+  const knownLastIndex =
+    report === null
+      ? matchIndex
+      : Math.min(report.status.lastIndex, Math.max(report.status.commitIndex, matchIndex ?? 0));
   // A local node at another address has moved.
   const advertisedUrl = isLocal ? undefined : findAdvertisedUrl(node);
   const stopCause = probeFailure?.stopCause;
