@@ -42,8 +42,10 @@ export function formatNodeRole(node: NodeOverview, leaderId: string | null): str
       // A partitioned leader may not know yet that it has been replaced.
       return id === leaderId ? role : 'no quorum';
     case 'candidate':
+      return role;
     case 'pre-candidate':
-      return 'candidate';
+      // The role's full name would cost `raft top` a column on a screen of 80.
+      return 'pre-vote';
     case 'follower':
       return part === null || part === 'voter' ? role : part;
     default:
