@@ -114,7 +114,7 @@ export interface NodeOverview {
   readonly lastIndex: number | null;
   readonly commitIndex: number | null;
   readonly lastApplied: number | null;
-  /** How many log entries the node is behind the leader. */
+  /** How many of the leader's log entries the node is not known to have. */
   readonly lagEntries: number | null;
   /** The age of the oldest entry that the node lacks. */
   readonly lagMs: number | null;
@@ -247,6 +247,8 @@ export interface ClusterEvent {
   readonly state?: NodeOverview['state'];
   /** The new term, if the node became leader. */
   readonly term?: number;
+  /** If the node became leader, the nodes that are known to have voted for it. Others may have too. Absent if none. */
+  readonly votes?: readonly { readonly id: string; readonly name: string }[];
   /** Whether the node stepped down because it transferred leadership. */
   readonly isTransfer?: boolean;
   /** The log index of the configuration, if the members changed. Missing in recordings of earlier releases. */
