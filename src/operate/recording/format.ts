@@ -59,7 +59,7 @@ export class OverviewEncoder {
     const oldestEventAtMs = overview.events.at(-1)?.atMs ?? 0;
     // A line normally has only the new events. If an old event changed or vanished, it has all (`areAllEvents`).
     const wereEventsRevised = previous.events.some(
-      (event) => event.atMs > oldestEventAtMs && !currentEventKeys.has(toEventKey(event)),
+      (event) => event.atMs >= oldestEventAtMs && !currentEventKeys.has(toEventKey(event)),
     );
     const elapsedSeconds = countSecondsBetween(previous, overview);
     const { writesPerSecond, commitP99Ms } = overview.history;
