@@ -22,7 +22,10 @@ export function mergeNodeEvents({ nodes, knownNodes }: Observation): readonly Cl
       if (message === undefined) return [];
       const { atMs } = event;
       const base = { atMs, node: node.name, type: toClusterEventType(event), message };
-      if (event.type === 'leader') return [{ ...base, node: getName(event.leaderId), term: event.term }];
+      if (event.type === 'leader') {
+        const votes = listKnownVotes(event.leaderId, event.term, nodes).map((id) => ({ id, name: getName(id) }));
+        return [{ ...base, node: getName(event.leaderId), term: event.term, ...(votes.length > 0 && { votes }) }];
+      }
       if (event.type === 'removed') return [{ ...base, index: event.index }];
       if (event.type === 'slow') return [event.what === 'process' ? { ...base, pausedMs: event.tookMs } : base];
       if (event.type !== 'started' && event.type !== 'role') return [base];
@@ -43,6 +46,17 @@ export function mergeNodeEvents({ nodes, knownNodes }: Observation): readonly Cl
     .filter((event) => !listedKeys.has(getEventKey(event)) && listedKeys.add(getEventKey(event)))
     .slice(-OVERVIEW_EVENTS_MAX)
     .reverse();
+}
+
+/** Lists the votes that the winner counted, and those that nodes still in its term report. Following is not voting. */
+function listKnownVotes(leaderId: string, term: number, nodes: readonly ObservedNode[]): readonly string[] {
+  const ids = nodes.flatMap(({ report }) => {
+    if (report === null) return [];
+    const { status, stats } = report;
+    const won = status.id === leaderId ? stats.electionsWon?.find((each) => each.term === term) : undefined;
+    return [...(won?.votes ?? []), ...(status.term === term && status.votedFor === leaderId ? [status.id] : [])];
+  });
+  return [...new Set(ids)];
 }
 
 /** Identifies an event. Every node reports an election or a configuration, each at its own time. */

@@ -23,7 +23,8 @@ export class ClusterEventHistory {
       if (event.node === '' && this.#eventsByKey.get(key)?.node) continue;
       // Several nodes may report the same event. Keep the earliest time.
       const atMs = Math.min(event.atMs, this.#eventsByKey.get(key)?.atMs ?? event.atMs);
-      this.#eventsByKey.set(key, { ...event, atMs });
+      const votes = mergeVotes(this.#eventsByKey.get(key), event);
+      this.#eventsByKey.set(key, { ...event, atMs, ...(votes.length > 0 && { votes }) });
     }
     for (const node of overview.nodes) if (!node.isUnobserved) this.#recordStateChange(node, overview);
     if (this.#previousOverview === undefined)
@@ -72,6 +73,15 @@ export class ClusterEventHistory {
     if (key !== undefined && event !== undefined && node.stopCause !== undefined)
       this.#eventsByKey.set(key, { ...event, message: node.stopCause });
   }
+}
+
+/** A node forgets its vote in the next term, and a winner its count when it exits, so earlier polls may know more. */
+function mergeVotes(earlier: ClusterEvent | undefined, event: ClusterEvent): NonNullable<ClusterEvent['votes']> {
+  const votesById = new Map(earlier?.node === event.node ? earlier.votes?.map((vote) => [vote.id, vote]) : []);
+  // An id stands in for a name that is unknown.
+  for (const vote of event.votes ?? [])
+    if (vote.name !== vote.id || !votesById.has(vote.id)) votesById.set(vote.id, vote);
+  return [...votesById.values()];
 }
 
 /** Whether a node that never responded has run before. One that its peers still hear from is only out of reach. */

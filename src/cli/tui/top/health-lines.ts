@@ -1,7 +1,7 @@
 // Renders the text sections of `raft top`: write availability, problems, membership changes, upgrades and events.
 
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
-import { formatDuration } from '../../../lib/text/format.ts';
+import { compareNaturally, formatDuration } from '../../../lib/text/format.ts';
 import { pluralize, pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
 import { mergeBusyHosts } from '../../../operate/health/busy-hosts.ts';
@@ -17,7 +17,16 @@ import { describeUpgrade, isUpgrading } from '../../../operate/health/upgrade.ts
 import { getQuorumSize } from '../../../raft/model/configuration.ts';
 import { formatLockHolders, type LockHolder, parseReservationName } from '../../../raft/model/lock.ts';
 import { renderSuggestions } from '../../render-suggestions.ts';
-import { fitLine, type Line, line, type Style, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
+import {
+  fitLine,
+  type Line,
+  line,
+  measureLine,
+  type Style,
+  span,
+  type TerminalSize,
+  wrapToLines,
+} from '../screen/line.ts';
 import { measureText, wrapParagraph, wrapSuggestion } from '../screen/text-width.ts';
 
 const INDENT = '  ';
@@ -54,7 +63,7 @@ export function describeLeader(overview: ClusterOverview): string {
 }
 
 /** Renders a dot for each voter, the state of the leader's log, and the latest event. */
-export function renderClusterFacts({ nodes, leader, events, atMs }: ClusterOverview): readonly Line[] {
+export function renderClusterFacts({ nodes, leader, events, atMs }: ClusterOverview, columns: number): readonly Line[] {
   const voters = nodes.some((node) => node.isUnobserved) ? [] : nodes.filter(isVoter);
   const dots = voters.map(({ state }) => (state === 'running' ? span('● ', 'healthy') : span('○ ', 'fatal')));
   const upCount = voters.filter(({ state }) => state === 'running').length;
@@ -63,10 +72,11 @@ export function renderClusterFacts({ nodes, leader, events, atMs }: ClusterOverv
     .map(({ lastIndex, commitIndex }) =>
       line(`${lastIndex === null ? '' : `last index ${lastIndex}, `}commit index ${commitIndex}`),
     );
+  const [latest] = renderClusterEvents(events.slice(0, 1), { atMs }, columns - 'latest  '.length);
   return [
     ...(dots.length === 0 ? [] : [[span('voters  ', 'dim'), ...dots, span(` ${upCount} of ${voters.length} up`)]]),
     ...logs.map((text) => [span('log     ', 'dim'), ...text]),
-    ...renderClusterEvents(events.slice(0, 1), { atMs }).map((text) => [span('latest  ', 'dim'), ...text]),
+    ...(latest === undefined ? [] : [[span('latest  ', 'dim'), ...latest]]),
   ];
 }
 
@@ -138,18 +148,28 @@ export function renderUpgradeStatus(overview: ClusterOverview, columns: number):
     .flatMap((text) => wrapToLines(text, columns, 'note'));
 }
 
+/** The votes of an election go below it if they do not fit in `columns` beside it. */
 export function renderClusterEvents(
   events: readonly ClusterEvent[],
   { atMs }: Pick<ClusterOverview, 'atMs'>,
+  columns = Number.POSITIVE_INFINITY,
 ): readonly Line[] {
   const times = events.map((event) => formatRecentTime(event.atMs, atMs));
   const timeWidth = Math.max(0, ...times.map(({ length }) => length));
   const nameWidth = Math.max(0, ...events.map(({ node }) => measureText(node)));
-  return events.map((event, i) => [
-    span(`${(times[i] ?? '').padStart(timeWidth)}  `, 'dim'),
-    ...fitLine(line(event.node), nameWidth + 2),
-    span(event.message, getEventStyle(event)),
-  ]);
+  return events.flatMap((event, i) => {
+    const text = [
+      span(`${(times[i] ?? '').padStart(timeWidth)}  `, 'dim'),
+      ...fitLine(line(event.node), nameWidth + 2),
+      span(event.message, getEventStyle(event)),
+    ];
+    if (event.votes === undefined) return [text];
+    const names = event.votes.map(({ name }) => name).sort(compareNaturally);
+    const votes = `votes seen: ${names.join(' ')}`;
+    const joined = [...text, span(`; ${votes}`)];
+    if (measureLine(joined) <= columns) return [joined];
+    return [text, ...wrapParagraph(votes, columns - INDENT.length).map((piece) => line(INDENT + piece))];
+  });
 }
 
 /** Failures are red, and signs of trouble are orange. The types `answers` and `role` also cover recoveries. */

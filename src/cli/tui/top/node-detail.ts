@@ -36,7 +36,7 @@ export function renderNodeDetail(
     renderOutage(node, overview, columns, output),
     renderAllProblems(problems, columns),
     renderFields(node, columns),
-    renderClusterEvents(events, overview),
+    renderClusterEvents(events, overview, columns),
   ];
   return sections.filter(({ length }) => length > 0).flatMap((lines, i) => (i === 0 ? lines : [EMPTY_LINE, ...lines]));
 }

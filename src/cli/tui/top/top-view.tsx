@@ -108,7 +108,7 @@ function Health({ overview, layout }: ViewProps): ReactNode {
   const title = line(system?.title ?? 'Cluster', 'bold');
   const isRefusing = !overview.canWrite && overview.writes !== 'unknown';
   const tone = isRefusing ? 'fatal' : overview.canWrite && problems.length === 0 ? 'dim' : 'note';
-  const facts = renderClusterFacts(overview);
+  const facts = renderClusterFacts(overview, columns);
   if (!isWide) {
     const hasRoom = measureLine([...title, ...leader, clock]) + 4 <= columns;
     return (
@@ -221,6 +221,8 @@ function Lanes({ grid, ...view }: ViewProps & { readonly grid: TimeGrid }): Reac
 function Events({ overview, state }: ViewProps): ReactNode {
   const events = overview.events.filter(({ node, message }) => includesIgnoreCase(`${node} ${message}`, state.filter));
   return (
-    <Panel title={line('Events', 'bold')}>{({ rows }) => renderClusterEvents(events.slice(0, rows), overview)}</Panel>
+    <Panel title={line('Events', 'bold')}>
+      {({ rows, columns }) => renderClusterEvents(events.slice(0, rows), overview, columns).slice(0, rows)}
+    </Panel>
   );
 }

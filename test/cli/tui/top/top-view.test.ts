@@ -160,3 +160,22 @@ it('puts the plain-text lanes of a young cluster beside their names', () => {
 it('does not draw a node in an old term as following the leader', () => {
   expect(frameOf(withNode3({ term: 2 }), 80, 24).join('\n')).toContain('~ no contact');
 });
+
+it.each([3, 5])('the votes of %i nodes are readable on 80x24', (count) => {
+  const votes = Array.from({ length: count }, (_, i) => ({ id: `${i + 1}`, name: `node${i + 1}` }));
+  const names = votes.map(({ name }) => name);
+  const election = {
+    atMs: HEALTHY.atMs,
+    node: 'node1',
+    type: 'role',
+    message: 'became leader in term 3',
+    term: 3,
+    votes,
+  } as const;
+  const overview = {
+    ...HEALTHY,
+    nodes: votes.map((vote) => ({ ...(HEALTHY.nodes[1] as NodeOverview), ...vote, url: vote.name })),
+    events: [election],
+  };
+  expect(frameOf(overview, 80, 24).join('\n')).toContain(`votes seen: ${names.join(' ')}`);
+});
