@@ -8,7 +8,7 @@ import { maskSetting, maskUrlPasswords } from './text/secret-text.ts';
 const INVISIBLE_CHARACTERS = /[\u00AD\u200B-\u200F\u202A-\u202E\u2060\uFEFF]/g;
 /** Dashes that word processors substitute for a hyphen. No host name contains one. */
 const TYPOGRAPHIC_DASHES = /[\u2010-\u2015\u2212]/g;
-const BARE_IPV6_PATTERN = /^[\da-f]*:[\da-f]*:[\da-f:]*$/i;
+const IPV6_ZONE_PATTERN = /^(?:https?:\/\/)?\[?(?:[\da-f]*:){2,}[\da-f]*(%[\w.-]+)[^@]*$/i;
 const PORT_ONLY_PATTERN = /^(?:https?:\/\/)?:?(\d{1,5})\/?$/i;
 
 export type Scheme = 'http' | 'https';
@@ -53,17 +53,27 @@ export function cleanAddress(text: string): string {
 
 /** Returns an example of a valid address that resembles the invalid `text`. */
 export function suggestAddress(text: string): string {
-  if (BARE_IPV6_PATTERN.test(text.trim())) return '[::1]:7600';
+  const address = stripScheme(cleanAddress(text)).replace(/[[\]]|\/+$/g, '');
+  const isIpv6 = (host: string) => /^[\da-f:.]+$/i.test(host) && URL.canParse(`http://[${host}]`);
+  // Without brackets, the last group can be a port or a part of the address. Prefer the port.
+  const [, host = '', port] = /^(.*):(\d{2,5})$/.exec(address) ?? [];
+  if (isIpv6(host) && Number(port) <= 65_535) return `[${host}]:${port}`;
+  if (isIpv6(address)) return `[${address}]:7600`;
   return `127.0.0.1:${PORT_ONLY_PATTERN.exec(text.trim())?.[1] ?? 7600}`;
 }
 
 /**
  * Throws `usage` for an IPv4 address that would resolve to an unexpected host. Zero padding means octal:
  * 010.0.0.1 is 8.0.0.1. A missing part is filled in: 10.0.1 is 10.0.0.1. Short loopback addresses such as 127.1 are
- * allowed, because people write them on purpose.
+ * allowed, because people write them on purpose. Also throws for an IPv6 zone, which differs from host to host.
  */
 export function throwIfAmbiguousIp(address: string): void {
-  const [, host = ''] = /^(?:https?:\/\/)?([\d.]+)(?:[:/]|$)/i.exec(address) ?? [];
+  const [, zone] = IPV6_ZONE_PATTERN.exec(address) ?? [];
+  if (zone !== undefined)
+    throw createUsageError(`"${address}" has an IPv6 zone (${zone}), which is not supported.`, [
+      'Use an address that needs no zone, in brackets, such as [fd00::1]:7600.',
+    ]);
+  const [, host = ''] = /^(?:https?:\/\/)?([\d.]+)(?::(?!.*:)|\/|$)/i.exec(address) ?? [];
   if (!PORT_ONLY_PATTERN.test(address) && /^(?!127\.)[1-9]\d*(\.\d+){0,2}$/.test(host))
     throw createUsageError(`"${host}" is not a complete IP address.`, ['Write all four numbers, such as 10.0.0.1.']);
   // Zero padding is harmless for numbers up to 7, which are the same in octal.

@@ -141,3 +141,15 @@ describe('a value on the command line', () => {
     }
   });
 });
+
+it.each([
+  ['http://::1:7601/', 'such as [::1]:7601,'],
+  ['fd00::12', 'such as [fd00::12]:7600,'],
+  ['https://2001:db8:0:0:0:0:0:5:25000', 'such as [2001:db8:0:0:0:0:0:5]:25000,'],
+  [':::7601', 'such as [::]:7601,'],
+  ['[fe80::1%lo]:7600', 'an IPv6 zone (%lo)'],
+  ['http://fe80::1%eth0:7600', 'an IPv6 zone (%eth0)'],
+])('the mistake in the IPv6 address %s is named', (text, cause) => {
+  expect(() => parseHostPort(text)).toThrow(cause);
+  expect(() => parseNodeUrls(text)).toThrow(cause);
+});
