@@ -26,6 +26,7 @@ import { createSystemServer } from './create-server.ts';
 import { openDataDirectory, readNodeIdentity, requireLogMatchesMachine } from './data-directory.ts';
 import type { Policy } from './decide-next.ts';
 import { HandlerMonitor } from './handler-monitor.ts';
+import { skipOwnAddresses } from './host-addresses.ts';
 import { HttpNetwork } from './http-network.ts';
 import { fetchClusterStatus } from './join/cluster-status.ts';
 import { findPendingJoin, type Obstacle } from './join/decide-step.ts';
@@ -207,9 +208,9 @@ async function startJoin(
   let lastWrite: Promise<void> | undefined;
   const onAdded = (index: number | undefined) => (lastWrite = saveJoinMark(disk, identity.incarnation, index));
   if (!hadEntries) await onAdded(addedAt);
-  const { servers } = options.join;
+  const addresses = { servers: options.join.servers, listen: options.listen, seeds };
   const goal = { wanted, addedAt, resumesUnsavedJoin: seeds !== undefined && !hasJoinedAsLearner };
-  const join = new ClusterJoin({ ...node, ...goal, dataDir, identity, servers, seeds, waitReason, logger, onAdded });
+  const join = new ClusterJoin({ ...node, ...goal, ...addresses, dataDir, identity, waitReason, logger, onAdded });
   const joined = join.run().then(
     async (obstacle) => {
       if (obstacle !== undefined || wanted === undefined) return obstacle;
@@ -238,7 +239,10 @@ function createNodeServer(
   const { electionTimeoutMs, heartbeatMs, join } = options;
   const findCluster =
     join &&
-    (async () => (await fetchClusterStatus(join.servers, options.machine, { credentials, clusterId })).clusterId);
+    (async () => {
+      const servers = await skipOwnAddresses(join.servers, options.listen);
+      return (await fetchClusterStatus(servers, options.machine, { credentials, clusterId })).clusterId;
+    });
   const directoryOptions = { disk, directory, id, name, clusterId, blankDirectory, lock, findCluster };
   return createSystemServer({
     id,

@@ -1,3 +1,4 @@
+import type { HostPort } from '../../client/addresses.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { createLightClient } from '../../client/http-client.ts';
 import type { MembershipView } from '../../client/protocol/membership-plan.ts';
@@ -10,6 +11,7 @@ import type { Credentials } from '../../net/tls/credentials.ts';
 import type { Server } from '../../raft/server.ts';
 import type { Seeds } from '../auto-join/decide.ts';
 import { findLeader } from '../auto-join/survey.ts';
+import { skipOwnAddresses } from '../host-addresses.ts';
 import type { WaitReason } from '../wait-reason.ts';
 import {
   decideJoinStep,
@@ -43,6 +45,7 @@ const TRANSIENT_CODES: ReadonlySet<RaftErrorCode> = new Set([
 export interface JoinContext extends Omit<JoinState, 'own' | 'incarnation'> {
   readonly server: Pick<Server, 'id' | 'status' | 'ready' | 'isRunning' | 'stopped'>;
   readonly url: string;
+  readonly listen: HostPort;
   readonly dataDir: string;
   readonly identity: { readonly clusterId: string; readonly incarnation: string };
   /** Base URLs of members. */
@@ -133,7 +136,7 @@ export class ClusterJoin {
     if (isReady && own.lastApplied >= (this.#addedAt ?? 0)) return { type: 'leader', status: own };
     const volume = { ...identity, id: server.id, dataDir, state: 'running' } as const;
     if (seeds !== undefined) return await findLeader(volume, seeds, credentials, listUrls(own));
-    using client = this.#connect(own);
+    using client = await this.#connect(own);
     const { url } = await client.leader({ signal: this.#stopController.signal });
     return { type: 'leader', status: await client.status(url) };
   }
@@ -142,7 +145,7 @@ export class ClusterJoin {
     const { server, url, onAdded } = this.#context;
     const members = planSetMember(getStableMembership(leader), { id: server.id, url }, suffrage);
     const request = buildMembershipRequest(leader, members, /* isForced */ false);
-    using client = this.#connect(leader);
+    using client = await this.#connect(leader);
     try {
       const { index } = await client.changeConfiguration(request, { signal: this.#stopController.signal });
       this.wasListed = true;
@@ -154,10 +157,10 @@ export class ClusterJoin {
     }
   }
 
-  #connect(view: MembershipView): RaftClient {
-    const { servers, identity, credentials } = this.#context;
+  async #connect(view: MembershipView): Promise<RaftClient> {
+    const { servers, listen, identity, credentials } = this.#context;
     return createLightClient({
-      servers: [...new Set([...servers, ...listUrls(view)])],
+      servers: [...new Set([...(await skipOwnAddresses(servers, listen)), ...listUrls(view)])],
       clusterId: identity.clusterId,
       credentials,
       isDirectOnly: true,
