@@ -3,8 +3,9 @@
 import { networkInterfaces } from 'node:os';
 import { type HostPort, toHostPort } from '../client/addresses.ts';
 import { PEER_TIMEOUT_MS } from '../lib/limits.ts';
+import type { Logger } from '../lib/logger.ts';
 import { lookUpHost } from '../net/http/dns-lookup.ts';
-import { isLoopback } from './node-settings.ts';
+import type { StartupSettings } from './startup-settings.ts';
 
 /** Replaces each name that also leads to this node with its other addresses. A socket would stop at the node's own. */
 export async function skipOwnAddresses(urls: readonly string[], listen: HostPort): Promise<readonly string[]> {
@@ -19,6 +20,30 @@ export async function skipOwnAddresses(urls: readonly string[], listen: HostPort
     return others.map((each) => `${new URL(url).protocol}//${each.includes(':') ? `[${each}]` : each}:${port}`);
   });
   return (await Promise.all(lists)).flat();
+}
+
+/**
+ * Logs the address if the name in `listen` leads to loopback, as a host's own name does on Debian. That is a problem
+ * only if a peer is on another host. Returns the problem, as a clause about the node.
+ */
+export async function reportLoopbackName(
+  { listen: { host, port }, join, logger }: Pick<StartupSettings, 'listen' | 'join'> & { readonly logger: Logger },
+  memberUrls: readonly string[] = [],
+): Promise<string | undefined> {
+  // Whoever asks for loopback itself may have a proxy in front of the node.
+  const [bound = ''] = isLoopback(host) ? [] : await resolveHost(host);
+  if (!isLoopback(bound)) return undefined;
+  logger.info(`bound to ${bound}, the address of ${host} on this host`);
+  const urls = [...memberUrls, ...(join?.servers ?? [])].filter((url) => URL.canParse(url));
+  const addresses = await Promise.all(urls.map((url) => resolveHost(toHostPort(url).host)));
+  if (addresses.flat().every(isOnThisHost)) return undefined;
+  const problem = `it listens only on the loopback address ${bound}, because ${host} resolves to that on its host`;
+  logger.warn(`Other hosts cannot reach this node: ${problem}. Correct /etc/hosts, or listen on 0.0.0.0:${port}.`);
+  return problem;
+}
+
+export function isLoopback(host: string): boolean {
+  return /^(localhost|127(\.\d{1,3}){3}|::1)$/.test(host);
 }
 
 function isOnThisHost(address: string): boolean {

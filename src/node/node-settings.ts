@@ -20,6 +20,7 @@ import type { PeerAddress } from '../raft/model/configuration.ts';
 import { DEFAULT_TIMING } from '../raft/model/timing.ts';
 import { NODE_FILE } from '../raft/storage/layout.ts';
 import { INITIAL_MEMBERS_MAX } from './auto-join/decide.ts';
+import { isLoopback } from './host-addresses.ts';
 import type { NodeOptions } from './open-node.ts';
 import { chooseOwnUrl } from './own-address.ts';
 import type { StartupSettings } from './startup-settings.ts';
@@ -201,10 +202,6 @@ function requireLoopback({ host, port }: HostPort, format: SettingFormatter): vo
     `Add ${format('tls', 'FILE')}. To create certificates: ${suggest('tls init')}`,
     `Or add ${format('insecure')}, if you trust everyone on this network.`,
   ]);
-}
-
-export function isLoopback(host: string): boolean {
-  return /^(localhost|127(\.\d{1,3}){3}|::1)$/.test(host);
 }
 
 /** Derives the listen address from a loopback URL. Throws `usage` otherwise: remote access requires `--listen`. */

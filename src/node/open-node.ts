@@ -26,7 +26,7 @@ import { createSystemServer } from './create-server.ts';
 import { openDataDirectory, readNodeIdentity, requireLogMatchesMachine } from './data-directory.ts';
 import type { Policy } from './decide-next.ts';
 import { HandlerMonitor } from './handler-monitor.ts';
-import { skipOwnAddresses } from './host-addresses.ts';
+import { reportLoopbackName, skipOwnAddresses } from './host-addresses.ts';
 import { HttpNetwork } from './http-network.ts';
 import { fetchClusterStatus } from './join/cluster-status.ts';
 import { findPendingJoin, type Obstacle } from './join/decide-step.ts';
@@ -141,6 +141,9 @@ export async function openNode(options: NodeOptions, life: Life): Promise<Runnin
     await lock.update({ url, waits: undefined });
     monitor.watchUntil(server.stopped);
     await server.start();
+    const memberUrls = server.status().members.flatMap((member) => member.url ?? []);
+    // Under `--auto-join`, the node has checked this while it waited. The start must not wait for DNS.
+    if (life.seeds === undefined) reportLoopbackName(options, memberUrls).catch(() => {});
     const ownUrl = upgradeScheme(options.advertise ?? url, options.tls);
     const joining = await startJoin(options, life, { server, url: ownUrl, credentials: tls?.credentials, hadEntries });
     if (tls !== undefined) scheduleTransferBeforeExpiry(server, tls.credentials, logger);

@@ -4,6 +4,7 @@ import { HttpServer } from '../net/http/http-server.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import { buildJsonResponse, createGetRoute, toErrorBody } from '../net/http/route.ts';
 import { createIdRoute } from '../raft/transport/http-wire.ts';
+import { reportLoopbackName } from './host-addresses.ts';
 import type { Life } from './open-node.ts';
 import { createLivenessRoute } from './routes/routes.ts';
 
@@ -20,10 +21,12 @@ export async function serveWhileWaiting<T>(
   const { id, listen, advertise, allowedHosts, logger } = options;
   waitReason.text = 'it is looking for its cluster';
   const headers: Record<string, string> = {};
+  let listenProblem: string | undefined;
   // Clients try another node after `stopping`. `raft status` shows `waits`.
   const refuse = () => {
-    const error = new RaftError('stopping', `This node is not ready: ${waitReason.text}.`);
-    return buildJsonResponse(503, { ...toErrorBody(error), waits: waitReason.text });
+    const waits = listenProblem === undefined ? waitReason.text : `${listenProblem}; ${waitReason.text}`;
+    const error = new RaftError('stopping', `This node is not ready: ${waits}.`);
+    return buildJsonResponse(503, { ...toErrorBody(error), waits });
   };
   const routes = [
     createIdRoute(id),
@@ -35,6 +38,9 @@ export async function serveWhileWaiting<T>(
   const server = new HttpServer({ routes, headers, logger, tls, allowedHosts, listOwnAddresses });
   try {
     await server.listen(listen);
+    reportLoopbackName(options)
+      .then((problem) => (listenProblem = problem))
+      .catch(() => {});
     return await work({
       setOffer: (offer) => {
         if (offer === undefined) delete headers[HEADERS.bootstrapOffer];

@@ -1,6 +1,7 @@
 import type { LookupAddress } from 'node:dns';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { startNode } from '../../src/index.ts';
+import { reportLoopbackName } from '../../src/node/host-addresses.ts';
 import { reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -31,4 +32,16 @@ it('a node joins through a name whose first address is its own', async () => {
   onTestFinished(second.stop);
   await second.ready({ timeoutMs: 30_000 });
   expect(logger.warn).not.toHaveBeenCalledWith(expect.stringContaining('web page'));
+});
+
+it.each([
+  ['own', 'far', 1],
+  ['own', 'own', 0],
+  ['own', 'all', 0],
+  ['127.0.0.1', 'far', 0],
+  ['0.0.0.0', 'far', 0],
+])('listening on %s with a peer on %s gives %i warnings', async (host, peer, count) => {
+  const logger = { info: vi.fn(), warn: vi.fn() };
+  await reportLoopbackName({ listen: { host, port: 1 }, join: undefined, logger }, [`http://${peer}:2`]);
+  expect(logger.warn.mock.calls).toEqual(Array(count).fill([expect.stringContaining('loopback address 127.0.1.1')]));
 });

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { toHostPort } from '../../client/addresses.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { isLoopback } from '../../node/node-settings.ts';
+import { isLoopback } from '../../node/host-addresses.ts';
 import { resolveCaDirectory } from './certificates.ts';
 
 export interface UnstartedNode {
