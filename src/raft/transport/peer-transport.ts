@@ -163,6 +163,10 @@ export class PeerTransport implements Transport {
     await this.#options.wire.stop();
   }
 
+  hasReachedSelfAt(url: string): boolean {
+    return this.#selfAddressChecker.reachedUrl === url;
+  }
+
   setMembers({ inForce, all }: KnownMembers): void {
     const { self, memory, wire } = this.#options;
     // `inForce` is the current configuration, and takes precedence. `all` adds the members that are being removed.

@@ -72,6 +72,8 @@ interface SelfAddressCheckerOptions {
 
 /** Probes this node's own address, to check that this process is the one that responds there. */
 export class SelfAddressChecker {
+  /** The current address at which this process last answered its own probe. */
+  reachedUrl: string | undefined;
   readonly #options: SelfAddressCheckerOptions;
   #urls: ReadonlySet<string | null> = new Set();
 
@@ -92,6 +94,7 @@ export class SelfAddressChecker {
     if (urlSet !== this.#urls) return;
     const [currentUrl] = urlSet;
     greet({ id: self.id, url }, (hello) => {
+      if (hello?.run === self.run && url === currentUrl && urlSet === this.#urls) this.reachedUrl = url;
       if (hello?.run === self.run || urlSet !== this.#urls) return;
       if (hello?.id === self.id && hello.clusterId === self.clusterId)
         onDuplicateProcess(`another process is running as node ${self.id} at ${url}`);
