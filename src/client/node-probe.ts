@@ -106,6 +106,7 @@ function parseNodeReport(json: unknown): NodeReport | undefined {
   const [atMs, oldDataDir] = ['atMs', 'oldDataDir'].map((key) => getField(getField(json, 'healed'), key));
   const healed = typeof atMs === 'number' && typeof oldDataDir === 'string' ? { atMs, oldDataDir } : undefined;
   const waits = getField(json, 'waits');
+  const ownUrl = getField(json, 'ownUrl');
   const traffic = getField(json, 'traffic');
   const [count, digest] = ['count', 'digest'].map((key) => getField(getField(json, 'denyList'), key));
   return {
@@ -114,6 +115,7 @@ function parseNodeReport(json: unknown): NodeReport | undefined {
     ...(certificate && { certificate }),
     ...(healed && { healed }),
     ...(typeof waits === 'string' && { waits }),
+    ...(typeof ownUrl === 'string' && { ownUrl }),
     ...(isClientTraffic(traffic) && { traffic }),
     ...(typeof count === 'number' && typeof digest === 'string' && { denyList: { count, digest } }),
   };

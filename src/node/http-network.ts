@@ -6,6 +6,7 @@ import type { NodeProbeResult } from '../client/protocol/probe-result.ts';
 import { fetchStored } from '../client/stored-log.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { MEMBERS_MAX } from '../lib/limits.ts';
+import { isLoopbackUrl, isWildcardUrl, stripScheme } from '../lib/node-url.ts';
 import { IDENTITY_FORMAT_VERSION } from '../logfmt/identity.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import type { HostOptions } from '../net/http/host-guard.ts';
@@ -172,7 +173,7 @@ export class HttpNetwork implements Network {
     );
     const peerRoutes = createPeerRoutes(self.id, receive, timeouts.peerResponseMs, format1PeerGuard);
     this.#httpServer.serve(
-      addOpenApiRoute([...peerRoutes, ...this.#buildClientRoutes(node)], this.#options.version),
+      addOpenApiRoute([...peerRoutes, ...this.#buildClientRoutes(node, transport)], this.#options.version),
       {
         [HEADERS.clusterId]: clusterId,
         [HEADERS.nodeId]: self.id,
@@ -212,6 +213,19 @@ export class HttpNetwork implements Network {
     return server.isRunning ? server.status().members.find(({ id }) => id === server.id)?.url : undefined;
   }
 
+  /** See `NodeReport.ownUrl`. */
+  #findOwnUrl(transport: PeerTransport): string | undefined {
+    const memberUrl = this.#findOwnMemberUrl();
+    if (!memberUrl || isWildcardUrl(memberUrl)) return undefined;
+    if (transport.hasReachedSelfAt(memberUrl)) return memberUrl;
+    const { moved, advertise } = this.#options;
+    const url = moved?.get(this.#raftServer.id) ?? advertise ?? this.#listenUrl ?? memberUrl;
+    const isUsable = !isWildcardUrl(url) && (!isLoopbackUrl(url) || isLoopbackUrl(memberUrl));
+    // An address from `--peers` stays the old one after a move, so the node may listen at the right one all the same.
+    const isUnchanged = [url, this.#listenUrl ?? ''].map(stripScheme).includes(stripScheme(memberUrl));
+    return isUsable && !isUnchanged ? url : undefined;
+  }
+
   /** Returns `url`, or undefined if a simulated partition or the TLS settings forbid connecting to it. */
   #getUrlIfAllowed(url: string | null | undefined): string | undefined {
     const { faultyLinks, tls } = this.#options;
@@ -220,7 +234,7 @@ export class HttpNetwork implements Network {
     return isBlocked ? undefined : (url ?? undefined);
   }
 
-  #buildClientRoutes({ self, commands, versions, timeouts }: NetworkNode) {
+  #buildClientRoutes({ self, commands, versions, timeouts }: NetworkNode, transport: PeerTransport) {
     const { machine, version, tls, healed, getWaitReason } = this.#options;
     const { clusterId, incarnation } = self;
     const agents = new HttpAgents({ keepAlive: true }, tls?.credentials, new ExpectedCluster(clusterId));
@@ -242,6 +256,7 @@ export class HttpNetwork implements Network {
       getCertificateValidity: () => tls?.credentials.validity,
       getDenyList: () => tls?.denyList?.summary,
       getTraffic: () => this.#traffic.report(),
+      getOwnUrl: () => this.#findOwnUrl(transport),
       healed,
       getWaitReason,
       readyTimeoutMs: timeouts.readyMs,

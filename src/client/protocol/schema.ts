@@ -43,6 +43,11 @@ export interface NodeReport {
   readonly certificate?: Validity;
   /** Why the node has not finished joining, as a clause about it. */
   readonly waits?: string | undefined;
+  /**
+   * The node's address in the configuration if it has reached itself there, or else a different one that it advertises.
+   * Missing if there is neither, and in releases up to 0.6.0.
+   */
+  readonly ownUrl?: string | undefined;
   /** Present if this process has moved damaged data to `oldDataDir`, to copy it again from the other nodes. */
   readonly healed?: { readonly atMs: number; readonly oldDataDir: string } | undefined;
   /** Missing in releases up to 0.5.0. */

@@ -69,6 +69,7 @@ export interface ClientRoutesOptions {
   readonly node: Pick<NodeStatus, 'clusterId' | 'incarnation' | 'version' | 'pid' | 'machine' | 'commands'>;
   /** Returns the validity period of the node's certificate; undefined without TLS. */
   getCertificateValidity?(): Validity | undefined;
+  getOwnUrl?(): NodeReport['ownUrl'];
   getDenyList?(): NodeReport['denyList'];
   getTraffic?(): NodeReport['traffic'];
 }
@@ -311,6 +312,7 @@ function buildNodeReport(options: ClientRoutesOptions): NodeReport {
     ...(certificate && { certificate }),
     ...(healed && { healed }),
     waits: options.getWaitReason?.(),
+    ownUrl: options.getOwnUrl?.(),
     traffic: options.getTraffic?.(),
     denyList: options.getDenyList?.(),
   };

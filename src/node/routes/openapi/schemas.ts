@@ -242,6 +242,7 @@ export const nodeReport = object<NodeReport>({
   status: nodeStatus,
   stats: serviceStats,
   waits: optional(annotate('Why the node has not finished joining.', string)),
+  ownUrl: optional(annotate('Differs from the address in the configuration if the node has moved.', string)),
   healed: optional(object({ atMs: number, oldDataDir: string })),
   certificate: optional(object({ startsMs: integer, endsMs: integer, authority: optional(string) })),
   traffic: optional(

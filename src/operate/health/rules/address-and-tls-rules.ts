@@ -108,23 +108,28 @@ function formatRejoin({ name }: ObservedNode, target: ObservedNode): string {
 export function findMovedNodes({ leader, nodes, peerProbes }: Observation): readonly Finding[] {
   const getConfiguredUrl = ({ id, report }: ObservedNode) =>
     report?.status.members.find((member) => member.id === id)?.url;
+  const getUrl = ({ report, url }: ObservedNode) => report?.ownUrl ?? url;
   const moved = nodes.filter((node) => {
     const configuredUrl = getConfiguredUrl(node);
     const hasFailedProbe = peerProbes.some(({ to, response }) => to === node.id && response.type !== 'report');
     if (configuredUrl == null || node.probeFailure !== undefined) return false;
+    const { ownUrl } = node.report ?? {};
+    // Prefer the node's own word, because this host may use a tunnel.
+    if (ownUrl !== undefined) return ownUrl !== configuredUrl && (hasFailedProbe || isOnlyVoter(node));
     return hasFailedProbe && areCertainlyDifferent(configuredUrl, node.url);
   });
   // Each moved node needs the new addresses of all moved nodes.
-  const movedFlagValue = moved.map(({ id, url }) => `${id}=${url}`).join();
+  const movedFlagValue = moved.map((node) => `${node.id}=${getUrl(node)}`).join();
   return moved.flatMap((node): readonly Finding[] => {
     const configuredUrl = getConfiguredUrl(node);
-    const addressText = `${node.name} is running at ${node.url}, but the others expect it at ${configuredUrl}`;
+    const expectation = isOnlyVoter(node) ? 'the configuration lists' : 'the others expect';
+    const addressText = `${node.name} is running at ${getUrl(node)}, but ${expectation} it at ${configuredUrl}`;
     if (leader !== null) {
-      const correction = suggest('config add', [`${node.id}=${node.url}`]);
-      if (!isCutOffFromLeader(node, leader)) return [];
+      const correction = suggest('config add', [`${node.id}=${getUrl(node)}`]);
+      if (!isOnlyVoter(node) && !isCutOffFromLeader(node, leader)) return [];
       return [{ code: 'node-moved', nodes: [node], message: `${addressText}.`, suggestions: [correction] }];
     }
-    const message = `${addressText}, and do not vote for it.`;
+    const message = `${addressText}${isOnlyVoter(node) ? '' : ', and do not vote for it'}.`;
     const machine = isUserMachine(node.report?.status.machine ?? 'kv') && 'FILE';
     const suggestion = suggest(
       'node run',
@@ -133,6 +138,10 @@ export function findMovedNodes({ leader, nodes, peerProbes }: Observation): read
     );
     return [{ code: 'node-moved', nodes: [node], message, suggestions: [suggestion] }];
   });
+}
+
+function isOnlyVoter({ id, report }: ObservedNode): boolean {
+  return report?.status.members.every((member) => member.id === id || member.part === 'learner') === true;
 }
 
 /** Whether two URLs certainly differ. A hostname and an IP address with the same port may be the same endpoint. */
