@@ -13,7 +13,12 @@ import { collectEtcdEvents } from './events.ts';
 import { getInstallationAdvice } from './installation-advice.ts';
 import { EtcdLogin } from './login.ts';
 import { HANDSHAKE_INTERVAL_MS, MemberClient, type MemberTlsOptions } from './member-client.ts';
-import { buildEtcdObservation, type EtcdObservation, type MemberPollResult } from './observation.ts';
+import {
+  buildEtcdObservation,
+  dropOtherMembersReadings,
+  type EtcdObservation,
+  type MemberPollResult,
+} from './observation.ts';
 import { buildEtcdOverview } from './overview.ts';
 import {
   CERTIFICATE_REJECTED_REASON,
@@ -155,15 +160,17 @@ export class EtcdWatcher {
     return running.length > 0 && isLeaderless && 2 * upCount > voters.length;
   }
 
-  /** Polls the given addresses, then the other members' client URLs. Reuses metrics up to `metricsMaxAgeMs` old. */
+  /** Polls the given addresses, then the members' client URLs. Reuses metrics up to `metricsMaxAgeMs` old. */
   async #pollAll(waitMs: number, metricsMaxAgeMs: number): Promise<void> {
     const startedAtMs = performance.now();
     const { urls } = this.#target;
     await this.#pollAddresses(urls, { waitMs, freshSinceMs: startedAtMs }, metricsMaxAgeMs);
     const { members } = this.#buildObservation();
-    const advertisedUrls = members.flatMap(({ pollResult, clientUrls }) =>
-      pollResult === undefined || !urls.includes(pollResult.url) ? clientUrls : [],
+    // Unless each member has an endpoint of its own, one may be a load balancer, and reach another member next time.
+    const areAllGiven = members.every(
+      ({ pollResult }) => pollResult && !pollResult.isShared && urls.includes(pollResult.url),
     );
+    const advertisedUrls = areAllGiven ? [] : members.flatMap(({ clientUrls }) => clientUrls);
     await this.#pollAddresses(advertisedUrls, { waitMs, freshSinceMs: startedAtMs }, metricsMaxAgeMs);
     this.#poller.retainOnly([...urls, ...advertisedUrls]);
   }
@@ -215,7 +222,8 @@ export class EtcdWatcher {
     const isLoginPending = this.#login !== undefined && this.#login.token === undefined;
     const refusal =
       isLoginPending && result.refusal === LOGIN_REQUIRED_REASON ? LOGIN_NEEDS_LEADER_REASON : result.refusal;
-    return { ...result, refusal, answeredAtMs: result.failure === undefined ? Date.now() : previous?.answeredAtMs };
+    const answeredAtMs = result.failure === undefined ? Date.now() : previous?.answeredAtMs;
+    return { ...dropOtherMembersReadings(result, previous), refusal, answeredAtMs };
   }
 
   #listSuccessfulPolls(): readonly MemberPollResult[] {

@@ -6,6 +6,7 @@ import type { Validity } from '../../net/tls/validity.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import type { ClockOffset, ObservedNode, ProbeFailure } from '../health/observation.ts';
 import { classifyNodeState } from '../health/observation.ts';
+import { markUnobserved } from './member-addresses.ts';
 import { getGauge, getMetricLabel, type MetricSample, type Metrics, type MetricsReading } from './metrics.ts';
 import type { EtcdAlarm, EtcdStatus, ListedMember } from './responses.ts';
 import { parseAlarms } from './responses.ts';
@@ -25,6 +26,8 @@ export interface MemberPollResult {
   readonly url: string;
   /** Whether the latest poll is still pending, so that this result is from an earlier one. */
   readonly isLate?: boolean;
+  /** Whether several members have responded at this address, as behind a load balancer. */
+  readonly isShared?: boolean;
   /** When the address last responded, in milliseconds since 1970. */
   readonly answeredAtMs?: number | undefined;
   /** Why the address does not respond. */
@@ -136,15 +139,17 @@ export function buildEtcdObservation(pollResults: readonly MemberPollResult[], a
   });
   const isRemoved = ({ id }: { readonly id: string }) =>
     memberList.length > 0 && memberList.every((each) => each.id !== id);
-  const responders = identified.filter((each) => !isRemoved(each));
+  // A member may respond at several addresses. Count it once, if possible at an address that leads only to it.
+  const responders = identified
+    .toSorted((a, b) => Number(a.pollResult.isShared ?? false) - Number(b.pollResult.isShared ?? false))
+    .filter((each, i, all) => !isRemoved(each) && all.findIndex(({ id }) => id === each.id) === i);
   const ids = new Set([...memberList, ...responders].map(({ id }) => id));
   const activePeerSamples = responders.flatMap(({ pollResult }) => getActivePeerSamples(pollResult));
   const unknownPeerCount = memberList.length > 0 ? 0 : countUnknownPeers(activePeerSamples, ids);
   const mainGroup = responders.filter(({ pollResult }) => !splitBrainResults.includes(pollResult));
   const leaderId = findLeaderId(mainGroup.map(({ id, pollResult }) => collectReportedState(id, pollResult)));
-  const members = [...ids].map((id) =>
-    buildMember(id, { atMs, leaderId, memberList, pollResults, clusterId, responders }),
-  );
+  const poll = { atMs, leaderId, memberList, pollResults, clusterId, responders };
+  const members = markUnobserved([...ids].map((id) => buildMember(id, poll)));
   // Without a member list, unidentified addresses cannot be matched to members, so each is listed by itself.
   const unidentified =
     memberList.length > 0
@@ -216,7 +221,8 @@ function buildMember(id: string, poll: ClusterPoll): EtcdMember {
     .filter(({ labels }) => labels.Remote === id);
   const hasStarted = listEntry === undefined || listEntry.name !== '' || pollResult !== undefined;
   const failure = pollResult === undefined ? classifyMissingMember(clientUrls, poll, hasStarted) : undefined;
-  const answeredAtMs = (pollResult ?? pollResults.find((each) => clientUrls.includes(each.url)))?.answeredAtMs;
+  const ownResults = failure?.type === 'stranger' ? [] : pollResults.filter((each) => clientUrls.includes(each.url));
+  const answeredAtMs = (pollResult ?? ownResults[0])?.answeredAtMs;
   const peerReadings = responders.filter((each) => each.id !== id).map((each) => each.pollResult.readings);
   const heardByEachPeer = peerReadings.map((readings) => hasHeardFromPeer(readings, id, leaderId));
   const isHeardPerMetrics = heardByEachPeer.includes(true) || (heardByEachPeer.includes(false) ? false : null);
@@ -304,6 +310,15 @@ function getMemberId(pollResult: MemberPollResult): string | null {
   return pollResult.status?.id ?? getMetricLabel(getLatestMetrics(pollResult), 'etcd_server_id', 'server_id');
 }
 
+/** Behind a load balancer, each connection can reach another member, whose counters must not be compared. */
+export function dropOtherMembersReadings(result: MemberPollResult, previous?: MemberPollResult): MemberPollResult {
+  const id = getMemberId(result);
+  const readings = result.readings.filter(
+    ({ metrics }) => (getMetricLabel(metrics, 'etcd_server_id', 'server_id') ?? id) === id,
+  );
+  return { ...result, readings, isShared: previous?.isShared === true || readings.length < result.readings.length };
+}
+
 function collectReportedState(id: string, { status, readings }: MemberPollResult): ReportedState {
   const metrics = readings.at(-1)?.metrics;
   const getValue = (name: string) => getGauge(metrics, name);
@@ -362,7 +377,10 @@ function classifyMissingMember(
   // Many members advertise http://localhost:2379, which leads to whichever member runs on this host.
   if (otherMemberResult !== undefined)
     return { type: 'stranger', reason: `another member answers at its address ${stripScheme(url)}` };
-  return { type: 'unresolved', reason: 'it advertises no client URL' };
+  return {
+    type: 'unresolved',
+    reason: clientUrls.length > 0 ? 'no endpoint led to it' : 'it advertises no client URL',
+  };
 }
 
 function toUnidentifiedMember({ url, failure, refusal, answeredAtMs }: MemberPollResult): EtcdMember {

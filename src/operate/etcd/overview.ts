@@ -1,7 +1,5 @@
 // Converts an observation of etcd into the overview that our own clusters use. Fields that etcd lacks are null.
 
-import { hostname, networkInterfaces } from 'node:os';
-import { mayBeLinkFailure } from '../health/indirect-nodes.ts';
 import type { ClusterOverview, NodeOverview } from '../health/overview.ts';
 import {
   classifyEtcdWrites,
@@ -11,6 +9,7 @@ import {
   listUnknownVersions,
 } from './availability.ts';
 import { diagnoseEtcd } from './diagnose.ts';
+import { findAdvertisedUrl } from './member-addresses.ts';
 import { collectGauges, computeCounterIncrease, getGauge } from './metrics.ts';
 import { type EtcdMember, type EtcdObservation, getLatestMetrics, isMemberRunning } from './observation.ts';
 import type { EtcdRuleContext } from './rule.ts';
@@ -73,7 +72,7 @@ function formatTitle({ clusterId, members, running }: EtcdObservation): string {
   return `etcd${version}${clusterId === null ? '' : `, cluster ${clusterId}`}`;
 }
 
-function buildMemberOverview(member: EtcdMember, { leader, running }: EtcdObservation): NodeOverview {
+function buildMemberOverview(member: EtcdMember, { leader }: EtcdObservation): NodeOverview {
   const { id, name, url, state, probeFailure, reported, isLearner, answeredAtMs = null } = member;
   const isLeader = reported?.leaderId !== null && reported?.leaderId === id;
   const leaderCommitIndex = leader?.reported?.commitIndex ?? null;
@@ -82,17 +81,13 @@ function buildMemberOverview(member: EtcdMember, { leader, running }: EtcdObserv
   const cpuSeconds = computeCounterIncrease(previous, current, 'process_cpu_seconds_total');
   const fsyncHistogram = isMemberRunning(member) ? computeFsyncHistogram(member) : undefined;
   const advertisedUrl = findAdvertisedUrl(member);
-  // etcd relays no reports, so behind a tunnel only the loss of its peers' connections shows that a member is down.
-  const isBehindTunnel = running.length > 0 && running.every(findAdvertisedUrl) && answeredAtMs === null;
-  const mayRun = member.hasStarted && member.isConnected !== false;
-  const isUnobserved = isBehindTunnel && mayRun && probeFailure !== undefined && mayBeLinkFailure(probeFailure);
   return {
     id,
     name,
     url,
     ...(advertisedUrl && { advertisedUrl }),
     state,
-    ...(isUnobserved && { state: 'unreachable', isUnobserved }),
+    ...(probeFailure?.isUnobserved && { isUnobserved: true }),
     reachable: probeFailure === undefined,
     reason: probeFailure?.reason ?? null,
     answeredAtMs,
@@ -119,19 +114,6 @@ function buildMemberOverview(member: EtcdMember, { leader, running }: EtcdObserv
     logBytes: null,
     diskFreeBytes: null,
   };
-}
-
-function findAdvertisedUrl({ url, clientUrls }: EtcdMember): string | undefined {
-  return clientUrls.some((each) => isSameListener(each, url)) ? undefined : clientUrls[0];
-}
-
-/** A member on this host usually listens on the loopback address too, without advertising it. */
-function isSameListener(advertisedUrl: string, url: string): boolean {
-  if (!URL.canParse(advertisedUrl) || !URL.canParse(url)) return advertisedUrl === url;
-  const [advertised, used] = [new URL(advertisedUrl), new URL(url)];
-  const addresses = Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address));
-  const hosts = [used.hostname, 'localhost', '0.0.0.0', hostname(), ...addresses];
-  return advertised.port === used.port && hosts.includes(advertised.hostname);
 }
 
 function toFiniteOrNull(value: number | undefined): number | null {

@@ -354,3 +354,46 @@ describe('with m1 and m2 alone', () => {
     expect(problems[0]?.suggestions[0]).toContain(command);
   });
 });
+
+describe.each([
+  ['wildcard address', 'http://0.0.0.0:2379', false],
+  ['wildcard address', 'http://0.0.0.0:2379', true],
+  ['loopback address', 'http://localhost:2379', false],
+  ['shared by several', 'http://balancer:2379', true],
+  ['it is tested', undefined, false],
+])('members without a usable address (%s, %s, %s)', (cause, sharedUrl, leadsToFirst) => {
+  function observe(connected: readonly string[]) {
+    const members = MEMBERS.map((each) => ({ ...each, clientUrls: sharedUrl ? [sharedUrl] : each.clientUrls }));
+    const url = sharedUrl ? 'http://m1:2379' : 'http://tunnel:1';
+    const first = { ...runs('m1', 'm2', connected, { hears: ['m2'] }), members, url, answeredAtMs: 0 };
+    const others = [...new Set(members.flatMap(({ clientUrls }) => clientUrls))].map((each) => ({
+      ...(leadsToFirst ? first : fails('', 'refused')),
+      url: each,
+    }));
+    return buildEtcdOverview(buildEtcdObservation([first, ...others], 0), { leaderForMs: null, events: [] }, CONTEXT);
+  }
+
+  it('are not called stopped', () => {
+    const { writes, nodes, problems } = observe(['m2', 'm3']);
+    const problem = {
+      code: 'out-of-reach',
+      message: expect.stringContaining(cause),
+      suggestions: [expect.stringContaining('--endpoints')],
+    };
+    expect(writes).toBe('accepted');
+    expect(problems).toMatchObject([problem, problem]);
+    expect(nodes[2]).toMatchObject({ state: 'unreachable', isUnobserved: true });
+    expect(nodes[0]?.advertisedUrl === 'http://m1:2379').toBe(sharedUrl === undefined);
+  });
+
+  it('are down once their peers have lost them', () => {
+    const { nodes, problems } = observe(['m2']);
+    expect(problems.map(({ code }) => code)).toEqual(['out-of-reach', 'node-down']);
+    expect(nodes[2]?.isUnobserved).toBeUndefined();
+  });
+});
+
+it('a member that answers at two addresses counts once', () => {
+  const run = (name: string) => runs(name, 'm1', NAMES, { hears: NAMES });
+  expect(verdict({ ...run('m1'), url: 'http://balancer:2379' }, ...NAMES.map(run)).codes).toEqual([]);
+});

@@ -182,3 +182,27 @@ describe('an address of another program', () => {
     expect(await detectEtcd([await serving(vault({})), await serving({ '/version': {} })], {})).toBeUndefined();
   });
 });
+
+it('the members behind a load balancer are shown at their own addresses', async () => {
+  const serve = (pickId: (path?: string) => number): Promise<string> =>
+    serverWith(
+      createServer(({ url: path }, response) => {
+        const id = pickId(path);
+        const members = urls.map((url, i) => ({
+          ID: `${i + 1}`,
+          name: `m${i + 1}`,
+          peerURLs: [url],
+          clientURLs: [url],
+        }));
+        const header = { cluster_id: '7', member_id: `${id}` };
+        const json = JSON.stringify({ header, members, version: '3.5.30', leader: '1', raftIndex: '9', raftTerm: '2' });
+        response.end(path === '/metrics' ? `etcd_server_has_leader 1\netcd_server_id{server_id="${id}"} 1\n` : json);
+      }),
+    );
+  const urls = [await serve(() => 1), await serve(() => 2)];
+  let polls = 0;
+  const balancer = await serve((path) => 1 + ((path?.endsWith('/status') ? ++polls : polls) % 2));
+  const { nodes, problems } = await watcherOf({ urls: [balancer] }).poll(3_000);
+  expect(problems).toEqual([]);
+  expect(nodes.map(({ url }) => url)).toEqual(urls);
+});

@@ -142,7 +142,8 @@ export const findMissingMembers: EtcdRule = (observation, context) => {
   return members
     .filter((member) => !isMemberRunning(member) && member.hasStarted && !context.diagnosed.has(member))
     .map((member): Finding => {
-      if (isUpButUnreachable(member)) return buildOutOfReachFinding(member, member === leader, context.advice);
+      if (isUpButUnreachable(member) || lacksAddress(member))
+        return buildOutOfReachFinding(member, member === leader, context.advice);
       const reason = describeProbeFailure([member]);
       const isUnresponsive = member.probeFailure?.type === 'silent';
       // If the other members have no connection to this member either, the fault is not on this host.
@@ -161,11 +162,18 @@ export const findMissingMembers: EtcdRule = (observation, context) => {
 
 function buildOutOfReachFinding(member: EtcdMember, isLeader: boolean, advice: InstallationAdvice): Finding {
   const subject = isLeader ? `the leader ${member.name}` : member.name;
-  const message = `This host gets no response from ${subject} (${member.probeFailure?.reason}), but the other members do.`;
-  const suggestion =
-    suggestServerCertificateFix(member.probeFailure, member.name, advice) ??
-    `Give an address of ${member.name} that works from this host, with --endpoints or --server.`;
+  const conclusion = isUpButUnreachable(member) ? 'but the other members do' : 'so its state is unknown';
+  const message = `This host gets no response from ${subject} (${member.probeFailure?.reason}), ${conclusion}.`;
+  const suggestion = suggestServerCertificateFix(member.probeFailure, member.name, advice) ?? suggestEndpoint(member);
   return { code: 'out-of-reach', nodes: [member], message, suggestions: [suggestion] };
+}
+
+function lacksAddress(member: EtcdMember): boolean {
+  return member.probeFailure?.isUnobserved === true && !isDown(member);
+}
+
+function suggestEndpoint({ name }: EtcdMember): string {
+  return `Give an address of ${name} that works from this host, with --endpoints or --server.`;
 }
 
 /** Leaves out members for which an earlier rule has found a cause that a restart would not fix. */
@@ -173,8 +181,9 @@ function suggestMemberRestarts(
   members: readonly EtcdMember[],
   { advice, diagnosed }: EtcdRuleContext,
 ): readonly string[] {
-  const missing = members.filter((member) => !diagnosed.has(member));
+  const missing = members.filter((member) => !diagnosed.has(member) && !lacksAddress(member));
   return [
+    ...members.filter(lacksAddress).map(suggestEndpoint),
     ...suggestForFailure(missing, ['silent'], (names) => [
       `ps -o pid,stat,pcpu,args -C ${advice.processName}   # on ${names}: if STAT shows T, resume it with kill -CONT PID, or else check its log`,
     ]),
