@@ -83,6 +83,8 @@ export interface ObservedNode {
   readonly answeredAtMs: number | undefined;
   /** Undefined unless the node responded directly, because the timing of a relayed report is unknown. */
   readonly clock: ClockOffset | undefined;
+  /** Set for a new member that has not copied the log as far as its first configuration, and so knows no members. */
+  readonly awaitsConfiguration?: true;
 }
 
 export type NodeWithReport = ObservedNode & { readonly report: NodeReport };
@@ -213,6 +215,8 @@ export function buildObservation(
     const node = { id, name, url, report: null, probeFailure, state: classifyNodeState(null, probeFailure) };
     nodes.set(id, { ...node, isLate: false, answeredAtMs: undefined, clock: undefined });
   }
+  for (const [key, node] of nodes)
+    if (isAwaitingConfiguration(node, membershipSource)) nodes.set(key, { ...node, awaitsConfiguration: true });
   const namedLeaderId = findLeaderNamedByQuorum([...nodes.values()].flatMap(getFreshStatus));
   const silentLeader = [...nodes.values()].find((node) => node.id === namedLeaderId && mayStillLead(node));
   return {
@@ -229,6 +233,14 @@ export function buildObservation(
     duplicateProcesses,
     knownNodes,
   };
+}
+
+/** A wiped member knows no members either, but the cluster lists it with another data directory (incarnation). */
+function isAwaitingConfiguration({ report }: ObservedNode, membershipSource: NodeStatus | null): boolean {
+  if (report === null || membershipSource === null) return false;
+  const { id, incarnation, members, lastIndex } = report.status;
+  const isListed = membershipSource.members.some((member) => member.id === id && member.incarnation === incarnation);
+  return isListed && members.length === 0 && lastIndex < membershipSource.configuration.index;
 }
 
 export function listStatuses(probes: readonly Pick<ProbeResult, 'response'>[]): readonly NodeStatus[] {

@@ -46,9 +46,9 @@ export function canVote(node: ObservedNode): boolean {
   return node.report !== null && !hasLostData(node);
 }
 
-/** Whether a member runs on an older copy of its data, or has no data at all and so knows no members. */
-export function hasLostData({ report }: ObservedNode): boolean {
-  return report !== null && (report.status.isOutdated || report.status.members.length === 0);
+/** Whether a member runs on an older copy of its data, or was wiped and so knows no members. */
+export function hasLostData({ report, awaitsConfiguration }: ObservedNode): boolean {
+  return report !== null && (report.status.isOutdated || (report.status.members.length === 0 && !awaitsConfiguration));
 }
 
 /** Each voter forms a group with the voters that it can ask for a vote. Returns a majority group, else the largest. */
