@@ -3,7 +3,8 @@
 // earlier rule has reported. `membershipSource` is the node status that supplies the member list. `isCutByUser`
 // means that `raft cluster partition` is blocking links.
 
-import type { NodeReport } from '../../../client/protocol/schema.ts';
+import { getVoterSets } from '../../../client/protocol/leadership.ts';
+import type { MemberStatus, NodeReport } from '../../../client/protocol/schema.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
 import { MINUTE_MS } from '../../../lib/time.ts';
@@ -125,7 +126,7 @@ export function findLostQuorum(observation: Observation, diagnosed: ReadonlySet<
   const isOneWay = partitioned.every((from) => largestGroup.every((to) => canReach(from, to) === true));
   const [blockedSenders, blockedTargets] = isOneWay ? [largestGroup, partitioned] : [partitioned, largestGroup];
   // If the partitioned nodes are numerous enough for a quorum, they must also be cut off from each other.
-  const isSplitIntoManyGroups = partitioned.length >= getQuorumSize(voters.length);
+  const isSplitIntoManyGroups = isMajority(partitioned, membershipSource.members);
   const groupsText =
     largestGroup.length === 1 ? 'cannot reach each other' : `are split into groups of at most ${largestGroup.length}`;
   const partitionText = isSplitIntoManyGroups
@@ -139,7 +140,7 @@ export function findLostQuorum(observation: Observation, diagnosed: ReadonlySet<
     ...(outdated.length === 0 ? [] : [`${formatNodeNames(outdated)} lost data and cannot vote`]),
     ...(partitioned.length === 0 ? [] : [partitionText]),
   ];
-  const message = `No quorum: ${reasons.join('; ')}. A quorum needs ${getQuorumSize(voters.length)} of ${voters.length} voters.`;
+  const message = `No quorum: ${reasons.join('; ')}. ${describeNeededQuorum(membershipSource.members, largestGroup, nodes)}`;
   const isOnlyPartitioned = absentVoters.length === 0 && outdated.length === 0;
   // Suggest a repair only if all absent nodes are damaged. Otherwise a restart may restore the quorum.
   const needsRepair = !isOnlyPartitioned && absentVoters.every(hasDamagedData);
@@ -151,6 +152,24 @@ export function findLostQuorum(observation: Observation, diagnosed: ReadonlySet<
   ];
   const affected = [...absentVoters, ...outdated, ...partitioned];
   return [{ code: isOnlyPartitioned ? 'partition' : 'no-quorum', nodes: affected, message, suggestions }];
+}
+
+/** In joint consensus (§6), also says which of the two majorities `group` lacks. */
+function describeNeededQuorum(
+  members: readonly MemberStatus[],
+  group: readonly ObservedNode[],
+  nodes: readonly ObservedNode[],
+): string {
+  const [oldVoters = [], newVoters = []] = getVoterSets(members);
+  if (members.every(({ part }) => part === 'voter' || part === 'learner'))
+    return `A quorum needs ${getQuorumSize(oldVoters.length)} of ${oldVoters.length} voters.`;
+  const missing = Object.entries({ old: oldVoters, new: newVoters }).flatMap(([label, voters]) => {
+    const isVoter = (node: ObservedNode) => voters.some(({ id }) => id === node.id);
+    const quorumSize = getQuorumSize(voters.length);
+    if (group.filter(isVoter).length >= quorumSize) return [];
+    return `That of the ${label} voters is missing: it needs ${quorumSize} of ${formatNodeNames(nodes.filter(isVoter))}.`;
+  });
+  return `A membership change is in joint consensus, which needs two majorities. ${missing.join(' ')}`;
 }
 
 /** Suggests a command that tests the connection from the first node of one list to the first node of the other. */
