@@ -28,6 +28,7 @@ const RULES: readonly HealthRule[] = [
   availabilityRules.findMajorityOutOfReach,
   dataRules.findOutdatedMajority,
   availabilityRules.findLostQuorum,
+  networkRules.findCutOffLeader,
   availabilityRules.findStuckMembershipChange,
   dataRules.findOutdatedNodes,
   restartRules.findRestartLoopsWhileDown,

@@ -26,13 +26,15 @@ export function isAcceptedBy(sender: ObservedNode, receiver: ObservedNode): bool
 export function listCutLinks({ nodes, userCuts }: Observation): readonly CutLink[] {
   // Skip stopped nodes: they are unreachable too, but their links may be intact.
   const running = nodes.filter(({ report }) => report !== null);
-  const isCut = (from: ObservedNode, to: ObservedNode) =>
-    userCuts.some((cut) => cut.from === from.url && cut.to === to.url) || canReach(from, to) === false;
   return running.flatMap((from) =>
     running.flatMap((to) =>
-      from.id !== null && to.id !== null && isCut(from, to) ? [{ from: from.id, to: to.id }] : [],
+      from.id !== null && to.id !== null && isLinkCut(from, to, userCuts) ? [{ from: from.id, to: to.id }] : [],
     ),
   );
+}
+
+export function isLinkCut(from: ObservedNode, to: ObservedNode, userCuts: Observation['userCuts']): boolean {
+  return userCuts.some((cut) => cut.from === from.url && cut.to === to.url) || canReach(from, to) === false;
 }
 
 function isLinkUp(
@@ -52,7 +54,8 @@ function isLinkUp(
 /** Whether a node has run long enough since its start or last pause to be heard by its peers. True if unknown. */
 export function hasRunLongEnough({ report }: ObservedNode): boolean {
   if (report === null) return true;
-  // `greetedForMs`, the time spent sending handshakes, restarts from 0 after a pause. Old releases report no links.
+  // `greetedForMs`, the time spent sending handshakes, restarts from 0 after a pause. Old releases report no links,
+  // and neither does a new member without a configuration.
   const { links, uptimeMs } = report.stats;
-  return Math.max(...(links?.map(({ greetedForMs }) => greetedForMs) ?? [uptimeMs])) >= LINK_TIMEOUT_MS;
+  return Math.max(...(links?.length ? links.map(({ greetedForMs }) => greetedForMs) : [uptimeMs])) >= LINK_TIMEOUT_MS;
 }

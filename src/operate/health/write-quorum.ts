@@ -2,6 +2,7 @@
 
 import type { MemberStatus, NodeReport } from '../../client/protocol/schema.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { isLinkCut } from './links.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import { STUCK_WRITE_MS } from './slow-writes.ts';
 import { canVote, findVoterSetWithoutQuorum } from './voter-groups.ts';
@@ -55,7 +56,14 @@ export function isNewlyElected({ stats }: NodeReport): boolean {
 
 /** Whether a majority can acknowledge writes. A joint configuration (§6) needs a majority of both C_old and C_new. */
 export function hasWriteQuorum(observation: Observation): boolean {
-  return hasQuorumMatching(observation, () => true);
+  const cutOff = listNodesBeyondLeader(observation);
+  return hasQuorumMatching(observation, (node) => node === undefined || !cutOff.includes(node));
+}
+
+/** Lists the nodes to which the leader's link is cut. They keep following it until their election timeout. */
+export function listNodesBeyondLeader({ leader, nodes, userCuts }: Observation): readonly ObservedNode[] {
+  const leaderNode = nodes.find(({ id }) => id === leader?.status.id);
+  return leaderNode === undefined ? [] : nodes.filter((node) => isLinkCut(leaderNode, node, userCuts));
 }
 
 /** A replication lag this long suggests that the entry may never reach the follower. */

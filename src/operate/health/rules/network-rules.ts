@@ -16,7 +16,8 @@ import {
 } from '../observation.ts';
 import { isStalling } from '../process-load.ts';
 import { STARTUP_GRACE_MS } from '../slow-writes.ts';
-import { canVote } from '../voter-groups.ts';
+import { canVote, isMajority } from '../voter-groups.ts';
+import { listNodesBeyondLeader } from '../write-quorum.ts';
 import { HEAL_SUGGESTION, isCutOffFromLeader, suggestConnectionTest } from './availability-rules.ts';
 
 /** Only the first few broken links are listed, because they are repaired one at a time. */
@@ -42,10 +43,25 @@ const BLOCKED_LINK_SILENCE_MS = 500;
  */
 const LATENCY_WINDOW_MS = 5_000;
 
+/** Reports a leader whose links leave it no majority, and that has not stepped down yet. */
+export function findCutOffLeader(observation: Observation): readonly Finding[] {
+  const { leader, isCutByUser } = observation;
+  const members = listMemberNodes(observation);
+  const beyond = listNodesBeyondLeader(observation).filter((node) => members.includes(node));
+  const reached = members.filter((node) => !beyond.includes(node));
+  // A node without a report may be down, which other rules explain.
+  const running = beyond.filter(isRunning);
+  if (leader === null || running.length === 0 || isMajority(reached, leader.status.members)) return [];
+  const nodes = members.filter(({ report }) => report === leader);
+  const message = `${formatNodeNames(nodes)}, the leader, has no majority: it cannot reach ${formatNodeNames(beyond)}.`;
+  const suggestion = isCutByUser ? HEAL_SUGGESTION : suggestConnectionTest(nodes, running);
+  return [{ code: 'partition', nodes, message, suggestions: [suggestion] }];
+}
+
 /** Reports members that follow the leader but cannot reach each other, which is harmless until a node fails. */
 export function findBrokenLinks(observation: Observation): readonly Finding[] {
   const { leader, nodes, isCutByUser } = observation;
-  if (leader === null) return [];
+  if (leader === null || findCutOffLeader(observation).length > 0) return [];
   // A node whose event loop stalls fails to respond even if its links work.
   const healthyMembers = listMemberNodes(observation).filter(
     (node) => canVote(node) && !isCutOffFromLeader(node, leader) && !isStalling(node),
@@ -69,10 +85,13 @@ export function findBrokenLinks(observation: Observation): readonly Finding[] {
   const riskNote = canSurviveWithout(observation, new Set([leader.status.id]))
     ? ''
     : ` If ${leaderName}, the leader, fails, the others may not be able to elect another one.`;
+  const ends = healthyMembers.filter((node) => links.some(({ from, to }) => from === node || to === node));
+  // If all broken links meet at one node, the nodes at their other ends are not the cause.
+  const sharedEnds = ends.filter((node) => links.every(({ from, to }) => from === node || to === node));
   return [
     {
       code: 'partition',
-      nodes: healthyMembers.filter((node) => links.some(({ from, to }) => from === node || to === node)),
+      nodes: sharedEnds.length > 0 ? sharedEnds : ends,
       message: `${clauses.join(', ')}.${riskNote}`,
       suggestions: isCutByUser
         ? [HEAL_SUGGESTION]
