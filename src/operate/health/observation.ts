@@ -15,6 +15,7 @@ import type { BlockedLink } from '../../lib/link-faults.ts';
 import { stripScheme } from '../../lib/node-url.ts';
 import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 import type { NodeOverview } from './overview.ts';
+import { STARTUP_GRACE_MS } from './slow-writes.ts';
 
 /** The result of probing one address from this host. */
 export interface ProbeResult {
@@ -194,7 +195,9 @@ export function buildObservation(
         duplicateProcesses.push({ node: existing, url });
       continue;
     }
-    const probeFailure = response.type === 'report' ? undefined : response;
+    // A node may finish starting between this host's probe and a peer's.
+    const hasJustStarted = response.type === 'starting' && report !== null && report.stats.uptimeMs < STARTUP_GRACE_MS;
+    const probeFailure = response.type === 'report' || hasJustStarted ? undefined : response;
     const state = classifyNodeState(report, probeFailure);
     const directClock = directReport === null ? undefined : clock;
     nodes.set(id ?? url, { id, name, url, report, probeFailure, state, isLate, answeredAtMs, clock: directClock });
