@@ -71,10 +71,20 @@ function isRollback({ index }: Members, earlierEvents: readonly ServiceEvent[]):
   return index < (earlierEvents.findLast((each) => each.type === 'configuration')?.index ?? 0);
 }
 
+/** Leaves out the changes from before a new member was added: it reports them with the time at which it copied them. */
+function listWitnessedChanges({ report }: ObservedNode): readonly Members[] {
+  const events = (report?.stats.events ?? []).filter((each) => each.type === 'configuration');
+  if (report?.stats.membersBeforeEvents?.voters.length !== 0) return events;
+  const added = events.findIndex(({ voters, learners }) =>
+    [...voters, ...learners].some((id) => id === report.status.id),
+  );
+  return added === -1 ? [] : events.slice(added);
+}
+
 /** Lists the configurations that any node has appended and not rolled back, in the order of the log. */
 function listConfigurations(nodes: readonly ObservedNode[]): readonly Members[] {
-  const appended = nodes.flatMap(({ report }) => {
-    const events = (report?.stats.events ?? []).filter((each) => each.type === 'configuration');
+  const appended = nodes.flatMap((node) => {
+    const events = listWitnessedChanges(node);
     return events.filter(
       (event, i) =>
         !isRollback(event, events.slice(0, i)) && events.slice(i + 1).every(({ index }) => index >= event.index),
