@@ -36,3 +36,8 @@ it('keeps selected damage red, and shows a command that can be pasted', async ()
   expect(screen.frame).toContain("raft log verify 'my node.log'");
   screen.close();
 });
+
+it('does not say that a leader refuses the writes that it only cannot commit', () => {
+  const [headline] = renderWriteStatus({ ...HEALTHY, canWrite: false, writes: 'refused' });
+  expect(headline?.text).toMatch(/^Writes are not possible: node\d cannot commit them\.$/);
+});

@@ -40,7 +40,7 @@ export function renderWriteStatus(overview: ClusterOverview): Line {
   const accepted = span('Writes are accepted.', isVoterOut || problems.length > 0 ? 'plain' : 'healthy');
   if (canWrite) return [accepted, span(describeFaultTolerance(overview), toleranceStyle)];
   if (overview.writes === 'unknown') return line(describeWriteAvailability(overview), 'note');
-  const reason = leader === null ? 'no leader' : `${getNodeLabelById(overview, leader)} refuses them`;
+  const reason = leader === null ? 'no leader' : `${getNodeLabelById(overview, leader)} cannot commit them`;
   return line(`Writes are not possible: ${reason}.`, 'alarm');
 }
 
