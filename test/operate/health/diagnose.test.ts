@@ -201,6 +201,15 @@ describe('a node that does not answer', () => {
     ]);
   });
 
+  it('is not blamed on silence or a tunnel if a node answers that it is starting', () => {
+    const response = { type: 'starting', reason: 'it waits for its peers' } as const;
+    const observation = buildObservation([{ url: 'http://node-1', response }], { knownNodes: [] }, 0);
+
+    expect(diagnose(observation, { isLocal: false })).toMatchObject([
+      { code: 'no-quorum', message: 'node-1 is starting (it waits for its peers).', suggestions: [] },
+    ]);
+  });
+
   it('is the reason why a membership change does not finish', () => {
     const members = ['1', '2'].map((id) => member(id));
     const configuration = { index: 9, phase: 'joint', waitsFor: ['3'] } as const;

@@ -102,12 +102,15 @@ export function findLostQuorum(observation: Observation, diagnosed: ReadonlySet<
     if (nodesWithoutReport.every((node) => diagnosed.has(node))) return [];
     // A node that has not been added yet responds, but does not know the members.
     const subject = nodesWithoutReport.length === nodes.length ? 'No node' : 'No other node';
-    const message = `${subject} answers: ${describeMissingNodes(nodesWithoutReport, { isTotalOutage: true })}.`;
+    // A starting node sends no report, but we know that it runs, so the way to it is not at fault.
+    const isTotalOutage = nodes.every(({ state }) => state !== 'starting');
+    const reasons = describeMissingNodes(nodesWithoutReport, { isTotalOutage });
+    const message = isTotalOutage ? `${subject} answers: ${reasons}.` : `${reasons}.`;
     const mayBeCutOff = nodesWithoutReport.every((node) => hasProbeFailure(node, ...NO_RESPONSE_FAILURES));
     const suggestions = [
       ...(mayBeCutOff ? [OTHER_HOST_SUGGESTION] : []),
       ...suggestRestarts(nodesWithoutReport),
-      ...(nodes.every(({ id }) => id === null) ? [TUNNEL_SUGGESTION] : []),
+      ...(isTotalOutage && nodes.every(({ id }) => id === null) ? [TUNNEL_SUGGESTION] : []),
     ];
     return [{ code: 'no-quorum', nodes: nodesWithoutReport, message, suggestions }];
   }
