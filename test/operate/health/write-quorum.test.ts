@@ -69,3 +69,10 @@ it('a new leader has the votes of a majority, although it has not heard from the
 it('a leader that is short of CPU may not have read yet what a follower has sent', () => {
   expect(overviewUnheard(60_000, 400)).toMatchObject({ writes: 'accepted' });
 });
+
+it('does not blame followers for the entries that a cut-off leader cannot send them', () => {
+  const answers = threeNodes({ 1: withLag(2_100), 2: { status: { lastIndex: 0 } } });
+  const userCuts = ['2', '3'].map((id) => ({ from: 'http://node-1', to: `http://node-${id}` }));
+  const { problems } = buildOverview(buildObservation(answers, { knownNodes: KNOWN, userCuts }, 0), { isLocal: true });
+  expect(problems).toMatchObject([{ code: 'partition', nodes: ['node1'] }]);
+});

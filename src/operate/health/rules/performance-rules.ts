@@ -21,7 +21,7 @@ import {
 } from '../process-load.ts';
 import { detectSlowWrites, STARTUP_GRACE_MS, STUCK_WRITE_MS } from '../slow-writes.ts';
 import { describeBusiestClient, isHeavyTraffic } from '../traffic.ts';
-import { hasWriteQuorum, isReplicationStuck } from '../write-quorum.ts';
+import { hasWriteQuorum, isReplicationStuck, listNodesBeyondLeader } from '../write-quorum.ts';
 import { suggestConnectionTest } from './availability-rules.ts';
 
 /** A node is behind if its replication lag, or the number of entries it has yet to apply, reaches these limits. */
@@ -197,8 +197,10 @@ export function findCpuStarvation(observation: Observation, diagnosed: ReadonlyS
 /** Reports nodes that are receiving a snapshot, or are behind in replicating or applying the log. */
 export function findLaggingNodes(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   const { leader, nodes } = observation;
+  // Their lag follows from the cut link, which the network rules report.
+  const beyondLeader = listNodesBeyondLeader(observation);
   return nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
-    if (diagnosed.has(node)) return [];
+    if (diagnosed.has(node) || beyondLeader.includes(node)) return [];
     const { status, stats } = node.report;
     const { lagMs = null, snapshotBytes = null } = leader?.stats.peers.find(({ id }) => id === node.id) ?? {};
     const missingEntries = (leader?.status.lastIndex ?? 0) - status.lastIndex;
