@@ -62,7 +62,9 @@ export function listPotentialLeaders(observation: Observation): readonly Potenti
       const isHealthyFollower =
         canAcknowledgeWrites(member, node, leader) && (node === undefined || isReadyForFailover(node));
       return { id: member.id, node, isHealthyFollower };
-    });
+    })
+    // Without a configuration, a new member cannot campaign, and has the log to copy before it can store a write.
+    .filter(({ node }) => !node?.awaitsConfiguration);
   const canRequestVote = (from: ObservedNode | undefined, to: ObservedNode | undefined): boolean | undefined =>
     from && to && isAcceptedBy(from, to);
   const ableToVote = voters.filter(
