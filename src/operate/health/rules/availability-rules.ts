@@ -343,7 +343,7 @@ export function findUnresponsiveLeader(
     node.state === 'silent'
       ? `Check ${node.name}'s host: the node may have reached its open file limit (ulimit -n), or be overloaded.`
       : `curl -m 2 ${node.url.startsWith('https:') ? '-k ' : ''}${quoteShellArg(`${node.url}/raft/id`)}   # from here: is there a firewall in between?`;
-  const otherVoters = nodes.filter((other) => other !== node && canVote(other));
+  const otherVoters = nodes.filter((other) => other !== node && canVote(other) && !other.awaitsConfiguration);
   const suggestions = [suggest('leader transfer'), checkSuggestion];
   if (isMajority(otherVoters, membershipSource?.members ?? []))
     suggestions.push(`If neither helps, restart ${node.name}: the others then elect another leader.`);

@@ -140,7 +140,7 @@ export function findLostLogs({ nodes, membershipSource }: Observation): readonly
       return failure === undefined ? [] : `On ${name}: ${failure}`;
     }),
   ].join(' ');
-  const intact = nodes.filter((node) => canVote(node) && !hasLostLog(node));
+  const intact = nodes.filter((node) => canVote(node) && !node.awaitsConfiguration && !hasLostLog(node));
   const members = membershipSource?.members ?? [];
   // Without a majority of intact logs, the nodes that are down are needed too.
   const nodesToStart = isMajority(intact, members)
