@@ -43,6 +43,9 @@ const BLOCKED_LINK_SILENCE_MS = 500;
  */
 const LATENCY_WINDOW_MS = 5_000;
 
+/** With fewer, one response that a partition held up would decide the median. */
+const SAMPLES_MIN = 3;
+
 /** Reports a leader whose links leave it no majority, and that has not stepped down yet. */
 export function findCutOffLeader(observation: Observation): readonly Finding[] {
   const { leader, isCutByUser } = observation;
@@ -134,7 +137,10 @@ export function findSlowLink({ leader, nodes }: Observation, diagnosed: Readonly
   const links = running
     .filter(({ report }) => leader === null || report === leader)
     .flatMap((from) => running.filter((to) => !diagnosed.has(to)).flatMap((to) => measureLink(from, to)))
-    .filter(({ from, sampleCount }) => sampleCount * getElectionTimeoutMs(from) >= LATENCY_WINDOW_MS);
+    .filter(
+      ({ from, sampleCount }) =>
+        sampleCount >= SAMPLES_MIN && sampleCount * getElectionTimeoutMs(from) >= LATENCY_WINDOW_MS,
+    );
   const timeoutMs = Math.min(...running.map(getElectionTimeoutMs));
   const slowest = links.toSorted((a, b) => b.roundTripMs - a.roundTripMs)[0];
   if (slowest === undefined || slowest.roundTripMs * ROUND_TRIPS_PER_TIMEOUT_MIN < timeoutMs) return undefined;

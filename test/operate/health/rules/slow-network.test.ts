@@ -102,3 +102,12 @@ it('a write that takes long in a process that is often late may only have waited
     'fsync on node2 has been running for 3 s: its disk is slow or hung, or it is short of CPU.',
   );
 });
+
+it('one response that a partition held up is no slow network', () => {
+  const roundTrip = { ...latency(6_250).recent, count: 1 };
+  const peers = [{ id: nodeId('2'), lastContactMs: 5, lagMs: 0, snapshotBytes: null, roundTrip }];
+  const stats = { electionTimeoutMs: 5_000 };
+  const answers = threeNodes({ 1: { stats: { peers, ...stats } }, 2: { stats }, 3: { stats } });
+
+  expect(diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true })).toEqual([]);
+});
