@@ -20,7 +20,8 @@ export class Status extends BaseCommand {
   static override description =
     prose`Queries each node directly, so it works without a leader. Lag is how far a node trails the leader, in log
 entries. The exit code is 0 if a leader has a quorum, 69 if not, and 77 if certificate errors block access to all
-nodes. For a live view with more detail, use raft top.
+nodes. A leader that was just cut off counts until it steps down.
+For a live view with more detail, use raft top.
 
 For etcd, --endpoints (an alias of --server), --cacert, --cert, --key and --user work as in etcdctl, but ETCDCTL_USER
 is ignored. All requests are read-only, except the login with --user. In a terminal, the command detects etcd on this
