@@ -14,8 +14,6 @@ const preload = join(directory, 'preload.cjs');
 writeFileSync(
   preload,
   `const fs = require('node:fs');
-require('node:v8').setFlagsFromString('--expose-gc');
-const gc = require('node:vm').runInNewContext('gc');
 const readCpuMs = () => parseInt(fs.readFileSync('/proc/thread-self/schedstat', 'utf8')) / 1e6;
 let lastMs = readCpuMs();
 let longestMs = 0;
@@ -30,33 +28,17 @@ function report() {
   fs.renameSync(path + '.new', path);
   longestMs = 0;
 }
-process.on('SIGURG', report);
-process.on('SIGUSR2', () => {
-  gc();
-  setTimeout(() => {
-    gc();
-    setTimeout(report, 1000);
-  }, 1000);
-});`,
+process.on('SIGURG', report);`,
 );
 
-/** Runs a node of raft so that `takeLongestPauseMs` and `collectGarbage` work. */
+/** Runs a node of raft so that `takeLongestPauseMs` works. */
 export const PROBE_PREFIX = ['env', `NODE_OPTIONS=--require=${JSON.stringify(preload)}`];
 
 /** Returns the longest pause since the last call. */
-export function takeLongestPauseMs(node: Node): Promise<number> {
-  return requestReport(node, 'SIGURG');
-}
-
-/** Not for a leader: a forced collection of a large heap is a long pause. */
-export async function collectGarbage(node: Node): Promise<void> {
-  await requestReport(node, 'SIGUSR2');
-}
-
-async function requestReport({ pid }: Node, signal: NodeJS.Signals): Promise<number> {
+export async function takeLongestPauseMs({ pid }: Node): Promise<number> {
   const path = join(directory, String(pid));
   rmSync(path, { force: true });
-  process.kill(Number(pid), signal);
+  process.kill(Number(pid), 'SIGURG');
   while (!existsSync(path)) await sleep(20);
   return Number(readFileSync(path, 'utf8'));
 }

@@ -11,43 +11,35 @@ import { parseArgs, promisify } from 'node:util';
 import { killOnExit } from './cleanup.ts';
 import { openEtcd3 } from './clients.ts';
 import { buildEtcdCommand, Cluster, findFreePorts, Node } from './compared-cluster.ts';
+import { fetchJson, fill, type Size, waitFor } from './fill.ts';
 import { plainEnvironment, raftArguments } from './raft.ts';
 import { printHeader, printRow, type System } from './rounds.ts';
-import { collectGarbage, PROBE_PREFIX, readUsage, resetPeak, takeLongestPauseMs } from './size-probe.ts';
-
-interface Size {
-  readonly keys: number;
-  readonly valueBytes: number;
-  /** The keys in one transaction. */
-  readonly batchKeys: number;
-}
+import { PROBE_PREFIX, readUsage, resetPeak, takeLongestPauseMs } from './size-probe.ts';
 
 const SIZES: Readonly<Record<string, Size>> = {
-  '100MB': { keys: 10_000, valueBytes: 10_000, batchKeys: 100 },
-  '500MB': { keys: 50_000, valueBytes: 10_000, batchKeys: 100 },
-  '1GB': { keys: 100_000, valueBytes: 10_000, batchKeys: 100 },
-  '120k': { keys: 120_000, valueBytes: 64, batchKeys: 1_000 },
-  '1200k': { keys: 1_200_000, valueBytes: 64, batchKeys: 1_000 },
+  '100MB': { keys: 10_000, valueBytes: 10_000 },
+  '500MB': { keys: 50_000, valueBytes: 10_000 },
+  '1GB': { keys: 100_000, valueBytes: 10_000 },
+  '1200k': { keys: 1_200_000, valueBytes: 64 },
 };
 
-const ETCD_TRANSACTION_KEYS_MAX = 125;
 /** Below the 4 MiB that a gRPC client accepts. An item takes up to `ETCD_ITEM_BYTES` besides its value. */
 const ETCD_PAGE_BYTES = 3_000_000;
 const ETCD_ITEM_BYTES = 50;
-const WAIT_MS_MAX = 30 * 60_000;
 
-async function measureSize(system: System, size: Size): Promise<void> {
+/** raft gets puts until each node has begun its first snapshot, and etcd as many. Returns their number. */
+async function measureSize(system: System, size: Size, raftPuts: number): Promise<number> {
   const isRaft = system === 'raft';
   await using cluster = await Cluster.create(system, { prefix: isRaft ? PROBE_PREFIX : [] });
   await cluster.start();
-  await fill(cluster, size);
+  const hasSnapshots = () => listSnapshots(cluster).every((paths) => paths.length > 0);
+  const puts = await fill(cluster, size, isRaft ? hasSnapshots : (count) => count >= raftPuts);
+  if (isRaft) await waitFor(async () => listSnapshots(cluster).flat().every(isComplete));
   const output = join(cluster.directory, 'output');
-  const collect = (node: Node) => (isRaft ? collectGarbage(node) : undefined);
   /** A new process has spent all its CPU time on starting and catching up. */
-  const printStarted = async (name: string, node: Node, beforeMib?: number) => {
-    const { peakMib, cpuSeconds } = readUsage(node);
-    await collect(node);
-    const memory = [beforeMib, peakMib, readUsage(node).rssMib].map((mib) => mib?.toFixed(0) ?? '');
+  const printStarted = (name: string, node: Node, beforeMib?: number) => {
+    const { peakMib, rssMib, cpuSeconds } = readUsage(node);
+    const memory = [beforeMib, peakMib, rssMib].map((mib) => mib?.toFixed(0) ?? '');
     printRow([name, '', '', ...memory, cpuSeconds.toFixed(1)]);
   };
 
@@ -67,18 +59,18 @@ async function measureSize(system: System, size: Size): Promise<void> {
   const member = await measure(cluster, 'new member', async (leader) =>
     startAndCatchUp(cluster, await createLearner(cluster, leader), leader),
   );
-  await printStarted('(the new member)', member);
+  printStarted('(the new member)', member);
 
   const leader = await waitFor(() => cluster.waitForLeader());
   const follower = cluster.nodes.find((node) => node !== leader) ?? leader;
-  await collect(follower);
   const beforeMib = readUsage(follower).rssMib;
   await measure(cluster, 'restart', async () => {
     await follower.kill();
     await startAndCatchUp(cluster, follower, leader);
   });
-  await printStarted('(the restarted follower)', follower, beforeMib);
+  printStarted('(the restarted follower)', follower, beforeMib);
   await member.kill();
+  return puts;
 }
 
 /** Prints what `operate` costs the node that leads when it begins. */
@@ -98,30 +90,6 @@ async function measure<T>(cluster: Cluster, name: string, operate: (leader: Node
   const cpuSeconds = (after.cpuSeconds - before.cpuSeconds).toFixed(1);
   printRow([name, await takePause(), (await fetchTerm()) - termBefore, ...memory, cpuSeconds]);
   return result;
-}
-
-/** raft keeps overwriting keys until each node has begun its first snapshot. */
-async function fill(cluster: Cluster, { keys, valueBytes, batchKeys }: Size): Promise<void> {
-  const isRaft = cluster.system === 'raft';
-  const { url } = await cluster.waitForLeader();
-  const etcd = isRaft ? undefined : openEtcd3(url, undefined);
-  const step = isRaft ? batchKeys : Math.min(batchKeys, ETCD_TRANSACTION_KEYS_MAX);
-  const value = 'x'.repeat(valueBytes);
-  const hasSnapshots = () => listSnapshots(cluster).every((paths) => paths.length > 0);
-  for (let first = 0; first < keys || (isRaft && !hasSnapshots()); first += step) {
-    // The multiplication scatters the keys, as random ids would be.
-    const batch = Array.from({ length: step }, (_, i) => `size/${Math.imul((first + i) % keys, 0x9e3779b1) >>> 0}`);
-    await waitFor(async () => {
-      if (etcd !== undefined) {
-        const puts = batch.map((key) => ({ request_put: { key: Buffer.from(key), value: Buffer.from(value) } }));
-        return await etcd.kv.txn({ success: puts });
-      }
-      const body = JSON.stringify({ op: 'txn', changes: batch.map((key) => ({ op: 'put', key, value })) });
-      return await fetchJson(`${url}/raft/command`, { method: 'POST', body });
-    });
-  }
-  etcd?.close();
-  if (isRaft) await waitFor(async () => listSnapshots(cluster).flat().every(isComplete));
 }
 
 /**
@@ -201,26 +169,6 @@ async function startAndCatchUp(cluster: Cluster, node: Node, leader: Node): Prom
   return node;
 }
 
-/** Repeats `attempt` while it rejects or returns false. */
-async function waitFor<T>(attempt: () => Promise<T | false>, pauseMs = 500): Promise<T> {
-  let cause: unknown;
-  for (const endMs = performance.now() + WAIT_MS_MAX; performance.now() < endMs; await sleep(pauseMs)) {
-    try {
-      const result = await attempt();
-      if (result !== false) return result;
-    } catch (error) {
-      cause = error;
-    }
-  }
-  throw new Error(`This did not succeed in time: ${attempt}`, { cause });
-}
-
-async function fetchJson<T>(url: string, request?: RequestInit): Promise<T> {
-  const response = await fetch(url, request);
-  if (!response.ok) throw new Error(await response.text());
-  return (await response.json()) as T;
-}
-
 async function run(program: string, ...args: readonly string[]): Promise<string> {
   const running = promisify(execFile)(program, args, { env: plainEnvironment() });
   killOnExit(running.child);
@@ -243,8 +191,10 @@ const sizes = (positionals.length > 0 ? positionals : Object.keys(SIZES)).map((n
   return { name, size };
 });
 for (const { name, size } of sizes) {
+  let puts = 0;
   for (const system of systems) {
     printHeader([`${system}, ${name}`, 'pause (ms)', 'elections', 'MiB before', 'peak', 'after', 'CPU (s)']);
-    await measureSize(system, size);
+    puts = await measureSize(system, size, puts);
+    console.log(`\nThe store got ${puts} puts.`);
   }
 }

@@ -1,0 +1,23 @@
+/** The memory of raft and etcd after the same puts: `npx tsx bench/memory.ts [--rounds N]`. raft runs on this Node. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Cluster } from './compared-cluster.ts';
+import { fill } from './fill.ts';
+import { alternate, formatMedians, parseSettings, printHeader, printRow } from './rounds.ts';
+import { readUsage } from './size-probe.ts';
+
+const SIZE = { keys: 120_000, valueBytes: 64 };
+const SETTLE_MS = 1_000;
+
+const rounds = await alternate(parseSettings().settings.rounds, async (system) => {
+  await using cluster = await Cluster.create(system);
+  await cluster.start();
+  const empty = readUsage(await cluster.waitForLeader()).rssMib;
+  await fill(cluster, SIZE);
+  const leader = await cluster.waitForLeader();
+  const follower = cluster.nodes.find((node) => node !== leader) ?? leader;
+  await sleep(SETTLE_MS);
+  return { empty, leader: readUsage(leader).rssMib, follower: readUsage(follower).rssMib };
+});
+printHeader([`RSS (MiB), Node ${process.version}`, 'raft', 'etcd', 'raft ÷ etcd']);
+for (const row of ['empty', 'leader', 'follower'] as const)
+  printRow([row, ...formatMedians(rounds, (each) => each[row])]);
