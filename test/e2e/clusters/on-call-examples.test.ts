@@ -1,0 +1,155 @@
+// Runs the on-call pages' commands in a shell, through one address, against nodes set up as in the deployment guide.
+
+import { readFileSync, symlinkSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { execa } from 'execa';
+import { expect, it, onTestFinished } from 'vitest';
+import { Credentials, createClient } from '../../../src/index.ts';
+import { requirePresent } from '../../../src/lib/assert.ts';
+import { blocksOf, codeIn, proseOf, readDocument } from '../../docs/markdown.ts';
+import { eventually } from '../../support/eventually.ts';
+import { openOneAddress } from '../../support/one-address.ts';
+import { type RealCluster, STEADY_LEADER, THIS_PROGRAM } from '../../support/real-cluster.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+/** These run until they are interrupted. */
+const ENDLESS = /--follow|--record/;
+
+/** What a command must print, besides its exit code. */
+const OUTPUTS: readonly (readonly [command: RegExp, output: RegExp])[] = [
+  [/^raft status|--all|log diff/, /node-1.*node-2.*node-3/s],
+  [/log blame/, /"250" -> \(none\) by deploy-bot/],
+  [/log stats/, /jobs\//],
+  [/log inspect.*(--where|--since)/, /config\/limit/],
+  [/--at.*--prefix/, /config\/limit.*250/],
+  [/may-stop node-3/, /node-2 is reserved/],
+];
+
+interface Example {
+  readonly command: string;
+  /** The output that the page shows. */
+  readonly shown?: string;
+}
+
+function findExamples(markdown: string): readonly Example[] {
+  const fenced = blocksOf(markdown).flatMap(({ language, text }): Example[] => {
+    if (language === 'sh') return text.split(/\n(?! )/).map((command) => ({ command }));
+    return [...text.matchAll(/^\$ (.*)\n(.*)/gm)].map(([, command = '', shown = '']) => ({ command, shown }));
+  });
+  // In prose, a command that names no node or address only refers to that command.
+  const inline = codeIn(proseOf(markdown)).filter((code) => /^raft (?!cluster).*(node-?\d|--server )/.test(code));
+  return [...fenced, ...inline.map((command) => ({ command }))].filter(({ command }) => command.startsWith('raft '));
+}
+
+/** The other sections of these pages work on a node's files, or in a local cluster. */
+function findOnCallExamples(): readonly Example[] {
+  const findInSection = (page: string, heading: string) => {
+    const section = readDocument(page)
+      .split('\n## ')
+      .find((text) => text.startsWith(`${heading}\n`));
+    const examples = findExamples(section ?? '');
+    expect(examples, `${page}: ${heading}`).not.toEqual([]);
+    return examples;
+  };
+  return [
+    ...findInSection('docs/troubleshooting.md', 'Someone deleted the wrong keys'),
+    ...findInSection('docs/troubleshooting.md', 'Nodes have diverged'),
+    ...findInSection('docs/guides/logs.md', 'Read logs from elsewhere'),
+    ...findExamples(readDocument('docs/guides/operate.md')),
+  ];
+}
+
+function startShell(cwd: string, script: string, variables: Readonly<Record<string, string>> = {}) {
+  const env = { PATH: `${cwd}${delimiter}${process.env.PATH}`, TMPDIR: cwd, ...variables };
+  const shell = execa('sh', ['-ec', script], { cwd, env, extendEnv: false, stdin: 'ignore', all: true, reject: false });
+  onTestFinished(async () => {
+    shell.kill('SIGKILL');
+    await shell;
+  });
+  return shell;
+}
+
+async function runScript(cwd: string, script: string, variables?: Readonly<Record<string, string>>): Promise<void> {
+  const { exitCode, all } = await startShell(cwd, script, variables);
+  expect(exitCode, `${script}\n${all}`).toBe(0);
+}
+
+/** Starts three nodes with the guide's flags and the unit's command. Loopback ports stand in for the hosts. */
+async function deployNodes(cwd: string): Promise<readonly string[]> {
+  const source = readDocument('docs/guides/deploy.md') + readDocument('deploy/systemd/raft.service');
+  const extract = (pattern: RegExp) => requirePresent(pattern.exec(source)?.[1], String(pattern));
+  const hosts = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);
+  await runScript(cwd, extract(/^(raft tls init\n.*)/m));
+  for (const id of ['1', '2', '3']) {
+    await runScript(cwd, extract(/^(raft tls issue --node .*)/m).replaceAll(/\b1\b/g, id));
+    const command = extract(/^ExecStart=(.*)/m)
+      .replace('/var/lib/raft', `data-${id}`)
+      .replace('/etc/raft/node.pem', `tls/node-${id}.pem`)
+      .replace('$RAFT_FLAGS', extract(/"RAFT_FLAGS=(.*?)"/))
+      .replace('$peers', extract(/^peers=(.*)/m))
+      .replaceAll('$id', id)
+      .replaceAll(/10\.0\.0\.(\d):7600/g, (_, host) => hosts[host - 1] ?? '');
+    void startShell(cwd, `exec ${command} ${STEADY_LEADER.flags?.join(' ')}`);
+  }
+  return hosts.map((host) => `https://${host}`);
+}
+
+async function connectWriter(cwd: string, servers: readonly string[], name: string) {
+  await runScript(cwd, `raft tls issue ${name} --role write`);
+  return createClient({ servers, credentials: new Credentials([join(cwd, `tls/${name}.pem`)]), timeoutMs: 60_000 });
+}
+
+it('the on-call examples run through one address of a deployed cluster', async () => {
+  const examples = findOnCallExamples();
+  const cwd = temporaryDirectory();
+  symlinkSync(THIS_PROGRAM, join(cwd, 'raft'));
+  const servers = await deployNodes(cwd);
+  using job = await connectWriter(cwd, servers, 'batch-job');
+  using bot = await connectWriter(cwd, servers, 'deploy-bot');
+  const follower = await eventually('all nodes have applied the feature level', async () => {
+    const statuses = await Promise.all(servers.map((url) => bot.status(url)));
+    const isReady = statuses.every(({ level, levelMax }) => level === levelMax);
+    return isReady ? servers[statuses.findIndex(({ role }) => role === 'follower')] : undefined;
+  });
+  const admin = join(cwd, 'tls/admin.pem');
+  const cluster = { nodes: servers.map((url) => ({ url })), credentials: new Credentials([admin]) };
+  const tunnel = await openOneAddress(cluster as unknown as RealCluster, [{ url: follower }]);
+  const env = { ...tunnel.env, RAFT_SERVER: tunnel.url, RAFT_TLS: admin };
+
+  // The pages' incident, at their indexes. Only their times of day are replaced.
+  const times = new Map([['14:00', new Date()]]);
+  await runScript(cwd, 'raft backup ./backup --once', env);
+  await bot.put('config/limit', '100');
+  await job.put('jobs/1', 'done');
+  await bot.put('config/limit', '250');
+  times.set('14:05', new Date());
+  await runScript(cwd, 'raft backup ./backup --once', env);
+  await bot.delete('config/limit');
+  await runScript(cwd, 'raft backup ./backup --once', env);
+  times.set('14:10', new Date());
+
+  for (const { command, shown } of examples) {
+    const typed = command.replaceAll(/\b\d\d:\d\d\b/g, (time) => times.get(time)?.toISOString() ?? time);
+    const isEndless = ENDLESS.test(command);
+    const shell = startShell(cwd, isEndless ? `exec ${typed}` : typed, env);
+    const recording = /--record (\S+)/.exec(command)?.[1];
+    if (recording !== undefined) {
+      await eventually(
+        'top has recorded the nodes',
+        () => readFileSync(join(cwd, recording), 'utf8').includes('node-2') || undefined,
+      );
+      shell.kill('SIGINT');
+    } else if (isEndless) shell.stdout.once('data', () => shell.kill('SIGINT'));
+    const { exitCode, all } = await shell;
+    const codes = isEndless ? [0, 130] : [shown?.startsWith('Error:') ? 3 : 0];
+    expect.soft(codes, `${command}\n${all}`).toContain(exitCode);
+    for (const [pattern, output] of OUTPUTS) if (pattern.test(command)) expect.soft(all, command).toMatch(output);
+    if (command.includes('kv put')) {
+      expect(await bot.get('config/limit')).toBe('250');
+      // The next example is another way to undo the same delete.
+      await bot.delete('config/limit');
+    }
+  }
+  expect(readFileSync(join(cwd, 'monday.html'), 'utf8')).toContain('<html');
+});
