@@ -2,35 +2,8 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { toSlashPath } from '../../src/lib/sys/platform/files.ts';
+import { checkCitation, findCitations, linksOf, problemOf } from './links.ts';
 import { codeIn, documents, proseOf, ROOT, readDocument } from './markdown.ts';
-
-/** The links of a document that lead to a place in this checkout. */
-function linksOf(markdown: string): readonly string[] {
-  const targets = [...proseOf(markdown).matchAll(/\[[^\]]*\]\(([^)\s]+)\)/g)].map(([, target = '']) => target);
-  return targets.filter((target) => !/^https?:/.test(target));
-}
-
-/** The anchors that a host of Markdown makes of the headings of a document. */
-function anchorsOf(markdown: string): ReadonlySet<string> {
-  const headings = [...proseOf(markdown).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) => heading);
-  return new Set(headings.map(formatAnchor));
-}
-
-function formatAnchor(heading: string): string {
-  return heading
-    .toLowerCase()
-    .replaceAll(/[^\p{L}\p{N} _-]/gu, '')
-    .replaceAll(' ', '-');
-}
-
-/** What is wrong with a link, or undefined. */
-function problemOf(document: string, target: string): string | undefined {
-  const [path = '', anchor] = target.split('#');
-  const file = path === '' ? document : posix.join(document, '..', path);
-  if (file.startsWith('..') || !existsSync(join(ROOT, file))) return `${target}: there is no ${file}`;
-  if (anchor === undefined || anchorsOf(readDocument(file)).has(anchor)) return undefined;
-  return `${target}: ${file} has no such heading`;
-}
 
 it.each([
   ['docs/README.md', (page: string) => !/\/decisions\/\d/.test(page)],
@@ -61,26 +34,6 @@ describe('every relative link', () => {
     expect(problemOf('docs/reference/http.md', '#errors')).toBeUndefined();
   });
 });
-
-/**
- * Finds the places in the manual that a source file cites, as `PATH`, `PATH#ANCHOR` or `"Heading" in PATH`. The parts of
- * a citation that is composed at run time are returned too. They name no page or heading, so they fail the check.
- */
-function findCitations(source: string): readonly string[] {
-  const text = source
-    .replaceAll(/https?:\/\/[^\s'"`]+|\\n/g, ' ')
-    .replaceAll(/\s*\n\s*(?:\/\/|\*|#)?\s*/g, ' ')
-    .replaceAll(/"([^"]+)" in ([\w./-]+\.md)/g, (_, heading, path) => `${path}#${formatAnchor(heading)}`);
-  const paths = text.match(/(?<![\w./-])(?:[\w./-]*\.md\b|[./]*docs\/[\w/-]*(?:\.\w+)?)(?:#[\w${-]*)?/g) ?? [];
-  const appendedAnchors = paths.length === 0 ? [] : (text.match(/(?<=\}|\+ ['"`])#[a-z$][\w-]*/g) ?? []);
-  return [...paths, ...appendedAnchors];
-}
-
-function checkCitation(citation: string): string | undefined {
-  if (!/\w\.\w+(#|$)/.test(citation)) return `${citation}: write the path and its anchor as one literal`;
-  // Decisions may be cited by file name alone.
-  return problemOf(/^\d{4}-/.test(citation) ? 'docs/internals/decisions/README.md' : 'README.md', citation);
-}
 
 describe('citations of the manual', () => {
   it('in the program, the alerts, the deployment files and the examples lead somewhere', () => {
