@@ -56,13 +56,18 @@ async function captureInspector(): Promise<string> {
   );
 }
 
-/** Shows the tutorial's partition, before it heals. */
+/** Repeats the tutorial's steps that write entries, and shows its partition before it heals. */
 async function captureLogs([first = '', second = '']: readonly string[]): Promise<string> {
   for (const color of ['blue', 'green']) raft('kv', 'put', 'color', color);
+  raft('leader', 'transfer', 'node1');
+  raft('cluster', 'kill', 'node1');
+  raft('kv', 'put', 'color', 'red');
+  raft('cluster', 'start', 'node1');
+  raft('config', 'set', 'node1', 'node2', 'node3');
+  raft('config', 'set', 'node1', 'node2', 'node3', 'node4', 'node5');
   raft('cluster', 'down');
   raft('cluster', 'up', '--detach', '--election-timeout-ms', '5000');
   raft('leader', 'transfer', 'node1');
-  raft('kv', 'put', 'color', 'red');
   raft('cluster', 'partition', 'node1');
   const ghost = raftArguments('kv', 'put', 'color', 'ghost', '--server', first, '--timeout', '2');
   await execa(process.execPath, ghost, { reject: false });

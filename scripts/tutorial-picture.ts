@@ -55,7 +55,8 @@ function type(line: string): Promise<string> {
 /** Runs a line of the story. The nodes get free ports, and the default ones in the picture. */
 async function tell(line: string): Promise<string> {
   const printed = await type(line.replace('--detach', '--detach --base-port 0'));
-  return printed.replaceAll(/(?<=127\.0\.0\.1:)\d+/g, (port) => {
+  // Only a slow host prints these notes.
+  return printed.replaceAll(/^Waiting for .*\n/gm, '').replaceAll(/(?<=127\.0\.0\.1:)\d+/g, (port) => {
     ports.add(port);
     return String(CLUSTER_DEFAULTS.basePort + [...ports].indexOf(port));
   });
