@@ -204,47 +204,63 @@ async function prepareVolume(cluster: Awaited<ReturnType<typeof createCluster>>,
   if (state.includes('damaged')) writeFileSync(join(dataDir, 'state'), 'damaged');
 }
 
-for (const [state, { alone, withPeers }] of Object.entries(TABLE))
-  it.concurrent(`a volume that is ${state}`, async (test) => {
-    const cluster = await createCluster(test);
-    await prepareVolume(cluster, state as State);
-    const [nodes, prepared] = [join(cluster.directory, 'nodes'), join(cluster.directory, 'prepared')];
-    copyDirectory(nodes, prepared);
-    const identity = readIdentity(cluster.dataDir);
+/** Prepares a cluster with a volume in `state`, and returns the checks of all modes on it. */
+async function prepareChecks(test: TestContext, state: State) {
+  const { alone, withPeers } = TABLE[state];
+  const cluster = await createCluster(test);
+  await prepareVolume(cluster, state);
+  const [nodes, prepared] = [join(cluster.directory, 'nodes'), join(cluster.directory, 'prepared')];
+  copyDirectory(nodes, prepared);
+  const identity = readIdentity(cluster.dataDir);
 
-    const check = async (situation: string, outcomes: Outcomes, mode: string, dataDir: string, port?: number) => {
-      const expected = Object.entries(outcomes).findLast(([key]) => mode.startsWith(key))?.[1] ?? outcomes['--'];
-      copyDirectory(join(prepared, '3'), dataDir);
-      const node = await cluster.start(3, { mode, dataDir, port });
-      const does = await node.waitUntil(expected[0]);
-      await node.stop();
-      const [current, old] = [dataDir, join(dataDir, 'before-rejoin-1')].map(readIdentity);
-      const fates = {
-        none: identity === undefined && current === undefined,
-        created: identity === undefined && current !== undefined,
-        kept: current === identity && old === undefined,
-        'moved aside': old === identity,
-      };
-      const data = Object.entries(fates).find(([, applies]) => applies)?.[0] ?? 'lost';
-      test.expect.soft([does, data], `${mode}, ${situation}`).toEqual(expected);
+  const check = async (situation: string, outcomes: Outcomes, mode: string, dataDir: string, port?: number) => {
+    const expected = Object.entries(outcomes).findLast(([key]) => mode.startsWith(key))?.[1] ?? outcomes['--'];
+    copyDirectory(join(prepared, '3'), dataDir);
+    const node = await cluster.start(3, { mode, dataDir, port });
+    const does = await node.waitUntil(expected[0]);
+    await node.stop();
+    const [current, old] = [dataDir, join(dataDir, 'before-rejoin-1')].map(readIdentity);
+    const fates = {
+      none: identity === undefined && current === undefined,
+      created: identity === undefined && current !== undefined,
+      kept: current === identity && old === undefined,
+      'moved aside': old === identity,
     };
-    /** Runs the modes side by side, each on a port and a copy of its own. */
-    const checkAtOnce = async (situation: string, outcomes: Outcomes) => {
-      const ports = await reservePorts(MODES.length);
-      const getCopy = (position: number) => join(cluster.directory, `copy-${position}`);
-      await Promise.all(MODES.map((mode, each) => check(situation, outcomes, mode, getCopy(each), ports[each])));
-    };
+    const data = Object.entries(fates).find(([, applies]) => applies)?.[0] ?? 'lost';
+    test.expect.soft([does, data], `${mode}, ${situation}`).toEqual(expected);
+  };
+  /** Runs the modes side by side, each on a port and a copy of its own. */
+  const checkAtOnce = async (situation: string, outcomes: Outcomes) => {
+    const ports = await reservePorts(MODES.length);
+    const getCopy = (position: number) => join(cluster.directory, `copy-${position}`);
+    await Promise.all(MODES.map((mode, each) => check(situation, outcomes, mode, getCopy(each), ports[each])));
+  };
 
-    const checkWithPeers = async (run: () => Promise<void>) => {
-      copyDirectory(prepared, nodes);
-      const stopPeers = await cluster.startPeers();
-      await run();
-      await stopPeers();
-    };
-    await checkAtOnce('alone', alone);
+  const runWithPeers = async (run: () => Promise<void>) => {
+    copyDirectory(prepared, nodes);
+    const stopPeers = await cluster.startPeers();
+    await run();
+    await stopPeers();
+  };
+  const checkWithPeers = async () => {
     // The peers refuse every node of another cluster, so these cannot affect each other.
-    if (state.includes('another')) await checkWithPeers(() => checkAtOnce('with peers', withPeers));
-    else for (const mode of MODES) await checkWithPeers(() => check('with peers', withPeers, mode, cluster.dataDir));
+    if (state.includes('another')) await runWithPeers(() => checkAtOnce('with peers', withPeers));
+    else for (const mode of MODES) await runWithPeers(() => check('with peers', withPeers, mode, cluster.dataDir));
+  };
+  return { checkAlone: () => checkAtOnce('alone', alone), checkWithPeers };
+}
+
+for (const state of Object.keys(TABLE) as State[])
+  it.concurrent(`a volume that is ${state}`, async (test) => {
+    const { checkAlone, checkWithPeers } = await prepareChecks(test, state);
+    if (state.includes('damaged')) {
+      // A damaged node waits 30 s for its peers. Meanwhile, the other checks run on a second cluster.
+      const second = await prepareChecks(test, state);
+      await Promise.all([checkAlone(), second.checkWithPeers()]);
+    } else {
+      await checkAlone();
+      await checkWithPeers();
+    }
   });
 
 // Not concurrent, because the peers must elect a leader before the node gives up.
