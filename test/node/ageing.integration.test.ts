@@ -35,7 +35,8 @@ function start(options: Partial<StartNodeOptions>): Promise<RaftNode> {
     machine,
     dataDir: temporaryDirectory(),
     electionTimeoutMs: 3_000,
-    heartbeatMs: 50,
+    // Each watched change waits for a heartbeat, which tells the followers that it is committed.
+    heartbeatMs: 10,
     logger,
     ...options,
   });
