@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { postToServer } from '../../../src/client/transport/http-request.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
@@ -12,22 +12,22 @@ import { eventually } from '../../support/eventually.ts';
 import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { type Obstacle, openOneAddress } from '../../support/one-address.ts';
 import { RealCluster, STEADY_LEADER, shareCluster } from '../../support/real-cluster.ts';
-import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { type AtEnd, temporaryDirectory } from '../../support/temporary-directory.ts';
 import { raft, startRaft } from '../commands/runner.ts';
 
 type Route = 'the leader' | 'a follower' | 'a balancer';
 
 /** Runs commands on a host that has one address of `cluster`. */
-async function openLaptop(cluster: RealCluster, route: Route, obstacle?: Obstacle) {
+async function openLaptop(atEnd: AtEnd, cluster: RealCluster, route: Route, obstacle?: Obstacle) {
   const leader = await cluster.leader();
   const followers = cluster.nodes.filter((node) => node !== leader);
   const [follower, other] = [requirePresent(followers[0], 'a follower'), requirePresent(followers[1], 'another')];
   const targets = { 'the leader': [leader], 'a follower': [follower], 'a balancer': [...followers, leader] }[route];
-  const { url, flags, env } = await openOneAddress(cluster, targets, obstacle);
-  const cwd = temporaryDirectory();
+  const { url, flags, env } = await openOneAddress(cluster, targets, obstacle, atEnd);
+  const cwd = temporaryDirectory(atEnd);
   const start = (line: string, ...rest: readonly string[]) => {
     const command = startRaft([...line.split(' '), ...flags, ...rest], { cwd, env });
-    onTestFinished(() => void command.child.kill('SIGKILL'));
+    atEnd(() => void command.child.kill('SIGKILL'));
     return command;
   };
   const check = async (line: string, output: string | RegExp = '', ...rest: readonly string[]) => {
@@ -144,112 +144,125 @@ it('covers every command that takes --server', () => {
   expect(commands.filter(({ id, flags }) => 'server' in flags && !(id in listed)).map(({ id }) => id)).toEqual([]);
 });
 
-describe('a cluster with TLS whose advertised addresses are out of reach', () => {
+// The two suites fill each other's waits for timeouts. Each runs one command at a time, so as not to overload the host.
+describe.concurrent('a cluster with TLS whose advertised addresses are out of reach', () => {
   const getCluster = shareCluster(async (atEnd) => {
     authorityDir = join(temporaryDirectory(atEnd), 'tls');
     return await RealCluster.start(3, await CertificateAuthority.create(authorityDir), { ...STEADY_LEADER, atEnd });
   });
 
-  describe.each(['a follower', 'a balancer'] as const)('through %s', (route) => {
-    it.each(Object.entries({ DATA, LOGS, ADMINISTRATION, REPLACEMENT }))(
+  describe.sequential.each(['a follower', 'a balancer'] as const)('through %s', (route) => {
+    it.sequential.for(Object.entries({ DATA, LOGS, ADMINISTRATION, REPLACEMENT }))(
       'runs the commands of %s',
-      async (_, scenarios) => {
-        const laptop = await openLaptop(getCluster(), route);
+      async ([, scenarios], { onTestFinished: atEnd }) => {
+        const laptop = await openLaptop(atEnd, getCluster(), route);
         for (const run of Object.values(scenarios)) await run(laptop);
       },
     );
   });
 
-  it.each([
+  it.sequential.for([
     ['the leader', 'unresolvable'],
     ['a follower', 'black hole'],
-  ] as const)('is administered through %s (%s)', async (route, obstacle) => {
-    const laptop = await openLaptop(getCluster(), route, obstacle);
+  ] as const)('is administered through %s (%s)', async ([route, obstacle], { onTestFinished: atEnd }) => {
+    const laptop = await openLaptop(atEnd, getCluster(), route, obstacle);
     for (const run of Object.values(ADMINISTRATION)) await run(laptop);
   });
 
-  it.each(['/raft/reserve', '/raft/upgrade'])('forwards %s only on request, and for an admin', async (path) => {
-    const { url, other, check } = await openLaptop(getCluster(), 'a follower');
-    const agents = new HttpAgents({}, new Credentials([join(authorityDir, 'ca.crt')]));
-    onTestFinished(() => agents.destroy());
-    const body = encodeUtf8(JSON.stringify({ id: other.id, ttlMs: 60_000, owner: 'test' }));
-    const post = async (role: 'read' | 'write' | 'admin', query: string) => {
-      const token = CertificateAuthority.open(authorityDir).issueToken({ name: 'robot', role }, 1);
-      const headers = { authorization: `Bearer ${token}` };
-      return (await postToServer(agents, url, { path: path + query, headers, body, timeoutMs: 60_000 }, {})).status;
-    };
-    expect(await post('read', '?relay=true')).toBe(403);
-    expect(await post('write', '?relay=true')).toBe(403);
-    expect(await post('admin', '')).toBe(421);
-    expect(await getCluster().client.locks('raft/stop/')).toEqual([]);
-    expect(await post('admin', '?relay=true')).toBe(200);
-    await check(`node may-stop ${other.name} --release`);
-  });
-
-  it.each(['read', 'write'] as const)('lets the role %s look, but not administer', async (role) => {
-    const { url, env, follower, other, check } = await openLaptop(getCluster(), 'a follower');
-    const file = await CertificateAuthority.open(authorityDir).issueFile(role, {
-      name: role,
-      role,
-      hosts: [],
-      days: 1,
-    });
-    const run = (line: string) => raft([...line.split(' '), '--server', url, '--tls', file], { env });
-    await check(`node may-stop ${other.name} --reserve 10m --wait 60`);
-    expect(await run('member list')).toMatchObject({ code: 0 });
-    for (const line of [
-      `node may-stop ${other.name} --release`,
-      `member remove ${other.name}`,
-      `leader transfer ${follower.name}`,
-    ])
-      expect(await run(line), line).toMatchObject({ code: 77 });
-    await check(`node may-stop ${other.name} --release`);
-  });
-});
-
-it('leaves alone another cluster at the advertised addresses', async () => {
-  const [cluster, local] = await Promise.all([RealCluster.start(3, undefined, STEADY_LEADER), RealCluster.start(1)]);
-  // Otherwise a new cluster may still append its feature level.
-  await local.client.finishUpgrade();
-  const [before] = await local.statuses();
-  const laptop = await openLaptop(cluster, 'a follower', local);
-  for (const run of Object.values(ADMINISTRATION)) await run(laptop);
-  expect(await local.statuses()).toMatchObject([{ lastIndex: before?.lastIndex }]);
-});
-
-it('keeps its safety checks while a node is down', async () => {
-  const cluster = await RealCluster.start(3, undefined, STEADY_LEADER);
-  const { start, check, leader, follower, other } = await openLaptop(cluster, 'a follower');
-  const balanced = await openLaptop(cluster, 'a balancer');
-  await cluster.kill(other);
-  await eventually('the leader has noticed', async () =>
-    (await cluster.client.status(leader.url)).members.find(({ id, isHeard }) => id === other.id && isHeard === false),
+  it.sequential.for(['/raft/reserve', '/raft/upgrade'])(
+    'forwards %s only on request, and for an admin',
+    async (path, { onTestFinished: atEnd }) => {
+      const { url, other, check } = await openLaptop(atEnd, getCluster(), 'a follower');
+      const agents = new HttpAgents({}, new Credentials([join(authorityDir, 'ca.crt')]));
+      atEnd(() => agents.destroy());
+      const body = encodeUtf8(JSON.stringify({ id: other.id, ttlMs: 60_000, owner: 'test' }));
+      const post = async (role: 'read' | 'write' | 'admin', query: string) => {
+        const token = CertificateAuthority.open(authorityDir).issueToken({ name: 'robot', role }, 1);
+        const headers = { authorization: `Bearer ${token}` };
+        return (await postToServer(agents, url, { path: path + query, headers, body, timeoutMs: 60_000 }, {})).status;
+      };
+      expect(await post('read', '?relay=true')).toBe(403);
+      expect(await post('write', '?relay=true')).toBe(403);
+      expect(await post('admin', '')).toBe(421);
+      expect(await getCluster().client.locks('raft/stop/')).toEqual([]);
+      expect(await post('admin', '?relay=true')).toBe(200);
+      await check(`node may-stop ${other.name} --release`);
+    },
   );
-  const expectRefusal = async (line: string, reason: string) => {
-    const { code, stderr } = await start(line).ended;
-    expect(stderr).toContain(reason);
-    expect(code).not.toBe(0);
-  };
-  await expectRefusal(`node may-stop ${leader.name} --reserve 10m`, `${other.name} does not answer`);
-  await expectRefusal(`node rejoin --data-dir ${other.dataDir}`, 'the leader, does not answer');
-  await expectRefusal(`member remove ${follower.name}`, 'no majority');
-  await balanced.check('backup kept --once');
-  for (let i = 0; i < 3; i++) await balanced.check(`node may-stop ${other.name}`);
-  await balanced.check(`member remove ${other.name} --dry-run`);
-  await check(`member remove ${other.name}`);
-  await cluster.kill(leader);
-  await expectRefusal('leader show --timeout 1', 'No leader');
+
+  it.sequential.for(['read', 'write'] as const)(
+    'lets the role %s look, but not administer',
+    async (role, { onTestFinished: atEnd }) => {
+      const { url, env, follower, other, check } = await openLaptop(atEnd, getCluster(), 'a follower');
+      const file = await CertificateAuthority.open(authorityDir).issueFile(role, {
+        name: role,
+        role,
+        hosts: [],
+        days: 1,
+      });
+      const run = (line: string) => raft([...line.split(' '), '--server', url, '--tls', file], { env });
+      await check(`node may-stop ${other.name} --reserve 10m --wait 60`);
+      expect(await run('member list')).toMatchObject({ code: 0 });
+      for (const line of [
+        `node may-stop ${other.name} --release`,
+        `member remove ${other.name}`,
+        `leader transfer ${follower.name}`,
+      ])
+        expect(await run(line), line).toMatchObject({ code: 77 });
+      await check(`node may-stop ${other.name} --release`);
+    },
+  );
 });
 
-it('administers nodes of 0.5.0, or says what needs the upgrade', async (context) => {
-  requireReleaseHistory(context);
-  const { program } = await loadRelease('0.5.0');
-  const cluster = await RealCluster.start(3, undefined, { ...STEADY_LEADER, program });
-  const { start } = await openLaptop(cluster, 'a follower');
-  expect(await start('upgrade finish').ended).toMatchObject({
-    code: 69,
-    stderr: expect.stringContaining('upgrade the nodes to a release after 0.5.0'),
+describe.concurrent('a laptop with one address of a cluster without TLS', () => {
+  it.sequential('leaves alone another cluster at the advertised addresses', async ({ onTestFinished: atEnd }) => {
+    const [cluster, local] = await Promise.all([
+      RealCluster.start(3, undefined, { ...STEADY_LEADER, atEnd }),
+      RealCluster.start(1, undefined, { atEnd }),
+    ]);
+    // Otherwise a new cluster may still append its feature level.
+    await local.client.finishUpgrade();
+    const [before] = await local.statuses();
+    const laptop = await openLaptop(atEnd, cluster, 'a follower', local);
+    for (const run of Object.values(ADMINISTRATION)) await run(laptop);
+    expect(await local.statuses()).toMatchObject([{ lastIndex: before?.lastIndex }]);
   });
-  const laptop = await openLaptop(cluster, 'a balancer');
-  for (const run of Object.values(ADMINISTRATION)) await run(laptop);
+
+  it.sequential('keeps its safety checks while a node is down', async ({ onTestFinished: atEnd }) => {
+    const cluster = await RealCluster.start(3, undefined, { ...STEADY_LEADER, atEnd });
+    const { start, check, leader, follower, other } = await openLaptop(atEnd, cluster, 'a follower');
+    const balanced = await openLaptop(atEnd, cluster, 'a balancer');
+    await cluster.kill(other);
+    await eventually('the leader has noticed', async () =>
+      (await cluster.client.status(leader.url)).members.find(({ id, isHeard }) => id === other.id && isHeard === false),
+    );
+    const expectRefusal = async (line: string, reason: string) => {
+      const { code, stderr } = await start(line).ended;
+      expect(stderr).toContain(reason);
+      expect(code).not.toBe(0);
+    };
+    await expectRefusal(`node may-stop ${leader.name} --reserve 10m`, `${other.name} does not answer`);
+    await expectRefusal(`node rejoin --data-dir ${other.dataDir}`, 'the leader, does not answer');
+    await expectRefusal(`member remove ${follower.name}`, 'no majority');
+    await balanced.check('backup kept --once');
+    for (let i = 0; i < 3; i++) await balanced.check(`node may-stop ${other.name}`);
+    await balanced.check(`member remove ${other.name} --dry-run`);
+    await check(`member remove ${other.name}`);
+    await cluster.kill(leader);
+    await expectRefusal('leader show --timeout 1', 'No leader');
+  });
+
+  it.sequential('administers nodes of 0.5.0, or says what needs the upgrade', async (context) => {
+    requireReleaseHistory(context);
+    const atEnd = context.onTestFinished;
+    const { program } = await loadRelease('0.5.0');
+    const cluster = await RealCluster.start(3, undefined, { ...STEADY_LEADER, program, atEnd });
+    const { start } = await openLaptop(atEnd, cluster, 'a follower');
+    expect(await start('upgrade finish').ended).toMatchObject({
+      code: 69,
+      stderr: expect.stringContaining('upgrade the nodes to a release after 0.5.0'),
+    });
+    const laptop = await openLaptop(atEnd, cluster, 'a balancer');
+    for (const run of Object.values(ADMINISTRATION)) await run(laptop);
+  });
 });
