@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { build, type Metafile, type Plugin } from 'esbuild';
+import { buildPageAssets } from '../src/operate/recording/page/page-assets.ts';
 
 export const ROOT = join(import.meta.dirname, '..');
 
@@ -49,7 +50,7 @@ export async function bundleProgram(outdir: string, plugins: Plugin[] = []): Pro
     metafile: true,
     write: false,
     logLevel: 'warning',
-    plugins: [fileCompletion, inkGridAlias, ...plugins],
+    plugins: [fileCompletion, inkGridAlias, builtPageAssets, ...plugins],
   });
   if (!(INK_GRID in metafile.inputs)) throw new Error('Ink no longer imports ./output.js: see inkGridAlias');
   for (const { path, text } of outputFiles) {
@@ -60,6 +61,16 @@ export async function bundleProgram(outdir: string, plugins: Plugin[] = []): Pro
   writeFileSync(join(outdir, 'chunks/package.json'), '{ "type": "module" }\n');
   return metafile;
 }
+
+/** Builds the script and the style of the recording page now: the package has neither their sources nor esbuild. */
+const builtPageAssets: Plugin = {
+  name: 'built-page-assets',
+  setup({ onLoad }) {
+    onLoad({ filter: /recording[\\/]page[\\/]page-assets\.ts$/ }, () => ({
+      contents: `export const buildPageAssets = () => (${JSON.stringify(buildPageAssets())});`,
+    }));
+  },
+};
 
 /**
  * In bash, the completion of oclif replaces that of file names, which most arguments of `raft log` are. These options bring

@@ -1,17 +1,9 @@
-import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
 import { findPeriodsAt } from '../../../src/operate/recording/page/browser/time-lookup.ts';
 import { buildPageData, type PageData } from '../../../src/operate/recording/page/page-data.ts';
 import { threeNodes } from '../health/reports.ts';
-import { PAGE_MODULE, pageModuleText } from './page-module.ts';
-
-it('has the script and the style of its sources', async () => {
-  const written = readFileSync(PAGE_MODULE, 'utf8');
-
-  expect(written, 'npx tsx scripts/recording-page.ts writes it anew').toBe(await pageModuleText());
-});
 
 it('marks when nobody could write, so that it differs from a time when nobody wrote', () => {
   const startMs = 1_800_000_000_400;

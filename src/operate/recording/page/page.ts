@@ -1,19 +1,20 @@
 import { createHash } from 'node:crypto';
+import { buildPageAssets } from './page-assets.ts';
 import type { PageData } from './page-data.ts';
-import { SCRIPT, STYLE } from './page-module.ts';
 
 /** Renders a recording as one self-contained HTML file that needs no network. */
 export function renderRecordingPage(data: PageData): string {
   // Escape `<`, the only character that could close the script element.
   const json = JSON.stringify(data).replaceAll('<', '\\u003c');
-  const policy = `default-src 'none'; style-src ${computeCspHash(STYLE)}; script-src ${computeCspHash(SCRIPT)}`;
+  const { script, style } = buildPageAssets();
+  const policy = `default-src 'none'; style-src ${computeCspHash(style)}; script-src ${computeCspHash(script)}`;
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta http-equiv="Content-Security-Policy" content="${policy}">
 <meta name="viewport" content="width=device-width">
 <title>Recording of a Raft cluster</title>
-<style>${STYLE}</style>
+<style>${style}</style>
 <header><h1></h1><p id="about"></p></header>
 <main>
   <section id="story"><h2>What happened</h2><ol></ol></section>
@@ -36,7 +37,7 @@ export function renderRecordingPage(data: PageData): string {
 </main>
 <noscript>This page needs JavaScript.</noscript>
 <script type="application/json" id="data">${json}</script>
-<script>${SCRIPT}</script>
+<script>${script}</script>
 </html>
 `;
 }
