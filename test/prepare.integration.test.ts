@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, realpathSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { expect, it } from 'vitest';
 import { temporaryDirectory } from './support/temporary-directory.ts';
@@ -11,6 +11,35 @@ it('the install script needs no executable named npm, which Windows lacks', () =
   writeFileSync(npm, 'console.log(process.argv[2])');
   const env = { PATH: root, npm_execpath: npm };
   expect(execFileSync(process.execPath, [script], { env, encoding: 'utf8' })).toBe('ci\n');
+});
+
+it('a global install builds only if the sources, the packages or the build have changed', () => {
+  const root = temporaryDirectory();
+  const [script, npm] = [join(root, 'scripts/prepare.mjs'), join(root, 'npm-cli.js')];
+  const write = (path: string, text: string) => writeFileSync(join(root, path), text);
+  cpSync(join(import.meta.dirname, '../scripts/prepare.js'), script);
+  for (const path of ['node_modules/typescript', 'src/page', 'dist/cli'])
+    mkdirSync(join(root, path), { recursive: true });
+  write('npm-cli.js', "require('fs').writeFileSync('dist/cli/main.js', ''); console.log(process.argv[3])");
+  const env = { npm_execpath: npm, npm_command: 'install', npm_config_global: 'true' };
+  const install = () => execFileSync(process.execPath, [script], { env, encoding: 'utf8' });
+
+  for (const change of [
+    () => write('src/page/a.css', 'a'),
+    () => write('src/page/a.css', 'b'),
+    () => renameSync(join(root, 'src/page/a.css'), join(root, 'src/page/b.css')),
+    () => write('node_modules/.package-lock.json', '{}'),
+    () => write('dist/cli/main.js', 'built on another branch'),
+    () => rmSync(join(root, 'dist/cli/main.js')),
+  ]) {
+    change();
+    expect([install(), install()], String(change)).toEqual(['build\n', '']);
+  }
+
+  write('src/page/b.css', 'broken');
+  write('npm-cli.js', 'process.exit(1)');
+  expect(install).toThrow();
+  expect(install, 'a failed build is not remembered').toThrow();
 });
 
 it('a raft that was not built says how and where to build it', () => {
