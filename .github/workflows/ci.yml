@@ -31,8 +31,14 @@ jobs:
 
   full:
     if: github.event_name == 'push' || github.event_name == 'pull_request'
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [readme, checks, stress, integration, load, e2e, interop]
+    env:
+      NEEDS_PROGRAMS: ${{ contains(fromJSON('["integration", "load", "e2e", "interop"]'), matrix.stage) }}
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 60
     container:
       image: node:20-bookworm
       # Tests create namespaces, and wait until killed processes are reaped.
@@ -47,7 +53,18 @@ jobs:
           init-shell: none
       # The checkout belongs to the runner's user, but the container runs as root.
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+      - if: env.NEEDS_PROGRAMS == 'true'
+        uses: actions/cache@v4
+        with:
+          path: .programs
+          key: programs-${{ hashFiles('.ci/install-programs') }}
+      - if: env.NEEDS_PROGRAMS == 'true'
+        uses: actions/cache@v4
+        with:
+          path: .releases
+          # Each stage builds only the releases that it uses, and a saved cache cannot grow.
+          key: releases-${{ matrix.stage }}-${{ hashFiles('test/support/old-release.ts') }}
+      - run: .ci/run ${{ matrix.stage }}
 
   image:
     if: github.event_name == 'push' || github.event_name == 'pull_request'

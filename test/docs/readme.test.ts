@@ -29,7 +29,7 @@ describe('the README', () => {
   });
 
   it('has the install and test commands that .ci/run starts with', () => {
-    const steps = readDocument('.ci/run').match(/(?<=^step ').*(?='$)/gm) ?? [];
+    const steps = readDocument('.ci/run').match(/(?<=\bstep ').*(?='$)/gm) ?? [];
     expect(steps.slice(0, 2)).toEqual(['in_copy .ci/check-install', 'in_copy npm test']);
   });
 });
