@@ -10,9 +10,6 @@ const RELEASES = tableUnder(readDocument('docs/guides/upgrade.md'), '## Releases
 /** These releases named most pages differently, so only their links to pages that still exist are checked. */
 const OLD_LAYOUT = ['0.1.0-pre', '0.1.0', '0.2.0'];
 
-/** Its sections are the measurements of one release, and go with them. */
-const MEASUREMENTS = 'docs/reference/performance.md';
-
 /** Reads the files of a commit that may refer to the manual. */
 function readFiles(commit: string, ...paths: readonly string[]) {
   const git = (...args: string[]) => execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' });
@@ -30,7 +27,7 @@ it.for(RELEASES)('the places that %s cites or links to still exist', ([version =
   const links = readFiles(commit, '*.md').flatMap(({ path, text }) =>
     linksOf(text).map((target) => (target.startsWith('#') ? path + target : posix.join(path, '..', target))),
   );
-  const anchors = links.filter((link) => /^docs\/.*#/.test(link) && !link.startsWith(MEASUREMENTS));
+  const anchors = links.filter((link) => /^docs\/.*#/.test(link));
   const pages = documents();
   const places = [...new Set([...citations, ...anchors])].filter(
     (place) => !OLD_LAYOUT.includes(version) || pages.some((page) => place.startsWith(page)),
