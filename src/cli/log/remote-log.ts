@@ -43,7 +43,7 @@ export async function chooseRemoteLog(argument: string | undefined, use: LogUse,
       return { location: await staged.locate(), writerStatus: 'running', live };
     }
     const { from, to, bytes, ...layout } = await planDownload(connection.client, node, use);
-    note(`Reading the log of ${name}${bytes === undefined ? '' : ` (${formatBytes(bytes)})`}.`);
+    note(`Reading the log of ${name}${bytes === undefined || bytes < 1_000 ? '' : ` (${formatBytes(bytes)})`}.`);
     mirror.startAt(from);
     mirror.lastWantedIndex = to;
     note(await withDownloadBar('log', fetchLog));
