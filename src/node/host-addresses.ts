@@ -1,9 +1,9 @@
 // Resolves host names, to find out which of them lead to this host.
 
-import { networkInterfaces } from 'node:os';
 import { type HostPort, toHostPort } from '../client/addresses.ts';
 import { PEER_TIMEOUT_MS } from '../lib/limits.ts';
 import type { Logger } from '../lib/logger.ts';
+import { listInterfaceAddresses } from '../lib/sys/interface-addresses.ts';
 import { lookUpHost } from '../net/http/dns-lookup.ts';
 import type { StartupSettings } from './startup-settings.ts';
 
@@ -47,13 +47,7 @@ export function isLoopback(host: string): boolean {
 }
 
 function isOnThisHost(address: string): boolean {
-  if (isLoopback(address)) return true;
-  try {
-    return Object.values(networkInterfaces()).some((list) => list?.some((each) => each.address === address));
-  } catch {
-    // A sandbox can forbid the call, as systemd does with `RestrictAddressFamilies`.
-    return false;
-  }
+  return isLoopback(address) || listInterfaceAddresses().includes(address);
 }
 
 /** Returns no address if the lookup fails or is slow. */

@@ -1,7 +1,8 @@
 // Tells etcd members that this host cannot address from those that are down.
 
-import { hostname, networkInterfaces } from 'node:os';
+import { hostname } from 'node:os';
 import { isLoopbackUrl, isWildcardUrl, stripScheme } from '../../lib/node-url.ts';
+import { listInterfaceAddresses } from '../../lib/sys/interface-addresses.ts';
 import { mayBeLinkFailure } from '../health/indirect-nodes.ts';
 import type { ObservedNode } from '../health/observation.ts';
 import type { ListedMember } from './responses.ts';
@@ -46,7 +47,6 @@ export function findAdvertisedUrl({ url, clientUrls }: AddressedMember): string 
 function isSameListener(advertisedUrl: string, url: string): boolean {
   if (!URL.canParse(advertisedUrl) || !URL.canParse(url)) return advertisedUrl === url;
   const [advertised, used] = [new URL(advertisedUrl), new URL(url)];
-  const addresses = Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address));
-  const hosts = [used.hostname, 'localhost', '0.0.0.0', hostname(), ...addresses];
+  const hosts = [used.hostname, 'localhost', '0.0.0.0', hostname(), ...listInterfaceAddresses()];
   return advertised.port === used.port && hosts.includes(advertised.hostname);
 }
