@@ -20,6 +20,7 @@ const COMMITS = {
   '0.4.0': 'ece0def8',
   '0.5.0': '57d4067f',
   '0.6.0': '9f61a70a',
+  '0.7.0': '726273f0',
 } as const;
 
 export type Release = keyof typeof COMMITS;

@@ -134,19 +134,22 @@ it('has the history that the node has dropped, while the backup runs', async () 
   expect((await log('blame', 'limit', dir)).stdout).toBe(history);
 });
 
-it.for(['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'] as const)('reads a backup of %s', async (release, context) => {
-  requireReleaseHistory(context);
-  const { program } = await loadRelease(release);
-  const cluster = await RealCluster.start(1, undefined, { program, atEnd: onTestFinished });
-  const runOld = (...args: string[]) =>
-    execa(process.execPath, [program, ...args, '--server', `${cluster.nodes[0]?.url}`]);
-  const dir = temporaryDirectory();
-  for (const value of ['good', 'bad']) {
-    await runOld('kv', 'put', 'limit', value, '--timeout', '60');
-    await runOld('backup', dir, '--once');
-  }
-  expect(await log('blame', 'limit', dir)).toMatchObject({
-    code: 0,
-    stdout: expect.stringContaining('"good" -> "bad"'),
-  });
-});
+it.for(['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0'] as const)(
+  'reads a backup of %s',
+  async (release, context) => {
+    requireReleaseHistory(context);
+    const { program } = await loadRelease(release);
+    const cluster = await RealCluster.start(1, undefined, { program, atEnd: onTestFinished });
+    const runOld = (...args: string[]) =>
+      execa(process.execPath, [program, ...args, '--server', `${cluster.nodes[0]?.url}`]);
+    const dir = temporaryDirectory();
+    for (const value of ['good', 'bad']) {
+      await runOld('kv', 'put', 'limit', value, '--timeout', '60');
+      await runOld('backup', dir, '--once');
+    }
+    expect(await log('blame', 'limit', dir)).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('"good" -> "bad"'),
+    });
+  },
+);
