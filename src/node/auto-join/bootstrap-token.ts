@@ -6,12 +6,9 @@ import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
-import { LOCK_FILE, LOG_DIRECTORY, STARTUP_FILE } from '../../raft/storage/layout.ts';
+import { LOCK_FILE, LOG_DIRECTORY, STARTUP_FILE, TOKEN_FILE } from '../../raft/storage/layout.ts';
 import { readSmallFile, replaceFile } from '../../raft/storage/small-file.ts';
 import { TOKEN_BYTES } from './decide.ts';
-
-/** An empty file means that the token has been used. */
-const TOKEN_FILE = 'bootstrap-token';
 
 /** What a volume may have before a node has run on it. Hidden files belong to storage drivers. */
 const BLANK_VOLUME_PATTERN = new RegExp(`^(\\.|lost\\+found$|${LOG_DIRECTORY}$|${LOCK_FILE}|${TOKEN_FILE})`);

@@ -5,9 +5,8 @@ import { join } from 'node:path';
 import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
+import { JOINING_FILE } from '../../raft/storage/layout.ts';
 import { readSmallFile, replaceFile } from '../../raft/storage/small-file.ts';
-
-export const JOINING_FILE = 'joining';
 
 /** `addedAt` is the index of the configuration that added the directory, once there is one. */
 export async function saveJoinMark(disk: Disk, incarnation: string, addedAt: number | undefined): Promise<void> {

@@ -3,6 +3,7 @@ import { basename, join } from 'node:path';
 import { renameWhenFree } from '../../lib/sys/platform/files.ts';
 import {
   CONFLICT_COPY_PREFIX,
+  JOINING_FILE,
   LOCK_FILE,
   LOG_DIRECTORY,
   NODE_FILE,
@@ -12,7 +13,6 @@ import {
 } from '../../raft/storage/layout.ts';
 import type { HeldLock } from '../../raft/storage/lock.ts';
 import { lockDataDirectory } from '../data-directory.ts';
-import { JOINING_FILE } from '../join/join-mark.ts';
 import { type StartupSettings, saveStartupSettings } from '../startup-settings.ts';
 
 export interface MoveAsideOptions {

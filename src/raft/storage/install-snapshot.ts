@@ -31,12 +31,12 @@ export async function installReceivedSnapshot(
   return await replaceLog(disk, index, limits);
 }
 
-/** Syncs the snapshot directory, and completes an installation that a crash interrupted. */
+/**
+ * Completes an installation that a crash interrupted. The caller has synced the snapshot directory: if a power loss
+ * undid a killed process's rename, the log would be replaced twice.
+ */
 export async function resumeSnapshotInstall(disk: Disk, limits: SegmentLimits): Promise<void> {
-  const names = await disk.list(SNAPSHOT_DIRECTORY);
-  // A killed process may have left a rename unsynced. If a power loss undid it, the log would be replaced twice.
-  if (names.length > 0) await disk.fsyncDir(SNAPSHOT_DIRECTORY);
-  for (const name of names) {
+  for (const name of await disk.list(SNAPSHOT_DIRECTORY)) {
     const installingIndex = parseInstallingName(name);
     if (installingIndex !== undefined) await (await replaceLog(disk, installingIndex, limits)).close();
   }

@@ -19,6 +19,10 @@ export const BOOTSTRAP_LEVEL_FILE = 'bootstrap-level';
 export const STARTUP_FILE = 'startup.json';
 /** Hashes of a defined machine's results, against which a replay is checked. */
 export const HASHES_FILE = 'hashes';
+/** Present in a new data directory until its join is finished. */
+export const JOINING_FILE = 'joining';
+/** The token with which an empty volume takes part in a bootstrap. An empty file means that it has been used. */
+export const TOKEN_FILE = 'bootstrap-token';
 export const LOCK_FILE = 'lock';
 /** Begins the name of a subdirectory with the data that a node had before it rejoined. */
 export const OLD_DATA_PREFIX = 'before-rejoin-';
@@ -28,6 +32,21 @@ export const CONFLICT_FILE = 'conflict.json';
 export const CONFLICT_COPY_PREFIX = 'conflict-';
 export const LOG_DIRECTORY = 'log';
 export const SNAPSHOT_DIRECTORY = 'snapshots';
+
+/** The files beside the log and the snapshots that must survive a power loss. */
+export const ROOT_FILES: readonly string[] = [
+  NODE_FILE,
+  STATE_FILE,
+  COMMIT_FILE,
+  PEERS_FILE,
+  OUTDATED_FILE,
+  BOOTSTRAP_LEVEL_FILE,
+  STARTUP_FILE,
+  HASHES_FILE,
+  JOINING_FILE,
+  TOKEN_FILE,
+  CONFLICT_FILE,
+];
 
 const INDEX_DIGITS = 20;
 const SEGMENT_NAME_PATTERN = /^([0-9]{20})\.log$/;

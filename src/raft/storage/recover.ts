@@ -25,8 +25,8 @@ export interface RecoveredLog {
 }
 
 /**
- * Reads the hard state and the log, repairs the effects of a crash, and makes everything that it returns durable,
- * because a killed process may have written data without a sync. Nothing is changed before all checks have passed.
+ * Reads the hard state and the log, which the caller has synced, and durably repairs the effects of a crash. Nothing is
+ * changed before all checks have passed.
  * Errors: `damaged`; `unsupported` if another version wrote the data.
  */
 export async function recoverLog(
@@ -62,7 +62,6 @@ export async function recoverLog(
   // After a failed sync in an earlier process, the last frames may exist only in the page cache.
   await openSegment.rewriteTail(batchBytesMax);
   await commitHint.openForWriting();
-  await disk.fsyncDir(LOG_DIRECTORY);
   const closedSegments = scanned.segments.slice(0, -1);
   const { device } = requirePresent(await disk.stat(LOG_DIRECTORY), LOG_DIRECTORY);
   return {
