@@ -21,6 +21,19 @@ export function decodeJsonFile(bytes: Uint8Array): Decoded<JsonObject> {
   return isRecord(value) ? { type: 'value', value } : createDamagedResult('it is not a JSON object');
 }
 
+export function encodeCheckedJson(content: object): Uint8Array {
+  return encodeJsonFile({ ...content, checksum: computeJsonChecksum(content) });
+}
+
+/** Decodes what `encodeCheckedJson` wrote. The checksum vouches for the type. */
+export function decodeCheckedJson<T>(bytes: Uint8Array): Decoded<T> {
+  const decoded = decodeJsonFile(bytes);
+  if (decoded.type !== 'value') return decoded;
+  const { checksum, ...content } = decoded.value;
+  if (checksum !== computeJsonChecksum(content)) return createDamagedResult('its checksum is wrong');
+  return { type: 'value', value: content as T };
+}
+
 /** Computes the CRC-32 of the compact JSON, as eight hex digits. The result depends on key order. */
 export function computeJsonChecksum(content: object): string {
   return crc32(encodeUtf8(JSON.stringify(content)))

@@ -2,13 +2,13 @@
 // restored backup. An incarnation is the random ID of a data directory.
 
 import { type NodeId, parseNodeId } from '../raft/model/brands.ts';
-import { computeJsonChecksum, decodeJsonFile, encodeJsonFile } from './json-file.ts';
+import { computeJsonChecksum, decodeJsonFile, encodeCheckedJson } from './json-file.ts';
 import type { PeerRecord } from './peers-record.ts';
 
 /** Encodes the `outdated` file, which records that the node `reporterId` detected data loss in this data directory. */
 export function encodeOutdatedMark(incarnation: string, reporterId: NodeId): Uint8Array {
   const content = { incarnation, by: reporterId };
-  return encodeJsonFile({ ...content, checksum: computeJsonChecksum(content) });
+  return encodeCheckedJson(content);
 }
 
 /**

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { RaftError } from '../lib/errors.ts';
 import { isPermissionError } from '../lib/fs-errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
-import { computeJsonChecksum, encodeJsonFile } from '../logfmt/json-file.ts';
+import { decodeCheckedJson, encodeCheckedJson } from '../logfmt/json-file.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { Disk } from '../raft/storage/disk.ts';
 import { createDiskError } from '../raft/storage/disk-error.ts';
@@ -41,17 +41,13 @@ export interface StartupSettings {
 /** Returns undefined if the file is missing or unreadable. Errors: `not-permitted`; `configuration` if damaged. */
 export async function readStartupSettings(directory: string): Promise<StartupSettings | undefined> {
   const path = join(directory, STARTUP_FILE);
-  const text = await readFile(path, 'utf8').catch((cause: unknown) => {
+  const bytes = await readFile(path).catch((cause: unknown) => {
     // Another user's private directory must not look like that of a new node.
     if (isPermissionError(cause)) throw createDiskError('read', path, cause);
   });
-  if (text === undefined) return undefined;
-  try {
-    const { checksum, ...startup }: StartupSettings & { readonly checksum?: unknown } = JSON.parse(text);
-    if (checksum === computeJsonChecksum(startup)) return startup;
-  } catch {
-    // Invalid JSON is reported below, like a wrong checksum.
-  }
+  if (bytes === undefined) return undefined;
+  const decoded = decodeCheckedJson<StartupSettings>(bytes);
+  if (decoded.type === 'value') return decoded.value;
   throw new RaftError('configuration', `${path} is damaged.`, {
     suggestions: [`rm ${quoteShellArg(path)}   # then start the node with all its flags again`],
   });
@@ -59,5 +55,5 @@ export async function readStartupSettings(directory: string): Promise<StartupSet
 
 /** The caller must hold the directory lock. */
 export async function saveStartupSettings(disk: Disk, startup: StartupSettings): Promise<void> {
-  await replaceFile(disk, STARTUP_FILE, encodeJsonFile({ ...startup, checksum: computeJsonChecksum(startup) }));
+  await replaceFile(disk, STARTUP_FILE, encodeCheckedJson(startup));
 }

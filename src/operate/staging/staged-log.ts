@@ -9,7 +9,7 @@ import { SEGMENT_BYTES_MAX } from '../../lib/limits.ts';
 import { createCopyError, createSpaceCheck, createTempDirectory } from '../../lib/sys/temp-copy.ts';
 import { encodeFrames, getFrameBytes } from '../../logfmt/frame.ts';
 import { encodeIdentity, IDENTITY_FORMAT_VERSION, type NodeIdentity } from '../../logfmt/identity.ts';
-import { computeJsonChecksum, encodeJsonFile } from '../../logfmt/json-file.ts';
+import { encodeCheckedJson } from '../../logfmt/json-file.ts';
 import { encodeCommitHint } from '../../logfmt/records.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import type { Entry, LogExtent } from '../../raft/model/entry.ts';
@@ -53,7 +53,7 @@ export class StagedLog {
     this.#requireSpace = createSpaceCheck(name);
     for (const directory of [LOG_DIRECTORY, SNAPSHOT_DIRECTORY]) this.#change(directory, mkdirSync);
     if (identity) this.#appendTo(NODE_FILE, encodeIdentity({ ...identity, formatVersion: IDENTITY_FORMAT_VERSION }));
-    if (machine) this.#appendTo(STARTUP_FILE, encodeJsonFile({ machine, checksum: computeJsonChecksum({ machine }) }));
+    if (machine) this.#appendTo(STARTUP_FILE, encodeCheckedJson({ machine }));
     this.#startSegment(1);
   }
 

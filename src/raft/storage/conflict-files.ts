@@ -4,7 +4,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX, SNAPSHOT_CHUNK_BYTES } from '../../lib/limits.ts';
 import { formatBytes } from '../../lib/text/format.ts';
-import { computeJsonChecksum, decodeJsonFile, encodeJsonFile } from '../../logfmt/json-file.ts';
+import { computeJsonChecksum, decodeJsonFile, encodeCheckedJson } from '../../logfmt/json-file.ts';
 import type { LogConflict } from '../core/effects.ts';
 import type { ConflictStore } from '../ports.ts';
 import type { LogConflictStats } from '../stats.ts';
@@ -75,7 +75,7 @@ export class ConflictFiles implements ConflictStore {
   }
 
   async #writeRecord(conflict: LogConflictStats): Promise<void> {
-    const bytes = encodeJsonFile({ conflict, checksum: computeJsonChecksum({ conflict }) });
+    const bytes = encodeCheckedJson({ conflict });
     await replaceFile(this.#disk, CONFLICT_FILE, bytes);
   }
 
