@@ -19,10 +19,12 @@ import { decodePayload } from '../raft/model/entry.ts';
 import type { OpenedStore } from '../raft/ports.ts';
 import { createSystemProcessTable } from '../raft/processes.ts';
 import type { Disk } from '../raft/storage/disk.ts';
+import { requireInitializable } from '../raft/storage/identity.ts';
 import { LOG_DIRECTORY, NODE_FILE, STATE_FILE } from '../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
 import { NodeDisk } from '../raft/storage/node-disk.ts';
 import { openStorage } from '../raft/storage/open-storage.ts';
+import { finishReplacement } from '../raft/storage/replace-files.ts';
 import { readSmallFile } from '../raft/storage/small-file.ts';
 import { checkClusterId, deriveClusterId } from './cluster-id.ts';
 
@@ -48,9 +50,9 @@ export interface DataDirectoryOptions {
 }
 
 /** Creates the directory if it is missing. Errors: `not-permitted`, `cannot-create`. */
-export async function openDataDisk(directory: string, modesFrom?: string): Promise<NodeDisk> {
+export async function openDataDisk(directory: string): Promise<NodeDisk> {
   try {
-    return await NodeDisk.create(directory, modesFrom);
+    return await NodeDisk.create(directory);
   } catch (error) {
     const { code, message } = toRaftError(error);
     throw new RaftError(
@@ -67,10 +69,19 @@ export async function openDataDisk(directory: string, modesFrom?: string): Promi
   }
 }
 
-/** Creates and locks a node's directory, unless this process holds `heldLock`. Errors: also those of `acquireLock`. */
+/**
+ * Creates and locks a node's directory, unless this process holds `heldLock`. Then finishes an interrupted replacement
+ * of its files, and returns it as `finished`. Errors: also those of `acquireLock`, and disk errors.
+ */
 export async function lockDataDirectory(directory: string, id: string, heldLock?: HeldLock) {
   const disk = await openDataDisk(directory);
-  return { disk, lock: heldLock ?? (await acquireLock(directory, createSystemProcessTable(), { id })) };
+  const lock = heldLock ?? (await acquireLock(directory, createSystemProcessTable(), { id }));
+  try {
+    return { disk, lock, finished: await finishReplacement(disk) };
+  } catch (error) {
+    if (heldLock === undefined) await lock.release();
+    throw error;
+  }
 }
 
 /**
@@ -87,14 +98,17 @@ export async function openDataDirectory(
   const isNew = (await readSmallFile(disk, NODE_FILE, SMALL_BODY_BYTES_MAX)) === undefined;
   const isJoining = options.findCluster !== undefined && isNew;
   const peers = members?.map((member) => ({ id: member.id, url: member.url ?? IN_PROCESS_URL }));
+  // The incarnation is the random id of a data directory. An existing directory keeps the one that it has.
+  const expected = { id, name, incarnation: randomUUID(), isJoining, isRestored, peers };
+  // If the peers are down, their error would hide the damage.
+  if (isJoining) await requireInitializable(disk, { directory, identity: expected, blankDirectory });
   // Derive the cluster id only for a new directory. After a recovery, the stored id differs from the derived one.
   const clusterId = isJoining
     ? await options.findCluster?.()
     : (options.clusterId ?? (isNew && members !== undefined ? deriveClusterId(members) : undefined));
   const { identity, ...opened } = await openStorage(disk, {
     directory,
-    // The incarnation is the random id of a data directory. An existing directory keeps the one that it has.
-    identity: { id, name, incarnation: randomUUID(), isJoining, isRestored, clusterId, peers },
+    identity: { ...expected, clusterId },
     blankDirectory,
     lock,
   });

@@ -21,9 +21,11 @@ const OUTDATED_POLL_MS = 1_000;
  */
 export async function runNode(options: NodeOptions, runOptions: RunNodeOptions): Promise<RaftError | null> {
   try {
-    const { disk, lock } = await lockDataDirectory(options.dataDir, options.id);
+    const { disk, lock, finished } = await lockDataDirectory(options.dataDir, options.id);
     const exited = new AbortController();
     try {
+      if (finished !== undefined)
+        options.logger.warn(`Finished an interrupted ${finished.cause.type} in ${options.dataDir}.`);
       const tls = await loadNodeTls(options.tls, options, exited.signal);
       return await alternate({ ...runOptions, options, disk, lock, tls, waitReason: new WaitReason(options.logger) });
     } finally {

@@ -121,7 +121,7 @@ it.each([
   await node.commands.buy(5, PATIENT);
   await node.stop();
   if (!hasSnapshot) rmSync(join(dataDir, 'snapshots'), { recursive: true });
-  await recoverNode(await readSurvivor('node', dataDir), node.url, 'recovered');
+  await recoverNode(await readSurvivor('node', dataDir), 'recovered', '0');
   const recovered = await start(defineShop({ limit: 4 }));
   expect(await recovered.queries.revenue(undefined, PATIENT)).toBe(revenue);
   expect(alarms).toHaveLength(alarmCount);

@@ -11,6 +11,8 @@ import { readCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import type { Survivor } from '../../operate/recovery/read-survivor.ts';
+import { finishClusterRecovery } from '../../operate/recovery/recover-cluster.ts';
+import { finishRecovery, type Recovery } from '../../operate/recovery/recover-node.ts';
 import { planRecovery, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
 import { getMachineFlagValue, loadOptionalMachine } from '../flags/machine-flag.ts';
 import { parseDirectory } from '../flags/parse-values.ts';
@@ -40,9 +42,7 @@ export async function loadRecoveryPlan(
     ]);
   const directories =
     namesOrPaths.length > 0
-      ? namesOrPaths
-          .map(parseDirectory)
-          .map((name) => ({ name, directory: (cluster && findNodeDirectory(cluster, name)) ?? name }))
+      ? resolveDirectories(namesOrPaths, cluster)
       : (cluster?.nodes ?? [])
           .filter(({ dataDir }) => existsSync(join(dataDir, 'node.json')))
           .map(({ name, dataDir }) => ({ name, directory: dataDir }));
@@ -51,13 +51,48 @@ export async function loadRecoveryPlan(
   return { plan, cluster: isLocal ? cluster : undefined, machine };
 }
 
-/** A copy of a node's directory has the same cluster id, but recovering it must not reset the local cluster. */
-function isLocalNode({ identity, directory }: Survivor, { clusterId, nodes }: Cluster): boolean {
-  const realPath = realpathSync(directory);
-  return (
-    identity.clusterId === clusterId &&
-    nodes.some(({ dataDir }) => existsSync(dataDir) && realpathSync(dataDir) === realPath)
+/** Finishes an interrupted recovery that these arguments refer to. Undefined if there is none. */
+export async function resumeRecovery(
+  namesOrPaths: readonly string[],
+  clusterDir: string | undefined,
+): Promise<{ readonly recovery: Recovery; readonly isLocal: boolean } | undefined> {
+  const cluster = await findRecoveringCluster(namesOrPaths, clusterDir);
+  const local = cluster && (await finishClusterRecovery(cluster));
+  if (local !== undefined) return { recovery: local, isLocal: true };
+  for (const name of namesOrPaths.map(parseDirectory)) {
+    const recovery = await finishRecovery(name, name);
+    if (recovery !== undefined) return { recovery, isLocal: false };
+  }
+  return undefined;
+}
+
+/** Returns the local cluster, if the arguments refer to it and its recovery has not finished. */
+export async function findRecoveringCluster(
+  namesOrPaths: readonly string[],
+  clusterDir: string | undefined,
+): Promise<Cluster | undefined> {
+  const cluster = await readCluster(clusterDir ?? DEFAULT_CLUSTER_DIR).catch(() => undefined);
+  if (cluster?.unfinished?.type !== 'recovery') return undefined;
+  const isNamed = resolveDirectories(namesOrPaths, cluster).some(({ directory }) =>
+    isNodeDirectory(directory, cluster),
   );
+  return namesOrPaths.length === 0 || isNamed ? cluster : undefined;
+}
+
+function resolveDirectories(namesOrPaths: readonly string[], cluster: Cluster | undefined) {
+  return namesOrPaths
+    .map(parseDirectory)
+    .map((name) => ({ name, directory: (cluster && findNodeDirectory(cluster, name)) ?? name }));
+}
+
+/** A copy of a node's directory has the same cluster id, but recovering it must not reset the local cluster. */
+function isLocalNode({ identity, directory }: Survivor, cluster: Cluster): boolean {
+  return identity.clusterId === cluster.clusterId && isNodeDirectory(directory, cluster);
+}
+
+function isNodeDirectory(directory: string, { nodes }: Cluster): boolean {
+  const realPath = existsSync(directory) && realpathSync(directory);
+  return nodes.some(({ dataDir }) => existsSync(dataDir) && realpathSync(dataDir) === realPath);
 }
 
 /** Returns the output of `raft recover plan --json`. Every uint64 is a decimal string. */

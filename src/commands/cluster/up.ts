@@ -40,6 +40,7 @@ import { CLUSTER_DEFAULTS, prepareCluster, saveElectionTimeout } from '../../ope
 import { type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
 import { hasExitedAfterRemoval } from '../../operate/local/stop-record.ts';
 import { superviseCluster } from '../../operate/local/supervise.ts';
+import { markFinished } from '../../operate/local/unfinished.ts';
 import { describeMachine, isBuiltInName, isDefinedName } from '../../raft/machine/machine-name.ts';
 import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { nodeId } from '../../raft/model/brands.ts';
@@ -120,7 +121,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
       machineFile,
       electionTimeoutMs: flags['election-timeout-ms'],
       tls: flags.tls,
-      mustBeNew: snapshot !== undefined,
+      isRestore: snapshot !== undefined,
     });
     await requireLoadableMachine(await saveMachineFile(preparedCluster, machineFile));
     await saveElectionTimeout(preparedCluster, flags['election-timeout-ms']);
@@ -234,10 +235,11 @@ async function askForMachineIfNeeded(error: unknown): Promise<never> {
   });
 }
 
-async function restoreAllNodes({ clusterId, initialPeers, nodes }: Cluster, snapshot: Snapshot): Promise<void> {
-  const { restoreNode } = await import('../../operate/recovery/restore-node.ts');
-  const members = initialPeers.map(({ id, url }) => ({ id: nodeId(id), url }));
-  for (const node of nodes) await restoreNode({ snapshot, clusterId, members, node: { ...node, id: nodeId(node.id) } });
+async function restoreAllNodes(cluster: Cluster, snapshot: Snapshot): Promise<void> {
+  const { restoreNodes } = await import('../../operate/recovery/restore-nodes.ts');
+  const nodes = cluster.nodes.map((node) => ({ ...node, id: nodeId(node.id) }));
+  await restoreNodes({ snapshot, directory: cluster.dir, clusterId: cluster.clusterId, nodes });
+  await markFinished(cluster);
 }
 
 function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): string {

@@ -122,8 +122,11 @@ runs in the foreground.`;
     const nodeCredentials = await loadCredentials(startupSettings.tls?.files);
     const clientCredentials = flags.tls === undefined ? nodeCredentials : await loadCredentials(flags.tls);
     const recorded = await readRecordedPeers(dataDir, startupSettings);
-    const areServersRemembered = flags.server === undefined && recorded.initialUrls.length > 0;
-    const servers = areServersRemembered ? recorded.initialUrls : await findOtherMembers(dataDir, flags);
+    // After an interrupted rejoin, only the settings still have the addresses.
+    const joinUrls = flags.dir === undefined ? (startupSettings.join?.servers ?? []) : [];
+    const rememberedUrls = recorded.initialUrls.length > 0 ? recorded.initialUrls : joinUrls;
+    const areServersRemembered = flags.server === undefined && rememberedUrls.length > 0;
+    const servers = areServersRemembered ? rememberedUrls : await findOtherMembers(dataDir, flags);
     const runningNodeLock = await readLiveLock(dataDir, createSystemProcessTable());
     if (runningNodeLock !== undefined) {
       throw new RaftError(

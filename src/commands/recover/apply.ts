@@ -2,8 +2,14 @@
 
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import * as Flags from '@oclif/core/flags';
-import { loadRecoveryPlan, suggestSalvageCommands } from '../../cli/backup/recovery.ts';
+import {
+  type LoadedRecoveryPlan,
+  loadRecoveryPlan,
+  resumeRecovery,
+  suggestSalvageCommands,
+} from '../../cli/backup/recovery.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
@@ -11,14 +17,11 @@ import { createMachineFlag, getMachineFlagValue } from '../../cli/flags/machine-
 import { suggestJoinCommand, suggestStartCommand } from '../../cli/node/suggest-start.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { addReason, suggest } from '../../lib/text/suggestion.ts';
-import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
-import { readStartupSettings } from '../../node/startup-settings.ts';
-import { editCluster } from '../../operate/local/cluster-file.ts';
-import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { findNodeProcess } from '../../operate/local/node-process.ts';
 import type { Survivor } from '../../operate/recovery/read-survivor.ts';
-import { recoverNode } from '../../operate/recovery/recover-node.ts';
+import { recoverCluster } from '../../operate/recovery/recover-cluster.ts';
+import { getSurvivorUrl, type Recovery, recoverNode } from '../../operate/recovery/recover-node.ts';
 import { hasCommittedConflict, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
+import { STARTUP_FILE } from '../../raft/storage/layout.ts';
 
 export class RecoverApply extends BaseCommand {
   static override summary = 'Bootstrap a new cluster from the best surviving node.';
@@ -49,60 +52,85 @@ All old data is kept in subdirectories. Nodes from the old cluster are rejected 
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(RecoverApply);
-    const { plan, cluster: localCluster } = await loadRecoveryPlan(argv.map(String), flags.dir, flags.machine);
-    if (plan.isMajority && !flags.force)
-      throw new RaftError(
-        'answered-no',
-        'The surviving nodes are a majority, so no recovery is needed. Start them. No data will be lost.',
-        { suggestions: localCluster === undefined ? [] : [suggest('cluster start')] },
-      );
-    const [bestSurvivor] = plan.survivors;
-    const planCommand = suggest('recover plan', argv.map(String));
-    if (plan.repairable.length > 0 && !flags.force)
-      throw new RaftError(
-        'answered-no',
-        'Nothing was changed, because a damaged log can be repaired without losing data.',
-        { suggestions: [planCommand] },
-      );
-    if (bestSurvivor.damage !== undefined)
-      throw new RaftError(
-        'damaged',
-        `The log of ${bestSurvivor.name} is damaged: ${bestSurvivor.damage}. Nothing was changed.`,
-        {
-          suggestions: [
-            ...suggestSalvageCommands(bestSurvivor, flags.machine),
-            suggest('snapshot restore', [{ help: true }], 'starts a new cluster from a backup'),
-          ],
-        },
-      );
-    const lossDescription = describeDataLoss(plan);
-    if (lossDescription !== undefined && !flags.force)
-      throw new RaftError('answered-no', `${lossDescription} Nothing was changed.`, {
-        suggestions: [addReason(planCommand, 'shows what each node has'), 'Or continue without them: --force'],
+    const names = argv.map(String);
+    const resumed = await resumeRecovery(names, flags.dir);
+    if (resumed !== undefined) {
+      this.note('Finished an interrupted recovery.');
+      return this.#printRecovery(resumed.recovery, {
+        ...flags,
+        isLocal: resumed.isLocal,
+        hasSettings: hasSavedSettings(resumed.recovery.survivor),
       });
-    if (localCluster !== undefined) await requireAllNodesStopped(localCluster);
-    // If `cluster.json` and the survivor have different cluster ids, an interrupted recovery has already written a new
-    // id to the file. Reuse that id, because the other nodes expect it.
-    const isRetry = localCluster !== undefined && localCluster.clusterId !== bestSurvivor.identity.clusterId;
-    const clusterId = isRetry ? localCluster.clusterId : randomUUID();
-    const survivorUrl = getSurvivorUrl(bestSurvivor);
-    // This throws if the settings are damaged, so it comes before any change.
-    const hasSettings = (await readStartupSettings(bestSurvivor.directory)) !== undefined;
-    const nextSteps =
-      localCluster === undefined
-        ? suggestNextSteps(bestSurvivor, survivorUrl, hasSettings, flags.machine)
-        : [`Next: ${suggest('cluster start')}`];
-    if (localCluster !== undefined) await resetOtherNodes(localCluster, bestSurvivor, clusterId);
-    const oldDataDir = await recoverNode(bestSurvivor, survivorUrl, clusterId);
-    this.printResult(
-      { startFrom: bestSurvivor.name, clusterId, safeThrough: String(plan.safeThrough), kept: oldDataDir },
-      () =>
-        [
-          `${bestSurvivor.name} is the only member of a new cluster. Its old data is in ${oldDataDir}.`,
-          ...nextSteps.map((line) => this.renderSuggestions(line)),
-        ].join('\n'),
+    }
+    const loadedPlan = await loadRecoveryPlan(names, flags.dir, flags.machine);
+    requireAdvisable(loadedPlan, names, flags.force);
+    const { plan, cluster } = loadedPlan;
+    const [survivor] = plan.survivors;
+    // Settings that the recovery has to rebuild lack the node's other flags.
+    const hasSettings = hasSavedSettings(survivor);
+    const recovery =
+      cluster === undefined
+        ? await recoverNode(survivor, randomUUID(), String(plan.safeThrough))
+        : await recoverCluster(cluster, survivor, String(plan.safeThrough));
+    this.#printRecovery(recovery, { ...flags, isLocal: cluster !== undefined, hasSettings });
+  }
+
+  #printRecovery(
+    { survivor, clusterId, safeThrough, oldDataDir }: Recovery,
+    { isLocal, hasSettings, machine }: { isLocal: boolean; hasSettings: boolean; machine: string | undefined },
+  ): void {
+    const nextSteps = isLocal
+      ? [`Next: ${suggest('cluster start')}`]
+      : suggestNextSteps(survivor, getSurvivorUrl(survivor), hasSettings, machine);
+    this.printResult({ startFrom: survivor.name, clusterId, safeThrough, kept: oldDataDir }, () =>
+      [
+        `${survivor.name} is the only member of a new cluster. Its old data is in ${oldDataDir}.`,
+        ...nextSteps.map((line) => this.renderSuggestions(line)),
+      ].join('\n'),
     );
   }
+}
+
+function hasSavedSettings({ directory }: Survivor): boolean {
+  return existsSync(join(directory, STARTUP_FILE));
+}
+
+/** Throws if the recovery is impossible or, unless it is forced, needless or lossy. */
+function requireAdvisable(
+  { plan, cluster: localCluster, machine }: LoadedRecoveryPlan,
+  names: readonly string[],
+  isForced: boolean,
+): void {
+  if (plan.isMajority && !isForced)
+    throw new RaftError(
+      'answered-no',
+      'The surviving nodes are a majority, so no recovery is needed. Start them. No data will be lost.',
+      { suggestions: localCluster === undefined ? [] : [suggest('cluster start')] },
+    );
+  const [bestSurvivor] = plan.survivors;
+  const planCommand = suggest('recover plan', names);
+  if (plan.repairable.length > 0 && !isForced)
+    throw new RaftError(
+      'answered-no',
+      'Nothing was changed, because a damaged log can be repaired without losing data.',
+      { suggestions: [planCommand] },
+    );
+  if (bestSurvivor.damage !== undefined)
+    throw new RaftError(
+      'damaged',
+      `The log of ${bestSurvivor.name} is damaged: ${bestSurvivor.damage}. Nothing was changed.`,
+      {
+        suggestions: [
+          ...suggestSalvageCommands(bestSurvivor, machine),
+          suggest('snapshot restore', [{ help: true }], 'starts a new cluster from a backup'),
+        ],
+      },
+    );
+  const lossDescription = describeDataLoss(plan);
+  if (lossDescription !== undefined && !isForced)
+    throw new RaftError('answered-no', `${lossDescription} Nothing was changed.`, {
+      suggestions: [addReason(planCommand, 'shows what each node has'), 'Or continue without them: --force'],
+    });
 }
 
 /** The best survivor has all committed entries up to `safeThrough`. Entries up to `committedThrough` are committed. */
@@ -113,40 +141,6 @@ function describeDataLoss(plan: RecoveryPlan): string | undefined {
     return `The logs contradict each other, so ${name} lacks entries that were committed.`;
   if (committedThrough <= safeThrough) return undefined;
   return `${name} ${lastIndex > safeThrough ? 'may lack' : 'lacks'} entries that were committed: ${safeThrough + 1n} to ${committedThrough}.`;
-}
-
-async function requireAllNodesStopped({ nodes }: Cluster): Promise<void> {
-  for (const node of nodes) {
-    if ((await findNodeProcess(node)).state === 'stopped') continue;
-    throw new RaftError('already-running', `${node.name} is running. Nothing was changed.`, {
-      suggestions: [`Stop all nodes: ${suggest('cluster down')}`],
-    });
-  }
-}
-
-/** Moves the data of the local cluster's other nodes aside, and configures them to join the new cluster. */
-async function resetOtherNodes(
-  localCluster: Cluster,
-  { identity: survivorIdentity }: Survivor,
-  newClusterId: string,
-): Promise<void> {
-  await editCluster(localCluster, async (current) => ({
-    ...current,
-    clusterId: newClusterId,
-    nodes: current.nodes.map((node) =>
-      // Clear `established` (the node has had data), or the empty data directory would count as data loss.
-      node.id === survivorIdentity.id ? node : { ...node, joins: 'voter', established: false },
-    ),
-  }));
-  for (const { id, dataDir } of localCluster.nodes)
-    if (id !== survivorIdentity.id && existsSync(dataDir)) await moveDataAside(dataDir, id);
-}
-
-function getSurvivorUrl({ identity, configuration }: Survivor): string {
-  const members = [...(configuration?.voters ?? []), ...(configuration?.learners ?? []), ...identity.peers];
-  const url = members.find(({ id }) => id === identity.id)?.url;
-  if (typeof url === 'string') return url;
-  throw new RaftError('configuration', `The address of node ${identity.id} is not known.`);
 }
 
 function suggestNextSteps(

@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { parseClusterTarget } from '../../cli/backup/arguments.ts';
@@ -149,15 +148,14 @@ the backup is from another cluster, a warning shows how many keys will be delete
     outputDir: string,
     machine: string | undefined,
   ): Promise<void> {
-    const { restoreNode } = await import('../../operate/recovery/restore-node.ts');
-    const clusterId = randomUUID();
+    const { restoreNodes } = await import('../../operate/recovery/restore-nodes.ts');
     const nodes = members.map(({ id, url }) => ({
       id,
       url: url ?? '',
       name: `node-${id}`,
       dataDir: join(resolve(outputDir), `node-${id}`),
     }));
-    for (const node of nodes) await restoreNode({ snapshot, clusterId, members, node });
+    const clusterId = await restoreNodes({ snapshot, directory: outputDir, nodes });
     const certificateCommands = suggestCertificateCommands(nodes);
     const machineArgument = getMachineFlagValue(machine, getSnapshotMachineName(snapshot));
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>

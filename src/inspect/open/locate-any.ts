@@ -4,12 +4,14 @@ import { decodeFrame } from '../../logfmt/frame.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { LOG_DIRECTORY_NAME, type LogLocation, listSegments, locateLog } from '../log/locate.ts';
 import { readBytes } from '../log/log-file.ts';
+import { requireCurrentFiles } from '../log/pending-files.ts';
 
 /** Enough for the first entry of most logs. A longer entry only means that the file takes the slow path. */
 const FIRST_FRAME_BYTES_MAX = 16 * 1024;
 
 /** Locates a native log or a foreign one (etcd, Consul, Nomad, Vault). */
 export async function locateAnyLog(path: string): Promise<LogLocation> {
+  await requireCurrentFiles(path);
   if (await isClearlyNative(path)) return await locateLog(path);
   return await (await import('./detect-log.ts')).detectLog(path);
 }

@@ -5,13 +5,15 @@ import { readdir } from 'node:fs/promises';
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import { belongsToVolume } from '../../lib/volume.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
 import { LOCK_FILE, LOG_DIRECTORY, STARTUP_FILE, TOKEN_FILE } from '../../raft/storage/layout.ts';
+import { requireNothingStaged } from '../../raft/storage/pending-replacement.ts';
 import { readSmallFile, replaceFile } from '../../raft/storage/small-file.ts';
 import { TOKEN_BYTES } from './decide.ts';
 
-/** What a volume may have before a node has run on it. Hidden files belong to storage drivers. */
-const BLANK_VOLUME_PATTERN = new RegExp(`^(\\.|lost\\+found$|${LOG_DIRECTORY}$|${LOCK_FILE}|${TOKEN_FILE})`);
+/** What a volume may have before a node has run on it. */
+const BLANK_VOLUME_PATTERN = new RegExp(`^(${LOG_DIRECTORY}$|${LOCK_FILE}|${TOKEN_FILE})`);
 
 /**
  * Throws `configuration` if a directory without a node's data has other files. The path is then probably wrong, such as
@@ -19,7 +21,8 @@ const BLANK_VOLUME_PATTERN = new RegExp(`^(\\.|lost\\+found$|${LOG_DIRECTORY}$|$
  */
 export async function requireBlankVolume(directory: string): Promise<void> {
   const names = await readdir(directory);
-  const stranger = names.find((name) => !BLANK_VOLUME_PATTERN.test(name));
+  if (!names.includes(STARTUP_FILE)) requireNothingStaged(directory, names);
+  const stranger = names.find((name) => !belongsToVolume(name) && !BLANK_VOLUME_PATTERN.test(name));
   if (stranger === undefined || names.includes(STARTUP_FILE) || names.includes(TOKEN_FILE)) return;
   throw new RaftError('configuration', `${directory} has no node data, but is not empty: it contains ${stranger}.`, {
     suggestions: ['Check the path of the data directory. A new node that joins automatically needs an empty one.'],

@@ -1,17 +1,7 @@
-import { readdir, rm } from 'node:fs/promises';
-import { basename, join } from 'node:path';
-import { renameWhenFree } from '../../lib/sys/platform/files.ts';
-import {
-  CONFLICT_COPY_PREFIX,
-  JOINING_FILE,
-  LOCK_FILE,
-  LOG_DIRECTORY,
-  NODE_FILE,
-  OLD_DATA_PREFIX,
-  SNAPSHOT_DIRECTORY,
-  STARTUP_FILE,
-} from '../../raft/storage/layout.ts';
+import { join } from 'node:path';
+import { requirePresent } from '../../lib/assert.ts';
 import type { HeldLock } from '../../raft/storage/lock.ts';
+import { replaceNodeFiles } from '../../raft/storage/replace-files.ts';
 import { lockDataDirectory } from '../data-directory.ts';
 import { type StartupSettings, saveStartupSettings } from '../startup-settings.ts';
 
@@ -37,58 +27,9 @@ export async function moveDataAside(
   try {
     if (startup !== undefined) await saveStartupSettings(disk, startup);
     await beforeMoving?.();
-    const names = await readdir(directory);
-    const oldDataDir = join(directory, `${OLD_DATA_PREFIX}${(listOldDataNumbers(names)[0] ?? 0) + 1}`);
-    await disk.mkdir(basename(oldDataDir));
-    const namesToMove = names.filter((name) => !UNMOVED_PREFIXES.some((prefix) => name.startsWith(prefix)));
-    // Move `node.json` first and the log last. A crash then leaves a log without `node.json`, which counts as damage.
-    for (const name of namesToMove.toSorted((a, b) => getMoveOrder(a) - getMoveOrder(b)))
-      await renameWhenFree(join(directory, name), join(oldDataDir, name));
-    await deleteOldestData(directory);
-    return oldDataDir;
+    const { oldDataDir } = await replaceNodeFiles(disk, { type: 'rejoin' });
+    return join(directory, requirePresent(oldDataDir, 'the directory for the old data'));
   } finally {
     if (heldLock === undefined) await lock.release();
   }
 }
-
-function getMoveOrder(name: string): number {
-  if (name === NODE_FILE) return 0;
-  return name === LOG_DIRECTORY ? 2 : 1;
-}
-
-/** Newest first. */
-function listOldDataNumbers(names: readonly string[]): readonly number[] {
-  const pattern = new RegExp(`^${OLD_DATA_PREFIX}([1-9]\\d*)$`);
-  return names
-    .flatMap((name) => pattern.exec(name)?.[1] ?? [])
-    .map(Number)
-    .sort((a, b) => b - a);
-}
-
-/** Unfinished joins are counted apart, so that no number of attempts displaces the data of a member. */
-const OLD_DATA_DIRS_MAX = { member: 3, attempt: 1 };
-
-/** Keeps repeated damage from filling the disk. */
-async function deleteOldestData(directory: string): Promise<void> {
-  const counts = { member: 0, attempt: 0 };
-  for (const number of listOldDataNumbers(await readdir(directory))) {
-    const path = join(directory, `${OLD_DATA_PREFIX}${number}`);
-    const names = await readdir(path);
-    const hasData = [NODE_FILE, LOG_DIRECTORY, SNAPSHOT_DIRECTORY].some((name) => names.includes(name));
-    const kind = hasData && !names.includes(JOINING_FILE) ? 'member' : 'attempt';
-    if (++counts[kind] > OLD_DATA_DIRS_MAX[kind]) await rm(path, { recursive: true });
-  }
-}
-
-/** The subdirectory in which `recoverNode` builds the new data. */
-export const STAGING_DIRECTORY = 'prepared';
-
-/** `lost+found` belongs to the file system if the data directory is a mount point, and only root may move it. */
-const UNMOVED_PREFIXES: readonly string[] = [
-  STARTUP_FILE,
-  LOCK_FILE,
-  OLD_DATA_PREFIX,
-  CONFLICT_COPY_PREFIX,
-  STAGING_DIRECTORY,
-  'lost+found',
-];

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { belongsToVolume } from '../../lib/volume.ts';
 
 /** A file with the state after entry `index`. */
 export interface BackupSnapshotFile {
@@ -168,8 +169,7 @@ export async function requireBackupOrEmpty(dir: string): Promise<void> {
   const names = await listFileNames(dir);
   const backupOnlyPatterns = [INCARNATION_MARKER_PATTERN, START_MARKER_PATTERN, ENTRIES_NAME_PATTERN];
   if (names.some((name) => backupOnlyPatterns.some((pattern) => pattern.test(name)))) return;
-  // A new volume can contain lost+found and hidden files.
-  if (names.every((name) => name === 'lost+found' || name.startsWith('.') || TEMPORARY_NAME_PATTERN.test(name))) return;
+  if (names.every((name) => belongsToVolume(name) || TEMPORARY_NAME_PATTERN.test(name))) return;
   throw new RaftError('configuration', `${dir} is not empty, and it is not a backup.`, {
     suggestions: ['Choose a new or empty directory.'],
   });

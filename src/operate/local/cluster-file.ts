@@ -12,6 +12,7 @@ import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { belongsToVolume } from '../../lib/volume.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
@@ -37,6 +38,8 @@ const TEMPORARY_FILE_PATTERN = /^cluster\.json\..+\.new$/;
 export interface ClusterPlan extends Pick<Cluster, 'machine' | 'machineFile'> {
   readonly ports: readonly number[];
   readonly tls?: boolean;
+  /** Whether the nodes will get restored data, and so must never start empty. */
+  readonly isRestore?: boolean;
 }
 
 /**
@@ -48,7 +51,7 @@ export async function readCluster(directory: string): Promise<Cluster | undefine
   const bytes = await readFile(join(dir, CLUSTER_FILE)).catch((error) => throwUnlessMissing(error, dir));
   if (bytes !== undefined) return ensureClusterCredentials(decodeClusterFile(bytes, dir));
   const names = await readdir(dir).catch((error) => throwUnlessMissing(error, dir));
-  const unrelatedFile = names?.find((name) => !TEMPORARY_FILE_PATTERN.test(name));
+  const unrelatedFile = names?.find((name) => !belongsToVolume(name) && !TEMPORARY_FILE_PATTERN.test(name));
   if (unrelatedFile === undefined) return undefined;
   throw new RaftError(
     'configuration',
@@ -145,11 +148,14 @@ async function lockForEdit(dir: string): Promise<HeldLock> {
   }
 }
 
-function buildCluster(dir: string, { machine, machineFile, ports, tls = false }: ClusterPlan): Cluster {
+function buildCluster(
+  dir: string,
+  { machine, machineFile, ports, tls = false, isRestore = false }: ClusterPlan,
+): Cluster {
   const nodes = ports.map((port, position): ClusterNode => {
     const name = `node${position + 1}`;
     const url = `${tls ? 'https' : 'http'}://127.0.0.1:${port}`;
-    return { id: generateNodeId(), name, url, ...getNodePaths(dir, name), established: false, joins: null };
+    return { id: generateNodeId(), name, url, ...getNodePaths(dir, name), established: isRestore, joins: null };
   });
   const initialPeers = nodes.map(({ id, url }) => ({ id, url }));
   return {
@@ -161,6 +167,7 @@ function buildCluster(dir: string, { machine, machineFile, ports, tls = false }:
     initialPeers,
     nodes,
     removed: [],
+    unfinished: isRestore ? { type: 'restore' } : undefined,
   };
 }
 

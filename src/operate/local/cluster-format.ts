@@ -36,6 +36,11 @@ export interface Cluster {
   readonly nodes: readonly ClusterNode[];
   /** Nodes that were removed. Their names are retained because their ids still appear in the output of other nodes. */
   readonly removed: readonly Pick<ClusterNode, 'id' | 'name'>[];
+  /** The command that is replacing the nodes' files, or was interrupted. */
+  readonly unfinished?:
+    | { readonly type: 'restore' }
+    | { readonly type: 'recovery'; readonly survivorId: string; readonly safeThrough: string }
+    | undefined;
   /** The admin certificate that CLI commands use. Undefined for a cluster without TLS. Not stored in the file. */
   readonly credentials?: Credentials | undefined;
 }
@@ -95,7 +100,8 @@ export function decodeClusterFile(bytes: Uint8Array, dir: string): Cluster {
     joins,
     ...getNodePaths(dir, node.name, node.dataDir),
   }));
-  return { dir, clusterId, machine, machineFile, electionTimeoutMs, allowedHosts, initialPeers, nodes, removed };
+  const settings = { machine, machineFile, electionTimeoutMs, allowedHosts };
+  return { dir, clusterId, ...settings, initialPeers, nodes, removed, unfinished: stored.unfinished };
 }
 
 export function getNodePaths(

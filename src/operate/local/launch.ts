@@ -12,6 +12,7 @@ import { requireMachineArgument } from './cluster-machine.ts';
 import { getLocalCertificatePath, isTlsNode } from './cluster-tls.ts';
 import { JOB_VARIABLE, NETWORK_FILE, NO_JOB } from './names.ts';
 import { STOP_GRACE_MS } from './stop-nodes.ts';
+import { requireFinished } from './unfinished.ts';
 
 /** How a node's process relates to the command that starts it. */
 export type LaunchMode =
@@ -48,6 +49,7 @@ export async function launchNodes(
   mode: LaunchMode,
   getProgramArgs: (node: ClusterNode) => readonly string[] = () => getCurrentProgramArgs(cluster),
 ): Promise<readonly LaunchedNode[]> {
+  requireFinished(cluster);
   // Imported lazily: loading execa takes longer than most commands run.
   const { execa } = await import('execa');
   const outputs: OutputFile[] = [];

@@ -7,6 +7,7 @@ import { requireSameMachine } from './cluster-machine.ts';
 import { isTlsNode } from './cluster-tls.ts';
 import { findFreePorts, isPortFree, PORT_MAX } from './free-ports.ts';
 import { listLiveNodes, type ProcessLookup } from './node-process.ts';
+import { hasUnfinishedRestore } from './unfinished.ts';
 
 /** The flags of `raft cluster up`. `count` and `basePort` are ignored if the cluster already exists. */
 export interface ClusterUpOptions {
@@ -20,8 +21,8 @@ export interface ClusterUpOptions {
   readonly machineFile?: string | undefined;
   readonly electionTimeoutMs?: number | undefined;
   readonly tls?: boolean;
-  /** Whether to reject an existing cluster. Set when restoring a snapshot. */
-  readonly mustBeNew?: boolean;
+  /** A restore needs a new cluster, or one whose restore was interrupted. */
+  readonly isRestore?: boolean;
 }
 
 export const CLUSTER_DEFAULTS = { count: 5, basePort: 7600, machine: 'kv' } as const;
@@ -33,9 +34,12 @@ export const CLUSTER_DEFAULTS = { count: 5, basePort: 7600, machine: 'kv' } as c
 export async function prepareCluster(options: ClusterUpOptions, processLookup?: ProcessLookup): Promise<Cluster> {
   const existing = await readCluster(options.dir);
   if (existing === undefined) return await createNewCluster(options);
-  if (options.mustBeNew === true)
+  if (options.isRestore === true && !hasUnfinishedRestore(existing))
     throw new RaftError('configuration', `${existing.dir} already has a cluster.`, {
-      suggestions: ['Choose a new directory: --dir DIR --base-port 0'],
+      suggestions: [
+        'Choose a new directory: --dir DIR --base-port 0',
+        `Or start it with the data that it has: ${suggest('cluster up')}`,
+      ],
     });
   assertFlagsMatchCluster(existing, options);
   await assertNoNodeRunning(existing, options, processLookup);
@@ -50,12 +54,12 @@ export async function saveElectionTimeout(cluster: Cluster, electionTimeoutMs: n
 }
 
 async function createNewCluster(options: ClusterUpOptions): Promise<Cluster> {
-  const { dir, machine = CLUSTER_DEFAULTS.machine, machineFile, tls = false } = options;
+  const { dir, machine = CLUSTER_DEFAULTS.machine, machineFile, tls = false, isRestore = false } = options;
   const ports = await choosePorts(
     options.count ?? CLUSTER_DEFAULTS.count,
     options.basePort ?? CLUSTER_DEFAULTS.basePort,
   );
-  return createCluster(dir, { machine, machineFile, tls, ports });
+  return createCluster(dir, { machine, machineFile, tls, ports, isRestore });
 }
 
 async function choosePorts(count: number, basePort: number): Promise<readonly number[]> {

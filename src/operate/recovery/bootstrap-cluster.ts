@@ -5,13 +5,14 @@ import { listSnapshotFiles, loadSnapshot } from '../../inspect/log/snapshot-file
 import { RaftError } from '../../lib/errors.ts';
 import { APPEND_BYTES_MAX } from '../../lib/limits.ts';
 import { encodeSnapshot } from '../../logfmt/snapshot.ts';
-import { openDataDirectory, openDataDisk } from '../../node/data-directory.ts';
+import { openDataDirectory } from '../../node/data-directory.ts';
 import { isDefinedName } from '../../raft/machine/machine-name.ts';
 import { INDEX_ZERO, logIndex, term } from '../../raft/model/brands.ts';
 import { createConfiguration } from '../../raft/model/configuration.ts';
 import { type Entry, encodePayload } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { LogStore, OpenedStore } from '../../raft/ports.ts';
+import type { Disk } from '../../raft/storage/disk.ts';
 import { decodeHashFile, HASH_FILE_BYTES_MAX } from '../../raft/storage/hash-file.ts';
 import { HASHES_FILE } from '../../raft/storage/layout.ts';
 import type { Survivor } from './read-survivor.ts';
@@ -20,17 +21,23 @@ export interface BootstrapOptions {
   /** A node's data directory that is left after a loss of quorum. It is only read. */
   readonly survivor: Survivor;
   /** The new data directory, which must be empty. */
-  readonly targetDir: string;
+  readonly disk: Disk;
   readonly url: string;
   /** The id of the new cluster. It must differ from the old id, so that nodes of the old cluster are rejected. */
   readonly clusterId: string;
 }
 
 /** Bootstraps a one-node cluster that commits the survivor's entire log. Throws `damaged` or a disk error. */
-export async function bootstrapFromSurvivor({ survivor, targetDir, url, clusterId }: BootstrapOptions): Promise<void> {
+export async function bootstrapFromSurvivor({ survivor, disk, url, clusterId }: BootstrapOptions): Promise<void> {
   const { id, name, peers } = survivor.identity;
-  const disk = await openDataDisk(targetDir, survivor.directory);
-  const directoryOptions = { disk, directory: targetDir, id, name, clusterId, blankDirectory: 'initialize' } as const;
+  const directoryOptions = {
+    disk,
+    directory: survivor.directory,
+    id,
+    name,
+    clusterId,
+    blankDirectory: 'initialize',
+  } as const;
   // Record the old initial members, so that the node still accepts the flags that it was first started with.
   const target = await openDataDirectory({ ...directoryOptions, isRestored: true }, peers);
   const { store, snapshots, self } = target;

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { readCommitHintFile } from '../../inspect/log/commit-hint.ts';
 import { LOG_DIRECTORY_NAME, type LogLocation, listSegments, locateLog } from '../../inspect/log/locate.ts';
 import { readBytes } from '../../inspect/log/log-file.ts';
+import { requireCurrentFiles } from '../../inspect/log/pending-files.ts';
 import { isUnfinishedTail, readLog } from '../../inspect/log/read-log.ts';
 import {
   findHalfInstalledSnapshot,
@@ -69,6 +70,7 @@ export interface Survivor {
 
 /** Reads a data directory without changing it. Throws `no-such-file` or `damaged`. */
 export async function readSurvivor(name: string, directory: string): Promise<Survivor> {
+  await requireCurrentFiles(directory);
   const identity = await readIdentity(directory);
   const installingSnapshotPath = await findHalfInstalledSnapshot(directory);
   const hasLog =

@@ -1,37 +1,69 @@
-import { readdir, rm } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toHostPort } from '../../client/addresses.ts';
-import { makeDirectories } from '../../lib/sys/owner.ts';
-import { renameWhenFree } from '../../lib/sys/platform/files.ts';
-import { moveDataAside, STAGING_DIRECTORY } from '../../node/recovery/move-data-aside.ts';
-import { readStartupSettings, type StartupSettings } from '../../node/startup-settings.ts';
+import { readPendingReplacement } from '../../inspect/log/pending-files.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { lockDataDirectory } from '../../node/data-directory.ts';
+import { readStartupSettings, type StartupSettings, saveStartupSettings } from '../../node/startup-settings.ts';
 import { isDefinedName } from '../../raft/machine/machine-name.ts';
 import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
-import { NODE_FILE } from '../../raft/storage/layout.ts';
+import { listOldDataDirectories } from '../../raft/storage/layout.ts';
+import { createStaging, replaceNodeFiles } from '../../raft/storage/replace-files.ts';
 import { bootstrapFromSurvivor } from './bootstrap-cluster.ts';
-import type { Survivor } from './read-survivor.ts';
+import { readSurvivor, type Survivor } from './read-survivor.ts';
+
+export interface Recovery {
+  readonly survivor: Survivor;
+  readonly clusterId: string;
+  /** As in the plan, in decimal. */
+  readonly safeThrough: string;
+  readonly oldDataDir: string;
+}
 
 /**
- * Makes a stopped node the only member of a new cluster. `survivor` is the node's data directory. Moves the old data
- * into a subdirectory, and returns that path. Throws the errors of `bootstrapFromSurvivor` and `moveDataAside`.
+ * Makes a stopped node the only member of a new cluster, and moves its old data into a subdirectory. Throws the errors
+ * of `requireRecoverable`, `lockDataDirectory` and `bootstrapFromSurvivor`.
  */
-export async function recoverNode(survivor: Survivor, url: string, clusterId: string): Promise<string> {
-  const { directory, identity } = survivor;
-  // Stage inside the data directory, because its parent may have another owner, or be on another disk.
-  const stagingDir = join(directory, STAGING_DIRECTORY);
-  await rm(stagingDir, { recursive: true, force: true });
-  await makeDirectories(stagingDir);
-  await bootstrapFromSurvivor({ survivor, targetDir: stagingDir, url, clusterId });
-  const startupSettings = (await readStartupSettings(directory)) ?? rebuildLostSettings(survivor, url);
-  const oldDataDir = await moveDataAside(directory, identity.id, {
-    startup: startupSettings && { ...startupSettings, join: undefined },
-  });
-  for (const name of (await readdir(stagingDir)).filter((each) => each !== NODE_FILE))
-    await renameWhenFree(join(stagingDir, name), join(directory, name));
-  // Move `node.json` last: if the move is interrupted, the missing file keeps the node from starting.
-  await renameWhenFree(join(stagingDir, NODE_FILE), join(directory, NODE_FILE));
-  await rm(stagingDir, { recursive: true });
-  return oldDataDir;
+export async function recoverNode(survivor: Survivor, clusterId: string, safeThrough: string): Promise<Recovery> {
+  const { url, settings } = await requireRecoverable(survivor);
+  const { disk, lock } = await lockDataDirectory(survivor.directory, survivor.identity.id);
+  try {
+    await bootstrapFromSurvivor({ survivor, disk: await createStaging(disk), url, clusterId });
+    if (settings !== undefined) await saveStartupSettings(disk, { ...settings, join: undefined });
+    await replaceNodeFiles(disk, { type: 'recovery', safeThrough });
+  } finally {
+    await lock.release();
+  }
+  return await readRecovery(survivor, clusterId, safeThrough);
+}
+
+/** Finishes an interrupted `recoverNode`. Undefined if none is pending in `directory`. */
+export async function finishRecovery(name: string, directory: string): Promise<Recovery | undefined> {
+  if ((await readPendingReplacement(directory))?.cause.type !== 'recovery') return undefined;
+  const { lock, finished } = await lockDataDirectory(directory, 'recovery');
+  await lock.release();
+  if (finished?.cause.type !== 'recovery') return undefined;
+  const survivor = await readSurvivor(name, directory);
+  return await readRecovery(survivor, survivor.identity.clusterId, finished.cause.safeThrough);
+}
+
+/** Describes a recovery that has just finished. */
+export async function readRecovery(survivor: Survivor, clusterId: string, safeThrough: string): Promise<Recovery> {
+  const [newest = ''] = listOldDataDirectories(await readdir(survivor.directory));
+  return { survivor, clusterId, safeThrough, oldDataDir: join(survivor.directory, newest) };
+}
+
+/** Returns the node's address and settings. Throws `configuration` if the first is unknown, or the second damaged. */
+export async function requireRecoverable(survivor: Survivor) {
+  const url = getSurvivorUrl(survivor);
+  return { url, settings: (await readStartupSettings(survivor.directory)) ?? rebuildLostSettings(survivor, url) };
+}
+
+export function getSurvivorUrl({ identity, configuration }: Survivor): string {
+  const members = [...(configuration?.voters ?? []), ...(configuration?.learners ?? []), ...identity.peers];
+  const url = members.find(({ id }) => id === identity.id)?.url;
+  if (typeof url === 'string') return url;
+  throw new RaftError('configuration', `The address of node ${identity.id} is not known.`);
 }
 
 /**

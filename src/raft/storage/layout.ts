@@ -26,6 +26,10 @@ export const TOKEN_FILE = 'bootstrap-token';
 export const LOCK_FILE = 'lock';
 /** Begins the name of a subdirectory with the data that a node had before it rejoined. */
 export const OLD_DATA_PREFIX = 'before-rejoin-';
+/** The subdirectory in which a recovery or restore builds the new files. */
+export const STAGING_DIRECTORY = 'prepared';
+/** Marks a replacement of the files as ready. With this prefix, release 0.7.0 leaves it in place when it rejoins. */
+export const REPLACEMENT_FILE = 'prepared.json';
 /** Records a conflict with a leader's log, until the operator deletes it or the node rejoins. */
 export const CONFLICT_FILE = 'conflict.json';
 /** Begins the name of a subdirectory with a copy of the data at the time of such a conflict. */
@@ -53,6 +57,13 @@ const SEGMENT_NAME_PATTERN = /^([0-9]{20})\.log$/;
 const SNAPSHOT_NAME_PATTERN = /^([0-9]{20})\.snapshot$/;
 const EXTRA_MARK_PATTERN = /^([0-9]{20})-([0-9]+)\.extra$/;
 const INSTALLING_NAME_PATTERN = /^([0-9]{20})\.installing$/;
+
+/** Selects the subdirectories with old data, newest first. */
+export function listOldDataDirectories(names: readonly string[]): readonly string[] {
+  const pattern = new RegExp(`^${OLD_DATA_PREFIX}([1-9]\\d*)$`);
+  const numbers = names.flatMap((name) => pattern.exec(name)?.[1] ?? []);
+  return numbers.sort((a, b) => Number(b) - Number(a)).map((number) => `${OLD_DATA_PREFIX}${number}`);
+}
 
 export function getSegmentPath(firstIndex: LogIndex): string {
   return `${LOG_DIRECTORY}/${padIndex(firstIndex)}.log`;

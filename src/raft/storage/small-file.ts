@@ -1,5 +1,7 @@
 import { requirePresent } from '../../lib/assert.ts';
-import { RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import type { Decoded } from '../../logfmt/records.ts';
 import type { Disk } from './disk.ts';
 import { getParentDirectory } from './disk-path.ts';
 
@@ -20,8 +22,13 @@ export async function replaceFile(disk: Disk, path: string, bytes: Uint8Array): 
 }
 
 /** Reads a file; undefined if it does not exist. Throws `damaged` if it is longer than `bytesMax`. */
-export async function readSmallFile(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array | undefined> {
-  const file = await disk.open(path, { create: false });
+export async function readSmallFile(
+  disk: Disk,
+  path: string,
+  bytesMax: number,
+  { isReadOnly = false } = {},
+): Promise<Uint8Array | undefined> {
+  const file = await disk.open(path, { create: false, isReadOnly });
   if (file === undefined) return undefined;
   try {
     const size = await file.size();
@@ -31,4 +38,17 @@ export async function readSmallFile(disk: Disk, path: string, bytesMax: number):
   } finally {
     await file.close();
   }
+}
+
+/** Reads and decodes a file, also on a read-only disk. Undefined if it is missing or cannot be decoded. */
+export async function readIfIntact<T>(
+  disk: Disk,
+  path: string,
+  decode: (bytes: Uint8Array) => Decoded<T>,
+): Promise<T | undefined> {
+  const bytes = await readSmallFile(disk, path, SMALL_BODY_BYTES_MAX, { isReadOnly: true }).catch((error: unknown) => {
+    if (toRaftError(error).code !== 'damaged') throw error;
+  });
+  const decoded = bytes === undefined ? undefined : decode(bytes);
+  return decoded?.type === 'value' ? decoded.value : undefined;
 }

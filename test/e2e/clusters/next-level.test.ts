@@ -9,7 +9,7 @@ import { requirePresent } from '../../../src/lib/assert.ts';
 import { concatBytes, decodeUtf8 } from '../../../src/lib/bytes.ts';
 import { RaftError, toRaftError } from '../../../src/lib/errors.ts';
 import { encodeSnapshot } from '../../../src/logfmt/snapshot.ts';
-import { restoreNode } from '../../../src/operate/recovery/restore-node.ts';
+import { restoreNodes } from '../../../src/operate/recovery/restore-nodes.ts';
 import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { SessionMachine } from '../../../src/raft/machine/session-machine.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
@@ -77,12 +77,11 @@ it('what a release adds is used when all nodes have it and the upgrade is finish
 it('a snapshot of a higher level stops d840308, which would serve another state, and is not damage to it', async () => {
   const dataDir = join(temporaryDirectory(), 'node');
   const [id, url] = [nodeId('9'), 'http://127.0.0.1:1'];
-  const members = [{ id, url }];
   const configuration = { index: INDEX_ZERO, configuration: createConfiguration({ voters: [] }) };
   const info = { clusterId: 'a', index: logIndex(7), term: term(1), timeMs: null, configuration };
   const state = concatBytes([...requirePresent(new SessionMachine(new KvMachine()).snapshot(), 'a snapshot')]);
-  const node = { id, name: 'node9', dataDir };
-  await restoreNode({ snapshot: { info, state, bytes: 0 }, clusterId: 'b', members, node });
+  const nodes = [{ id, url, name: 'node9', dataDir }];
+  await restoreNodes({ snapshot: { info, state, bytes: 0 }, clusterId: 'b', directory: join(dataDir, '..'), nodes });
   const [name = ''] = readdirSync(join(dataDir, 'snapshots'));
   const later = encodeSnapshot({ ...info, index: logIndex(Number.parseInt(name, 10)), clusterId: 'b', level: 1 }, [
     state,

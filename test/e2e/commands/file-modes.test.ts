@@ -53,7 +53,7 @@ it.each([
   expect([readMode(data), listModes(data)]).toEqual(['755', ['600', '700']]);
 
   execFileSync('chmod', ['-R', change, data]);
-  await recoverNode(await readSurvivor('node', data), node.url, 'recovered');
+  await recoverNode(await readSurvivor('node', data), 'recovered', '0');
   await moveDataAside(data, '1');
   await replaceFile(await NodeDisk.create(data), 'state', new Uint8Array(1));
 

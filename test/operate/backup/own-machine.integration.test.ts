@@ -11,7 +11,7 @@ import { type BackupOptions, runBackup } from '../../../src/operate/backup/runne
 import { restoreStateAt } from '../../../src/operate/backup/state-at.ts';
 import { verifyBackup } from '../../../src/operate/backup/verify.ts';
 import { planRecovery } from '../../../src/operate/recovery/recovery-plan.ts';
-import { restoreNode } from '../../../src/operate/recovery/restore-node.ts';
+import { restoreNodes } from '../../../src/operate/recovery/restore-nodes.ts';
 import { getBuiltInType, toDefinedType } from '../../../src/raft/create-machine.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { queue, queueWithClear } from '../../support/queue-machine.ts';
@@ -58,8 +58,8 @@ it('restores a state between two snapshots, which only its machine can start', a
 
   const [dataDir, id, listen] = [temporaryDirectory(), nodeId('7'), `127.0.0.1:${await reservePorts(1)}`];
   const snapshot = await restoreStateAt(backup, afterB.index, machine);
-  const members = [{ id, url: `http://${listen}` }];
-  await restoreNode({ snapshot, clusterId: 'new', members, node: { id, name: 'node-7', dataDir } });
+  const nodes = [{ id, url: `http://${listen}`, name: 'node-7', dataDir }];
+  await restoreNodes({ snapshot, directory: temporaryDirectory(), nodes });
   await expect(startNode({ dataDir, listen })).rejects.toMatchObject(failure('configuration', /"queue".*"kv"/));
   await using restored = await startNode({ machine: queue, dataDir, listen });
   expect([...(await restored.queries.jobs(undefined, PATIENT)).values()]).toEqual(['a', 'b']);

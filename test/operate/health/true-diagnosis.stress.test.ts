@@ -118,7 +118,7 @@ const OPERATIONS: Record<string, (cluster: PolledCluster) => Promise<void>> = {
     const plan = await planRecovery([{ name: 'copy', directory: directories.write('copy', leader.disk.copyFiles()) }]);
     for (const node of cluster.voters) cluster.kill(node);
     cluster.id = 'restored';
-    await recoverNode(plan.survivors[0], leader.address, cluster.id);
+    await recoverNode(plan.survivors[0], cluster.id, String(plan.safeThrough));
     cluster.replaceDiskFiles(leader, directories.read('copy'));
     cluster.start(leader);
     await cluster.watch(2_000);

@@ -10,6 +10,7 @@ import { concatBytes, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { createPrng, nextInteger, type Prng } from '../../../src/lib/prng.ts';
 import { encodePeers } from '../../../src/logfmt/peers-record.ts';
 import { encodeSnapshot } from '../../../src/logfmt/snapshot.ts';
+import { openDataDisk } from '../../../src/node/data-directory.ts';
 import { bootstrapFromSurvivor } from '../../../src/operate/recovery/bootstrap-cluster.ts';
 import { planRecovery, type RecoveryPlan } from '../../../src/operate/recovery/recovery-plan.ts';
 import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
@@ -110,7 +111,12 @@ class History {
 /** The keys that a new cluster has which begins with the best survivor. */
 async function keysAfterRecovery({ survivors: [from] }: RecoveryPlan, directory: string): Promise<ReadonlySet<string>> {
   const to = join(directory, 'new');
-  await bootstrapFromSurvivor({ survivor: from, targetDir: to, url: 'local:', clusterId: 'the-new-cluster' });
+  await bootstrapFromSurvivor({
+    survivor: from,
+    disk: await openDataDisk(to),
+    url: 'local:',
+    clusterId: 'the-new-cluster',
+  });
   const server = createServer({ id: from.identity.id, dataDir: to, apply: new KvMachine() });
   new LocalHub().connect(server);
   await server.start();

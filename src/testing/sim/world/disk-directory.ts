@@ -32,6 +32,10 @@ export class FakeDirectory {
     return this.#syncedCount + this.#unsyncedChanges.length;
   }
 
+  hasSynced(changeCount: number): boolean {
+    return this.#syncedCount >= changeCount;
+  }
+
   get(name: string): FakeInode | undefined {
     return this.#visibleEntries.get(name);
   }
@@ -70,6 +74,39 @@ export class FakeDirectory {
   #recordChange(change: DirectoryChange): void {
     this.#unsyncedChanges.push(change);
     applyDirectoryChange(change, this.#visibleEntries);
+  }
+}
+
+interface DirectoryEntry {
+  readonly parent: FakeDirectory;
+  readonly name: string;
+}
+
+/** A rename across directories. As on a journaling file system, a power loss leaves exactly one of the two names. */
+export class FakeMove {
+  readonly #inode: FakeInode;
+  readonly #ends: readonly (DirectoryEntry & { readonly changeCount: number })[];
+
+  constructor(inode: FakeInode, from: DirectoryEntry, to: DirectoryEntry) {
+    from.parent.remove(from.name);
+    to.parent.set(to.name, inode);
+    this.#inode = inode;
+    this.#ends = [from, to].map((end) => ({ ...end, changeCount: end.parent.changeCount }));
+  }
+
+  get isDurable(): boolean {
+    return this.#ends.every(({ parent, changeCount }) => parent.hasSynced(changeCount));
+  }
+
+  /** Keeps or undoes the move, after the directories have lost power. */
+  losePower(prng: Prng): void {
+    const keptEnd = nextInteger(prng, 0, 1);
+    for (const [position, { parent, name }] of this.#ends.entries()) {
+      if (position === keptEnd) parent.set(name, this.#inode);
+      else if (parent.get(name) === this.#inode) parent.remove(name);
+      parent.syncThrough(parent.changeCount);
+    }
+    this.#inode.losePower(prng);
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Prng } from '../../../lib/prng.ts';
-import type { FakeInode } from './disk-directory.ts';
+import type { FakeInode, FakeMove } from './disk-directory.ts';
 
 export type DiskOperationKind =
   | 'open'
@@ -39,5 +39,6 @@ export interface DiskDevice {
   /** Runs `steps.effect`, waits for the simulated delay, then runs `steps.finish`. */
   runOperation<T>(mountId: number, operation: DiskOperation, steps: OperationSteps<T>): Promise<T>;
   find(path: string): FakeInode | undefined;
+  recordMove(move: FakeMove): void;
   getFreeBytes(): number;
 }

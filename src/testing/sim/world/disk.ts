@@ -3,7 +3,7 @@ import { RaftError } from '../../../lib/errors.ts';
 import { createPrng, nextChance, type Prng } from '../../../lib/prng.ts';
 import type { Disk } from '../../../raft/storage/disk.ts';
 import { splitDiskPath } from '../../../raft/storage/disk-path.ts';
-import { FakeDirectory, type FakeInode } from './disk-directory.ts';
+import { FakeDirectory, type FakeInode, type FakeMove } from './disk-directory.ts';
 import { FakeFileContent } from './disk-file.ts';
 import type { DiskDevice, DiskOperation, DiskOperationKind, OperationSteps } from './disk-operation.ts';
 import { MountedDisk } from './mounted-disk.ts';
@@ -49,6 +49,7 @@ export class FakeDisk implements DiskDevice {
   readonly #prng: Prng;
   readonly #waitForCompletion: FakeDiskOptions['complete'];
   readonly #root = new FakeDirectory();
+  readonly #moves: FakeMove[] = [];
   #spaceBytesMax = Number.POSITIVE_INFINITY;
   #currentMountId = 0;
   #mutationCount = 0;
@@ -79,7 +80,9 @@ export class FakeDisk implements DiskDevice {
   /** Randomly drops, tears or reorders unsynced writes. Existing mounts and open files fail from now on. */
   powerLoss(): void {
     this.processDeath();
+    const unsyncedMoves = this.#moves.splice(0).filter((move) => !move.isDurable);
     this.#root.losePower(this.#prng);
+    for (const move of unsyncedMoves) move.losePower(this.#prng);
   }
 
   /** Simulates kill -9. Existing mounts and open files fail from now on, but the page cache survives. */
@@ -126,6 +129,10 @@ export class FakeDisk implements DiskDevice {
     let inode: FakeInode | undefined = this.#root;
     for (const name of splitDiskPath(path)) inode = inode instanceof FakeDirectory ? inode.get(name) : undefined;
     return inode;
+  }
+
+  recordMove(move: FakeMove): void {
+    this.#moves.push(move);
   }
 
   getUsedBytes(): number {

@@ -3,7 +3,7 @@ import { RaftError } from '../../../lib/errors.ts';
 import { nextInteger } from '../../../lib/prng.ts';
 import type { Disk, DiskFile, PathStats } from '../../../raft/storage/disk.ts';
 import { assertSameDirectory, ROOT_DIRECTORY, splitDiskPath } from '../../../raft/storage/disk-path.ts';
-import { FakeDirectory } from './disk-directory.ts';
+import { FakeDirectory, FakeMove } from './disk-directory.ts';
 import { FakeFileContent, SECTOR_BYTES } from './disk-file.ts';
 import type { DiskDevice, DiskOperationKind, OperationSteps } from './disk-operation.ts';
 
@@ -39,6 +39,19 @@ export class MountedDisk implements Disk {
       parent.rename(name, splitDiskPath(to).at(-1) ?? '', inode);
     };
     await this.#runOperation('rename', from, { effect });
+  }
+
+  async move(from: string, to: string): Promise<void> {
+    const effect = (): void => {
+      const source = this.#resolveExisting('rename', from);
+      this.#device.recordMove(new FakeMove(source.inode, source, this.#resolveParent('rename', to)));
+    };
+    await this.#runOperation('rename', from, { effect });
+  }
+
+  async removeTree(directory: string): Promise<void> {
+    for (const name of await this.list(directory)) await this.removeTree(`${directory}/${name}`);
+    if (this.#device.find(directory) !== undefined) await this.unlink(directory);
   }
 
   async unlink(path: string): Promise<void> {

@@ -1,0 +1,7 @@
+/**
+ * Whether a new volume can already have an entry of this name: the file system's `lost+found`, or a storage driver's
+ * hidden file. Such an entry does not make a directory occupied, and is never moved.
+ */
+export function belongsToVolume(name: string): boolean {
+  return name === 'lost+found' || name.startsWith('.');
+}

@@ -1,0 +1,132 @@
+// The one way to replace a node's files, for a rejoin, a recovery and a restore. The caller holds the directory's lock.
+// The steps and their reasons are in docs/internals/decisions/0036-replacing-files.md.
+
+import { belongsToVolume } from '../../lib/volume.ts';
+import { encodeCheckedJson } from '../../logfmt/json-file.ts';
+import type { Disk } from './disk.ts';
+import { joinDiskPath, openSubdirectory, ROOT_DIRECTORY } from './disk-path.ts';
+import {
+  CONFLICT_COPY_PREFIX,
+  JOINING_FILE,
+  LOCK_FILE,
+  LOG_DIRECTORY,
+  listOldDataDirectories,
+  NODE_FILE,
+  OLD_DATA_PREFIX,
+  REPLACEMENT_FILE,
+  SNAPSHOT_DIRECTORY,
+  STAGING_DIRECTORY,
+  STARTUP_FILE,
+} from './layout.ts';
+import {
+  findPendingReplacement,
+  type Replacement,
+  type ReplacementCause,
+  readGeneration,
+} from './pending-replacement.ts';
+import { replaceFile } from './small-file.ts';
+import { listNodeFiles, syncNodeFiles } from './sync-files.ts';
+
+const UNMOVED_PREFIXES = [STARTUP_FILE, LOCK_FILE, OLD_DATA_PREFIX, CONFLICT_COPY_PREFIX, STAGING_DIRECTORY];
+
+/** Unfinished joins are counted apart, so that no number of attempts displaces the data of a member. */
+const OLD_DATA_DIRS_MAX = { member: 3, attempt: 1 };
+
+/** Returns an empty place for the new files, inside the data directory: its parent may be on another file system. */
+export async function createStaging(disk: Disk): Promise<Disk> {
+  await disk.removeTree(STAGING_DIRECTORY);
+  await disk.mkdir(STAGING_DIRECTORY);
+  await disk.fsyncDir(ROOT_DIRECTORY);
+  return openSubdirectory(disk, STAGING_DIRECTORY);
+}
+
+/**
+ * Durably moves the node's files into a numbered subdirectory and, except for a rejoin, installs those from
+ * `createStaging`. The startup settings stay. No other replacement may be pending.
+ */
+export async function replaceNodeFiles(disk: Disk, cause: ReplacementCause): Promise<Replacement> {
+  const staging = cause.type === 'rejoin' ? undefined : openSubdirectory(disk, STAGING_DIRECTORY);
+  // The old files may be a fresh copy. If a power loss changed them, the marker would be void.
+  if (staging !== undefined) for (const each of [staging, disk]) await syncNodeFiles(each);
+  const hasOldFiles = (await listMovable(disk, ROOT_DIRECTORY)).length > 0;
+  const replacement: Replacement = {
+    cause,
+    oldDataDir: cause.type === 'restore' ? null : await chooseOldDataDirectory(disk, hasOldFiles),
+    replaces: hasOldFiles ? await readGeneration(disk) : null,
+    installs: staging ? { ...(await readGeneration(staging)), fileCount: (await listNodeFiles(staging)).length } : null,
+  };
+  if (hasOldFiles || staging !== undefined) await applyReplacement(disk, replacement);
+  return replacement;
+}
+
+/** Finishes an interrupted replacement, and returns it. Undefined if none is pending. */
+export async function finishReplacement(disk: Disk): Promise<Replacement | undefined> {
+  const names = await disk.list(ROOT_DIRECTORY);
+  if (!names.includes(REPLACEMENT_FILE)) return undefined;
+  const replacement = await findPendingReplacement(disk);
+  if (replacement !== undefined) await applyReplacement(disk, replacement);
+  // In a directory without a node, even a void marker must stay: it keeps the node from starting empty.
+  else if (names.includes(NODE_FILE)) await removeMarker(disk);
+  return replacement;
+}
+
+/** A repetition reuses the directory of the interrupted attempt, which is still empty or already has everything. */
+async function chooseOldDataDirectory(disk: Disk, hasOldFiles: boolean): Promise<string> {
+  const [newest] = listOldDataDirectories(await disk.list(ROOT_DIRECTORY));
+  const isReusable = newest !== undefined && (!hasOldFiles || (await disk.list(newest)).length === 0);
+  const name = isReusable ? newest : `${OLD_DATA_PREFIX}${Number(newest?.slice(OLD_DATA_PREFIX.length) ?? 0) + 1}`;
+  await disk.mkdir(name);
+  await disk.fsyncDir(ROOT_DIRECTORY);
+  return name;
+}
+
+async function applyReplacement(disk: Disk, replacement: Replacement): Promise<void> {
+  const { oldDataDir, replaces, installs } = replacement;
+  if (replaces !== null && oldDataDir !== null) {
+    await replaceFile(disk, REPLACEMENT_FILE, encodeCheckedJson(replacement));
+    await moveFiles(disk, { from: ROOT_DIRECTORY, to: oldDataDir, first: NODE_FILE, last: LOG_DIRECTORY });
+  }
+  if (installs !== null && (await disk.stat(STAGING_DIRECTORY)) !== undefined) {
+    await replaceFile(disk, REPLACEMENT_FILE, encodeCheckedJson({ ...replacement, replaces: null }));
+    await moveFiles(disk, { from: STAGING_DIRECTORY, to: ROOT_DIRECTORY, first: LOG_DIRECTORY, last: NODE_FILE });
+  }
+  // Old data that cannot be deleted must not block every later start.
+  await pruneOldData(disk).finally(() => removeMarker(disk));
+}
+
+/** Between `first` and `last`, the directory has a log without `node.json`, from which no release starts. */
+async function moveFiles(
+  disk: Disk,
+  { from, to, first, last }: Record<'from' | 'to' | 'first' | 'last', string>,
+): Promise<void> {
+  const names = await listMovable(disk, from);
+  for (const step of [[first], names.filter((name) => name !== first && name !== last), [last]]) {
+    for (const name of step)
+      if (names.includes(name)) await disk.move(joinDiskPath(from, name), joinDiskPath(to, name));
+    // Sync even if nothing was left to move: a killed process may have moved it.
+    await disk.fsyncDir(to);
+    await disk.fsyncDir(from);
+  }
+}
+
+async function listMovable(disk: Disk, directory: string): Promise<readonly string[]> {
+  const stays = (name: string) => belongsToVolume(name) || UNMOVED_PREFIXES.some((prefix) => name.startsWith(prefix));
+  return (await disk.list(directory)).filter((name) => !stays(name));
+}
+
+/** Keeps repeated damage from filling the disk. */
+async function pruneOldData(disk: Disk): Promise<void> {
+  const counts = { member: 0, attempt: 0 };
+  for (const directory of listOldDataDirectories(await disk.list(ROOT_DIRECTORY))) {
+    const names = await disk.list(directory);
+    const hasData = [NODE_FILE, LOG_DIRECTORY, SNAPSHOT_DIRECTORY].some((name) => names.includes(name));
+    const kind = hasData && !names.includes(JOINING_FILE) ? 'member' : 'attempt';
+    if (++counts[kind] > OLD_DATA_DIRS_MAX[kind]) await disk.removeTree(directory);
+  }
+}
+
+async function removeMarker(disk: Disk): Promise<void> {
+  await disk.removeTree(STAGING_DIRECTORY);
+  await disk.unlink(REPLACEMENT_FILE);
+  await disk.fsyncDir(ROOT_DIRECTORY);
+}
