@@ -7,6 +7,7 @@ import { requirePresent } from '../../../src/lib/assert.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import type { Disk, DiskFile } from '../../../src/raft/storage/disk.ts';
 import { NodeDisk } from '../../../src/raft/storage/node-disk.ts';
+import { syncNodeFiles } from '../../../src/raft/storage/sync-files.ts';
 import { FakeDisk } from '../../../src/testing/sim/world/disk.ts';
 import { createRealDisk } from './directories.ts';
 
@@ -117,6 +118,16 @@ describe.each(DISKS)('$name', ({ make }) => {
     },
   );
 
+  it('moves a directory into another, and removes both', async () => {
+    const disk = await make();
+    for (const name of ['log', 'old copy']) await disk.mkdir(name);
+    await (await create(disk, 'log/first')).close();
+    await disk.move('log', 'old copy/log');
+    expect([await disk.list('.'), await disk.list('old copy/log')]).toEqual([['old copy'], ['first']]);
+    for (const name of ['old copy', 'missing']) await disk.removeTree(name);
+    expect(await disk.list('.')).toEqual([]);
+  });
+
   it('refuses a rename into another directory', async () => {
     const disk = await make();
     await disk.mkdir('log');
@@ -165,11 +176,27 @@ describe('the real disk', () => {
     await file.close();
   });
 
-  it('syncs the directory of every directory that it makes for its root', async () => {
-    const parent = await temporaryDirectory();
-    const fsync = vi.spyOn(fs, 'fsync');
-    await NodeDisk.create(join(parent, 'cluster', 'node1'));
-    expect(fsync).toHaveBeenCalledTimes(2);
+  it('syncs the directories above its root, except one that it may not open', async () => {
+    const parent = fs.realpathSync(await temporaryDirectory());
+    const synced: number[] = [];
+    vi.spyOn(fs, 'fsync').mockImplementation((fd, done) => {
+      synced.push(fs.fstatSync(fd).ino);
+      done(null);
+    });
+    const disk = await NodeDisk.create(join(parent, 'cluster', 'node1'));
+    const parents = expect.arrayContaining([parent, join(parent, 'cluster')].map((path) => fs.statSync(path).ino));
+    expect(synced.splice(0)).toEqual(parents);
+    await syncNodeFiles(disk);
+    expect(synced).toEqual(parents);
+
+    const failOpen = (code: string) =>
+      vi.spyOn(fs, 'open').mockImplementation(() => {
+        throw Object.assign(new Error(code), { code });
+      });
+    failOpen('EACCES');
+    await disk.fsyncParents();
+    failOpen('EIO');
+    await expect(disk.fsyncParents()).rejects.toMatchObject({ code: 'disk-failed' });
   });
 
   it('waits with closing for the reads that are under way', async () => {
@@ -213,4 +240,22 @@ describe('the real disk', () => {
     expect(error).toMatchObject({ code: 'disk-failed', message: expect.stringContaining('EINVAL') });
     expect(error).toHaveProperty('suggestions', expect.arrayContaining([expect.stringContaining('dmesg')]));
   });
+});
+
+it('the syncs of a start overlap', async () => {
+  const files = new Map(
+    Array.from({ length: 20 }, (_, n) => [`log/${String(n + 1).padStart(20, '0')}.log`, encodeUtf8('')]),
+  );
+  const waiting: (() => void)[] = [];
+  const waitForAll = () =>
+    new Promise<void>((resolve) => {
+      if (waiting.push(resolve) === files.size) for (const release of waiting) release();
+    });
+  const fake = new FakeDisk({
+    seed: 1,
+    files,
+    complete: ({ kind }) => (kind === 'fdatasync' ? waitForAll() : undefined),
+  });
+  await syncNodeFiles(fake.mount());
+  expect(waiting).toHaveLength(files.size);
 });
