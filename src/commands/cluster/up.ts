@@ -238,7 +238,7 @@ async function askForMachineIfNeeded(error: unknown): Promise<never> {
 async function restoreAllNodes(cluster: Cluster, snapshot: Snapshot): Promise<void> {
   const { restoreNodes } = await import('../../operate/recovery/restore-nodes.ts');
   const nodes = cluster.nodes.map((node) => ({ ...node, id: nodeId(node.id) }));
-  await restoreNodes({ snapshot, directory: cluster.dir, clusterId: cluster.clusterId, nodes });
+  await restoreNodes({ snapshot, clusterId: cluster.clusterId, nodes });
   await markFinished(cluster);
 }
 

@@ -155,7 +155,7 @@ the backup is from another cluster, a warning shows how many keys will be delete
       name: `node-${id}`,
       dataDir: join(resolve(outputDir), `node-${id}`),
     }));
-    const clusterId = await restoreNodes({ snapshot, directory: outputDir, nodes });
+    const clusterId = await restoreNodes({ snapshot, nodes });
     const certificateCommands = suggestCertificateCommands(nodes);
     const machineArgument = getMachineFlagValue(machine, getSnapshotMachineName(snapshot));
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>

@@ -27,6 +27,3 @@ export const READD_ADVICE = 'To add it again:';
 export function omitDefaultDir(dir: string): string | undefined {
   return dir === resolve(DEFAULT_CLUSTER_DIR) && (process.env.RAFT_SERVER ?? '') === '' ? undefined : dir;
 }
-
-/** Lies beside the nodes' directories while a restore installs their files. */
-export const RESTORE_FILE = 'unfinished-restore.json';

@@ -4,16 +4,15 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { NODE_FILE, STARTUP_FILE } from '../../raft/storage/layout.ts';
+import { NODE_FILE, RESTORE_FILE, STARTUP_FILE } from '../../raft/storage/layout.ts';
 import { editCluster } from './cluster-file.ts';
 import type { Cluster } from './cluster-format.ts';
-import { RESTORE_FILE } from './names.ts';
 
 /** False once a node has run, which release 0.7.0 does not prevent: the cluster may then have newer data. */
-export function hasUnfinishedRestore({ dir, nodes, unfinished }: Cluster): boolean {
+export function hasUnfinishedRestore({ nodes, unfinished }: Cluster): boolean {
   const countWith = (name: string) => nodes.filter(({ dataDir }) => existsSync(join(dataDir, name))).length;
   if (unfinished?.type !== 'restore' || countWith(STARTUP_FILE) > 0) return false;
-  return countWith(NODE_FILE) < nodes.length || existsSync(join(dir, RESTORE_FILE));
+  return countWith(NODE_FILE) < nodes.length || countWith(RESTORE_FILE) > 0;
 }
 
 /** Throws `configuration` if only some nodes may have their new files. */

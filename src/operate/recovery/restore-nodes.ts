@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { requirePresent } from '../../lib/assert.ts';
 import { createOtherVersionError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { crc32 } from '../../logfmt/crc.ts';
@@ -13,12 +14,11 @@ import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
 import { ROOT_DIRECTORY } from '../../raft/storage/disk-path.ts';
-import { NODE_FILE } from '../../raft/storage/layout.ts';
+import { NODE_FILE, RESTORE_FILE } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { findPendingReplacement, isBlankName } from '../../raft/storage/pending-replacement.ts';
 import { createStaging, finishReplacement, replaceNodeFiles } from '../../raft/storage/replace-files.ts';
 import { readIfIntact, replaceFile } from '../../raft/storage/small-file.ts';
-import { RESTORE_FILE } from '../local/names.ts';
 import { seedStoreWithSnapshot } from './bootstrap-cluster.ts';
 
 /**
@@ -34,8 +34,6 @@ interface RestoredNode extends PeerAddress {
 
 export interface RestoreOptions {
   readonly snapshot: Snapshot;
-  /** The directory that contains those of the nodes. */
-  readonly directory: string;
   /** The id of the new cluster. It must be unique, so that nodes of different clusters reject each other. Default: random. */
   readonly clusterId?: string;
   /** All members of the new cluster. */
@@ -77,10 +75,11 @@ export async function restoreNodes(options: RestoreOptions, directories = REAL_D
   const state = buildRestoredState(snapshot.state, index);
   const targets = [];
   for (const node of nodes) targets.push({ node, disk: await directories.open(node.dataDir) });
-  const parent = await directories.open(options.directory);
+  // The directories may be mount points under a read-only parent, so the record is in the one that is filled last.
+  const lastDisk = requirePresent(targets.at(-1), 'a member').disk;
   const members = nodes.map(({ id, url }) => `${id}=${url}`);
   const source = [info.clusterId, info.index, info.term, crc32(state), ...members].join(' ');
-  const earlier = await readIfIntact(parent, RESTORE_FILE, decodeCheckedJson<RestoreRecord>);
+  const earlier = await readIfIntact(lastDisk, RESTORE_FILE, decodeCheckedJson<RestoreRecord>);
   const resumed = earlier?.source === source ? earlier : undefined;
   const record = resumed ?? { clusterId: options.clusterId ?? randomUUID(), index: info.index, source };
   const { clusterId } = record;
@@ -100,15 +99,15 @@ export async function restoreNodes(options: RestoreOptions, directories = REAL_D
     for (const { node, disk } of blanks) staged.push({ node, disk: await createStaging(disk) });
     for (const { node, disk } of staged)
       await writeNode(disk, node, nodes, { info: { ...info, index, clusterId }, state });
-    await replaceFile(parent, RESTORE_FILE, encodeCheckedJson(record));
+    await replaceFile(lastDisk, RESTORE_FILE, encodeCheckedJson(record));
     for (const { disk } of blanks) await replaceNodeFiles(disk, { type: 'restore' });
   } finally {
     for (const lock of locks) await lock?.release();
   }
   // A killed attempt may have removed a marker without a sync.
   for (const { disk } of targets) await disk.fsyncDir(ROOT_DIRECTORY);
-  await parent.unlink(RESTORE_FILE);
-  await parent.fsyncDir(ROOT_DIRECTORY);
+  await lastDisk.unlink(RESTORE_FILE);
+  await lastDisk.fsyncDir(ROOT_DIRECTORY);
   return clusterId;
 }
 

@@ -30,6 +30,8 @@ export const OLD_DATA_PREFIX = 'before-rejoin-';
 export const STAGING_DIRECTORY = 'prepared';
 /** Marks a replacement of the files as ready. With this prefix, release 0.7.0 leaves it in place when it rejoins. */
 export const REPLACEMENT_FILE = 'prepared.json';
+/** Present in the last member's directory while a restore installs the files of all members. */
+export const RESTORE_FILE = 'prepared-restore.json';
 /** Records a conflict with a leader's log, until the operator deletes it or the node rejoins. */
 export const CONFLICT_FILE = 'conflict.json';
 /** Begins the name of a subdirectory with a copy of the data at the time of such a conflict. */

@@ -109,5 +109,5 @@ export function requireNothingStaged(directory: string, names: readonly string[]
 /** Whether a directory can have this entry and still be empty, as when a restore has not yet marked its files. */
 export function isBlankName(name: string): boolean {
   const isLock = name === LOCK_FILE || name.startsWith(`${LOCK_FILE}.`);
-  return belongsToVolume(name) || isLock || name === STAGING_DIRECTORY || name === `${REPLACEMENT_FILE}.new`;
+  return belongsToVolume(name) || isLock || (name.startsWith(STAGING_DIRECTORY) && name !== REPLACEMENT_FILE);
 }

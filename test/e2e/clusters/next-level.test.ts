@@ -81,7 +81,7 @@ it('a snapshot of a higher level stops d840308, which would serve another state,
   const info = { clusterId: 'a', index: logIndex(7), term: term(1), timeMs: null, configuration };
   const state = concatBytes([...requirePresent(new SessionMachine(new KvMachine()).snapshot(), 'a snapshot')]);
   const nodes = [{ id, url, name: 'node9', dataDir }];
-  await restoreNodes({ snapshot: { info, state, bytes: 0 }, clusterId: 'b', directory: join(dataDir, '..'), nodes });
+  await restoreNodes({ snapshot: { info, state, bytes: 0 }, clusterId: 'b', nodes });
   const [name = ''] = readdirSync(join(dataDir, 'snapshots'));
   const later = encodeSnapshot({ ...info, index: logIndex(Number.parseInt(name, 10)), clusterId: 'b', level: 1 }, [
     state,

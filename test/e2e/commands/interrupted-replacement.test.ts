@@ -125,11 +125,11 @@ it('snapshot restore finishes with one cluster ID, and only for the same members
     expect(await raft(['node', 'run', '--data-dir', second, '--id', '2', '--peers', peers, ...mode])).toMatchObject(
       PENDING,
     );
-  expect(await raft(restore(`1=${await unusedUrl()}`))).toMatchObject({ code: 73 });
+  expect(await raft(restore(`1=${await unusedUrl()},2=${await unusedUrl()}`))).toMatchObject({ code: 73 });
 
   expect(await raft(restore(peers))).toMatchObject({ code: 0 });
   expect(await readNodeIdentity(second)).toMatchObject({ clusterId: (await readNodeIdentity(first))?.clusterId });
-  expect([readdirSync(output), listLeftovers(first)]).toEqual([['node-1', 'node-2'], []]);
+  expect([first, second].flatMap(listLeftovers)).toEqual([]);
   expect(await raft(restore(peers))).toMatchObject({ code: 73 });
 });
 

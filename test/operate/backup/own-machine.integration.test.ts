@@ -59,7 +59,7 @@ it('restores a state between two snapshots, which only its machine can start', a
   const [dataDir, id, listen] = [temporaryDirectory(), nodeId('7'), `127.0.0.1:${await reservePorts(1)}`];
   const snapshot = await restoreStateAt(backup, afterB.index, machine);
   const nodes = [{ id, url: `http://${listen}`, name: 'node-7', dataDir }];
-  await restoreNodes({ snapshot, directory: temporaryDirectory(), nodes });
+  await restoreNodes({ snapshot, nodes });
   await expect(startNode({ dataDir, listen })).rejects.toMatchObject(failure('configuration', /"queue".*"kv"/));
   await using restored = await startNode({ machine: queue, dataDir, listen });
   expect([...(await restored.queries.jobs(undefined, PATIENT)).values()]).toEqual(['a', 'b']);

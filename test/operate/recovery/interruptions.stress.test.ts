@@ -144,21 +144,20 @@ const SCENARIOS = {
     async run(disk) {
       const directories = { open: async (path: string) => openSubdirectory(disk, path), lock: async () => undefined };
       // A finished restore is not repeated, and `checkFinished` fails if this one is not.
-      await restoreNodes({ snapshot: SNAPSHOT, directory: '.', nodes: NODES }, directories).catch((error) => {
+      await restoreNodes({ snapshot: SNAPSHOT, nodes: NODES }, directories).catch((error) => {
         if (toRaftError(error).code !== 'cannot-create') throw error;
       });
     },
     async checkInterrupted(disk, ignoresMarker) {
-      const hasBegun = (await disk.list('node-1/prepared')).length > 0 || (await disk.list('.')).length > NODES.length;
+      const hasBegun = (await disk.list('node-1/prepared')).length > 0 || (await disk.stat('node-1/log')) !== undefined;
       const allowed = [RESTORED, 'configuration', ...(ignoresMarker ? ['damaged'] : []), ...(hasBegun ? [] : [EMPTY])];
       for (const served of await startAll(disk, ignoresMarker)) expect(served).toBeOneOf(allowed);
       await this.run(disk);
       expect([...new Set(await startAll(disk))]).toEqual([RESTORED]);
     },
     async checkFinished(fake) {
-      const names = await fake.mount().list('.');
       // The record is removed last, so that the command can clear up whatever is left.
-      if (names.length === NODES.length)
+      if (fake.find('node-2/prepared-restore.json') === undefined)
         expect([...fake.copyFiles().keys()].filter((path) => path.endsWith('prepared.json'))).toEqual([]);
       expect([...new Set(await startAll(fake.mount(), true))]).toEqual([RESTORED]);
     },
@@ -189,7 +188,7 @@ describe.each(Object.entries<Scenario>(SCENARIOS))('a %s', (_, scenario) => {
       const fake = createDisk(scenario, `${seed}`);
       await scenario.run(fake.mount());
       fake.powerLoss();
-      expect([...fake.copyFiles().keys()].filter((path) => /prepared|unfinished|rejoin-1/.test(path))).toEqual([]);
+      expect([...fake.copyFiles().keys()].filter((path) => /prepared|rejoin-1/.test(path))).toEqual([]);
       await scenario.checkFinished(fake);
     }
   });
