@@ -13,8 +13,8 @@ RUN npm run single-file -- --unpacked /image
 
 # The image has Node, its libraries and the program: no base image and no shell.
 FROM scratch
-COPY --from=build /image/bin /bin
-COPY --from=build /image/opt /opt
+# COPY keeps the modes only of what is inside its source, so /tmp would not be writable if it were copied alone.
+COPY --from=build /image /
 # A new Docker volume takes its owner from the directory that it is mounted on.
 COPY --from=build --chown=65532:65532 /image/var /var
 ENV PATH=/bin

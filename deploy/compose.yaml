@@ -36,6 +36,8 @@ x-node: &node
   # Each watch takes a file descriptor.
   ulimits: { nofile: 65536 }
   read_only: true
+  # The log commands stage their input here. It takes memory, and they fail before they reach this limit.
+  tmpfs: ['/tmp:size=512m,mode=1777']
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']
 

@@ -7,6 +7,7 @@
  */
 import { createHash } from 'node:crypto';
 import {
+  chmodSync,
   copyFileSync,
   cpSync,
   mkdirSync,
@@ -63,7 +64,8 @@ async function writeRootDirectory(): Promise<void> {
   rmSync(tree, { recursive: true, force: true });
   await copyNode(tree);
   copyProgram(tree);
-  for (const path of ['bin', 'var/lib/raft']) mkdirSync(join(output, path), { recursive: true });
+  for (const path of ['bin', 'tmp', 'var/lib/raft']) mkdirSync(join(output, path), { recursive: true });
+  chmodSync(join(output, 'tmp'), 0o1777);
   const flags = [...COMPILER_FLAGS, `-DDIRECTORY="${UNPACKED_DIRECTORY}"`];
   await execa('cc', [...flags, '-o', join(output, 'bin/raft'), UNPACKED_LAUNCHER], { stderr: 'inherit' });
   // The container's user is not the owner, and the umask may have excluded others.

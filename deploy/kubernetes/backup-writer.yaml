@@ -29,7 +29,11 @@ spec:
       volumeMounts:
         - name: backup
           mountPath: /backup
+        - name: tmp
+          mountPath: /tmp
   volumes:
     - name: backup
       persistentVolumeClaim:
         claimName: raft-backup
+    - name: tmp
+      emptyDir: {}

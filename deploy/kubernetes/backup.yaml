@@ -32,6 +32,9 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: raft-backup
+      annotations:
+        # The autoscaler would otherwise never remove a host whose pods have an emptyDir.
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tmp
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -72,6 +75,8 @@ spec:
             - name: tls
               mountPath: /etc/raft
               readOnly: true
+            - name: tmp
+              mountPath: /tmp
       volumes:
         - name: backup
           persistentVolumeClaim:
@@ -82,3 +87,5 @@ spec:
             defaultMode: 288 # 0440
             items:
               - { key: backup.pem, path: backup.pem }
+        - name: tmp
+          emptyDir: {}

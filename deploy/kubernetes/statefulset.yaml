@@ -24,6 +24,9 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: raft
+      annotations:
+        # The autoscaler would otherwise never remove a host whose pods have an emptyDir.
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tmp
     spec:
       automountServiceAccountToken: false
       # Kubernetes would add variables named after the services, such as RAFT_CLIENT_PORT.
@@ -119,11 +122,17 @@ spec:
             - name: tls
               mountPath: /etc/raft
               readOnly: true
+            - name: tmp
+              mountPath: /tmp
       volumes:
         - name: tls
           secret:
             secretName: raft-tls
             defaultMode: 288 # 0440
+        # The log commands stage their input here. With a sizeLimit, a large log would get the pod evicted, and with
+        # `medium: Memory`, it would count toward the node's memory limit.
+        - name: tmp
+          emptyDir: {}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
@@ -27,6 +27,18 @@ function getObject(kind: string, name: string) {
     .find((each) => each.kind === kind && each.metadata.name === name);
   if (found === undefined) throw new Error(`The manifests have no ${kind} ${name}.`);
   return found;
+}
+
+interface PodSpec {
+  readonly containers: readonly { readonly name: string; readonly volumeMounts?: unknown }[];
+  readonly initContainers?: PodSpec['containers'];
+  readonly volumes?: unknown;
+}
+
+/** Searches at any depth, because each kind of workload nests its pod differently. */
+function findPods(value: unknown): PodSpec[] {
+  if (typeof value !== 'object' || value === null) return [];
+  return 'containers' in value ? [value as PodSpec] : Object.values(value).flatMap(findPods);
 }
 
 function getVariables(container: { env: { name: string; value: string }[] }): Record<string, string> {
@@ -148,6 +160,19 @@ describe('the Kubernetes manifests', () => {
   );
 });
 
+it('every container of every pod has a /tmp that takes no memory and has no limit to be evicted for', () => {
+  const pods = readdirSync(join(DEPLOY, 'kubernetes'), { recursive: true, encoding: 'utf8' })
+    .filter((file) => /\.ya?ml$/.test(file))
+    .flatMap((file) => [...parseAllDocuments(readDeployFile('kubernetes', file))])
+    .flatMap((document) => findPods(document.toJS()));
+  expect(pods.length).toBeGreaterThanOrEqual(6);
+  for (const { containers, initContainers = [], volumes } of pods)
+    for (const { name, volumeMounts } of [...containers, ...initContainers]) {
+      expect(volumeMounts, name).toContainEqual({ name: 'tmp', mountPath: '/tmp' });
+      expect(volumes, name).toContainEqual({ name: 'tmp', emptyDir: {} });
+    }
+});
+
 it("the backup reader mounts the backup's volume, as its user and on its host", () => {
   const { spec } = parse(readDeployFile('kubernetes/backup-reader.yaml'));
   const backup = getObject('Deployment', 'raft-backup').spec.template;
@@ -160,10 +185,11 @@ it("the backup reader mounts the backup's volume, as its user and on its host", 
 it("the backup writer can write to a new volume as the backup's user, without a backup pod", () => {
   const { spec } = parse(readDeployFile('kubernetes/backup-writer.yaml'));
   const backup = getObject('Deployment', 'raft-backup').spec.template.spec;
+  const isNotTls = ({ name }: { name: string }) => name !== 'tls';
   expect(spec.affinity).toBeUndefined();
   expect(spec.securityContext).toEqual(backup.securityContext);
-  expect(spec.containers[0].volumeMounts).toEqual([backup.containers[0].volumeMounts[0]]);
-  expect(spec.volumes).toEqual([backup.volumes[0]]);
+  expect(spec.containers[0].volumeMounts).toEqual(backup.containers[0].volumeMounts.filter(isNotTls));
+  expect(spec.volumes).toEqual(backup.volumes.filter(isNotTls));
 });
 
 it('both shipped backups exit after an outage', () => {
@@ -192,6 +218,11 @@ describe('the Compose file', () => {
     expect(findUnknownVariables(environment)).toEqual([]);
     expect(environment.RAFT_NODE_PEERS).toBe(formatPeers(hosts, environment.RAFT_NODE_ADVERTISE));
     expect(volumes).toEqual([`${host}:/var/lib/raft`]);
+  });
+
+  it.each(hosts)('gives %s a read-only root, and a /tmp of limited size', (host) => {
+    expect(services[host].read_only).toBe(true);
+    expect(services[host].tmpfs).toEqual([expect.stringMatching(/^\/tmp:size=[1-9]\d*[mg],mode=1777$/)]);
   });
 
   it.each(hosts)('checks %s without a shell, and publishes it only on loopback', (host) => {

@@ -60,6 +60,8 @@ spec:
             - name: data
               mountPath: /restored/node-1
               subPath: data
+            - name: tmp
+              mountPath: /tmp
       volumes:
         - name: backup
           persistentVolumeClaim:
@@ -67,3 +69,5 @@ spec:
         - name: data
           persistentVolumeClaim:
             claimName: data-raft-0
+        - name: tmp
+          emptyDir: {}

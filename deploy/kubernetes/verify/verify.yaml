@@ -42,7 +42,11 @@ spec:
             - name: backup
               mountPath: /backup
               readOnly: true
+            - name: tmp
+              mountPath: /tmp
       volumes:
         - name: backup
           persistentVolumeClaim:
             claimName: raft-backup
+        - name: tmp
+          emptyDir: {}

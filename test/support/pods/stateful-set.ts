@@ -69,12 +69,12 @@ export class StatefulSet {
 
   /** The container's variables, with each mount path replaced by the directory of its volume. */
   getEnv(ordinal: number): Record<string, string> {
-    const toHostPath = (value: string) =>
-      CONTAINER.volumeMounts.reduce(
-        (text, { name, mountPath }) =>
-          text.replace(mountPath, name === 'tls' ? join(this.#directory, 'tls') : this.getVolume(ordinal)),
-        value,
-      );
+    const toHostPath = (value: string) => {
+      const mount = CONTAINER.volumeMounts.find(({ mountPath }) => value.startsWith(mountPath));
+      if (mount === undefined) return value;
+      const volume = mount.name === 'data' ? this.getVolume(ordinal) : join(this.#directory, mount.name);
+      return value.replace(mount.mountPath, volume);
+    };
     const variables = Object.fromEntries(CONTAINER.env.map(({ name, value }) => [name, toHostPath(value)]));
     return { PATH: process.env.PATH ?? '', RESOLV_MULTI: 'on', ...variables };
   }
