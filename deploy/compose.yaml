@@ -33,6 +33,8 @@ x-node: &node
     timeout: 5s
     start_period: 1m
   restart: unless-stopped
+  # A leader hands over before it exits. Without this setting, Podman 4.3 sends SIGKILL at once.
+  stop_grace_period: 30s
   # Each watch takes a file descriptor.
   ulimits: { nofile: 65536 }
   read_only: true

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
+import { STOP_GRACE_MS } from '../../src/operate/local/stop-nodes.ts';
 import { commands, problemOf } from '../support/calls.ts';
 
 const DEPLOY = join(import.meta.dirname, '../../deploy');
@@ -223,6 +224,11 @@ describe('the Compose file', () => {
   it.each(hosts)('gives %s a read-only root, and a /tmp of limited size', (host) => {
     expect(services[host].read_only).toBe(true);
     expect(services[host].tmpfs).toEqual([expect.stringMatching(/^\/tmp:size=[1-9]\d*[mg],mode=1777$/)]);
+  });
+
+  it.each(hosts)('gives %s as long to stop as raft cluster down does', (host) => {
+    const seconds = Number(/^(\d+)s$/.exec(services[host].stop_grace_period)?.[1]);
+    expect(seconds * 1000).toBeGreaterThanOrEqual(STOP_GRACE_MS);
   });
 
   it.each(hosts)('checks %s without a shell, and publishes it only on loopback', (host) => {
