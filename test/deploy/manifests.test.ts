@@ -193,6 +193,13 @@ it("the backup writer can write to a new volume as the backup's user, without a 
   expect(spec.volumes).toEqual(backup.volumes.filter(isNotTls));
 });
 
+it('the guide syncs after the last copy or move in each of its steps', () => {
+  const blocks = readDeployFile('../docs/guides/containers.md').match(/^```sh$.*?^```$/gms) ?? [];
+  const lastWrites = blocks.flatMap((block) => block.match(/\b(cp|mv|tar) .*/g)?.slice(-1) ?? []);
+  expect(lastWrites).not.toEqual([]);
+  for (const line of lastWrites) expect(line).toContain('&& sync');
+});
+
 it('both shipped backups exit after an outage', () => {
   const [{ command }] = getObject('Deployment', 'raft-backup').spec.template.spec.containers;
   const unitCommand = /^ExecStart=\S+ raft (.*)/m.exec(readDeployFile('systemd/raft-backup.service'))?.[1] ?? '';
