@@ -35,6 +35,9 @@ x-node: &node
   restart: unless-stopped
   # A leader hands over before it exits. Without this setting, Podman 4.3 sends SIGKILL at once.
   stop_grace_period: 30s
+  # A process cannot exit during a DNS lookup. The name of a stopped node is passed on to the host's DNS servers, and
+  # if they do not answer, the default timeouts outlast the grace period.
+  dns_opt: ['timeout:1', 'attempts:1']
   # Each watch takes a file descriptor.
   ulimits: { nofile: 65536 }
   read_only: true

@@ -233,9 +233,10 @@ describe('the Compose file', () => {
     expect(services[host].tmpfs).toEqual([expect.stringMatching(/^\/tmp:size=[1-9]\d*[mg],mode=1777$/)]);
   });
 
-  it.each(hosts)('gives %s as long to stop as raft cluster down does', (host) => {
+  it.each(hosts)('gives %s as long to stop as raft cluster down does, and no long DNS lookup to wait for', (host) => {
     const seconds = Number(/^(\d+)s$/.exec(services[host].stop_grace_period)?.[1]);
     expect(seconds * 1000).toBeGreaterThanOrEqual(STOP_GRACE_MS);
+    expect(services[host].dns_opt).toEqual(['timeout:1', 'attempts:1']);
   });
 
   it.each(hosts)('checks %s without a shell, and publishes it only on loopback', (host) => {
