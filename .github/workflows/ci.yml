@@ -66,14 +66,14 @@ jobs:
           key: releases-${{ matrix.stage }}-${{ hashFiles('test/support/old-release.ts') }}
       - run: .ci/run ${{ matrix.stage }}
 
-  image:
+  # This stage uses the runner's Docker, so it cannot run in the container of the others.
+  containers:
     if: github.event_name == 'push' || github.event_name == 'pull_request'
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5
-      - run: docker build --file deploy/Dockerfile --tag localhost/raft .
-      - run: docker run --rm --read-only localhost/raft --version
+      - run: .ci/run containers
 
   # Random searches can fail on any commit, so they gate none.
   long:
