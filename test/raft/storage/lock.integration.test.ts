@@ -256,6 +256,39 @@ describe('a lock', () => {
     await lock.release();
   });
 
+  describe.each([
+    { title: 'a different claim', chain: ['', '{'] },
+    { title: 'an empty claim', chain: ['', ''] },
+    { title: 'a zero-filled claim', chain: ['\0'.repeat(200), '\0'.repeat(200)] },
+    { title: 'a cycle of claims', chain: ['{', '', '\0', '', '{'] },
+    { title: 'many empty claims', chain: Array.from({ length: 50 }, () => '') },
+  ])('that power losses left with $title', ({ chain }) => {
+    /** Writes the lock, and then each claim on the file before it. */
+    async function writeChain(contents: readonly string[]): Promise<void> {
+      let name = 'lock';
+      for (const [position, content] of contents.entries()) {
+        await writeFile(join(directory, name), content);
+        const repeats = contents.slice(0, position).filter((earlier) => earlier === content).length;
+        name = `lock.after-${createHash('sha256').update(content).digest('hex').slice(0, 16)}`;
+        if (repeats > 0) name += `-${repeats}`;
+      }
+    }
+
+    it('goes to one of many', async () => {
+      await writeChain(chain);
+      const attempts = Array.from({ length: 8 }, () => acquireLock(directory, processes, { id: '1' }));
+      const held = (await Promise.allSettled(attempts)).filter((result) => result.status === 'fulfilled');
+      for (const { value } of held) await value.release();
+      expect(held).toHaveLength(1);
+    });
+
+    it('is left to a live process that has the last claim', async () => {
+      await writeLock(processes.self());
+      await writeChain([...chain, await readFile(join(directory, 'lock'), 'utf8')]);
+      await expect(acquireLock(directory, processes, { id: '1' })).rejects.toThrow(`as process ${process.pid}`);
+    });
+  });
+
   it('is left to a live process that is taking it over', async () => {
     await kill(await startHolder());
     const leftover = await readFile(join(directory, 'lock'));
