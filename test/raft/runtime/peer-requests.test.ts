@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { systemClock } from '../../../src/raft/clock.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { SnapshotTransfer } from '../../../src/raft/runtime/maintenance/snapshot-transfer.ts';
 import { PeerRequests } from '../../../src/raft/runtime/peer-requests.ts';
@@ -18,6 +19,8 @@ function afterMismatch(kind: 'foreign' | 'outnumbered' | 'twin', entries: number
     stateHashes: { compare: unused },
     clusterLevel: { onHello: unused },
     snapshotTransfer: new SnapshotTransfer({
+      clock: systemClock,
+      freeSpace: { bytes: 2 ** 40, measure: async () => {} },
       conflictGuard: { mayReplaceLog: true },
       core,
       logger,

@@ -1,18 +1,22 @@
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
-import { createOtherVersionError, RaftError } from '../../../lib/errors.ts';
+import { createOtherVersionError, RaftError, toRaftError } from '../../../lib/errors.ts';
 import { SNAPSHOT_CHUNK_BYTES } from '../../../lib/limits.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { InstallSnapshot } from '../../core/messages.ts';
 import { hasCommittedEntry } from '../../core/snapshots.ts';
 import type { CoreState } from '../../core/state.ts';
-import type { SnapshotStore } from '../../ports.ts';
+import type { Clock, SnapshotStore } from '../../ports.ts';
 import type { CoreDriver } from '../core-driver.ts';
 import type { ConflictGuard } from './conflict-guard.ts';
+import type { FreeSpace } from './snapshotter.ts';
+import { SpaceBackoff } from './space-backoff.ts';
 
 export interface SnapshotTransferDeps {
   readonly core: CoreState;
   readonly driver: Pick<CoreDriver, 'enqueue'>;
   readonly snapshots: SnapshotStore;
+  readonly freeSpace: Pick<FreeSpace, 'bytes' | 'measure'>;
+  readonly clock: Clock;
   readonly clusterId: string;
   readonly logger: Logger;
   readonly conflictGuard: Pick<ConflictGuard, 'mayReplaceLog'>;
@@ -21,6 +25,7 @@ export interface SnapshotTransferDeps {
 /** Reads snapshot chunks on the leader and writes them on the follower. The core decides which chunk is next. */
 export class SnapshotTransfer {
   readonly #deps: SnapshotTransferDeps;
+  readonly #backoff: SpaceBackoff;
   /** The sender, term and index of the incoming snapshot. If one changes, the file may differ: restart at byte 0. */
   #transferKey = '';
   #receivedBytes = 0;
@@ -28,6 +33,7 @@ export class SnapshotTransfer {
 
   constructor(deps: SnapshotTransferDeps) {
     this.#deps = deps;
+    this.#backoff = new SpaceBackoff(deps.clock, () => deps.freeSpace.bytes);
   }
 
   /** Fills an outgoing InstallSnapshot with its chunk of the snapshot file. */
@@ -54,13 +60,17 @@ export class SnapshotTransfer {
     if (this.#transferKey !== transferKey) this.#receivedBytes = 0;
     this.#transferKey = transferKey;
     // Write only the expected chunk: a message may be duplicated or reordered.
-    if (offset === this.#receivedBytes) {
+    if (offset === this.#receivedBytes && (offset > 0 || !this.#backoff.isWaiting)) {
       this.#isWriting = true;
       // Reset the count first, so that a failed write restarts the transfer. Resuming would be unsafe: a second fsync
       // can succeed even though the first one dropped the data.
       this.#receivedBytes = 0;
       try {
         this.#receivedBytes = await this.#writeChunk(message);
+      } catch (error) {
+        await this.#deps.freeSpace.measure();
+        if (toRaftError(error).code === 'disk-full') this.#backoff.recordFailure();
+        throw error;
       } finally {
         this.#isWriting = false;
       }
@@ -83,6 +93,7 @@ export class SnapshotTransfer {
     // A conflict may have been found while the file was being verified.
     if (!this.#deps.conflictGuard.mayReplaceLog) return 0;
     if (snapshot?.clusterId === clusterId) {
+      this.#backoff.reset();
       logger.info(`received a snapshot at index ${index}: ${offset} bytes`);
       driver.enqueue({ type: 'snapshotReceived', snapshot });
       return offset;

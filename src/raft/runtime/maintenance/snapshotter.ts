@@ -1,8 +1,11 @@
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import {
+  DISK_FLOOR_BYTES,
+  DISK_FLOOR_INODES,
   DISK_RESERVE_BYTES,
   DISK_RESERVE_INODES,
   SEGMENT_PREALLOCATION_BYTES,
+  SNAPSHOT_LOAN_BYTES,
   TIMER_SPARE_BYTES,
 } from '../../../lib/limits.ts';
 import type { Logger } from '../../../lib/logger.ts';
@@ -18,6 +21,7 @@ import type { DiskStats } from '../../stats.ts';
 import type { Applier } from '../applier.ts';
 import type { CoreDriver } from '../core-driver.ts';
 import type { ReplayCheck } from '../determinism/replay-check.ts';
+import { SpaceBackoff } from './space-backoff.ts';
 
 /** Two snapshots are retained, so that the older one can be used if the newest is damaged. */
 const RETAINED_SNAPSHOTS = 2;
@@ -35,6 +39,9 @@ const RESTART_LOG_BYTES_MIN = DISK_RESERVE_BYTES / 4;
 
 /** The timers' part of the reserve. The rest is for a new log segment, and for what a command adds to the state. */
 const TIMER_RESERVE_BYTES = (DISK_RESERVE_BYTES - SEGMENT_PREALLOCATION_BYTES) / 2;
+
+/** The inodes that the first snapshot takes for good: its file and its directory. Later ones replace a file. */
+const FIRST_SNAPSHOT_INODES = 2;
 
 /** After an `only` snapshot, no other is retained, even for a peer. For `extra`, see `SaveOptions.extra`. */
 type SnapshotKind = 'regular' | 'only' | 'extra';
@@ -72,6 +79,7 @@ export interface SnapshotterDeps {
  */
 export class Snapshotter {
   readonly #deps: SnapshotterDeps;
+  readonly #backoff: SpaceBackoff;
   #lastSnapshotBytes: number;
   #appliedBytesAtSnapshot: number;
   #applyTimeMsAtSnapshot = 0;
@@ -79,6 +87,10 @@ export class Snapshotter {
   #warnedMigrationIndex = INDEX_ZERO;
   /** The index of the last snapshot saved here, which the core learns slightly later. */
   #savedIndex = INDEX_ZERO;
+  /** The index of the last `only` snapshot. */
+  #onlyIndex = INDEX_ZERO;
+  /** Set while the measured free space may lack what a snapshot has taken and its compaction will return. */
+  #hasLoan = false;
   #isSaving = false;
   #lastSave: Promise<void> | undefined;
   #isStopped = false;
@@ -91,25 +103,19 @@ export class Snapshotter {
 
   constructor(deps: SnapshotterDeps) {
     this.#deps = deps;
+    this.#backoff = new SpaceBackoff(deps.clock, () => this.#estimateRoomBytes());
     this.#lastSnapshotBytes = deps.lastSnapshotBytes;
     this.#appliedBytesAtSnapshot = -(deps.earlierLogBytes ?? 0);
   }
 
   /**
    * The free disk space minus the estimated size of the next snapshot and `DISK_RESERVE_BYTES`; infinite if unknown.
-   * Negative if fewer than `DISK_RESERVE_INODES` are free. Negative infinity below a quarter of either reserve.
+   * Negative if fewer than `DISK_RESERVE_INODES` are free. Negative infinity if even deletes must be refused.
    */
   get spareBytes(): number {
-    const { freeSpace, machine } = this.#deps;
-    if (freeSpace.bytes < DISK_RESERVE_BYTES / 4 || freeSpace.inodes < DISK_RESERVE_INODES / 4)
-      return Number.NEGATIVE_INFINITY;
-    const logBytes = this.#getLogBytesSinceSnapshot();
-    const nextSnapshotBytes = Math.min(
-      this.#lastSnapshotBytes + logBytes,
-      machine.stateBytes ?? Number.POSITIVE_INFINITY,
-    );
-    const spareBytes = freeSpace.bytes - (machine.canSnapshot ? nextSnapshotBytes : 0) - DISK_RESERVE_BYTES;
-    return freeSpace.inodes < DISK_RESERVE_INODES ? Math.min(spareBytes, -1) : spareBytes;
+    if (this.#isBelowFloor()) return Number.NEGATIVE_INFINITY;
+    const spareBytes = this.#estimateRoomBytes() - DISK_RESERVE_BYTES;
+    return this.#deps.freeSpace.inodes < DISK_RESERVE_INODES ? Math.min(spareBytes, -1) : spareBytes;
   }
 
   /**
@@ -139,8 +145,11 @@ export class Snapshotter {
 
   /** Measures the free space, and takes a snapshot if low space has made one due. */
   async checkSpace(): Promise<void> {
+    const finishedSave = this.#isSaving ? undefined : this.#lastSave;
     await this.#deps.freeSpace.measure();
+    if (finishedSave === this.#lastSave) this.#hasLoan = false;
     this.#hasFailed = false;
+    this.#resumeCompaction();
     this.takeIfDue();
     this.#warnOfUnsavedMigration();
   }
@@ -164,6 +173,7 @@ export class Snapshotter {
   /** Takes a snapshot if one is due. Must not be called while an entry is being applied. */
   takeIfDue(): void {
     if (this.#isSaving || this.#hasFailed || this.#isStopped || !this.#deps.machine.canSnapshot) return;
+    if (this.#backoff.isWaiting) return;
     if (this.#needsReplacement) return this.#startSnapshot('regular');
     const kind = this.#findDueKind();
     if (kind !== undefined && this.#hasMembers()) this.#startSnapshot(kind);
@@ -195,7 +205,7 @@ export class Snapshotter {
     while (this.#isSaving) await this.#lastSave;
     if (applier.position.index < index || !this.#hasMembers()) throw createError('the node has not caught up yet');
     this.#needsReplacement = true;
-    this.#startSnapshot('regular');
+    if (this.#isStopped || !this.#backoff.isWaiting) this.#startSnapshot('regular');
     await this.#lastSave;
     if (this.#needsReplacement) throw createError("no snapshot could be saved: see the node's output");
   }
@@ -203,6 +213,30 @@ export class Snapshotter {
   /** Records that the applier has stopped. The state no longer changes, so a last snapshot needs no copy or pauses. */
   stop(): void {
     this.#isStopped = true;
+  }
+
+  #isBelowFloor(): boolean {
+    const { bytes, inodes } = this.#deps.freeSpace;
+    if (!this.#hasLoan) return bytes < DISK_FLOOR_BYTES || inodes < DISK_FLOOR_INODES;
+    // Deletes may use half of what the snapshot leaves.
+    return bytes < (DISK_FLOOR_BYTES - SNAPSHOT_LOAN_BYTES) / 2 || inodes < DISK_FLOOR_INODES / 2;
+  }
+
+  /** Estimates the free space that the next snapshot would leave. */
+  #estimateRoomBytes(): number {
+    const { freeSpace, machine } = this.#deps;
+    const nextSnapshotBytes = Math.min(
+      this.#lastSnapshotBytes + this.#getLogBytesSinceSnapshot(),
+      machine.stateBytes ?? Number.POSITIVE_INFINITY,
+    );
+    return freeSpace.bytes - (machine.canSnapshot ? nextSnapshotBytes : 0);
+  }
+
+  /** The core may have kept entries for a slow peer. While writes are refused, no later snapshot would free them. */
+  #resumeCompaction(): void {
+    const { snapshot, log } = this.#deps.core;
+    if (snapshot?.index === this.#onlyIndex && log.baseIndex < snapshot.index && !this.#needsReplacement)
+      this.#deps.driver.enqueue({ type: 'snapshotSaved', snapshot, coveredThrough: snapshot.index });
   }
 
   /** A joining node does not know the members until it has applied a configuration. */
@@ -215,9 +249,15 @@ export class Snapshotter {
   }
 
   #findDueKind(): SnapshotKind | undefined {
-    const { core, applier, machine, logBytesMin } = this.#deps;
+    const { core, applier, machine, freeSpace, logBytesMin } = this.#deps;
+    const newestIndex = this.#getNewestIndex();
+    if (newestIndex === INDEX_ZERO && freeSpace.inodes < DISK_FLOOR_INODES + FIRST_SNAPSHOT_INODES) return undefined;
     const newLogBytes = this.#getLogBytesSinceSnapshot();
-    if (newLogBytes === 0) return undefined;
+    if (newLogBytes === 0) {
+      // A full disk may get no further entry, but the older snapshot and its log can still be freed.
+      const mayFreeSpace = applier.position.index === newestIndex && newestIndex > this.#onlyIndex;
+      return mayFreeSpace && this.spareBytes < 0 && !this.#isSending() ? 'only' : undefined;
+    }
     const intervalBytes = computeSnapshotIntervalBytes(machine.stateBytes ?? this.#lastSnapshotBytes, logBytesMin);
     // On a tight disk, take the snapshot early: once the new log reaches half of the spare space.
     const halfSpareBytes = this.spareBytes / 2;
@@ -231,7 +271,7 @@ export class Snapshotter {
       return halfSpareBytes < intervalBytes ? 'only' : 'regular';
     const intervalMs = Math.max(EXTRA_APPLY_MS_MIN, this.#lastSnapshotBytes / EXTRA_BYTES_PER_APPLY_MS);
     const isExtraDue =
-      this.#migrationIndex > this.#getNewestIndex() || applier.applyTimeMs - this.#applyTimeMsAtSnapshot >= intervalMs;
+      this.#migrationIndex > newestIndex || applier.applyTimeMs - this.#applyTimeMsAtSnapshot >= intervalMs;
     return isExtraDue && this.#canTakeExtra() ? 'extra' : undefined;
   }
 
@@ -297,8 +337,10 @@ export class Snapshotter {
     const { applier, machine, clusterId, snapshots, freeSpace, clock, logger, driver } = this.#deps;
     const { position, appliedBytes } = applier;
     const logBytes = this.#getLogBytesSinceSnapshot();
+    const roomBytes = this.#estimateRoomBytes();
     this.#deps.determinism?.replay.endWindow(position.index);
     this.#isSaving = true;
+    this.#hasLoan = !this.#isBelowFloor();
     this.#applyTimeMsAtSnapshot = applier.applyTimeMs;
     try {
       const state = machine.snapshot();
@@ -307,12 +349,16 @@ export class Snapshotter {
       const snapshot = { clusterId, ...position };
       const { bytes, coveredThrough } = await snapshots.save(snapshot, chunks, {
         kept: () => (kind === 'only' ? 1 : RETAINED_SNAPSHOTS),
+        // A regular snapshot at a stop replaces lost files, and may be the last copy.
+        sparesLog: !this.#isStopped || kind === 'extra',
         isSending: () => kind !== 'only' && this.#isSending(),
         onDurable: () => this.#onDurable(kind, snapshot),
         ...(kind === 'extra' ? { extra: { logBytes } } : {}),
         ...(this.#isStopped ? {} : { pause: createPacer(clock) }),
       });
       if (kind !== 'extra') this.#needsReplacement = false;
+      if (kind === 'only') this.#onlyIndex = position.index;
+      this.#backoff.reset();
       this.#savedIndex = position.index;
       this.#lastSnapshotBytes = bytes;
       if (kind !== 'extra') this.#appliedBytesAtSnapshot = appliedBytes;
@@ -323,6 +369,10 @@ export class Snapshotter {
       // Keep running and retry: the log is compacted only after a successful save.
       this.#hasFailed = true;
       const { code, message } = toRaftError(error);
+      if (code === 'disk-full') {
+        await freeSpace.measure();
+        this.#backoff.recordFailure(roomBytes);
+      }
       if (code !== 'stopping') logger.warn(`The snapshot at index ${position.index} was not saved: ${message}`);
     } finally {
       this.#isSaving = false;

@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { encodeUtf8 } from '../../../../src/lib/bytes.ts';
+import { systemClock } from '../../../../src/raft/clock.ts';
 import type { Input } from '../../../../src/raft/core/inputs.ts';
 import type { InstallSnapshot } from '../../../../src/raft/core/messages.ts';
 import { logIndex, nodeId, term } from '../../../../src/raft/model/brands.ts';
@@ -28,6 +29,8 @@ function receiver(received = async () => SNAPSHOT) {
     core: restoredCore({ size: 3, entries: 0 }),
     clusterId: 'cluster',
     snapshots: { ...UNUSED_SNAPSHOTS, receive, received },
+    clock: systemClock,
+    freeSpace: { bytes: 2 ** 40, measure: async () => {} },
     conflictGuard: { mayReplaceLog: true },
     logger: { info: () => {}, warn: unused },
     driver: { enqueue: (input) => inputs.push(input) },

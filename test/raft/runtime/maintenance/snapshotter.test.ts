@@ -1,4 +1,6 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
+import { RaftError } from '../../../../src/lib/errors.ts';
 import { systemClock } from '../../../../src/raft/clock.ts';
 import { resetPeers } from '../../../../src/raft/core/peers.ts';
 import { isSendingSnapshot } from '../../../../src/raft/core/snapshots.ts';
@@ -7,6 +9,7 @@ import { INDEX_ZERO, logIndex, term } from '../../../../src/raft/model/brands.ts
 import type { SnapshotStore } from '../../../../src/raft/ports.ts';
 import { createInitialPosition } from '../../../../src/raft/runtime/applier.ts';
 import { FreeSpace, Snapshotter, type SnapshotterDeps } from '../../../../src/raft/runtime/maintenance/snapshotter.ts';
+import { SimClock } from '../../../../src/testing/sim/world/clock.ts';
 import { restoredCore } from '../../../support/restored-core.ts';
 import { UNUSED_SNAPSHOTS, UNUSED_STORE, unused } from '../../../support/unused-store.ts';
 
@@ -103,6 +106,68 @@ it('warns once if a migration cannot be saved, and retries until it is', async (
   for (let check = 0; check < 10; check++) await snapshotter.checkSpace();
 
   expect(save).toHaveBeenCalledTimes(2);
+});
+
+function createOnDisk(free: { bytes: number; inodes: number }, snapshotIndex?: number) {
+  const core = restoredCore({ size: 3, entries: 10 });
+  if (snapshotIndex !== undefined) setSnapshot(core, snapshotIndex);
+  const store = { ...UNUSED_STORE, logBytes: () => 0 };
+  const storage = { store, freeBytes: async () => free.bytes, freeInodes: async () => free.inodes };
+  const freeSpace = new FreeSpace(storage, { info: unused, warn: unused });
+  const save = vi.fn<SnapshotStore['save']>(async () => ({ bytes: 1, coveredThrough: APPLIED_INDEX }));
+  const enqueue = vi.fn();
+  const clock = new SimClock();
+  const { snapshotter, applier } = createSnapshotter(core, { save }, true, { freeSpace, clock, driver: { enqueue } });
+  applier.appliedBytes = 1;
+  const check = () => snapshotter.checkSpace().then(() => setImmediate());
+  return { core, snapshotter, save, enqueue, clock, check };
+}
+
+it('does not spend the inodes that deletes need on a first snapshot', async () => {
+  const free = { bytes: 2 ** 40, inodes: 5 };
+  const { save, check } = createOnDisk(free);
+  await check();
+  expect(save).not.toHaveBeenCalled();
+  free.inodes++;
+  await check();
+  expect(save).toHaveBeenCalledOnce();
+});
+
+it('lends a snapshot an inode only until the next check', async () => {
+  const free = { bytes: 2 ** 40, inodes: 4 };
+  const { snapshotter, save, check } = createOnDisk(free, 7);
+  save.mockImplementation(async () => {
+    free.inodes--;
+    return { bytes: 1, coveredThrough: APPLIED_INDEX };
+  });
+  await check();
+  expect(snapshotter.spareBytes).toBe(-1);
+  await check();
+  expect(snapshotter.spareBytes).toBe(Number.NEGATIVE_INFINITY);
+});
+
+it('asks again for a compaction that a slow peer held back, without another snapshot', async () => {
+  const { core, save, enqueue, check } = createOnDisk({ bytes: 2 ** 20, inodes: 100 });
+  await check();
+  setSnapshot(core, APPLIED_INDEX);
+  enqueue.mockClear();
+  await check();
+  expect(enqueue.mock.calls).toMatchObject([[{ type: 'snapshotSaved', coveredThrough: APPLIED_INDEX }]]);
+  expect(save).toHaveBeenCalledOnce();
+});
+
+it('retries on a full disk at least every 30 seconds, and without any limit to save lost entries at a stop', async () => {
+  const { snapshotter, save, clock, check } = createOnDisk({ bytes: 0, inodes: 100 });
+  save.mockRejectedValue(new RaftError('disk-full', 'No room.'));
+  for (let attempt = 1; attempt <= 10; attempt++) {
+    await clock.run(clock.nowMs() + 30_000);
+    await check();
+    await expect(snapshotter.replaceEntries(APPLIED_INDEX)).rejects.toThrow('no snapshot could be saved');
+    expect(save).toHaveBeenCalledTimes(attempt);
+  }
+  snapshotter.stop();
+  await expect(snapshotter.replaceEntries(APPLIED_INDEX)).rejects.toThrow('no snapshot could be saved');
+  expect(save.mock.lastCall?.[2].sparesLog).toBe(false);
 });
 
 const isNeverFound = async () => false;
