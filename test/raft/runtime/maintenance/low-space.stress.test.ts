@@ -94,6 +94,14 @@ it.for([1024, 520, 200])('a tiny state is compacted with %i KiB free', async (fr
   expect(await send('put a b')).toBe('done');
 });
 
+it('deletes succeed beyond the preallocated part of the log', async () => {
+  const { leader, send, fill } = await startCluster();
+  await fill(32);
+  await send(`put last ${'v'.repeat(MIB - 10 * KIB)}`);
+  leaveFree(leader, 900 * KIB);
+  for (let n = 0; n < 100; n++) expect(await send(`delete ${'k'.repeat(200)}`)).toBe('done');
+});
+
 it('a defined machine that has shrunk since its last snapshot takes writes again', async () => {
   const { cluster, leader, resize, run } = await startCluster({ createMachine: createBlob });
   await resize(4 * MIB);
