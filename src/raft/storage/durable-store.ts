@@ -91,6 +91,10 @@ export class DurableStore implements LogStore {
     }
   }
 
+  async closeSegment(): Promise<LogIndex> {
+    return await this.runBetweenWrites(() => this.#runOrMarkFailed(() => this.#deps.log.closeSegment()));
+  }
+
   async read(from: LogIndex, bytesMax: number, entriesMax: number): Promise<readonly Entry[]> {
     return await this.#runOrMarkFailed(() => this.#deps.log.read(from, bytesMax, entriesMax));
   }

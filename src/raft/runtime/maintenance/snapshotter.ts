@@ -16,7 +16,7 @@ import type { CoreState } from '../../core/state.ts';
 import type { SessionMachine } from '../../machine/session-machine.ts';
 import { INDEX_ZERO, type LogIndex, logIndex } from '../../model/brands.ts';
 import type { SnapshotInfo } from '../../model/snapshot.ts';
-import type { Clock, OpenedStore, SnapshotStore } from '../../ports.ts';
+import type { Clock, LogStore, OpenedStore, SnapshotStore } from '../../ports.ts';
 import type { DiskStats } from '../../stats.ts';
 import type { Applier } from '../applier.ts';
 import type { CoreDriver } from '../core-driver.ts';
@@ -43,6 +43,9 @@ const TIMER_RESERVE_BYTES = (DISK_RESERVE_BYTES - SEGMENT_PREALLOCATION_BYTES) /
 /** The inodes that the first snapshot takes for good: its file and its directory. Later ones replace a file. */
 const FIRST_SNAPSHOT_INODES = 2;
 
+/** How long a snapshot waits for the entries of a closed segment. Without a quorum, they are never applied. */
+const SEGMENT_WAIT_MS = 2_000;
+
 /** After an `only` snapshot, no other is retained, even for a peer. For `extra`, see `SaveOptions.extra`. */
 type SnapshotKind = 'regular' | 'only' | 'extra';
 
@@ -57,6 +60,7 @@ export interface SnapshotterDeps {
   readonly determinism?:
     | { readonly hasDiffered: boolean; readonly replay: Pick<ReplayCheck, 'isReplaying' | 'endWindow'> }
     | undefined;
+  readonly store: Pick<LogStore, 'closeSegment'>;
   readonly snapshots: SnapshotStore;
   readonly freeSpace: FreeSpace;
   readonly clusterId: string;
@@ -91,6 +95,8 @@ export class Snapshotter {
   #onlyIndex = INDEX_ZERO;
   /** Set while the measured free space may lack what a snapshot has taken and its compaction will return. */
   #hasLoan = false;
+  /** The end of the segment that was closed for the due snapshot; infinite while it is being closed. */
+  #segmentEnd: { index: number; readonly deadlineMs: number } | undefined;
   #isSaving = false;
   #lastSave: Promise<void> | undefined;
   #isStopped = false;
@@ -176,6 +182,8 @@ export class Snapshotter {
     if (this.#backoff.isWaiting) return;
     if (this.#needsReplacement) return this.#startSnapshot('regular');
     const kind = this.#findDueKind();
+    if (kind === 'only' && !this.#prepareCompaction()) return;
+    this.#segmentEnd = undefined;
     if (kind !== undefined && this.#hasMembers()) this.#startSnapshot(kind);
   }
 
@@ -230,6 +238,29 @@ export class Snapshotter {
       machine.stateBytes ?? Number.POSITIVE_INFINITY,
     );
     return freeSpace.bytes - (machine.canSnapshot ? nextSnapshotBytes : 0);
+  }
+
+  /**
+   * Closes the log's open segment, and returns true once its entries are applied. Otherwise, one entry that arrives
+   * during the snapshot would keep the entire segment, and the snapshot would take space without freeing any.
+   */
+  #prepareCompaction(): boolean {
+    const { store, applier, freeSpace, clock } = this.#deps;
+    if (this.#segmentEnd !== undefined)
+      return applier.position.index >= this.#segmentEnd.index || clock.nowMs() >= this.#segmentEnd.deadlineMs;
+    const hasRoom = !this.#isBelowFloor() && freeSpace.inodes > DISK_FLOOR_INODES + FIRST_SNAPSHOT_INODES;
+    if (store.closeSegment === undefined || !hasRoom) return true;
+    const segmentEnd = { index: Number.POSITIVE_INFINITY, deadlineMs: clock.nowMs() + SEGMENT_WAIT_MS };
+    this.#segmentEnd = segmentEnd;
+    store.closeSegment().then(
+      (index) => {
+        segmentEnd.index = index;
+        this.takeIfDue();
+      },
+      // The store reports its failure at the next write.
+      () => {},
+    );
+    return false;
   }
 
   /** The core may have kept entries for a slow peer. While writes are refused, no later snapshot would free them. */

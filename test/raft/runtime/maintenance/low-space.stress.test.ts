@@ -81,7 +81,7 @@ it('a snapshot that cannot fit leaves the reserve, backs off, and is saved as so
   expect(countLines('was not saved')).toBe(6);
   expect(await send('put a b')).toBe('disk-full');
 
-  for (let n = 0; n < 31; n++) expect(await send(`delete ${n}`)).toBe('done');
+  for (let n = 0; n < 24; n++) expect(await send(`delete ${n}`)).toBe('done');
   await run(3_000);
   expect(await send('put a b')).toBe('done');
 });
@@ -100,6 +100,16 @@ it('deletes succeed beyond the preallocated part of the log', async () => {
   await send(`put last ${'v'.repeat(MIB - 10 * KIB)}`);
   leaveFree(leader, 900 * KIB);
   for (let n = 0; n < 100; n++) expect(await send(`delete ${'k'.repeat(200)}`)).toBe('done');
+});
+
+it.for([1, 3])('deletes succeed throughout a snapshot that barely fits, on %i nodes', async (size) => {
+  const { cluster, send, fill, countLines } = await startCluster({ size, diskMsMax: 30 });
+  await fill(16);
+  // Leaves little preallocated space for closing the segment to free.
+  for (let n = 0; n < 8; n++) await send(`put 0 ${'v'.repeat(124 * KIB)}`);
+  for (const node of cluster.nodes) leaveFree(node, 2 * MIB + 300 * KIB);
+  for (let n = 0; n < 150; n++) expect(await send('delete other')).toBe('done');
+  expect(countLines('saved a snapshot')).toBeGreaterThan(0);
 });
 
 it('a defined machine that has shrunk since its last snapshot takes writes again', async () => {

@@ -29,6 +29,7 @@ function createSnapshotter(
     driver: { enqueue: () => {} },
     applier,
     machine: { canSnapshot, isSnapshotBlocking: false, snapshot: () => [], stateBytes: 0, commandSet: undefined },
+    store: {},
     snapshots: { ...UNUSED_SNAPSHOTS, ...snapshots },
     freeSpace: new FreeSpace({ store: { ...UNUSED_STORE, logBytes: () => 0 }, freeBytes: async () => 2 ** 40 }, logger),
     clusterId: 'cluster',
