@@ -10,6 +10,7 @@ import { suggest } from '../../lib/text/suggestion.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
+import { requireFinished } from '../../operate/local/unfinished.ts';
 import type { Survivor } from '../../operate/recovery/read-survivor.ts';
 import { finishClusterRecovery } from '../../operate/recovery/recover-cluster.ts';
 import { finishRecovery, type Recovery } from '../../operate/recovery/recover-node.ts';
@@ -46,6 +47,11 @@ export async function loadRecoveryPlan(
       : (cluster?.nodes ?? [])
           .filter(({ dataDir }) => existsSync(join(dataDir, 'node.json')))
           .map(({ name, dataDir }) => ({ name, directory: dataDir }));
+  if (
+    cluster &&
+    (namesOrPaths.length === 0 || directories.some(({ directory }) => isNodeDirectory(directory, cluster)))
+  )
+    await requireFinished(cluster);
   const plan = await planRecovery(directories, (await loadOptionalMachine(machine))?.name);
   const isLocal = cluster !== undefined && (namesOrPaths.length === 0 || isLocalNode(plan.survivors[0], cluster));
   return { plan, cluster: isLocal ? cluster : undefined, machine };
@@ -56,27 +62,17 @@ export async function resumeRecovery(
   namesOrPaths: readonly string[],
   clusterDir: string | undefined,
 ): Promise<{ readonly recovery: Recovery; readonly isLocal: boolean } | undefined> {
-  const cluster = await findRecoveringCluster(namesOrPaths, clusterDir);
-  const local = cluster && (await finishClusterRecovery(cluster));
+  const cluster = await readCluster(clusterDir ?? DEFAULT_CLUSTER_DIR).catch(() => undefined);
+  const named = resolveDirectories(namesOrPaths, cluster);
+  const isNamed = (dataDir: string) =>
+    named.length === 0 || named.some(({ directory }) => isSameDirectory(directory, dataDir));
+  const local = cluster && (await finishClusterRecovery(cluster, isNamed));
   if (local !== undefined) return { recovery: local, isLocal: true };
   for (const name of namesOrPaths.map(parseDirectory)) {
     const recovery = await finishRecovery(name, name);
     if (recovery !== undefined) return { recovery, isLocal: false };
   }
   return undefined;
-}
-
-/** Returns the local cluster, if the arguments refer to it and its recovery has not finished. */
-export async function findRecoveringCluster(
-  namesOrPaths: readonly string[],
-  clusterDir: string | undefined,
-): Promise<Cluster | undefined> {
-  const cluster = await readCluster(clusterDir ?? DEFAULT_CLUSTER_DIR).catch(() => undefined);
-  if (cluster?.unfinished?.type !== 'recovery') return undefined;
-  const isNamed = resolveDirectories(namesOrPaths, cluster).some(({ directory }) =>
-    isNodeDirectory(directory, cluster),
-  );
-  return namesOrPaths.length === 0 || isNamed ? cluster : undefined;
 }
 
 function resolveDirectories(namesOrPaths: readonly string[], cluster: Cluster | undefined) {
@@ -91,8 +87,11 @@ function isLocalNode({ identity, directory }: Survivor, cluster: Cluster): boole
 }
 
 function isNodeDirectory(directory: string, { nodes }: Cluster): boolean {
-  const realPath = existsSync(directory) && realpathSync(directory);
-  return nodes.some(({ dataDir }) => existsSync(dataDir) && realpathSync(dataDir) === realPath);
+  return nodes.some(({ dataDir }) => isSameDirectory(directory, dataDir));
+}
+
+function isSameDirectory(first: string, second: string): boolean {
+  return existsSync(first) && existsSync(second) && realpathSync(first) === realpathSync(second);
 }
 
 /** Returns the output of `raft recover plan --json`. Every uint64 is a decimal string. */

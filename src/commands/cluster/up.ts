@@ -20,7 +20,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { ELECTION_TIMEOUT_RANGE_MS, MEMBERS_MAX } from '../../lib/limits.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';
+import { editCluster, markEstablished, requireCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
 import { saveMachineFile } from '../../operate/local/cluster-machine.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
@@ -40,7 +40,6 @@ import { CLUSTER_DEFAULTS, prepareCluster, saveElectionTimeout } from '../../ope
 import { type ReadyCluster, waitForLeader } from '../../operate/local/readiness.ts';
 import { hasExitedAfterRemoval } from '../../operate/local/stop-record.ts';
 import { superviseCluster } from '../../operate/local/supervise.ts';
-import { markFinished } from '../../operate/local/unfinished.ts';
 import { describeMachine, isBuiltInName, isDefinedName } from '../../raft/machine/machine-name.ts';
 import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { nodeId } from '../../raft/model/brands.ts';
@@ -239,7 +238,7 @@ async function restoreAllNodes(cluster: Cluster, snapshot: Snapshot): Promise<vo
   const { restoreNodes } = await import('../../operate/recovery/restore-nodes.ts');
   const nodes = cluster.nodes.map((node) => ({ ...node, id: nodeId(node.id) }));
   await restoreNodes({ snapshot, clusterId: cluster.clusterId, nodes });
-  await markFinished(cluster);
+  await editCluster(cluster, async (current) => ({ ...current, unfinished: undefined }));
 }
 
 function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): string {

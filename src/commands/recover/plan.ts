@@ -1,5 +1,4 @@
 import {
-  findRecoveringCluster,
   loadRecoveryPlan,
   renderRecoveryPlan,
   suggestRecoveryCommands,
@@ -9,7 +8,6 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
-import { requireFinished } from '../../operate/local/unfinished.ts';
 
 export class RecoverPlan extends BaseCommand {
   static override summary = 'Show what data survived a loss of quorum, and which node to recover from.';
@@ -37,8 +35,6 @@ date, which writes are certain to be preserved, and how the logs differ. Changes
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(RecoverPlan);
     const nodesOrDirs = argv.map(String);
-    const recovering = await findRecoveringCluster(nodesOrDirs, flags.dir);
-    if (recovering !== undefined) requireFinished(recovering);
     const loadedPlan = await loadRecoveryPlan(nodesOrDirs, flags.dir, flags.machine);
     const { plan, cluster } = loadedPlan;
     // Directories outside the local cluster are recovered without it.

@@ -12,7 +12,7 @@ import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { belongsToVolume } from '../../lib/volume.ts';
+import { LOST_AND_FOUND } from '../../lib/volume.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
@@ -51,7 +51,8 @@ export async function readCluster(directory: string): Promise<Cluster | undefine
   const bytes = await readFile(join(dir, CLUSTER_FILE)).catch((error) => throwUnlessMissing(error, dir));
   if (bytes !== undefined) return ensureClusterCredentials(decodeClusterFile(bytes, dir));
   const names = await readdir(dir).catch((error) => throwUnlessMissing(error, dir));
-  const unrelatedFile = names?.find((name) => !belongsToVolume(name) && !TEMPORARY_FILE_PATTERN.test(name));
+  // Hidden files count here: a home directory or a checkout may have no others.
+  const unrelatedFile = names?.find((name) => name !== LOST_AND_FOUND && !TEMPORARY_FILE_PATTERN.test(name));
   if (unrelatedFile === undefined) return undefined;
   throw new RaftError(
     'configuration',

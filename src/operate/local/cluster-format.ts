@@ -37,12 +37,19 @@ export interface Cluster {
   /** Nodes that were removed. Their names are retained because their ids still appear in the output of other nodes. */
   readonly removed: readonly Pick<ClusterNode, 'id' | 'name'>[];
   /** The command that is replacing the nodes' files, or was interrupted. */
-  readonly unfinished?:
-    | { readonly type: 'restore' }
-    | { readonly type: 'recovery'; readonly survivorId: string; readonly safeThrough: string }
-    | undefined;
+  readonly unfinished?: { readonly type: 'restore' } | UnfinishedRecovery | undefined;
   /** The admin certificate that CLI commands use. Undefined for a cluster without TLS. Not stored in the file. */
   readonly credentials?: Credentials | undefined;
+}
+
+export interface UnfinishedRecovery {
+  readonly type: 'recovery';
+  readonly survivorId: string;
+  /** The id of the new cluster. */
+  readonly clusterId: string;
+  readonly safeThrough: string;
+  /** The data of the other nodes that the recovery gives up: see `readGenerations`. */
+  readonly replaces: readonly string[];
 }
 
 export interface ClusterPeer {

@@ -49,7 +49,7 @@ export async function launchNodes(
   mode: LaunchMode,
   getProgramArgs: (node: ClusterNode) => readonly string[] = () => getCurrentProgramArgs(cluster),
 ): Promise<readonly LaunchedNode[]> {
-  requireFinished(cluster);
+  await requireFinished(cluster);
   // Imported lazily: loading execa takes longer than most commands run.
   const { execa } = await import('execa');
   const outputs: OutputFile[] = [];

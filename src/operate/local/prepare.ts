@@ -7,7 +7,7 @@ import { requireSameMachine } from './cluster-machine.ts';
 import { isTlsNode } from './cluster-tls.ts';
 import { findFreePorts, isPortFree, PORT_MAX } from './free-ports.ts';
 import { listLiveNodes, type ProcessLookup } from './node-process.ts';
-import { hasUnfinishedRestore } from './unfinished.ts';
+import { canResumeRestore } from './unfinished.ts';
 
 /** The flags of `raft cluster up`. `count` and `basePort` are ignored if the cluster already exists. */
 export interface ClusterUpOptions {
@@ -34,7 +34,7 @@ export const CLUSTER_DEFAULTS = { count: 5, basePort: 7600, machine: 'kv' } as c
 export async function prepareCluster(options: ClusterUpOptions, processLookup?: ProcessLookup): Promise<Cluster> {
   const existing = await readCluster(options.dir);
   if (existing === undefined) return await createNewCluster(options);
-  if (options.isRestore === true && !hasUnfinishedRestore(existing))
+  if (options.isRestore === true && !canResumeRestore(existing))
     throw new RaftError('configuration', `${existing.dir} already has a cluster.`, {
       suggestions: [
         'Choose a new directory: --dir DIR --base-port 0',

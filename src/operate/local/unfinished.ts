@@ -5,30 +5,34 @@ import { join } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { NODE_FILE, RESTORE_FILE, STARTUP_FILE } from '../../raft/storage/layout.ts';
-import { editCluster } from './cluster-file.ts';
 import type { Cluster } from './cluster-format.ts';
 
-/** False once a node has run, which release 0.7.0 does not prevent: the cluster may then have newer data. */
-export function hasUnfinishedRestore({ nodes, unfinished }: Cluster): boolean {
-  const countWith = (name: string) => nodes.filter(({ dataDir }) => existsSync(join(dataDir, name))).length;
-  if (unfinished?.type !== 'restore' || countWith(STARTUP_FILE) > 0) return false;
-  return countWith(NODE_FILE) < nodes.length || countWith(RESTORE_FILE) > 0;
+/** Whether `cluster up --restore` may go on with this cluster. It keeps the nodes that already have their files. */
+export function canResumeRestore(cluster: Cluster): boolean {
+  if (cluster.unfinished?.type !== 'restore') return false;
+  const lacksNode = countNodesWith(cluster, NODE_FILE) < cluster.nodes.length;
+  const hasRecord = countNodesWith(cluster, RESTORE_FILE) > 0;
+  return hasAnyNodeRun(cluster) ? lacksNode && hasRecord : lacksNode || hasRecord;
 }
 
 /** Throws `configuration` if only some nodes may have their new files. */
-export function requireFinished(cluster: Cluster): void {
-  const isRestore = hasUnfinishedRestore(cluster);
-  if (!isRestore && cluster.unfinished?.type !== 'recovery') return;
+export async function requireFinished(cluster: Cluster): Promise<void> {
+  const { unfinished, dir } = cluster;
+  if (unfinished === undefined) return;
+  const { findUnfinishedRecovery } = await import('./unfinished-recovery.ts');
+  const isRestore = canResumeRestore(cluster) && !hasAnyNodeRun(cluster);
+  if (!isRestore && (await findUnfinishedRecovery(cluster)) === undefined) return;
   const command = isRestore ? suggest('cluster up', [{ restore: 'FILE' }]) : suggest('recover apply');
-  throw new RaftError(
-    'configuration',
-    `The ${cluster.unfinished?.type} of the cluster in ${cluster.dir} has not finished.`,
-    {
-      suggestions: [`Repeat its command: ${command}`],
-    },
-  );
+  throw new RaftError('configuration', `The ${unfinished.type} of the cluster in ${dir} has not finished.`, {
+    suggestions: [`Repeat its command: ${command}`],
+  });
 }
 
-export async function markFinished(cluster: Cluster): Promise<void> {
-  await editCluster(cluster, async (current) => ({ ...current, unfinished: undefined }));
+/** Release 0.7.0 starts nodes regardless, and the cluster may then have newer data. */
+function hasAnyNodeRun(cluster: Cluster): boolean {
+  return countNodesWith(cluster, STARTUP_FILE) > 0;
+}
+
+function countNodesWith({ nodes }: Cluster, name: string): number {
+  return nodes.filter(({ dataDir }) => existsSync(join(dataDir, name))).length;
 }

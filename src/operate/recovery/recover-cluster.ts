@@ -5,54 +5,48 @@ import { suggest } from '../../lib/text/suggestion.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
 import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
 import { editCluster } from '../local/cluster-file.ts';
-import type { Cluster } from '../local/cluster-format.ts';
+import type { Cluster, ClusterNode } from '../local/cluster-format.ts';
 import { findNodeProcess } from '../local/node-process.ts';
-import { markFinished } from '../local/unfinished.ts';
+import { findUnfinishedRecovery, readGenerations } from '../local/unfinished-recovery.ts';
 import { readSurvivor, type Survivor } from './read-survivor.ts';
-import { finishRecovery, type Recovery, readRecovery, recoverNode, requireRecoverable } from './recover-node.ts';
+import { finishRecovery, type Recovery, readRecovery, recoverNode } from './recover-node.ts';
 
 /** Recovers the survivor of a stopped local cluster, and empties the other nodes, which join it at their next start. */
 export async function recoverCluster(cluster: Cluster, survivor: Survivor, safeThrough: string): Promise<Recovery> {
   await requireAllNodesStopped(cluster);
-  await requireRecoverable(survivor);
-  const survivorId = survivor.identity.id;
-  const renewed = await editCluster(cluster, async (current) => ({
-    ...current,
-    clusterId: randomUUID(),
-    unfinished: { type: 'recovery', survivorId, safeThrough },
-    // Clear `established` (the node has had data), or the empty data directory would count as data loss.
-    nodes: current.nodes.map((node) =>
-      node.id === survivorId ? node : { ...node, joins: 'voter', established: false },
-    ),
-  }));
-  return await replaceAll(renewed, survivor, safeThrough);
+  const goal = { type: 'recovery', survivorId: survivor.identity.id, clusterId: randomUUID(), safeThrough } as const;
+  const unfinished = { ...goal, replaces: await readGenerations(cluster, goal) };
+  await editCluster(cluster, async (current) => ({ ...current, unfinished }));
+  return await resetOtherNodes(cluster, await recoverNode(survivor, goal.clusterId, safeThrough));
 }
 
-/** Finishes an interrupted `recoverCluster`. Undefined if there is none, or if its survivor has lost its data since. */
-export async function finishClusterRecovery(cluster: Cluster): Promise<Recovery | undefined> {
-  const { unfinished, nodes } = cluster;
-  if (unfinished?.type !== 'recovery') return undefined;
-  const node = nodes.find(({ id }) => id === unfinished.survivorId);
-  if (node === undefined) return undefined;
+/** Finishes an interrupted `recoverCluster`. Undefined if there is none, or if `isNamed` rejects its survivor. */
+export async function finishClusterRecovery(
+  cluster: Cluster,
+  isNamed: (dataDir: string) => boolean,
+): Promise<Recovery | undefined> {
+  const unfinished = await findUnfinishedRecovery(cluster);
+  if (unfinished === undefined || !isNamed(unfinished.node.dataDir)) return undefined;
+  const { node, clusterId, safeThrough } = unfinished;
   await requireAllNodesStopped(cluster);
   await finishRecovery(node.name, node.dataDir);
-  if ((await readNodeIdentity(node.dataDir)) === undefined) return undefined;
   const survivor = await readSurvivor(node.name, node.dataDir);
-  return survivor.damage === undefined ? await replaceAll(cluster, survivor, unfinished.safeThrough) : undefined;
+  return await resetOtherNodes(cluster, await readRecovery(survivor, clusterId, safeThrough));
 }
 
-/** Skips the nodes that are already in the new cluster, so that it can be repeated. */
-async function replaceAll(cluster: Cluster, survivor: Survivor, safeThrough: string): Promise<Recovery> {
-  const { clusterId, nodes } = cluster;
-  for (const { id, dataDir } of nodes) {
-    if (id === survivor.identity.id || !existsSync(dataDir)) continue;
-    if ((await readNodeIdentity(dataDir))?.clusterId !== clusterId) await moveDataAside(dataDir, id);
-  }
-  const recovery =
-    survivor.identity.clusterId === clusterId
-      ? await readRecovery(survivor, clusterId, safeThrough)
-      : await recoverNode(survivor, clusterId, safeThrough);
-  await markFinished(cluster);
+async function resetOtherNodes(cluster: Cluster, recovery: Recovery): Promise<Recovery> {
+  const { clusterId, survivor } = recovery;
+  const isOther = ({ id }: ClusterNode) => id !== survivor.identity.id;
+  for (const { id, dataDir } of cluster.nodes.filter(isOther))
+    if (existsSync(dataDir) && (await readNodeIdentity(dataDir))?.clusterId !== clusterId)
+      await moveDataAside(dataDir, id);
+  await editCluster(cluster, async (current) => ({
+    ...current,
+    clusterId,
+    unfinished: undefined,
+    // Clear `established` (the node has had data), or the empty data directory would count as data loss.
+    nodes: current.nodes.map((node) => (isOther(node) ? { ...node, joins: 'voter', established: false } : node)),
+  }));
   return recovery;
 }
 

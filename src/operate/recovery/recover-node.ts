@@ -22,10 +22,11 @@ export interface Recovery {
 
 /**
  * Makes a stopped node the only member of a new cluster, and moves its old data into a subdirectory. Throws the errors
- * of `requireRecoverable`, `lockDataDirectory` and `bootstrapFromSurvivor`.
+ * of `readStartupSettings`, `lockDataDirectory` and `bootstrapFromSurvivor`.
  */
 export async function recoverNode(survivor: Survivor, clusterId: string, safeThrough: string): Promise<Recovery> {
-  const { url, settings } = await requireRecoverable(survivor);
+  const url = getSurvivorUrl(survivor);
+  const settings = (await readStartupSettings(survivor.directory)) ?? rebuildLostSettings(survivor, url);
   const { disk, lock } = await lockDataDirectory(survivor.directory, survivor.identity.id);
   try {
     await bootstrapFromSurvivor({ survivor, disk: await createStaging(disk), url, clusterId });
@@ -51,12 +52,6 @@ export async function finishRecovery(name: string, directory: string): Promise<R
 export async function readRecovery(survivor: Survivor, clusterId: string, safeThrough: string): Promise<Recovery> {
   const [newest = ''] = listOldDataDirectories(await readdir(survivor.directory));
   return { survivor, clusterId, safeThrough, oldDataDir: join(survivor.directory, newest) };
-}
-
-/** Returns the node's address and settings. Throws `configuration` if the first is unknown, or the second damaged. */
-export async function requireRecoverable(survivor: Survivor) {
-  const url = getSurvivorUrl(survivor);
-  return { url, settings: (await readStartupSettings(survivor.directory)) ?? rebuildLostSettings(survivor, url) };
 }
 
 export function getSurvivorUrl({ identity, configuration }: Survivor): string {

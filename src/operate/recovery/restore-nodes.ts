@@ -14,7 +14,14 @@ import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
 import { ROOT_DIRECTORY } from '../../raft/storage/disk-path.ts';
-import { NODE_FILE, RESTORE_FILE } from '../../raft/storage/layout.ts';
+import {
+  LOG_DIRECTORY,
+  NODE_FILE,
+  RESTORE_FILE,
+  ROOT_FILES,
+  SNAPSHOT_DIRECTORY,
+  STAGING_DIRECTORY,
+} from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
 import { findPendingReplacement, isBlankName } from '../../raft/storage/pending-replacement.ts';
 import { createStaging, finishReplacement, replaceNodeFiles } from '../../raft/storage/replace-files.ts';
@@ -117,7 +124,10 @@ async function readProgress(disk: Disk, clusterId: string): Promise<'marked' | '
 }
 
 async function requireBlank(disk: Disk, directory: string, other: RestoreRecord | undefined): Promise<void> {
-  if ((await disk.list(ROOT_DIRECTORY)).every(isBlankName)) return;
+  const isNodeFile = (name: string) =>
+    [...ROOT_FILES, LOG_DIRECTORY, SNAPSHOT_DIRECTORY].includes(name.replace(/\.new$/, ''));
+  if ((await disk.list(ROOT_DIRECTORY)).every(isBlankName) && (await disk.list(STAGING_DIRECTORY)).every(isNodeFile))
+    return;
   throw new RaftError('cannot-create', `${directory} is not empty.`, {
     suggestions: [
       other === undefined

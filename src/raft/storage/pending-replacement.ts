@@ -13,6 +13,7 @@ import {
   listOldDataDirectories,
   NODE_FILE,
   REPLACEMENT_FILE,
+  RESTORE_FILE,
   STAGING_DIRECTORY,
   STATE_FILE,
 } from './layout.ts';
@@ -55,7 +56,8 @@ export async function findPendingReplacement(disk: Disk): Promise<Replacement | 
     !(await hasGeneration([disk, openSubdirectory(disk, oldDataDir)], replaces))
   )
     return undefined;
-  if (installs === null) return replacement;
+  // Until its first file has moved, a rejoin can be given up: the node may have become the last survivor.
+  if (installs === null) return (await disk.stat(NODE_FILE)) === undefined ? replacement : undefined;
   const places = [openSubdirectory(disk, STAGING_DIRECTORY), ...(replaces === null ? [disk] : [])];
   const fileCount = (await Promise.all(places.map(listNodeFiles))).flat().length;
   return fileCount >= installs.fileCount && (await hasGeneration(places, installs)) ? replacement : undefined;
@@ -109,5 +111,6 @@ export function requireNothingStaged(directory: string, names: readonly string[]
 /** Whether a directory can have this entry and still be empty, as when a restore has not yet marked its files. */
 export function isBlankName(name: string): boolean {
   const isLock = name === LOCK_FILE || name.startsWith(`${LOCK_FILE}.`);
-  return belongsToVolume(name) || isLock || (name.startsWith(STAGING_DIRECTORY) && name !== REPLACEMENT_FILE);
+  const leftovers = [STAGING_DIRECTORY, `${REPLACEMENT_FILE}.new`, RESTORE_FILE, `${RESTORE_FILE}.new`];
+  return belongsToVolume(name) || isLock || leftovers.includes(name);
 }

@@ -1,11 +1,12 @@
 // Each command that replaces a node's files, killed in each of its phases. test/operate/recovery tries every operation.
 
-import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { readNodeIdentity } from '../../../src/node/data-directory.ts';
 import { startNode } from '../../../src/node/start-node.ts';
+import { findUnfinishedRecovery } from '../../../src/operate/local/unfinished-recovery.ts';
 import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { RealCluster, shareCluster } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -103,14 +104,38 @@ it('a local cluster is restored and then recovered, although each attempt is kil
   expect(await raft(restore)).toMatchObject({ code: 78, stderr: expect.stringContaining('already has a cluster') });
 
   const recover = ['recover', 'apply', 'node1', '--dir', cluster.dir];
-  for (const path of ['node2/before-rejoin-1/node.json', 'node1/prepared/node.json', 'node1/node.json'])
+  for (const path of ['node1/prepared/node.json', 'node1/log', 'node2/before-rejoin-1/node.json'])
     await killAfterRenameTo(path, recover);
   expect(await raft(up)).toMatchObject(UNFINISHED);
-  expect(await cluster.run('recover', 'plan')).toMatchObject(UNFINISHED);
+  expect(await cluster.run('recover', 'apply', 'node2')).toMatchObject(UNFINISHED);
   expect(await raft(recover)).toMatchObject({ code: 0 });
   await cluster.do('cluster start');
   expect([await cluster.get('key'), await cluster.get('other')]).toEqual(['saved', 'newer']);
   for (const name of ['node1', 'node2']) expect(listLeftovers(join(cluster.dir, name))).toEqual(['before-rejoin-1']);
+});
+
+it('a local recovery is void once another node has run, or its survivor is lost', async () => {
+  await using cluster = await TestCluster.up(2);
+  await cluster.do('cluster down');
+  await killAfterRenameTo('node1/prepared.json', ['recover', 'apply', 'node1', '--dir', cluster.dir]);
+  const isBinding = async () => (await findUnfinishedRecovery(await cluster.read())) !== undefined;
+
+  renameSync(join(cluster.dir, 'node1'), join(cluster.dir, 'lost'));
+  expect(await isBinding()).toBe(false);
+  renameSync(join(cluster.dir, 'lost'), join(cluster.dir, 'node1'));
+  expect(await isBinding()).toBe(true);
+  await (await startNode({ dataDir: join(cluster.dir, 'node2') })).stop();
+  expect(await isBinding()).toBe(false);
+  expect(JSON.parse((await cluster.run('recover', 'apply', 'node2', '--json')).stdout)).toMatchObject({
+    startFrom: 'node2',
+  });
+});
+
+it('snapshot restore leaves a directory alone that only has the name of its own', async () => {
+  const output = temporaryDirectory();
+  mkdirSync(join(output, 'node-1/prepared/mine'), { recursive: true });
+  const args = ['snapshot', 'restore', getSnapshot(), '-o', output, '--peers', `1=${await unusedUrl()}`];
+  expect(await raft(args)).toMatchObject({ code: 73 });
 });
 
 it('snapshot restore finishes with one cluster ID, and only for the same members', async () => {

@@ -114,7 +114,8 @@ const SCENARIOS = {
     },
     async checkInterrupted(disk, ignoresMarker) {
       const refusals = ignoresMarker ? ['damaged', 'configuration'] : [];
-      expect(await start(disk, { ignoresMarker })).toBeOneOf([OLD, EMPTY, ...refusals]);
+      const allowed = (await disk.stat('node.json')) === undefined ? [EMPTY, ...refusals] : [OLD];
+      expect(await start(disk, { ignoresMarker })).toBeOneOf(allowed);
     },
     async checkFinished(fake) {
       await expectOldDataKept(fake);
