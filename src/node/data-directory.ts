@@ -20,7 +20,7 @@ import type { OpenedStore } from '../raft/ports.ts';
 import { createSystemProcessTable } from '../raft/processes.ts';
 import type { Disk } from '../raft/storage/disk.ts';
 import { requireInitializable } from '../raft/storage/identity.ts';
-import { LOG_DIRECTORY, NODE_FILE, STATE_FILE } from '../raft/storage/layout.ts';
+import { LOG_DIRECTORY, NODE_FILE, STAGING_DIRECTORY, STATE_FILE } from '../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../raft/storage/lock.ts';
 import { NodeDisk } from '../raft/storage/node-disk.ts';
 import { openStorage } from '../raft/storage/open-storage.ts';
@@ -131,6 +131,11 @@ export async function readNodeIdentity(dataDir: string): Promise<NodeIdentity | 
   const bytes = await readFile(join(dataDir, NODE_FILE)).catch(() => undefined);
   const identity = bytes === undefined ? undefined : decodeIdentity(bytes);
   return identity?.type === 'value' ? identity.value : undefined;
+}
+
+/** Like `readNodeIdentity`, for a node that is about to start, and may first finish a replacement of its files. */
+export async function readStartingIdentity(dataDir: string): Promise<NodeIdentity | undefined> {
+  return (await readNodeIdentity(dataDir)) ?? (await readNodeIdentity(join(dataDir, STAGING_DIRECTORY)));
 }
 
 /**

@@ -18,7 +18,7 @@ import {
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import { DEFAULT_TIMING } from '../raft/model/timing.ts';
-import { NODE_FILE } from '../raft/storage/layout.ts';
+import { NODE_FILE, STAGING_DIRECTORY } from '../raft/storage/layout.ts';
 import { INITIAL_MEMBERS_MAX } from './auto-join/decide.ts';
 import { isLoopback } from './host-addresses.ts';
 import type { NodeOptions } from './open-node.ts';
@@ -70,7 +70,9 @@ export function resolveNodeSettings(
   if (tls === undefined && !insecure) requireLoopback(listen, format);
   // Reject `http:` URLs only on the first start. Later the members come from the data directory, and the cluster may
   // have migrated to TLS while a service definition still passes the old URLs.
-  const isFirstStart = !existsSync(joinPath(dataDir, NODE_FILE));
+  const isFirstStart = ![NODE_FILE, joinPath(STAGING_DIRECTORY, NODE_FILE)].some((path) =>
+    existsSync(joinPath(dataDir, path)),
+  );
   if (isFirstStart && flags.tls?.acceptsPlain === false) rejectPlaintextUrls(flags, format);
   const settings = {
     id,

@@ -24,7 +24,7 @@ import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { Seeds } from './auto-join/decide.ts';
 import { checkClusterId } from './cluster-id.ts';
-import { readNodeIdentity } from './data-directory.ts';
+import { readStartingIdentity } from './data-directory.ts';
 import type { Policy } from './decide-next.ts';
 import { fetchClusterStatus } from './join/cluster-status.ts';
 import {
@@ -149,7 +149,7 @@ export async function resolveStartOptions(
     mapPresent(options.id, (given) => requireNodeId(String(given))) ??
     saved?.id ??
     // A directory that was restored from a backup has an id, but no settings yet.
-    (await readNodeIdentity(dataDir))?.id ??
+    (await readStartingIdentity(dataDir))?.id ??
     (await findId(flags, machine, seeds));
   const resolveSettings = seeds === undefined ? resolveNodeSettings : resolveAutoJoinSettings;
   const settings = resolveSettings({ ...flags, id }, saved, dataDir, formatOption);

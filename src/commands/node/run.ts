@@ -32,7 +32,7 @@ import type { IdentityPeer } from '../../logfmt/identity.ts';
 import { parseAllowedHosts } from '../../net/http/host-guard.ts';
 import { resolvePemPath } from '../../net/tls/pem.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
-import { hasNoNodeFiles, readNodeIdentity } from '../../node/data-directory.ts';
+import { hasNoNodeFiles, readStartingIdentity } from '../../node/data-directory.ts';
 import type { JoinOptions } from '../../node/join/decide-step.ts';
 import { resolveAutoJoinSettings, resolveNodeSettings } from '../../node/node-settings.ts';
 import type { NodeOptions } from '../../node/open-node.ts';
@@ -344,7 +344,7 @@ async function logRemoval({ id, dataDir, join, logger }: NodeOptions, removal: R
 
 /** Reads the cluster's initial members from the data directory. Empty for a node that joined a running cluster. */
 async function readInitialPeers(dataDir: string): Promise<readonly IdentityPeer[]> {
-  return (await readNodeIdentity(dataDir))?.peers ?? [];
+  return (await readStartingIdentity(dataDir))?.peers ?? [];
 }
 
 /** `none` means that the node waits until an operator adds it. */

@@ -82,7 +82,7 @@ export async function readGeneration(disk: Disk): Promise<Generation> {
 export function createPendingError(directory: string, { type }: ReplacementCause): RaftError {
   const commands = {
     recovery: `Finish it: ${suggest('recover apply', [directory])}`,
-    rejoin: `To finish it, start the node, or run: ${suggest('node rejoin', [{ 'data-dir': directory }])}`,
+    rejoin: `Finish it: ${suggest('node rejoin', [{ 'data-dir': directory }])}`,
     restore: 'To finish it, repeat the command that began the restore.',
   };
   return new RaftError(

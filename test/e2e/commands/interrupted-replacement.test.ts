@@ -70,6 +70,14 @@ it('a node finishes a recovery that has emptied its directory', async () => {
   expect(await readKey(dataDir)).toBe('saved');
 });
 
+it('a node finishes a restore, and takes its ID and members from it', async () => {
+  const [output, url] = [temporaryDirectory(), await unusedUrl()];
+  const peers = `7=${url},8=${await unusedUrl()}`;
+  await killAfterRenameTo('node-7/log', ['snapshot', 'restore', getSnapshot(), '-o', output, '--peers', peers]);
+  await using node = await startNode({ dataDir: join(output, 'node-7'), listen: new URL(url).host });
+  expect(node.status()).toMatchObject({ id: '7', members: [{ id: '7' }, { id: '8' }] });
+});
+
 it.for(['prepared.json', 'before-rejoin-1/log', 'data/node.json'])(
   'what 0.7.0 stores after a kill at %s survives the next upgrade',
   async (path, context) => {
