@@ -50,6 +50,8 @@ export interface Problem {
   readonly index?: bigint;
   /** Set if the region is exactly the frame of entry `index`: its SIZE and the next valid frame agree on that. */
   readonly isOneFrame?: true;
+  /** Set in a torn tail that may hold an acknowledged entry: see `TornTail.maybeAcknowledged`. */
+  readonly isSuspect?: true;
   readonly detail: string;
   /** Whether this problem makes a node refuse to start. */
   readonly fatal: boolean;

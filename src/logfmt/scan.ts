@@ -220,6 +220,7 @@ class LogScanner {
       length: evidence.endOffset - offset,
       ...(index === undefined || verdict.kind === 'garbage-tail' ? {} : { index }),
       ...(isNextIndex && getDeclaredFrameEnd(evidence) === evidence.endOffset ? { isOneFrame: true } : {}),
+      ...(this.#truncation?.maybeAcknowledged && { isSuspect: true }),
       detail: verdict.detail,
       fatal: this.#truncation === undefined,
     });

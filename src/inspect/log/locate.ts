@@ -3,6 +3,8 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
 import { isNotFoundError } from '../../lib/fs-errors.ts';
 import type { SuggestedArgs } from '../../lib/text/suggestion.ts';
+import { logIndex } from '../../raft/model/brands.ts';
+import { getSegmentPath, parseSegmentName } from '../../raft/storage/layout.ts';
 import type { History } from '../model/history.ts';
 import type { LogLocation, SegmentFile, SegmentItem } from '../model/log-format.ts';
 import { createUnreadableLogError } from './read-error.ts';
@@ -39,8 +41,10 @@ export function getIndexName(location: LogLocation): IndexName {
 /** The subdirectory of a data directory that contains the segments. */
 export const LOG_DIRECTORY_NAME = 'log';
 
-/** A segment is named by its first index, with twenty digits. */
-const SEGMENT_NAME_PATTERN = /^([0-9]{20})\.log$/;
+export function hasSnapshotBeforeLog({ segments, snapshotIndex = 0n, isStaged }: LogLocation): boolean {
+  const [{ firstIndex = 1n }] = segments;
+  return firstIndex > 1n && (isStaged ?? firstIndex <= snapshotIndex + 1n);
+}
 
 /** Accepts a log file, data directory or `log/` folder. Errors: `no-such-file`, `not-permitted`, `disk-failed`. */
 export async function locateLog(path: string): Promise<LogLocation> {
@@ -68,8 +72,19 @@ export async function locateLog(path: string): Promise<LogLocation> {
   return newestSnapshot === undefined ? location : { ...location, snapshotIndex: newestSnapshot.index };
 }
 
-/** Lists the segments in a directory in order, or none if the directory does not exist. */
+/** Lists the current segments in a directory in order. A snapshot that is being installed has replaced all files. */
 export async function listSegments(directory: string): Promise<readonly SegmentFile[]> {
+  const files = await listSegmentFiles(directory);
+  const snapshots =
+    basename(resolve(directory)) === LOG_DIRECTORY_NAME ? await listSnapshotFiles(join(directory, '..')) : [];
+  const index = snapshots.findLast(({ isInstalling }) => isInstalling)?.index;
+  if (index === undefined) return files;
+  return [
+    { ...toSegmentFile(join(directory, '..', getSegmentPath(logIndex(Number(index) + 1)))), isPlaceholder: true },
+  ];
+}
+
+async function listSegmentFiles(directory: string): Promise<readonly SegmentFile[]> {
   const dirents = await readdir(directory, { withFileTypes: true }).catch((error: unknown) => {
     if (isNotFoundError(error)) return [];
     throw createUnreadableLogError(directory, error);
@@ -96,13 +111,12 @@ export function getDataDirectory(location: LogLocation): string | undefined {
 /** Returns `earlier` if a later segment exists. A file without a segment name is a complete log: `last`. */
 export async function classifySegment(segment: SegmentFile): Promise<'last' | 'earlier'> {
   if (segment.firstIndex === undefined) return 'last';
-  const siblings = await listSegments(dirname(segment.path));
+  const siblings = await listSegmentFiles(dirname(segment.path));
   return siblings.some(({ name }) => name > segment.name) ? 'earlier' : 'last';
 }
 
 function toSegmentFile(path: string): SegmentFile {
   const name = basename(path);
-  const firstIndex = BigInt(SEGMENT_NAME_PATTERN.exec(name)?.[1] ?? 0);
-  const isValidIndex = firstIndex >= 1n && firstIndex <= BigInt(Number.MAX_SAFE_INTEGER);
-  return { path, name, firstIndex: isValidIndex ? firstIndex : undefined };
+  const index = parseSegmentName(name);
+  return { path, name, firstIndex: index === undefined ? undefined : BigInt(index) };
 }

@@ -78,7 +78,7 @@ export interface LogSource extends ReplaySource {
   verify(options?: VerifyOptions): AsyncGenerator<VerifyReport | SnapshotReport, VerifyOutcome>;
   examineServer(options?: VerifyOptions): Promise<ServerExamination>;
   createIndexer(options?: IndexerOptions): Indexer;
-  createTailer(): LogTailer;
+  createTailer(options?: ReadOptions): LogTailer;
   /** Estimates when entries were written. Returns undefined if the log format records times itself. */
   estimateTimes(progress?: LogProgress): Promise<LogTimes | undefined>;
   /** Returns the highest index that is known to be committed; 0 if unknown. */

@@ -7,13 +7,13 @@ import { readCommitHint } from './commit-hint.ts';
 import { EntryVariables } from './entry/expression/entry-values.ts';
 import { findEntryCaller, getPayloadKind } from './entry/payload.ts';
 import { type IndexerOptions, LogIndexer } from './index/log-indexer.ts';
-import { getDataDirectory, type LogLocation } from './locate.ts';
+import { getDataDirectory, hasSnapshotBeforeLog, type LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
 import type { LogOrigin, LogSource, ServerExamination, VerifyOutcome } from './log-source.ts';
 import { NativeTailer } from './native-tailer.ts';
 import { readLogIdentity } from './node-identity.ts';
 import { planNativeRecovery } from './plan-recovery.ts';
-import { hasSnapshotBeforeLog, type ReadOptions, readLog } from './read-log.ts';
+import { type ReadOptions, readLog } from './read-log.ts';
 import type { LogReplay, ReplayRequest } from './replay/log-replay.ts';
 import { openNativeReplay } from './replay/native-replay.ts';
 import { type SnapshotReport, verifyLoneSnapshot, verifySnapshots } from './snapshot-file.ts';
@@ -64,7 +64,7 @@ export class NativeSource implements LogSource {
     let ok =
       !hasSnapshotBeforeLog(location) || hasSnapshotBeforeLog({ ...location, snapshotIndex: intactSnapshotIndex });
     let isRepairable = false;
-    for await (const report of verifyLog(location, options)) {
+    for await (const report of verifyLog(location, options, intactSnapshotIndex)) {
       yield report;
       ok &&= report.ok;
       // Repair cannot recover anything from a file that is not a log.
@@ -88,8 +88,8 @@ export class NativeSource implements LogSource {
 
   async estimateTimes(): Promise<undefined> {}
 
-  createTailer(): NativeTailer {
-    return new NativeTailer(this.#location);
+  createTailer(options?: ReadOptions): NativeTailer {
+    return new NativeTailer(this.#location, options);
   }
 
   replay(request: ReplayRequest): Promise<LogReplay> {

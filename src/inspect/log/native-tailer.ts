@@ -3,7 +3,8 @@ import { FRAME_HEADER_BYTES, type Position } from '../../logfmt/frame.ts';
 import type { LogEntry } from '../model/foreign-entry.ts';
 import { type LogLocation, listSegmentsFrom, type SegmentFile } from './locate.ts';
 import { LogFile, readFrameHeaderAt, type SegmentItem } from './log-file.ts';
-import { type Continuity, isUnfinishedTail } from './read-log.ts';
+import { type ReadOptions, readSegment } from './read-log.ts';
+import { type Continuity, getLogStart, isUnfinishedTail } from './scan-segment.ts';
 
 export type TailEvent =
   | ({ readonly type: 'item' } & SegmentItem)
@@ -27,60 +28,69 @@ interface YieldedEntry extends Position {
 
 /** Tails one of this project's own logs across segments, and rewinds when a new leader truncates it. */
 export class NativeTailer implements LogTailer {
+  readonly #location: LogLocation;
+  readonly #isNodeRunning: boolean;
   readonly #firstSegment: SegmentFile;
   #currentSegment: SegmentFile;
-  /** The offset in the current segment up to which everything has been yielded. */
+  /** The end of the last entry in the current segment. A node may truncate any damage after it, and write there. */
   #nextOffset = 0;
   /** The index that the next entry must have, and the term of the entry before it. */
   #continuity: Continuity = {};
   #recentEntries: YieldedEntry[] = [];
   /** Describes damage at the end of the file. A write may be in progress, so two polls must find the same damage. */
-  #suspectedDamageFingerprint = '';
+  #tail = { fingerprint: '', isConfirmed: false };
+  /** The kind and offset of each problem after `#nextOffset` that has been yielded. */
+  readonly #reported = new Set<string>();
 
-  constructor({ segments: [first] }: LogLocation) {
+  constructor(location: LogLocation, { writerStatus }: ReadOptions = {}) {
+    this.#location = location;
+    this.#isNodeRunning = writerStatus === 'running';
+    const { isPlaceholder: _, ...first } = location.segments[0];
     this.#firstSegment = first;
     this.#currentSegment = first;
-    this.#startSegment(first);
+    this.#continuity = getLogStart(location, first);
   }
 
   async *poll(): AsyncGenerator<TailEvent, void> {
-    if (await this.#wasTruncated()) yield* this.#rewind();
+    const current = await listSegmentsFrom(this.#firstSegment);
+    // The node is replacing its log with a snapshot.
+    if (current[0]?.isPlaceholder) return;
+    if (await this.#wasTruncated(current)) yield* this.#rewind();
     for (;;) {
       // Check for a later segment before reading: if one exists, the current segment is already complete.
-      const nextSegment = (await listSegmentsFrom(this.#firstSegment)).find(
-        ({ name }) => name > this.#currentSegment.name,
-      );
+      const segments = await listSegmentsFrom(this.#currentSegment);
+      const nextSegment = segments.find(({ name }) => name > this.#currentSegment.name);
       const isFullyRead = yield* this.#pollSegment(nextSegment === undefined ? 'last' : 'earlier');
-      if (!isFullyRead || nextSegment === undefined) return;
+      if (!isFullyRead || nextSegment === undefined || nextSegment.isPlaceholder) return;
       this.#startSegment(nextSegment);
     }
   }
 
-  /** Yields the new items of the current segment. Returns false if the segment may end in an unfinished write. */
-  async *#pollSegment(segmentPosition: 'last' | 'earlier'): AsyncGenerator<TailEvent, boolean> {
-    const { path } = this.#currentSegment;
-    await using file = await LogFile.open(path);
-    const { bytes } = await file.readSizeAndMtime();
-    let pendingProblems: Problem[] = [];
-    const scanOptions = { segmentPosition, startOffset: this.#nextOffset, ...this.#continuity };
-    for await (const items of file.readItems(scanOptions)) {
-      for (const item of items) {
+  /** Yields the new items of the current segment. Returns false if it ends in damage that is not confirmed yet. */
+  async *#pollSegment(end: 'last' | 'earlier'): AsyncGenerator<TailEvent, boolean> {
+    const segment = this.#currentSegment;
+    await using file = await LogFile.openSegment(segment);
+    const { bytes, modifiedAtMs } = await file.readSizeAndMtime();
+    const fingerprint = [segment.path, end, bytes, modifiedAtMs].join();
+    const isUnchanged = fingerprint === this.#tail.fingerprint;
+    if (isUnchanged && this.#tail.isConfirmed) return true;
+    const problems: Problem[] = [];
+    let isTorn = false;
+    const options = { startOffset: this.#nextOffset, ...this.#continuity };
+    for await (const items of readSegment({ ...this.#location, segments: [segment], end }, segment, options))
+      for (const { item } of items) {
         if (item.type === 'problem') {
-          if (isUnfinishedTail(item.problem)) return false;
-          pendingProblems.push(item.problem);
-          continue;
+          // A torn write may yet be completed, so it is neither shown nor passed.
+          isTorn ||= isUnfinishedTail(item.problem);
+          if (item.problem.fatal || (item.problem.isSuspect && !this.#isNodeRunning)) problems.push(item.problem);
+        } else if (!isTorn) {
+          if (problems.length > 0) yield* this.#report(problems.splice(0));
+          yield this.#consumeEntry(item.frame);
         }
-        for (const problem of pendingProblems) yield this.#consumeProblem(problem);
-        pendingProblems = [];
-        yield this.#consumeEntry(item.frame);
       }
-    }
-    if (pendingProblems.length === 0) return true;
-    const fingerprint = `${path} ${bytes} ${pendingProblems.map((problem) => `${problem.kind} ${problem.offset}`).join(' ')}`;
-    const isConfirmed = fingerprint === this.#suspectedDamageFingerprint;
-    this.#suspectedDamageFingerprint = fingerprint;
-    if (isConfirmed) for (const problem of pendingProblems) yield this.#consumeProblem(problem);
-    return isConfirmed;
+    this.#tail = { fingerprint: problems.length === 0 ? '' : fingerprint, isConfirmed: isUnchanged };
+    if (isUnchanged) yield* this.#report(problems);
+    return isUnchanged || problems.length === 0;
   }
 
   #consumeEntry(frame: LogEntry): TailEvent {
@@ -93,17 +103,22 @@ export class NativeTailer implements LogTailer {
     return { type: 'item', segment: this.#currentSegment, item: { type: 'entry', frame } };
   }
 
-  #consumeProblem(problem: Problem): TailEvent {
-    this.#nextOffset = problem.offset + problem.length;
-    return { type: 'item', segment: this.#currentSegment, item: { type: 'problem', problem } };
+  *#report(problems: readonly Problem[]): Generator<TailEvent, void> {
+    for (const problem of problems) {
+      const key = [this.#currentSegment.name, problem.kind, problem.offset].join();
+      if (!this.#reported.has(key))
+        yield { type: 'item', segment: this.#currentSegment, item: { type: 'problem', problem } };
+      this.#reported.add(key);
+    }
   }
 
   /** Whether the current segment or the last entry is gone. */
-  async #wasTruncated(): Promise<boolean> {
+  async #wasTruncated(segments: readonly SegmentFile[]): Promise<boolean> {
     const lastEntry = this.#recentEntries.at(-1);
-    if (lastEntry === undefined) return false;
-    const segments = await listSegmentsFrom(this.#firstSegment);
-    return !segments.some(({ path }) => path === this.#currentSegment.path) || !(await isStillInLog(lastEntry));
+    return (
+      !segments.some(({ path }) => path === this.#currentSegment.path) ||
+      (lastEntry !== undefined && !(await isStillInLog(lastEntry)))
+    );
   }
 
   /** Rewinds to the last entry that survived a truncation, or to the start of the log. */
@@ -131,6 +146,7 @@ export class NativeTailer implements LogTailer {
   }
 
   #continueAt(offset: number, previous: Position): void {
+    if (this.#reported.size > 0) this.#reported.clear();
     this.#nextOffset = offset;
     this.#continuity = { firstIndex: previous.index + 1n, previousTerm: previous.term };
   }

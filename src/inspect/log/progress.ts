@@ -1,5 +1,5 @@
 import { sum } from '../../lib/math.ts';
-import type { LogLocation } from './locate.ts';
+import type { LogLocation, SegmentFile } from './locate.ts';
 import { LogFile, type SegmentItem } from './log-file.ts';
 
 export type OnProgress = (doneBytes: number, totalBytes: number) => void;
@@ -14,9 +14,9 @@ const REPORT_INTERVAL_BYTES = 1024 * 1024;
 export async function createLogProgress(location: LogLocation, onProgress: OnProgress): Promise<LogProgress> {
   const segmentStartOffsets = new Map<string, number>();
   let totalBytes = 0;
-  for (const { path } of location.segments) {
-    segmentStartOffsets.set(path, totalBytes);
-    totalBytes += await readFileSize(path);
+  for (const segment of location.segments) {
+    segmentStartOffsets.set(segment.path, totalBytes);
+    totalBytes += await readSegmentSize(segment);
   }
   let reportedBytes = 0;
   return ({ segment, item }) => {
@@ -47,8 +47,12 @@ export async function createCombinedProgress(
 
 export async function readLogSize(location: LogLocation): Promise<number> {
   let bytes = 0;
-  for (const { path } of location.segments) bytes += await readFileSize(path);
+  for (const segment of location.segments) bytes += await readSegmentSize(segment);
   return bytes;
+}
+
+export async function readSegmentSize({ path, isPlaceholder }: SegmentFile): Promise<number> {
+  return isPlaceholder ? 0 : await readFileSize(path);
 }
 
 export async function readFileSize(path: string): Promise<number> {

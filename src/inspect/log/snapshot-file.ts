@@ -10,37 +10,27 @@ import {
   readSnapshotInfo,
 } from '../../logfmt/snapshot.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
+import { parseInstallingName, parseSnapshotName, SNAPSHOT_DIRECTORY } from '../../raft/storage/layout.ts';
 import { createUnreadableLogError } from './read-error.ts';
 
 /** A snapshot file, which contains the state after the entry at `index`. */
 export interface SnapshotFile {
   readonly path: string;
   readonly index: bigint;
+  /** Whether it comes from the leader, and the node has yet to delete the log that it replaces. */
+  readonly isInstalling: boolean;
 }
-
-const SNAPSHOT_DIRECTORY = 'snapshots';
-
-const SNAPSHOT_NAME_PATTERN = /^([0-9]{20})\.snapshot$/;
-const INSTALLING_NAME_PATTERN = /^[0-9]{20}\.installing$/;
 
 /** Lists the snapshots of a data directory, oldest first. Returns none if the directory cannot be read. */
 export async function listSnapshotFiles(dataDirectory: string): Promise<readonly SnapshotFile[]> {
   const directory = join(dataDirectory, SNAPSHOT_DIRECTORY);
   const names = await readdir(directory).catch(() => []);
   return names.sort().flatMap((name) => {
-    const digits = SNAPSHOT_NAME_PATTERN.exec(name)?.[1];
-    return digits === undefined ? [] : [{ path: join(directory, name), index: BigInt(digits) }];
+    const installingIndex = parseInstallingName(name);
+    const index = parseSnapshotName(name) ?? installingIndex;
+    if (index === undefined) return [];
+    return { path: join(directory, name), index: BigInt(index), isInstalling: installingIndex !== undefined };
   });
-}
-
-/**
- * Returns the path of a snapshot from the leader that was being installed when the node stopped, if any. At its next
- * start, the node deletes what is left of the log that the snapshot replaces.
- */
-export async function findHalfInstalledSnapshot(dataDirectory: string): Promise<string | undefined> {
-  const directory = join(dataDirectory, SNAPSHOT_DIRECTORY);
-  const name = (await readdir(directory).catch(() => [])).find((each) => INSTALLING_NAME_PATTERN.test(each));
-  return name && join(directory, name);
 }
 
 /** Reads a snapshot into memory. Returns undefined if the file is damaged. */
@@ -84,7 +74,7 @@ export async function readNewestSnapshotInfo(dataDirectory: string): Promise<Sna
 export async function verifyLoneSnapshot(path: string): Promise<SnapshotReport | undefined> {
   if (!(await withFileReader(path, hasSnapshotMagic).catch(() => false))) return undefined;
   const info = await verifySnapshotFile(path);
-  const nameIndex = SNAPSHOT_NAME_PATTERN.exec(basename(path))?.[1];
+  const nameIndex = parseSnapshotName(basename(path));
   const index = BigInt(nameIndex ?? info?.index ?? 0);
   return { file: path, snapshotOf: String(index), ok: info !== undefined && BigInt(info.index) === index };
 }

@@ -2,8 +2,9 @@ import { sleep } from '../../lib/sys/sleep.ts';
 import { createLogSource } from './create-source.ts';
 import type { LogLocation } from './locate.ts';
 import type { TailEvent } from './native-tailer.ts';
+import type { ReadOptions } from './read-log.ts';
 
-export interface TailLogOptions {
+export interface TailLogOptions extends ReadOptions {
   /** Ends the iteration without an error. */
   readonly signal?: AbortSignal;
   readonly pollMs?: number;
@@ -20,9 +21,9 @@ export const TAIL_POLL_INTERVAL_MS = 100;
  */
 export async function* tailLog(
   location: LogLocation,
-  { signal, pollMs = TAIL_POLL_INTERVAL_MS, onCaughtUp }: TailLogOptions = {},
+  { signal, pollMs = TAIL_POLL_INTERVAL_MS, onCaughtUp, ...options }: TailLogOptions = {},
 ): AsyncGenerator<TailEvent, void> {
-  const tailer = createLogSource(location).createTailer();
+  const tailer = createLogSource(location).createTailer(options);
   const isAborted = () => signal?.aborted === true;
   while (!isAborted()) {
     for await (const event of tailer.poll()) {

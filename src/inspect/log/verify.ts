@@ -1,20 +1,15 @@
-import { BatchCrcChecker } from '../../logfmt/batch-crc.ts';
+import { requirePresent } from '../../lib/assert.ts';
+import { maxBigInt } from '../../lib/math.ts';
+import { BATCH_CRC_CHUNK_BYTES, BatchCrcChecker } from '../../logfmt/batch-crc.ts';
 import type { Problem, ProblemKind } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
-import { escalateTornTail, findMissingCommittedEntries } from './commit-hint.ts';
+import { readCommitHint } from './commit-hint.ts';
 import type { LogLocation, SegmentFile } from './locate.ts';
-import { type FileScanOptions, LogFile, type ScanHooks } from './log-file.ts';
+import { LogFile } from './log-file.ts';
 import { type OnProgress, readLogSize } from './progress.ts';
-import {
-  advanceContinuity,
-  buildScanOptions,
-  type Continuity,
-  isUnfinishedTail,
-  type ReadOptions,
-  readRequiredLastIndex,
-  type WriterStatus,
-} from './read-log.ts';
+import type { ReadOptions } from './read-log.ts';
+import { advanceContinuity, type Continuity, type SegmentScan, scanSegment } from './scan-segment.ts';
 
 /** The result for one file, as `raft log verify --json` prints it. Every uint64 is a decimal string. */
 export interface VerifyReport {
@@ -54,83 +49,59 @@ export interface VerifyOptions extends ReadOptions {
 
 const RESCANS_MAX = 5;
 
-/**
- * Verifies a log and yields a report for each file, in order. Also checks the order of entries across files, that a
- * data directory's log starts at index 1, and that no committed entries are missing at the end.
- */
+/** Yields a report for each file of a log, in order. The log must reach `snapshotIndex`, as well as its commit hint. */
 export async function* verifyLog(
   location: LogLocation,
-  options: VerifyOptions = {},
+  { writerStatus = 'none', onProgress }: VerifyOptions = {},
+  snapshotIndex = 0n,
 ): AsyncGenerator<VerifyReport, void> {
-  const writerStatus = options.writerStatus ?? 'none';
   const totalBytes = await readLogSize(location);
-  const crcChecker = BatchCrcChecker.create();
+  const batchChecker = BatchCrcChecker.create();
+  // A running node may have written a later segment, and then that snapshot, since its files were listed.
+  const requiredIndex = maxBigInt(await readCommitHint(location), writerStatus === 'none' ? snapshotIndex : 0n);
+  const options = {
+    writerStatus,
+    requiredIndex,
+    ...(batchChecker && { batchChecker, chunkBytes: BATCH_CRC_CHUNK_BYTES }),
+  };
   let continuity: Continuity = {};
-  let earlierSegmentsBytes = 0;
-  const onBytes = (doneBytes: number) => options.onProgress?.(earlierSegmentsBytes + doneBytes, totalBytes);
+  let earlierBytes = 0;
+  const onBytes = (doneBytes: number) => onProgress?.(earlierBytes + doneBytes, totalBytes);
   for (const segment of location.segments) {
-    const commitHint = await readRequiredLastIndex(location, segment);
-    const scanOptions = buildScanOptions(location, segment, continuity);
-    const result = await scanUntilStable(segment, scanOptions, writerStatus, { crcChecker, onBytes });
-    earlierSegmentsBytes += result.bytes;
-    const nameChecked = location.kind === 'directory' ? addSegmentNameProblem(result, scanOptions, segment) : result;
-    yield buildVerifyReport(segment, applyCommitHint(nameChecked, scanOptions, commitHint), writerStatus);
+    const result = await scanUntilStable(location, segment, { ...options, ...continuity }, onBytes);
+    earlierBytes += result.bytes;
+    yield buildVerifyReport(segment, result);
     continuity = advanceContinuity(continuity, result);
   }
 }
 
 /** Rescans while the file keeps changing: a running node's unfinished write can look like a fatal problem. */
 async function scanUntilStable(
+  location: LogLocation,
   segment: SegmentFile,
-  scanOptions: FileScanOptions,
-  writerStatus: WriterStatus,
-  hooks: ScanHooks,
+  options: SegmentScan,
+  onBytes: (doneBytes: number) => void,
 ): Promise<ScanResult> {
-  await using file = await LogFile.open(segment.path);
+  await using file = await LogFile.openSegment(segment);
   for (let rescans = 0; ; rescans++) {
     const statsBefore = await file.readSizeAndMtime();
-    const result = await file.scanForDamage(scanOptions, hooks);
-    if (writerStatus === 'none' || !result.fatal || rescans === RESCANS_MAX) return result;
+    let scanned: ScanResult | undefined;
+    for await (const bytes of scanSegment(location, segment, { ...options, onScanned: (each) => (scanned = each) }))
+      onBytes(bytes);
+    const result = requirePresent(scanned, 'the result of a finished scan');
+    if (options.writerStatus === 'none' || !result.fatal || rescans === RESCANS_MAX) return result;
     if (!(await file.hasChangedSince(statsBefore))) return result;
   }
 }
 
-/** Reports a file name with the wrong first index, unless the scan has already reported a wrong first entry. */
-function addSegmentNameProblem(
-  result: ScanResult,
-  { firstIndex }: FileScanOptions,
-  { name, firstIndex: indexInName }: SegmentFile,
-): ScanResult {
-  const isNameValid = firstIndex === undefined || indexInName === firstIndex;
-  if (isNameValid || (result.first !== undefined && result.first.index !== firstIndex)) return result;
-  const problem: Problem = {
-    kind: 'index-gap',
-    offset: 0,
-    length: 0,
-    index: firstIndex,
-    detail: `${name} should begin with index ${firstIndex}, which does not match its name`,
-    fatal: true,
-  };
-  return { ...result, problems: [problem, ...result.problems], fatal: true };
-}
-
-/** Reports a fatal problem if entries up to `commitHint` are torn or missing at the end of the log. */
-function applyCommitHint(result: ScanResult, { firstIndex }: FileScanOptions, commitHint: bigint): ScanResult {
-  const reclassified = result.problems.map((problem) => escalateTornTail(problem, commitHint));
-  const missingEntriesProblem = findMissingCommittedEntries(result, firstIndex, commitHint);
-  const problems = missingEntriesProblem === undefined ? reclassified : [...reclassified, missingEntriesProblem];
-  return { ...result, problems, fatal: result.fatal || problems.some((problem) => problem.fatal) };
-}
-
-function buildVerifyReport(segment: SegmentFile, result: ScanResult, writerStatus: WriterStatus): VerifyReport {
-  const problems = result.problems.filter((problem) => writerStatus !== 'running' || !isUnfinishedTail(problem));
+function buildVerifyReport(segment: SegmentFile, result: ScanResult): VerifyReport {
   return {
     file: segment.shownAs ?? segment.path,
     bytes: result.bytes,
     entries: result.entries,
     first: toPositionJson(result.first),
     last: toPositionJson(result.last),
-    problems: problems.map(toProblemJson),
+    problems: result.problems.map(toProblemJson),
     problemsLeftOut: result.problemsLeftOut,
     ok: !result.fatal,
   };

@@ -27,6 +27,8 @@ export interface SegmentFile {
   readonly firstIndex: bigint | undefined;
   /** The name to show in reports instead of `path`, if the path would mean nothing to the user. */
   readonly shownAs?: string;
+  /** Set for the empty segment that a node will create when it finishes installing a snapshot. */
+  readonly isPlaceholder?: true;
   /** The file format of a foreign log (etcd, Consul, Nomad, Vault); undefined for this project's own logs. */
   readonly format?: ForeignFormat;
 }

@@ -3,13 +3,9 @@ import { readCommitHintFile } from '../../inspect/log/commit-hint.ts';
 import { LOG_DIRECTORY_NAME, type LogLocation, listSegments, locateLog } from '../../inspect/log/locate.ts';
 import { readBytes } from '../../inspect/log/log-file.ts';
 import { requireCurrentFiles } from '../../inspect/log/pending-files.ts';
-import { isUnfinishedTail, readLog } from '../../inspect/log/read-log.ts';
-import {
-  findHalfInstalledSnapshot,
-  listSnapshotFiles,
-  loadSnapshot,
-  verifySnapshotFile,
-} from '../../inspect/log/snapshot-file.ts';
+import { readLog } from '../../inspect/log/read-log.ts';
+import { isUnfinishedTail } from '../../inspect/log/scan-segment.ts';
+import { listSnapshotFiles, loadSnapshot, verifySnapshotFile } from '../../inspect/log/snapshot-file.ts';
 import { createOtherVersionError, RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { maxBigInt } from '../../lib/math.ts';
@@ -72,15 +68,12 @@ export interface Survivor {
 export async function readSurvivor(name: string, directory: string): Promise<Survivor> {
   await requireCurrentFiles(directory);
   const identity = await readIdentity(directory);
-  const installingSnapshotPath = await findHalfInstalledSnapshot(directory);
-  const hasLog =
-    installingSnapshotPath === undefined && (await listSegments(join(directory, LOG_DIRECTORY_NAME))).length > 0;
+  const hasLog = (await listSegments(join(directory, LOG_DIRECTORY_NAME))).some((each) => !each.isPlaceholder);
   const location = hasLog ? await locateLog(directory) : undefined;
   const commitHint = await readCommitHintFile(directory);
-  const snapshotPaths =
-    installingSnapshotPath === undefined
-      ? (await listSnapshotFiles(directory)).map(({ path }) => path)
-      : [installingSnapshotPath];
+  const snapshots = await listSnapshotFiles(directory);
+  const installing = snapshots.findLast(({ isInstalling }) => isInstalling);
+  const snapshotPaths = (installing ? [installing] : snapshots).map(({ path }) => path);
   const { path, info } = await findNewestIntactSnapshot(snapshotPaths);
   const snapshotIndex = BigInt(info?.index ?? 0);
   const { logEnd, maybeAcknowledgedThrough, damage, ...logContent } = await readLogContent(location, info);
@@ -104,7 +97,7 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
     ...logContent,
     configuration: logContent.configurations.at(-1)?.configuration,
     snapshotPath: firstIndex > 1n || logEnd < snapshotIndex ? path : undefined,
-    isBehindSnapshot: installingSnapshotPath === undefined && logEnd < snapshotIndex,
+    isBehindSnapshot: installing === undefined && logEnd < snapshotIndex,
     committedThrough: maxBigInt(snapshotIndex, commitHint),
     damage: damage ?? describeMissingData(),
     state: hardState && {

@@ -2,7 +2,7 @@ import type { LogLocation, SegmentFile } from '../locate.ts';
 import { LogFile, type LogItem, type SegmentItem } from '../log-file.ts';
 import { type BatchNamer, createBatchNamer } from '../names.ts';
 import type { LogTailer, TailEvent } from '../native-tailer.ts';
-import { isUnfinishedTail } from '../read-log.ts';
+import { isUnfinishedTail } from '../scan-segment.ts';
 import { ForeignScan } from './scan.ts';
 
 export interface TailItem extends SegmentItem {

@@ -3,26 +3,18 @@
 
 import { dirname } from 'node:path';
 import { requirePresent } from '../../../lib/assert.ts';
-import { SCAN_CHUNK_BYTES } from '../../../lib/limits.ts';
 import { sum } from '../../../lib/math.ts';
 import { BatchCrcChecker } from '../../../logfmt/batch-crc.ts';
 import { decodeFrameUnchecked, FRAME_HEADER_BYTES } from '../../../logfmt/frame.ts';
-import { type ScanVisitor, scanLog } from '../../../logfmt/scan.ts';
-import { escalateTornTail, findMissingCommittedEntries, readCommitHint } from '../commit-hint.ts';
+import type { ScanResult, ScanVisitor } from '../../../logfmt/scan.ts';
+import { readCommitHint } from '../commit-hint.ts';
 import { type Selection, Selector } from '../entry/selection.ts';
 import { readKnownCommitIndex } from '../known-commit.ts';
-import { getDataDirectory, type LogLocation, listSegments, type SegmentFile } from '../locate.ts';
+import { getDataDirectory, hasSnapshotBeforeLog, type LogLocation, listSegments, type SegmentFile } from '../locate.ts';
 import { LogFile, readFrameHeaderAt } from '../log-file.ts';
-import { readFileSize } from '../progress.ts';
-import {
-  advanceContinuity,
-  buildScanOptions,
-  type Continuity,
-  hasSnapshotBeforeLog,
-  isUnfinishedTail,
-  type ReadOptions,
-  readRequiredLastIndex,
-} from '../read-log.ts';
+import { readSegmentSize } from '../progress.ts';
+import type { ReadOptions } from '../read-log.ts';
+import { advanceContinuity, type Continuity, scanSegment } from '../scan-segment.ts';
 import { listSnapshotFiles } from '../snapshot-file.ts';
 import { RewriteDetector } from './rewrite-detector.ts';
 import { RowIndex } from './row-index.ts';
@@ -121,7 +113,7 @@ export class LogIndexer implements Indexer {
     let isChanged = commitIndex !== this.rows.commitIndex || snapshotIndex !== (this.location.snapshotIndex ?? 0n);
     this.rows.commitIndex = commitIndex;
     const segmentSizes: number[] = [];
-    for (const { path } of this.#location.segments) segmentSizes.push(await readFileSize(path));
+    for (const segment of this.#location.segments) segmentSizes.push(await readSegmentSize(segment));
     const onBytesScanned = async (bytes: number) => {
       const doneBytes = sum(segmentSizes.slice(0, this.#segmentNumber)) + bytes;
       await onProgress?.({ doneBytes, totalBytes: Math.max(doneBytes, sum(segmentSizes)) });
@@ -145,47 +137,43 @@ export class LogIndexer implements Indexer {
   ): Promise<boolean> {
     const segment = this.#currentSegment;
     const { endOffset: startOffset, rowCount, skippedCount, continuity } = this.#checkpoint;
-    // A log that ends before the commit hint has lost entries. Ignore an unreadable hint: `raft log verify` reports it.
-    // The hint of a growing copy may already cover a file that was not listed.
-    const requiredLastIndex = this.#location.isStaged
-      ? 0n
-      : await readRequiredLastIndex(this.#location, segment).catch(() => 0n);
-    const scanOptions = buildScanOptions(this.#location, segment, continuity);
-    await using file = await LogFile.open(segment.path);
-    const { bytes: fileBytes, modifiedAtMs } = await file.readSizeAndMtime();
-    const fileFingerprint = `${segment.path} ${scanOptions.segmentPosition} ${fileBytes} ${modifiedAtMs}`;
+    await using file = await LogFile.openSegment(segment);
+    const { bytes, modifiedAtMs } = await file.readSizeAndMtime();
+    const fileFingerprint = [
+      segment.path,
+      this.#location.segments.length,
+      this.rows.commitIndex,
+      bytes,
+      modifiedAtMs,
+    ].join();
     if (fileFingerprint === this.#scannedFileFingerprint) return false;
     this.rows.truncate(rowCount, skippedCount);
     this.rows.startSegment(segment);
     const lastEntry = { offset: 0, end: 0, rowCount };
-    const visitor = this.#createVisitor(lastEntry, requiredLastIndex);
-    const scan = scanLog({ ...scanOptions, batchChecker: this.#crcChecker, startOffset, fileBytes }, visitor);
-    let step = scan.next();
-    while (!step.done) {
-      const { position, length } = step.value;
-      step = scan.next(await file.read(position, length));
-      await onBytesScanned(position + Math.min(length, SCAN_CHUNK_BYTES));
-      if (this.#isPastSelection || signal?.aborted === true) return true;
-    }
-    if (step.value.last !== undefined)
+    const onScanned = (result: ScanResult) => {
+      this.#scannedFileFingerprint = fileFingerprint;
+      if (result.last === undefined) return;
       this.#checkpoint = {
         endOffset: lastEntry.end,
         rowCount: lastEntry.rowCount,
         skippedCount: this.rows.skippedCount,
-        continuity: advanceContinuity(continuity, step.value),
+        continuity: advanceContinuity(continuity, result),
         lastEntryOffset: lastEntry.offset,
       };
-    const missingEntriesProblem = findMissingCommittedEntries(step.value, scanOptions.firstIndex, requiredLastIndex);
-    if (missingEntriesProblem !== undefined) visitor.problem(missingEntriesProblem);
-    this.#scannedFileFingerprint = fileFingerprint;
+    };
+    const options = { ...this.#options, ...continuity, batchChecker: this.#crcChecker, startOffset, onScanned };
+    for await (const doneBytes of scanSegment(this.#location, segment, {
+      ...options,
+      ...this.#createVisitor(lastEntry),
+    })) {
+      await onBytesScanned(doneBytes);
+      if (this.#isPastSelection || signal?.aborted === true) break;
+    }
     return true;
   }
 
   /** Creates a visitor that adds rows and updates `lastEntry` with each valid entry. */
-  #createVisitor(
-    lastEntry: { offset: number; end: number; rowCount: number },
-    requiredLastIndex: bigint,
-  ): Required<ScanVisitor> {
+  #createVisitor(lastEntry: { offset: number; end: number; rowCount: number }): ScanVisitor {
     return {
       frame: (offset, index, term, commandBytes, chunk, frameStart) => {
         if (this.#isPastSelection) return;
@@ -201,9 +189,8 @@ export class LogIndexer implements Indexer {
         lastEntry.end = offset + FRAME_HEADER_BYTES + commandBytes;
         lastEntry.rowCount = this.rows.rowCount;
       },
-      problem: (rawProblem) => {
-        const problem = escalateTornTail(rawProblem, requiredLastIndex);
-        if (this.#isPastSelection || (this.#options.writerStatus === 'running' && isUnfinishedTail(problem))) return;
+      problem: (problem) => {
+        if (this.#isPastSelection) return;
         this.rows.members.observeDamage(problem);
         if (this.#selector?.evaluate({ type: 'problem', problem }).isShown !== false) this.rows.addDamage(problem);
       },

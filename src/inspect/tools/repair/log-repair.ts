@@ -124,7 +124,10 @@ function throwIfSegmentOfLog(location: LogLocation): void {
 
 async function throwIfWrongDonor({ log, donor }: RepairRequest): Promise<void> {
   if (donor === undefined) return;
-  const [path, donorPath] = await Promise.all([log, donor].map(({ location }) => realpath(location.segments[0].path)));
+  const firstSegments = [log, donor].map(({ location }) => location.segments[0]);
+  const [path, donorPath] = await Promise.all(
+    firstSegments.map((each) => realpath(each.isPlaceholder ? dirname(each.path) : each.path)),
+  );
   if (path === donorPath) throw createUsageError('--from must be the log of another node.');
   await requireSameCluster(log.location, donor.location);
 }
