@@ -3,6 +3,7 @@
 
 import { assertNever } from '../lib/assert.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../lib/limits.ts';
+import type { DamagedFrame } from './damaged-frame.ts';
 import { FRAME_BYTES_MIN, FRAME_HEADER_BYTES } from './frame.ts';
 import {
   countPlausibleFields,
@@ -50,6 +51,8 @@ export interface Problem {
   readonly index?: bigint;
   /** Set if the region is exactly the frame of entry `index`: its SIZE and the next valid frame agree on that. */
   readonly isOneFrame?: true;
+  /** Set if a complete native frame could begin here. */
+  readonly frame?: DamagedFrame;
   /** Set in a torn tail that may hold an acknowledged entry: see `TornTail.maybeAcknowledged`. */
   readonly isSuspect?: true;
   readonly detail: string;
@@ -79,6 +82,7 @@ export interface DamageEvidence {
   readonly segmentPosition: 'last' | 'earlier';
   /** The bytes at `offset`, read as a frame header. */
   readonly header: RawFrameHeader;
+  readonly frame: DamagedFrame | undefined;
   readonly expected: ExpectedEntry;
   readonly fileIdentity: FileIdentity;
   /** The frame's true SIZE if one flipped bit explains its bad checksum. Set only for the first damage in a file. */
@@ -106,7 +110,7 @@ export function classifyDamage(evidence: DamageEvidence): DamageVerdict {
     const detail =
       evidence.sizeWithoutBitFlip === undefined
         ? `${frameLabel} is incomplete: a sector of the last write never reached the disk`
-        : `${frameLabel} has one flipped bit, from an interrupted write or from later damage`;
+        : `${frameLabel} has a bad checksum, from an interrupted write or from later damage`;
     return { kind: 'torn-tail', detail };
   }
   if (evidence.nextIndex !== undefined) return classifyMidLogDamage(evidence, frameLabel);
@@ -171,6 +175,8 @@ function classifyTail(evidence: DamageEvidence, frameLabel: string): DamageVerdi
     return { kind: 'checksum-mismatch', detail: `${frameLabel} has a size of 0` };
   }
   if (declaredEnd > fileBytes) {
+    if (evidence.sizeWithoutBitFlip !== undefined)
+      return { kind: 'torn-tail', detail: `${frameLabel} has a size that reaches past the end of the file` };
     return {
       kind: 'torn-tail',
       detail: `${frameLabel} is truncated: ${declaredEnd - fileBytes} bytes are missing`,

@@ -12,6 +12,7 @@ import {
   getDeclaredFrameEnd,
   type Problem,
 } from './damage.ts';
+import { examineFrame } from './damaged-frame.ts';
 import { FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES, type Position } from './frame.ts';
 import { countPlausibleFields, isPlausibleSize, type RawFrameHeader, readFrameHeader } from './frame-header.ts';
 import { type FrameCallback, FrameWalker, type OrderViolation } from './frame-walker.ts';
@@ -90,9 +91,6 @@ export interface ScanResult {
   /** The torn tail, if any. A node may truncate it only if no problem is fatal. */
   readonly tornTail: TornTail | undefined;
 }
-
-/** The reflected polynomial of CRC-32. */
-const CRC32_POLYNOMIAL = 0xedb88320;
 
 /** Disks write sectors of this size, or a multiple of it, atomically. */
 const SECTOR_BYTES = 512;
@@ -221,6 +219,7 @@ class LogScanner {
       ...(index === undefined || verdict.kind === 'garbage-tail' ? {} : { index }),
       ...(isNextIndex && getDeclaredFrameEnd(evidence) === evidence.endOffset ? { isOneFrame: true } : {}),
       ...(this.#truncation?.maybeAcknowledged && { isSuspect: true }),
+      ...(evidence.frame && { frame: evidence.frame }),
       detail: verdict.detail,
       fatal: this.#truncation === undefined,
     });
@@ -231,17 +230,20 @@ class LogScanner {
     const header = yield* readFrameHeader(this.#window, offset);
     const expected = { index: this.#walker.expectedIndex, termMin: this.#walker.termMin };
     const fileIdentity = this.#walker.entryCount > 0 || (this.#options.startOffset ?? 0) > 0 ? 'log' : 'unknown';
-    // Test only the first damaged frame for a flipped bit. That frame alone decides what a node truncates, and
-    // testing every one would make the scan quadratic.
+    // Only the first damaged frame decides what a node truncates. A later one is examined only within its damaged
+    // range, or the scan would be quadratic.
     const isFirstDamage = this.#truncation === undefined && !this.#hasFatalProblem;
-    const sizeWithoutBitFlip = isFirstDamage ? yield* findSizeIfBitFlipped(this.#window, offset, header) : undefined;
+    let frame = isFirstDamage ? yield* examineFrame(this.#window, offset, header, this.#window.fileBytes) : undefined;
+    const sizeWithoutBitFlip = frame?.flippedBit && frame.size;
     const damageStart = { offset, header, expected, dataEnd, fileIdentity, sizeWithoutBitFlip } as const;
     const nextFrame = yield* findNextFrame(this.#window, damageStart, this.#budget);
     const { fileBytes } = this.#window;
     const end = nextFrame?.offset ?? fileBytes;
+    if (!isFirstDamage) frame = yield* examineFrame(this.#window, offset, header, end);
     const search = { startOffset: offset, endOffset: end, sectorEndMax: dataEnd, dataEnd };
     return {
       ...damageStart,
+      frame,
       endOffset: end,
       fileBytes,
       nextIndex: nextFrame?.index,
@@ -335,58 +337,6 @@ class LogScanner {
       ...(lastIndex === undefined ? {} : { lastIndex }),
     };
   }
-}
-
-/**
- * Returns the correct SIZE of a damaged frame that is intact except for one flipped bit, otherwise undefined. There
- * are no false negatives. The false positive rate is the frame's length in bits divided by 2^32, so treat a match as
- * a reason for caution and never use it to repair.
- */
-function* findSizeIfBitFlipped(
-  window: FileWindow,
-  offset: number,
-  header: RawFrameHeader,
-): ReadSteps<number | undefined> {
-  // Try flips in SIZE first. With a wrong SIZE, the check below would cover the wrong bytes, and an accidental match
-  // would hide later frames.
-  for (let bit = 0; bit < 32; bit++) {
-    const size = (header.size ^ (1 << bit)) >>> 0;
-    const resized = yield* copyFrameWithSize(window, offset, size);
-    if (resized !== undefined && crc32(resized, FRAME_FIELD_OFFSETS.term) === header.crc) return size;
-  }
-  const frame = yield* copyFrameWithSize(window, offset, header.size);
-  return frame !== undefined && isExplainedByBitFlip(frame, header.crc) ? header.size : undefined;
-}
-
-/** Copies a frame with its SIZE replaced by `size`. Returns undefined if that size is invalid or exceeds the file. */
-function* copyFrameWithSize(window: FileWindow, offset: number, size: number): ReadSteps<Uint8Array | undefined> {
-  const length = FRAME_HEADER_BYTES + size;
-  if (!isPlausibleSize(size) || offset + length > window.fileBytes) return undefined;
-  if (!(yield* window.load(offset, length))) return undefined;
-  const bufferOffset = offset - window.chunkOffset;
-  const frame = new Uint8Array(window.bytes.subarray(bufferOffset, bufferOffset + length));
-  new DataView(frame.buffer).setUint32(FRAME_FIELD_OFFSETS.size, size, true);
-  return frame;
-}
-
-/**
- * Whether one flipped bit explains a wrong checksum. A CRC is linear: the XOR of the stored and the computed checksum
- * is the CRC of the error alone. So the loop undoes the CRC computation on that XOR, byte by byte, and a single-bit
- * error shows up as a single bit at the byte where it occurred.
- */
-function isExplainedByBitFlip(frame: Uint8Array, storedCrc: number): boolean {
-  let register = crc32(frame, FRAME_FIELD_OFFSETS.term) ^ storedCrc;
-  if (hasOneBitSet(register)) return true;
-  for (let bufferOffset = frame.length - 1; bufferOffset >= FRAME_FIELD_OFFSETS.term; bufferOffset--) {
-    for (let bit = 0; bit < 8; bit++)
-      register = register < 0 ? ((register ^ CRC32_POLYNOMIAL) << 1) | 1 : register << 1;
-    if (register >>> 8 === 0 && hasOneBitSet(register)) return true;
-  }
-  return false;
-}
-
-function hasOneBitSet(value: number): boolean {
-  return value !== 0 && (value & (value - 1)) === 0;
 }
 
 /**

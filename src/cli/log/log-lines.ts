@@ -12,6 +12,7 @@ import { sum } from '../../lib/math.ts';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
+import { describeFlippedBit } from '../../logfmt/damaged-frame.ts';
 
 /** The fixed widths of all columns but the last. Rows are streamed, so a longer value shifts the rest of its line. */
 const COLUMN_WIDTHS = { offset: 10, index: 8, term: 6, time: 19, size: 8, kind: 8 } as const;
@@ -62,9 +63,11 @@ export function renderVerifyReport(report: VerifyReport): string {
   // Spell out "no entries": an empty log is valid, but it may have been truncated by mistake.
   const entryCount = entries === 0 ? 'no entries' : pluralize(entries, 'entry', 'entries');
   // A file without any entry may as well be an intact file of another program.
-  const failure = entries === 0 && problems[0]?.problem === 'not-a-log' ? 'NOT RECOGNIZED' : 'DAMAGED';
+  const isUnknown = entries === 0 && problems[0]?.problem === 'not-a-log' && !problems[0].flippedBit;
+  const failure = isUnknown ? 'NOT RECOGNIZED' : 'DAMAGED';
+  const verdict = report.suspectTail ? `${ok ? '' : 'DAMAGED, '}SUSPECT TAIL` : ok ? 'ok' : failure;
   const lines = [
-    `${file}: ${ok ? 'ok' : failure}, ${entryCount} in ${pluralize(bytes, 'byte')}${range}`,
+    `${file}: ${verdict}, ${entryCount} in ${pluralize(bytes, 'byte')}${range}`,
     ...problems.map(formatVerifyProblem),
     ...(problemsLeftOut === 0 ? [] : [`  and ${pluralize(problemsLeftOut, 'more problem')}`]),
   ];
@@ -135,8 +138,11 @@ export function formatSnapshotReport({ file, snapshotOf: snapshotIndex, ok }: Sn
   return `${file}: ${ok ? 'ok' : 'DAMAGED'}, ${content}`;
 }
 
-function formatVerifyProblem({ problem: kind, offset, length, detail, fatal }: VerifyProblem): string {
-  return `  ${fatal ? 'fatal' : 'note '}  ${kind} at offset ${offset}, ${pluralize(length, 'byte')}: ${detail}`;
+function formatVerifyProblem({ problem: kind, offset, length, detail, fatal, flippedBit }: VerifyProblem): string {
+  const cause = flippedBit
+    ? `\n         ${describeFlippedBit(flippedBit)}: bit ${flippedBit.bit} at offset ${flippedBit.offset}.`
+    : '';
+  return `  ${fatal ? 'fatal' : 'note '}  ${kind} at offset ${offset}, ${pluralize(length, 'byte')}: ${detail}${cause}`;
 }
 
 function formatCells(getCell: (column: ColumnName) => string, indexName: IndexName): string {

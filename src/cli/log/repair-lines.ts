@@ -6,7 +6,7 @@ import { suggest } from '../../lib/text/suggestion.ts';
 import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
 
 const VERDICT_TEXTS: Readonly<Record<PlanReport['verdict'], string>> = {
-  whole: 'nothing to repair: the log is not damaged.',
+  whole: 'nothing to repair: the log has no fatal damage.',
   repairable: 'the log can be repaired:',
   refused: 'no safe repair was found.',
 };

@@ -63,7 +63,7 @@ pass --apply while a node is using the log.`;
     const repair = async (name: string) => {
       const request = await this.#resolveRequest(name, flags);
       const { verdict } = flags.apply ? await this.#apply(request) : await this.#preview(request);
-      if (verdict === 'whole') this.note(await findDamage(request.log.location));
+      if (verdict === 'whole') this.note(await findDamage(request.log.location, request.log.writerStatus === 'none'));
       return verdict !== 'refused';
     };
     if (!(await checkEachLog(names, repair))) this.exit(getExitCode('damaged'));

@@ -33,8 +33,12 @@ It is also 65 for an unrecognized file, and 78 for a recognized but unsupported 
 directory with an unfinished recovery, rejoin or restore. Safe to run on a live node, where a write in progress does not
 count as damage.
 
+A suspect tail may hold an acknowledged entry. Outside a data directory, it gives 65 if one flipped bit would explain
+it, or if the file ends with that complete frame.
+
 --json prints one object per file. A log file has the fields file, bytes, entries, first, last, problems,
-problemsLeftOut and ok. raft's own snapshots have file, snapshotOf and ok. Other systems' snapshots, databases and
+problemsLeftOut and ok, and perhaps suspectTail. raft's own snapshots have file, snapshotOf and ok.
+Other systems' snapshots, databases and
 backups have file, ok and problems, plus fields that depend on the format. For an etcd, Consul, Nomad or Vault data
 directory, a final object says whether the server would start, in fields such as system, ok, failure and advice.`;
 

@@ -54,7 +54,8 @@ export function escalateTornTail(problem: Problem, commitHint: bigint): Problem 
   const { kind, index, detail } = problem;
   if (kind !== 'torn-tail' || index === undefined || index > commitHint) return problem;
   const reason = `entries up to ${commitHint} are committed and must not be truncated`;
-  return { ...problem, detail: `${detail}; ${reason}`, fatal: true };
+  const { isSuspect: _, ...certain } = problem;
+  return { ...certain, detail: `${detail}; ${reason}`, fatal: true };
 }
 
 /** Reports a log that ends before the commit hint, unless it has a torn tail: `escalateTornTail` covers that. */

@@ -18,6 +18,7 @@ export async function findDamage(location: LogLocation, isSuspect = false): Prom
     for (;;) {
       const { done, value } = await reports.next();
       if (done === true) return value.ok ? undefined : formatDamageWarning(location);
+      if ('suspectTail' in value) return formatDamageWarning(location);
       if ('snapshotOf' in value && !value.ok)
         return `The snapshot ${value.file} is damaged. See ${suggest('log verify', listLogArguments(location))}.`;
     }

@@ -7,6 +7,7 @@ import { readCommitHint } from './commit-hint.ts';
 import { EntryVariables } from './entry/expression/entry-values.ts';
 import { findEntryCaller, getPayloadKind } from './entry/payload.ts';
 import { type IndexerOptions, LogIndexer } from './index/log-indexer.ts';
+import { recordsCommitIndex } from './known-commit.ts';
 import { getDataDirectory, hasSnapshotBeforeLog, type LogLocation } from './locate.ts';
 import type { SegmentItem } from './log-file.ts';
 import type { LogOrigin, LogSource, ServerExamination, VerifyOutcome } from './log-source.ts';
@@ -64,8 +65,10 @@ export class NativeSource implements LogSource {
     let ok =
       !hasSnapshotBeforeLog(location) || hasSnapshotBeforeLog({ ...location, snapshotIndex: intactSnapshotIndex });
     let isRepairable = false;
+    let tailAdvice: readonly string[] = [];
     for await (const report of verifyLog(location, options, intactSnapshotIndex)) {
       yield report;
+      if (report.suspectTail && ok) tailAdvice = adviseOnSuspectTail(location, report.ok);
       ok &&= report.ok;
       // Repair cannot recover anything from a file that is not a log.
       isRepairable ||= report.problems.some(({ fatal, problem }) => fatal && problem !== 'not-a-log');
@@ -75,7 +78,7 @@ export class NativeSource implements LogSource {
     // No node starts from data that a rejoin has set aside.
     const isInUse = directory !== undefined && !basename(resolve(directory)).startsWith(OLD_DATA_PREFIX);
     const advice = location.kind === 'directory' && isInUse ? [healingNote] : [];
-    return { ok, advice: isRepairable ? [...advice, repairCommand] : [] };
+    return { ok, advice: isRepairable ? [...advice, repairCommand] : tailAdvice };
   }
 
   async examineServer(): Promise<ServerExamination> {
@@ -103,6 +106,18 @@ export class NativeSource implements LogSource {
   async readClusterId(): Promise<string | undefined> {
     return (await readLogIdentity(this.#location))?.clusterId;
   }
+}
+
+function adviseOnSuspectTail(location: LogLocation, isTolerable: boolean): readonly string[] {
+  const doubt = 'The damaged end may hold an acknowledged entry.';
+  const path = getRepairPath(location);
+  if (!recordsCommitIndex(location))
+    return [`${doubt} Compare it with the log of another node:`, suggest('log diff', [location.path, 'OTHER'])];
+  if (isTolerable) return [`${doubt} The node truncates it, and cannot lead until a leader has sent it again.`];
+  return [
+    `${doubt} No other voter has a copy, so the node does not start.`,
+    suggest('recover plan', [path], 'shows what is left'),
+  ];
 }
 
 /** Returns the path to suggest for `raft log repair`. Repair needs the whole log, not a single segment. */

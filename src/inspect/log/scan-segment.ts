@@ -3,8 +3,10 @@
 
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import type { Problem } from '../../logfmt/damage.ts';
+import { FRAME_HEADER_BYTES } from '../../logfmt/frame.ts';
 import { type ScanOptions, type ScanResult, type ScanVisitor, scanLog } from '../../logfmt/scan.ts';
 import { escalateTornTail, findMissingCommittedEntries, readCommitHint } from './commit-hint.ts';
+import { recordsCommitIndex } from './known-commit.ts';
 import { hasSnapshotBeforeLog, type LogLocation, type SegmentFile } from './locate.ts';
 import { LogFile, readFrameHeaderAt } from './log-file.ts';
 
@@ -33,15 +35,17 @@ export async function* scanSegment(
   const requiredIndex =
     isLast && !location.isStaged ? (options.requiredIndex ?? (await readCommitHint(location).catch(() => 0n))) : 0n;
   const start = { ...getLogStart(location, segment), ...options };
+  await using file = await LogFile.openSegment(segment);
+  const { bytes: fileBytes } = await file.readSizeAndMtime();
   const judge = (found: Problem): readonly Problem[] => {
-    const problem = escalateTornTail(found, requiredIndex);
+    const problem = recordsCommitIndex(location)
+      ? escalateTornTail(found, requiredIndex)
+      : escalateSuspectTail(found, fileBytes);
     return options.writerStatus === 'running' && isUnfinishedTail(problem) ? [] : [problem];
   };
   const report = (found: Problem | undefined) => {
     for (const problem of found ? judge(found) : []) options.problem?.(problem);
   };
-  await using file = await LogFile.openSegment(segment);
-  const { bytes: fileBytes } = await file.readSizeAndMtime();
   const wrongName = location.isStaged || start.startOffset ? undefined : await checkName(segment, start);
   report(wrongName);
   const segmentPosition = isLast ? location.end : 'earlier';
@@ -61,6 +65,16 @@ export async function* scanSegment(
   const problems = [wrongName ?? [], step.value.problems, missing ?? []].flat().flatMap(judge);
   options.onScanned?.({ ...step.value, problems, fatal: step.value.fatal || problems.some(({ fatal }) => fatal) });
   yield fileBytes;
+}
+
+/**
+ * Outside a data directory, nothing shows that a node could do without a suspect tail. So it is fatal, unless a torn
+ * write is as likely: a frame that is followed by preallocated zeros may just lack its last bytes.
+ */
+function escalateSuspectTail(problem: Problem, fileBytes: number): Problem {
+  const { isSuspect, offset, frame } = problem;
+  const isComplete = frame && (frame.flippedBit || offset + FRAME_HEADER_BYTES + frame.size === fileBytes);
+  return isSuspect && isComplete ? { ...problem, fatal: true } : problem;
 }
 
 /** The log of a directory must start at index 1, unless a snapshot covers the entries before it. */

@@ -2,11 +2,13 @@ import { requirePresent } from '../../lib/assert.ts';
 import { maxBigInt } from '../../lib/math.ts';
 import { BATCH_CRC_CHUNK_BYTES, BatchCrcChecker } from '../../logfmt/batch-crc.ts';
 import type { Problem, ProblemKind } from '../../logfmt/damage.ts';
+import type { FlippedBit } from '../../logfmt/damaged-frame.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
 import { readCommitHint } from './commit-hint.ts';
 import type { LogLocation, SegmentFile } from './locate.ts';
 import { LogFile } from './log-file.ts';
+import { isOnlyVoter } from './only-voter.ts';
 import { type OnProgress, readLogSize } from './progress.ts';
 import type { ReadOptions } from './read-log.ts';
 import { advanceContinuity, type Continuity, type SegmentScan, scanSegment } from './scan-segment.ts';
@@ -22,7 +24,9 @@ export interface VerifyReport {
   readonly problems: readonly VerifyProblem[];
   /** The number of problems omitted because of `PROBLEMS_KEPT_MAX`. */
   readonly problemsLeftOut: number;
-  /** Whether a node would start with this file, because no problem is fatal. */
+  /** Set if the file ends in damage that may hold an acknowledged entry. */
+  readonly suspectTail?: true;
+  /** Whether a node would start with this file. */
   readonly ok: boolean;
 }
 
@@ -41,6 +45,8 @@ export interface VerifyProblem {
   readonly detail: string;
   /** Whether the problem would prevent a node from starting. */
   readonly fatal: boolean;
+  /** The one bit that would explain the checksum. */
+  readonly flippedBit?: FlippedBit;
 }
 
 export interface VerifyOptions extends ReadOptions {
@@ -70,12 +76,12 @@ export async function* verifyLog(
   for (const segment of location.segments) {
     const result = await scanUntilStable(location, segment, { ...options, ...continuity }, onBytes);
     earlierBytes += result.bytes;
-    yield buildVerifyReport(segment, result);
+    yield await buildVerifyReport(location, segment, result);
     continuity = advanceContinuity(continuity, result);
   }
 }
 
-/** Rescans while the file keeps changing: a running node's unfinished write can look like a fatal problem. */
+/** Rescans while the file keeps changing: a running node's unfinished write can look like damage. */
 async function scanUntilStable(
   location: LogLocation,
   segment: SegmentFile,
@@ -89,12 +95,18 @@ async function scanUntilStable(
     for await (const bytes of scanSegment(location, segment, { ...options, onScanned: (each) => (scanned = each) }))
       onBytes(bytes);
     const result = requirePresent(scanned, 'the result of a finished scan');
-    if (options.writerStatus === 'none' || !result.fatal || rescans === RESCANS_MAX) return result;
+    const isAlarming = result.fatal || result.problems.some((problem) => problem.isSuspect);
+    if (options.writerStatus === 'none' || !isAlarming || rescans === RESCANS_MAX) return result;
     if (!(await file.hasChangedSince(statsBefore))) return result;
   }
 }
 
-function buildVerifyReport(segment: SegmentFile, result: ScanResult): VerifyReport {
+async function buildVerifyReport(
+  location: LogLocation,
+  segment: SegmentFile,
+  result: ScanResult,
+): Promise<VerifyReport> {
+  const isSuspect = result.problems.some((problem) => problem.isSuspect);
   return {
     file: segment.shownAs ?? segment.path,
     bytes: result.bytes,
@@ -103,7 +115,8 @@ function buildVerifyReport(segment: SegmentFile, result: ScanResult): VerifyRepo
     last: toPositionJson(result.last),
     problems: result.problems.map(toProblemJson),
     problemsLeftOut: result.problemsLeftOut,
-    ok: !result.fatal,
+    ...(isSuspect && { suspectTail: true }),
+    ok: !result.fatal && !(isSuspect && (await isOnlyVoter(location))),
   };
 }
 
@@ -113,5 +126,6 @@ export function toPositionJson(position: Position | undefined): PositionJson | n
 
 export function toProblemJson(problem: Problem): VerifyProblem {
   const { kind, offset, length, index, detail, fatal } = problem;
-  return { problem: kind, kind, offset, length, index: index?.toString() ?? null, detail, fatal };
+  const json = { problem: kind, kind, offset, length, index: index?.toString() ?? null, detail, fatal };
+  return problem.frame?.flippedBit ? { ...json, flippedBit: problem.frame.flippedBit } : json;
 }

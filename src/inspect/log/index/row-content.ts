@@ -136,11 +136,13 @@ export async function* readRowItems(rows: RowLookup, firstRow: number): AsyncGen
   }
 }
 
-/** Reads the bytes of a row: a complete entry, or the first `EXCERPT_BYTES_MAX` bytes of a damaged range. */
+/** Reads the bytes of a row: a complete entry, or the start of a damaged range, including its first frame. */
 export async function readRowBytes(row: IndexedRow): Promise<RowBytes> {
   const { segment, offset } = row;
-  if (row.type === 'damage')
-    return { row, bytes: await readBytes(segment.path, offset, Math.min(row.length, EXCERPT_BYTES_MAX)) };
+  if (row.type === 'damage') {
+    const bytesMax = Math.max(EXCERPT_BYTES_MAX, FRAME_HEADER_BYTES + (row.frame?.size ?? 0));
+    return { row, bytes: await readBytes(segment.path, offset, Math.min(row.length, bytesMax)) };
+  }
   return { row, bytes: await readRecord(row), ...(await readEarlierRecords(row)) };
 }
 

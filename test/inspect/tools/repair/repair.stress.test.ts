@@ -22,7 +22,7 @@ import { apply, commandsOf, donorOf, isGood, NodeDir, planFor, short } from './r
 
 /** Every fixture of a damaged log, and what becomes of it alone and with an undamaged log to take entries from. */
 const FIXTURES: readonly (readonly [name: string, alone: string, withOther: string])[] = [
-  ['bad-last-frame', 'whole', 'whole'],
+  ['bad-last-frame', 'cut 402', 'cut 402'],
   ['bitflip-command', 'cut 202', 'fill 202-202'],
   ['bitflip-size', 'cut 202', 'fill 202-202'],
   ['empty', 'whole', 'whole'],

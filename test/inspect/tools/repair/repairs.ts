@@ -10,7 +10,7 @@ import { planRepair, type RepairPlan } from '../../../../src/inspect/tools/repai
 import { locateRepairedLog, toPlanReport } from '../../../../src/inspect/tools/repair/report.ts';
 import { surveyLog } from '../../../../src/inspect/tools/repair/survey.ts';
 import { decodeHardState, encodeCommitHint } from '../../../../src/logfmt/records.ts';
-import { logIndex } from '../../../../src/raft/model/brands.ts';
+import { logIndex, nodeId } from '../../../../src/raft/model/brands.ts';
 import { NodeDisk } from '../../../../src/raft/storage/node-disk.ts';
 import { openStorage } from '../../../../src/raft/storage/open-storage.ts';
 import { STORAGE_OPTIONS } from '../../../raft/storage/workload.ts';
@@ -79,7 +79,10 @@ export class NodeDir {
   async start(): Promise<number | undefined> {
     try {
       // With the limits of production, since they decide what a torn tail is.
-      const { store, recovered } = await openStorage(this.disk, { ...STORAGE_OPTIONS, limits: {} });
+      // A sole voter would refuse a suspect tail.
+      const peers = ['1', '2'].map((id) => ({ id: nodeId(id), url: `http://127.0.0.1:${id}` }));
+      const identity = { ...STORAGE_OPTIONS.identity, peers };
+      const { store, recovered } = await openStorage(this.disk, { ...STORAGE_OPTIONS, identity, limits: {} });
       await store.close();
       return recovered.lastIndex;
     } catch (error) {
