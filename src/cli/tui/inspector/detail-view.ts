@@ -15,7 +15,8 @@ import { isPastCommitIndex } from '../../../inspect/log/known-commit.ts';
 import type { IndexName } from '../../../inspect/log/locate.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
-import { FRAME_FIELD_OFFSETS } from '../../../logfmt/frame.ts';
+import { describeFlippedBit, getFrameField } from '../../../logfmt/damaged-frame.ts';
+import { decodeFrameHeader, FRAME_FIELD_OFFSETS, FRAME_HEADER_BYTES, type FrameHeader } from '../../../logfmt/frame.ts';
 import {
   EMPTY_LINE,
   type Line,
@@ -68,7 +69,7 @@ export function renderDetailPane(
   if (bytes === undefined || !isSameRow(bytes.row, row)) return { title, ...blankPane };
   const { headerLines, format, body, isFrame } =
     row.type === 'damage'
-      ? buildDamageDetail(row, bytes, name, { rows, columns })
+      ? buildDamageDetail(row, bytes, { name, log }, { rows, columns })
       : buildEntryDetail(row, bytes, { entryEffect, log }, state, columns);
   const length = row.type === 'damage' && bytes.bytes.length < row.length ? `first ${bytes.bytes.length} bytes, ` : '';
   const location = `${length}offset ${row.offset} of ${row.segment.name}`;
@@ -159,23 +160,72 @@ function buildEntryDetail(
   return { headerLines, format, body, isFrame };
 }
 
-function buildDamageDetail(row: IndexedDamage, { bytes }: RowBytes, name: string, size: TerminalSize): DetailContent {
+function buildDamageDetail(
+  row: IndexedDamage,
+  { bytes }: RowBytes,
+  { name, log }: { readonly name: string; readonly log: RowLookup },
+  size: TerminalSize,
+): DetailContent {
   const { rows, columns } = size;
   const command = wrapShellCommand(suggest('log verify', [name]), columns);
-  const headline = wrapToLines(`${row.detail.charAt(0).toUpperCase()}${row.detail.slice(1)}.`, columns, 'bold');
+  const flippedBit = row.frame?.flippedBit;
+  const cause = flippedBit ? ` ${describeFlippedBit(flippedBit)}.` : '';
+  const headline = wrapToLines(`${row.detail.charAt(0).toUpperCase()}${row.detail.slice(1)}.${cause}`, columns, 'bold');
   const effect = wrapField('effect', describeDamageEffect(row), columns, getDamageStyle(row));
   const advice = command.map((text) => line(text, 'kind'));
   const place = [renderField('offset', `${row.offset}`), renderField('size', pluralize(row.length, 'byte'))];
   // A low pane needs its rows for the dump.
   const fields = rows < DAMAGE_PLACE_ROWS_MIN ? effect : [...effect, ...place, EMPTY_LINE];
-  const headerLines = [...headline, ...fields, ...advice];
-  const isFrame = row.isOneFrame === true && row.segment.format === undefined;
-  return { headerLines, format: 'hex', body: createHexBody(bytes, row.offset, columns, isFrame), isFrame };
+  const header = findDamagedHeader(row, bytes);
+  const isFrame = header !== undefined;
+  const body = createHexBody(bytes, row.offset, columns, isFrame, flippedBit?.offset);
+  const frameLines = isFrame ? renderDamagedFrame(row, header, bytes, log.members, columns) : [];
+  const rest = [...frameLines, ...fields, ...advice];
+  // Repeat the marked line of the dump if it would be out of view.
+  const markedLine = Math.floor(((flippedBit?.offset ?? 0) - row.offset) / chooseBytesPerLine(columns));
+  const isHidden = flippedBit && headline.length + rest.length + markedLine >= rows;
+  const headerLines = [
+    ...headline,
+
+    ...(isHidden ? body.renderRange(markedLine, markedLine + 1) : []),
+    ...rest,
+  ];
+  return { headerLines, format: 'hex', body, isFrame };
 }
 
-function describeDamageEffect({ fatal, segment }: IndexedDamage): string {
+/** Another system's damaged entry is never decoded, because its secrets could not be masked. */
+function findDamagedHeader({ segment, kind, frame }: IndexedDamage, bytes: Uint8Array): FrameHeader | undefined {
+  const isFrame = frame?.flippedBit || kind === 'torn-tail' || kind === 'checksum-mismatch' || kind === 'oversized';
+  return segment.format === undefined && isFrame ? decodeFrameHeader(bytes) : undefined;
+}
+
+function renderDamagedFrame(
+  { frame }: IndexedDamage,
+  header: FrameHeader,
+  bytes: Uint8Array,
+  members: MemberHistory,
+  columns: number,
+): readonly Line[] {
+  const computed = frame ? `computed ${formatPaddedHex(frame.computedCrc)}` : 'not computable';
+  const pieces = [
+    span(`CRC stored ${formatPaddedHex(header.crc)}`, 'crc'),
+    span(computed, 'crc'),
+    span(`TERM ${header.term}`, 'term'),
+    span(`INDEX ${header.index}`, 'index'),
+    span(`SIZE ${header.size}`, 'size'),
+  ];
+  const command = bytes.subarray(FRAME_HEADER_BYTES, FRAME_HEADER_BYTES + (frame?.size ?? header.size));
+  const text = command.length === 0 ? 'nothing' : describeEntry(header.index, { command }, members).headline;
+  return [
+    ...wrapSpans(pieces, columns),
+    ...wrapAndTruncate(`COMMAND, unverified: ${text}`, columns, 1).map((each) => line(each)),
+  ];
+}
+
+function describeDamageEffect({ fatal, isSuspect, segment }: IndexedDamage): string {
   // Whether another system can start also depends on its other files, which only `raft log verify` reads.
   if (segment.format !== undefined) return fatal ? 'Fatal.' : 'Not fatal.';
+  if (isSuspect) return `${fatal ? 'Fatal. ' : ''}This suspect tail may hold an acknowledged entry.`;
   return fatal ? 'Fatal. A node cannot start from this log.' : 'Not fatal. A node truncates the log here at startup.';
 }
 
@@ -222,19 +272,20 @@ function formatTitle(row: IndexedRow, indexName: IndexName): string {
 
 const BYTES_PER_LINE_CHOICES = [32, 16, 8, 4] as const;
 
-/** The style of each frame field with its starting offset, last field first. */
-const FIELD_STYLES: readonly (readonly [from: number, style: Style])[] = [
-  [FRAME_FIELD_OFFSETS.command, 'plain'],
-  [FRAME_FIELD_OFFSETS.size, 'size'],
-  [FRAME_FIELD_OFFSETS.index, 'index'],
-  [FRAME_FIELD_OFFSETS.term, 'term'],
-  [FRAME_FIELD_OFFSETS.crc, 'crc'],
-];
+/** Chooses the widest dump that fits. A line takes 10 columns for the offset, 4 per byte, and 2 for gaps. */
+function chooseBytesPerLine(columns: number): number {
+  return BYTES_PER_LINE_CHOICES.find((count) => 10 + 4 * count + 2 <= columns) ?? 4;
+}
 
 /** Creates a hex dump with ASCII text, of bytes that start at `fileOffset`. The header of a frame is coloured. */
-function createHexBody(bytes: Uint8Array, fileOffset: number, columns: number, isFrame: boolean): LazyLines {
-  // Choose the widest dump that fits. A line takes 10 columns for the offset, 4 per byte, and 2 for gaps.
-  const bytesPerLine = BYTES_PER_LINE_CHOICES.find((count) => 10 + 4 * count + 2 <= columns) ?? 4;
+function createHexBody(
+  bytes: Uint8Array,
+  fileOffset: number,
+  columns: number,
+  isFrame: boolean,
+  markedOffset?: number,
+): LazyLines {
+  const bytesPerLine = chooseBytesPerLine(columns);
   const lineCount = Math.ceil(bytes.length / bytesPerLine);
   const renderLine = (lineNumber: number): Line => {
     const start = lineNumber * bytesPerLine;
@@ -242,8 +293,10 @@ function createHexBody(bytes: Uint8Array, fileOffset: number, columns: number, i
     const hexSpans: Span[] = [];
     const asciiSpans: Span[] = [];
     lineBytes.forEach((byte, i) => {
-      const style = isFrame ? getFieldStyle(start + i) : 'plain';
-      const gap = i === bytesPerLine / 2 - 1 ? '  ' : ' ';
+      const isMarked = fileOffset + start + i === markedOffset;
+      const style = isMarked ? 'alarm' : isFrame ? getFieldStyle(start + i) : 'plain';
+      // The mark must also show without colours.
+      const gap = (isMarked ? '<' : ' ').padEnd(i === bytesPerLine / 2 - 1 ? 2 : 1);
       appendSpan(hexSpans, formatPaddedHex(byte, 2) + gap, style);
       appendSpan(asciiSpans, byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : '.', style);
     });
@@ -263,7 +316,8 @@ function appendSpan(spans: Span[], text: string, style: Style): void {
 }
 
 function getFieldStyle(frameOffset: number): Style {
-  return FIELD_STYLES.find(([from]) => frameOffset >= from)?.[1] ?? 'plain';
+  const field = getFrameField(frameOffset);
+  return field === 'command' ? 'plain' : field;
 }
 
 function formatPaddedHex(value: number, digits = 8): string {
