@@ -169,7 +169,7 @@ it('verify fails, as the node does, if the only voter has a suspect tail', async
   await using dir = await TempDir.make();
   await writeNode(dir, { 1: flip(frames(1, 6), 550) }, ['1']);
   expect(await askAllReaders(dir.path)).toMatchObject({ verdict: 'suspect', ok: false });
-  const server = createServer({ id: '1', dataDir: dir.path });
+  const server = createServer({ id: '1', dataDir: dir.path, apply: () => new Uint8Array() });
   new LocalHub().connect(server);
   await expect(server.start()).rejects.toThrow('no other voter');
 });
