@@ -17,14 +17,8 @@ export interface AtomicWriteOptions {
   readonly choosePath?: (temporaryPath: string) => Promise<string>;
 }
 
-/** A directory fsync fails with these codes on some network or read-only file systems, or without permission. */
-const SYNC_UNSUPPORTED_CODES: ReadonlySet<string | undefined> = new Set([
-  'EINVAL',
-  'ENOTSUP',
-  'EROFS',
-  'EACCES',
-  'EPERM',
-]);
+/** A directory fsync fails with these codes on some network file systems, or if the directory is not readable. */
+const SYNC_UNSUPPORTED_CODES: ReadonlySet<string | undefined> = new Set(['EINVAL', 'ENOTSUP', 'EACCES']);
 
 /** Writes and fsyncs a temporary file, then renames or links it. An error or a signal removes the temporary file. */
 export async function writeFileAtomic(

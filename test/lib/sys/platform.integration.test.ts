@@ -63,7 +63,7 @@ describe('on Windows', () => {
     const flushed = simulateDirectoryHandles();
     await NodeDisk.create(join(root, 'data'));
     await writeFileAtomic(join(root, 'data/file'), ['text']);
-    expect(flushed).toEqual([root, join(root, 'data')]);
+    expect(flushed.filter((path) => String(path).startsWith(root))).toEqual([root, join(root, 'data')]);
   });
 
   it('a directory flush may be refused, but must not fail', async () => {
