@@ -5,9 +5,11 @@ import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { readFirstCommand } from '../../inspect/log/log-machine.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 import { FETCH_SILENCE_MS_MAX, LogMirror, type MirrorOptions } from '../../operate/staging/log-mirror.ts';
+import { MirroredMember } from '../../operate/staging/mirrored-member.ts';
 import { StagedLog } from '../../operate/staging/staged-log.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import { describeDownload, ProgressBar } from '../io/progress-bar.ts';
@@ -34,12 +36,15 @@ export async function chooseRemoteLog(argument: string | undefined, use: LogUse,
     const staged = new StagedLog({ name, identity: { ...node, id: nodeId(node.id), peers }, machine: node.machine });
     const mirror = new LogMirror(connection.client, node, staged);
     const fetchLog = (options: MirrorOptions) => fetchAcknowledged(connection, node, mirror, options);
-    const live = new LiveLog(mirror);
+    const live = new LiveLog(new MirroredMember(node.id, mirror));
     if (use.replay === 'on-demand') {
       note(`Reading the log of ${name}.`);
       const { follow, from = 1, to = Infinity } = use.flags;
       mirror.firstShownIndex = Number(follow ? to : from);
-      await live.startFetching(fetchLog);
+      // The view opens with the first page. If a later one fails, the next poll resumes or reports it.
+      await new Promise((onProgress, reject) => {
+        live.warning = fetchLog({ timeoutMs: CLIENT_TIMEOUT_MS, onProgress }).catch((error) => void reject(error));
+      });
       return { location: await staged.locate(), writerStatus: 'running', live };
     }
     const { from, to, bytes, ...layout } = await planDownload(connection.client, node, use);
@@ -75,7 +80,7 @@ async function fetchAcknowledged(
 ): Promise<string | undefined> {
   const { leaderId, name } = node;
   const [leader] = await Promise.all([
-    leaderId === null || leaderId === node.id ? node : fetchMemberStatus(connection, leaderId, options.signal),
+    leaderId === null || leaderId === node.id ? node : fetchMemberStatus(connection, leaderId, mirror.signal),
     mirror.update(options),
   ]);
   if (leader?.role !== 'leader')

@@ -1,10 +1,6 @@
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import type { StoredLogClient } from '../../client/stored-log.ts';
-import { lacksEntries } from '../../inspect/log/index/coverage.ts';
-import { TAIL_POLL_INTERVAL_MS } from '../../inspect/log/tail-log.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
-import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
-import { sum } from '../../lib/math.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { compareNaturally } from '../../lib/text/format.ts';
 import type { ClusterOverview } from '../health/overview.ts';
@@ -14,7 +10,7 @@ import { LogMirror } from './log-mirror.ts';
 import { MirroredMember } from './mirrored-member.ts';
 import { StagedLog } from './staged-log.ts';
 
-/** How often the members are listed, and a failed fetch is repeated. */
+/** How often the members are listed. */
 const POLL_INTERVAL_MS = 1_000;
 
 /** How long a view waits for the names and for slower members before it opens. */
@@ -64,21 +60,15 @@ export class ClusterMirror implements Disposable {
 
   /** Waits until each log has arrived or failed. `onProgress` counts bytes, and knows whether all have answered. */
   async fetchAll(onProgress: (done: number, total: number, hasAllSizes: boolean) => void): Promise<void> {
-    const downloads: { done: number; total: number }[] = [];
-    const report = () =>
-      onProgress(
-        sum(downloads.map(({ done }) => done)),
-        sum(downloads.map(({ total }) => total)),
-        this.#haveAllAnswered,
-      );
+    let all = { done: 0, total: 0 };
     const fetch = async (member: MirroredMember) => {
       if (member.isRemoved || member.failure) return;
-      const position = downloads.push({ done: 0, total: 0 }) - 1;
+      let before = { done: 0, total: 0 };
       await member.fetch({
-        signal: this.#stop.signal,
         onProgress: (done, total) => {
-          downloads[position] = { done, total };
-          report();
+          all = { done: all.done + done - before.done, total: all.total + total - before.total };
+          before = { done, total };
+          onProgress(all.done, all.total, this.#haveAllAnswered);
         },
       });
     };
@@ -94,7 +84,7 @@ export class ClusterMirror implements Disposable {
   async follow(firstShownIndex: number): Promise<void> {
     const { signal } = this.#stop;
     this.#firstShownIndex = firstShownIndex;
-    for (const member of this.members) void this.#keepCurrent(member);
+    for (const member of this.members) this.#followMember(member);
     // In steps, so that a stall of this process, such as a slow write, does not count against the members.
     for (let ms = 0; !signal.aborted; ms += GRACE_STEP_MS) {
       const isReady =
@@ -113,6 +103,7 @@ export class ClusterMirror implements Disposable {
 
   [Symbol.dispose](): void {
     this.#stop.abort();
+    for (const { mirror } of this.members) mirror.stop();
     this.#client.close();
     for (const { mirror } of this.members) mirror.clear();
   }
@@ -121,14 +112,9 @@ export class ClusterMirror implements Disposable {
     return this.members.every(({ mirror, failure }) => mirror.coverage ?? failure);
   }
 
-  async #keepCurrent(member: MirroredMember): Promise<void> {
-    const { signal } = this.#stop;
+  #followMember(member: MirroredMember): void {
     member.mirror.firstShownIndex = this.#firstShownIndex;
-    while (!signal.aborted) {
-      if (!member.isRemoved) await member.fetch({ signal, timeoutMs: CLIENT_TIMEOUT_MS });
-      if (member.isRemoved || member.failure) await sleep(POLL_INTERVAL_MS, signal);
-      else if (!lacksEntries(member.mirror.coverage)) await sleep(TAIL_POLL_INTERVAL_MS, signal);
-    }
+    void member.follow();
   }
 
   async #watch(cluster: TargetCluster, onOverview: () => void): Promise<void> {
@@ -163,7 +149,7 @@ export class ClusterMirror implements Disposable {
       const mirror = new LogMirror(this.#client, { id, name }, new StagedLog({ name, machine: this.#status.machine }));
       const member = new MirroredMember(id, mirror, () => this.members);
       this.members.push(member);
-      if (this.#firstShownIndex !== undefined) void this.#keepCurrent(member);
+      if (this.#firstShownIndex !== undefined) this.#followMember(member);
     }
     for (const member of this.members) member.isRemoved = listed.every(({ id }) => id !== member.id);
   }

@@ -21,7 +21,6 @@ const VIEW_PAGE_GROWTH_MAX = 4;
 const EARLIER_BATCH_FACTOR = 7;
 
 export interface MirrorOptions {
-  readonly signal?: AbortSignal | undefined;
   /** How long the member may be silent. */
   readonly timeoutMs?: number | undefined;
   /** Counts the bytes of this call. The total is an estimate if the member runs release 0.6.0. */
@@ -41,6 +40,9 @@ export class LogMirror {
   /** Set for a view: the entry that it needs first, or `Infinity` for the newest. `fetchEarlier` adds the rest. */
   firstShownIndex: number | undefined;
   getClusterLastIndex = () => 0;
+  readonly #stop = new AbortController();
+  /** Aborts at `stop`. Callers share an update, so none of them can cancel it. */
+  readonly signal = this.#stop.signal;
   readonly #client: LogSource;
   readonly #member: { readonly id: string; readonly name: string };
   /** The terms of the staged entries from the commit index on, by index. */
@@ -52,7 +54,6 @@ export class LogMirror {
   #pageBytes = VIEW_PAGE_BYTES_MIN;
   /** The batch of earlier entries that is arriving. */
   #earlier: StagedLog | undefined;
-  #fetchingEarlier: Promise<void> | undefined;
 
   constructor(client: LogSource, member: { readonly id: string; readonly name: string }, staged: StagedLog) {
     this.#client = client;
@@ -94,10 +95,8 @@ export class LogMirror {
     return this.#updating;
   }
 
-  /** Fetches one page of the entries before a view's copy, if the member has any. Concurrent calls share it. */
-  fetchEarlier(options: MirrorOptions = {}): Promise<void> {
-    this.#fetchingEarlier ??= this.#fetchEarlierPage(options).finally(() => (this.#fetchingEarlier = undefined));
-    return this.#fetchingEarlier;
+  stop(): void {
+    this.#stop.abort();
   }
 
   /** Empties the copy, and forgets the member's data directory. */
@@ -112,9 +111,9 @@ export class LogMirror {
    * Fetches the snapshot that a replay starts from, if it needs one. Call it after `update`: with the entries in hand,
    * only the snapshot has to outlast its download. Also throws `compacted`, if none does.
    */
-  async fetchSnapshot({ signal, timeoutMs = FETCH_SILENCE_MS_MAX, onProgress }: MirrorOptions = {}): Promise<void> {
+  async fetchSnapshot({ onProgress }: Pick<MirrorOptions, 'onProgress'> = {}, signal = this.signal): Promise<void> {
     const { staged } = this;
-    const options = { signal, timeoutMs };
+    const options = { signal, timeoutMs: FETCH_SILENCE_MS_MAX };
     for (let attempt = 1; (staged.snapshotIndex ?? 0) + 1 < staged.firstIndex; attempt++) {
       if (attempt > SNAPSHOT_ATTEMPTS_MAX)
         throw new RaftError('compacted', `${this.#member.name} keeps no snapshot long enough to download it.`, {
@@ -125,17 +124,17 @@ export class LogMirror {
       if (file === undefined) continue;
       if (file.index > this.lastWantedIndex) return;
       try {
-        if (file.index > this.#commitIndex) await this.update(options);
+        if (file.index > this.#commitIndex) await this.update();
         if (file.index <= this.#commitIndex) await staged.writeSnapshot(file.index, trackProgress(file, onProgress));
       } catch (error) {
         if (toRaftError(error).code !== 'compacted') throw error;
-        await this.update(options);
+        await this.update();
       }
     }
   }
 
-  async #fetchEntries({ signal, timeoutMs = FETCH_SILENCE_MS_MAX, onProgress }: MirrorOptions): Promise<void> {
-    const { staged } = this;
+  async #fetchEntries({ timeoutMs = FETCH_SILENCE_MS_MAX, onProgress }: MirrorOptions): Promise<void> {
+    const { staged, signal } = this;
     if (this.#view === undefined) await this.#skipToFirstShown({ signal, timeoutMs });
     // Compacted entries are dropped one update late, so that a reader gets to see all that was fetched.
     staged.dropBefore(Math.min(this.#view?.firstIndex ?? 1, staged.lastIndex));
@@ -145,7 +144,7 @@ export class LogMirror {
       const asked = { atMs: Date.now(), clusterLastIndex: this.getClusterLastIndex() };
       // If the wanted entries are compacted, only a later one tells a reader to stop waiting for them.
       const to = Math.max(endIndex, staged.firstIndex, staged.lastIndex);
-      const page = await this.#fetchPage(from, to, { signal, timeoutMs });
+      const page = await this.#fetchPage(from, to, timeoutMs);
       if (!this.#continuesStaged(page, from)) {
         // Even committed entries can go: a compaction or a snapshot from the leader drops them, and so may a repair.
         if (from <= this.#commitIndex + 1) this.#restartAt(page.firstIndex);
@@ -180,14 +179,15 @@ export class LogMirror {
     this.startAt(Math.max(firstIndex, Math.min(firstShownIndex, commitIndex)));
   }
 
-  async #fetchEarlierPage({ signal, timeoutMs = FETCH_SILENCE_MS_MAX }: MirrorOptions): Promise<void> {
+  /** Fetches one page of the entries before a view's copy, if the member has any. Calls must not overlap. */
+  async fetchEarlier({ timeoutMs = FETCH_SILENCE_MS_MAX }: MirrorOptions): Promise<void> {
     if (this.firstShownIndex === undefined || !this.coverage?.earlierCount) return;
     const { firstIndex, lastIndex } = this.staged;
     this.#earlier ??= new StagedLog({ name: this.#member.name });
     const earlier = this.#earlier;
     const batchStart = Math.max(1, firstIndex - EARLIER_BATCH_FACTOR * Math.max(1, lastIndex + 1 - firstIndex));
     const from = this.#batchedCount > 0 ? earlier.lastIndex + 1 : batchStart;
-    const page = await this.#fetchPage(from, firstIndex - 1, { signal, timeoutMs });
+    const page = await this.#fetchPage(from, firstIndex - 1, timeoutMs);
     if (this.staged.firstIndex !== firstIndex) return;
     if (page.firstIndex > from) earlier.clear();
     // Release 0.6.0 sends more than it was asked for.
@@ -198,11 +198,11 @@ export class LogMirror {
     if (earlier.lastIndex + 1 === firstIndex) this.staged.prepend(earlier);
   }
 
-  async #fetchPage(from: number, to: number, options: FetchOptions): Promise<StoredLogPage> {
+  async #fetchPage(from: number, to: number, timeoutMs: number): Promise<StoredLogPage> {
     const startMs = performance.now();
     const bytes = this.firstShownIndex === undefined ? undefined : this.#pageBytes;
-    const page = await this.#client.fetchPage(this.#member.id, from, { ...options, to, bytes });
-    options.signal?.throwIfAborted();
+    const page = await this.#client.fetchPage(this.#member.id, from, { signal: this.signal, timeoutMs, to, bytes });
+    this.signal.throwIfAborted();
     this.#recordView(page);
     if (bytes !== undefined && page.remainingBytes) {
       const growth = Math.min(VIEW_PAGE_GROWTH_MAX, VIEW_PAGE_MS / (performance.now() - startMs));

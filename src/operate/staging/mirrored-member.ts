@@ -1,9 +1,14 @@
+import { lacksEntries } from '../../inspect/log/index/coverage.ts';
+import { TAIL_POLL_INTERVAL_MS } from '../../inspect/log/tail-log.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { sleep } from '../../lib/sys/sleep.ts';
 import type { LogMirror, MirrorOptions } from './log-mirror.ts';
 
+const RETRY_MS = 1_000;
 const SILENT = new RaftError('unreachable', 'The node does not answer, directly or through another one.');
 
-/** The copy of one member's log. Tells a member that fails from a link that does. */
+/** Keeps the copy of one member's log current. Tells a member that fails from a link that does. */
 export class MirroredMember {
   readonly id: string;
   /** The ID, until a name is known. */
@@ -11,19 +16,25 @@ export class MirroredMember {
   readonly mirror: LogMirror;
   isRemoved = false;
   /** Why the last request failed. */
-  failure: RaftError | undefined;
+  error: RaftError | undefined;
   readonly #listMembers: () => readonly MirroredMember[];
   /** When it last began to answer, or to fail. */
   #changedAtMs = 0;
   #failedFetchStartMs = 0;
   #failsAlone = false;
+  #isFollowed = false;
 
-  constructor(id: string, mirror: LogMirror, listMembers: () => readonly MirroredMember[]) {
+  constructor(id: string, mirror: LogMirror, listMembers: () => readonly MirroredMember[] = () => []) {
     this.id = id;
     this.name = id;
     this.mirror = mirror;
     this.#listMembers = listMembers;
-    mirror.getClusterLastIndex = () => Math.max(...listMembers().map((each) => each.mirror.view?.lastIndex ?? 0));
+    mirror.getClusterLastIndex = () => Math.max(0, ...listMembers().map((each) => each.mirror.view?.lastIndex ?? 0));
+  }
+
+  /** `error` for a list of members, in which the client's message could blame the address of a healthy relay. */
+  get failure(): RaftError | undefined {
+    return this.error?.code === 'unreachable' ? SILENT : this.error;
   }
 
   /** Why a view cannot use the copy. A failure that may be the link's leaves it in use. */
@@ -33,7 +44,23 @@ export class MirroredMember {
     return this.failure?.message ?? 'Waiting for its log.';
   }
 
-  /** Fetches what is new, and a page of the earlier entries. Sets `failure` instead of throwing. */
+  /** Polls until the mirror stops, or `canRetry` refuses an error. Only the first call has an effect. */
+  async follow(canRetry: (error: RaftError) => boolean = () => true): Promise<void> {
+    if (this.#isFollowed) return;
+    this.#isFollowed = true;
+    while (!this.mirror.signal.aborted && (this.error === undefined || canRetry(this.error))) {
+      await this.poll();
+      if (!lacksEntries(this.mirror.coverage)) await sleep(TAIL_POLL_INTERVAL_MS, this.mirror.signal);
+    }
+  }
+
+  /** One round of `follow`, for a reader that sets the pace itself. */
+  async poll(): Promise<void> {
+    if (this.isRemoved || this.error) await sleep(RETRY_MS, this.mirror.signal);
+    if (!this.isRemoved && !this.mirror.signal.aborted) await this.fetch({ timeoutMs: CLIENT_TIMEOUT_MS });
+  }
+
+  /** Fetches what is new, and a page of the earlier entries. Sets `error` instead of throwing. */
   async fetch(options: MirrorOptions): Promise<void> {
     const startMs = Date.now();
     const onProgress = (done: number, total: number) => {
@@ -47,19 +74,15 @@ export class MirroredMember {
       this.#recordAnswer();
       await this.mirror.fetchEarlier(options);
     } catch (error) {
-      // The view of this log alone shares the update, and aborts it when it closes.
-      if (error instanceof Error && error.name === 'AbortError') return;
       if (this.failure === undefined) this.#changedAtMs = Date.now();
       this.#failedFetchStartMs = startMs;
-      const failure = toRaftError(error);
-      // The client's message may name the address of a healthy relay.
-      this.failure = failure.code === 'unreachable' ? SILENT : failure;
+      this.error = toRaftError(error);
     }
   }
 
   #recordAnswer(): void {
     if (this.failure !== undefined) this.#changedAtMs = Date.now();
-    this.failure = undefined;
+    this.error = undefined;
     this.#failsAlone = false;
     const askedAtMs = this.mirror.coverage?.atMs ?? 0;
     // The link worked before and after the other's failure.

@@ -27,15 +27,10 @@ export async function inspectMembers(
   onOpen?.();
   const inspectOne = async (chosen: MirroredMember | undefined, view: ViewOptions) => {
     const member = requirePresent(chosen, 'the selected member');
-    using live = new LiveLog(member.mirror);
+    const live = new LiveLog(member);
     const sourceFlags = { server: flags.server?.join(','), tls: flags.tls?.join(',') };
-    return await runInspector({
-      ...(await locateMemberLog(member)),
-      ...view,
-      live,
-      sourceFlags,
-      memberNames: cluster.names,
-    });
+    const log = await locateMemberLog(member);
+    return await runInspector({ ...log, ...view, live, sourceFlags, memberNames: cluster.names });
   };
   if (names.length === 1) return await inspectOne(cluster.members[0], options);
   const { table, shown } = await createRemoteTable(cluster);

@@ -93,6 +93,7 @@ class Inspector {
   #isReading = false;
   #drawTimer: NodeJS.Timeout | undefined;
   #drawnView: InspectorView | undefined;
+  #drawnStatus: string | undefined;
   readonly #searches = new SearchRunner({
     find: (search, options) =>
       'time' in search
@@ -161,10 +162,12 @@ class Inspector {
 
   async #startIndexing(): Promise<void> {
     const { signal } = this.#abortController;
+    const { live } = this.#request;
+    live?.follow(signal);
     await loadMemberNames(this.#request.location, this.#indexer.rows.members);
-    void this.#request.live?.keepCurrent((message) =>
-      message === undefined ? this.#redraw() : this.#dispatch({ type: 'message-shown', message }),
-    );
+    void live?.warning?.then((message) => {
+      if (message && !signal.aborted) this.#dispatch({ type: 'message-shown', message });
+    });
     // The names in a log of hashicorp/raft take another pass over it, so they wait until all of it is indexed.
     let areNamesPending = this.#request.location.segments[0].format?.loadServerNames !== undefined;
     const { members } = this.#indexer.rows;
@@ -185,9 +188,9 @@ class Inspector {
     };
     const update: Indexer['update'] = async (options) => {
       // Read first, so that the rows are never older than the screen says.
-      const backlog = this.#request.live?.backlog;
+      const backlog = live?.backlog;
       const isChanged = await this.#indexer.update(options);
-      if (isDeepStrictEqual(backlog, this.#state.backlog)) return isChanged;
+      if (isDeepStrictEqual(backlog, this.#state.backlog)) return isChanged || live?.status !== this.#drawnStatus;
       this.#state = { ...this.#state, backlog };
       return true;
     };
@@ -299,6 +302,7 @@ class Inspector {
     const view = this.#buildView(data);
     if (!isDeepStrictEqual(view, this.#drawnView)) this.#screen.canvas.draw(renderInspectorScreen(view));
     this.#drawnView = view;
+    this.#drawnStatus = this.#request.live?.status;
   }
 
   /** Finds the first row at or after a time. Retries while rows are still loading. */
