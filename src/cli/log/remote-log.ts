@@ -3,13 +3,12 @@
 import { NodeProbe } from '../../client/node-probe.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { readFirstCommand } from '../../inspect/log/log-machine.ts';
-import { createUsageError } from '../../lib/errors.ts';
-import { findNode } from '../../lib/find-node.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 import { FETCH_SILENCE_MS_MAX, LogMirror, type MirrorOptions } from '../../operate/staging/log-mirror.ts';
-import { MirroredMember } from '../../operate/staging/mirrored-member.ts';
+import { MirroredMember, SILENT_MEMBER_ERROR } from '../../operate/staging/mirrored-member.ts';
+import { requireMember } from '../../operate/staging/require-member.ts';
 import { StagedLog } from '../../operate/staging/staged-log.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import { describeDownload, ProgressBar } from '../io/progress-bar.ts';
@@ -96,15 +95,13 @@ async function fetchAcknowledged(
   return undefined;
 }
 
-async function findMember(connection: LogConnection, nameOrId: string): Promise<NodeStatus> {
+async function findMember(connection: LogConnection, text: string): Promise<NodeStatus> {
   const { members } = connection.status;
   const statuses = await Promise.all(members.map(({ id }) => fetchMemberStatus(connection, id)));
-  const answering = statuses.flatMap((status, i) => (status ? { ...status, url: members[i]?.url ?? '' } : []));
-  const node = findNode(answering, nameOrId);
-  if (node !== undefined) return node;
-  throw createUsageError(`With --server, LOG names a node, but no node "${nameOrId}" answers.`, [
-    `Leave it out, or use one of these: ${answering.map(({ name }) => name).join(', ')}.`,
-  ]);
+  const known = members.map(({ id, url }, i) => ({ id, url: url ?? '', name: statuses[i]?.name ?? null }));
+  const status = statuses[known.indexOf(requireMember(known, text))];
+  if (status === undefined) throw SILENT_MEMBER_ERROR;
+  return status;
 }
 
 async function fetchMemberStatus({ cluster, server, status }: LogConnection, id: string, signal?: AbortSignal) {

@@ -8,6 +8,7 @@ import { watchCluster } from '../monitor/watch-cluster.ts';
 import type { TargetCluster } from '../target-cluster.ts';
 import { LogMirror } from './log-mirror.ts';
 import { MirroredMember } from './mirrored-member.ts';
+import { requireMember } from './require-member.ts';
 import { StagedLog } from './staged-log.ts';
 
 /** How often the members are listed. */
@@ -45,15 +46,13 @@ export class ClusterMirror implements Disposable {
     return this.#status.clusterId;
   }
 
-  /** Keeps only the members with these names or IDs. Errors: `usage`. */
+  /** Keeps only the members with these names, IDs or addresses. Errors: `usage`. */
   async select(names: readonly string[]): Promise<void> {
     await this.#firstOverview;
-    this.members = names.map((name) => {
-      const member = this.members.find((each) => each.name === name || each.id === name);
-      if (member !== undefined) return member;
-      const known = this.members.map((each) => each.name).join(', ');
-      throw createUsageError(`The cluster has no member "${name}". Its members are ${known}.`);
-    });
+    // The overview may list a member at the address of a tunnel.
+    const urls = new Map(this.#status.members.map(({ id, url }) => [id, url]));
+    const known = this.members.map((copy) => ({ id: copy.id, name: copy.name, url: urls.get(copy.id) ?? '', copy }));
+    this.members = names.map((name) => requireMember(known, name).copy);
     if (new Set(this.members).size < names.length) throw createUsageError('The same member was given twice.');
     this.#hasSelection = true;
   }

@@ -6,7 +6,10 @@ import { sleep } from '../../lib/sys/sleep.ts';
 import type { LogMirror, MirrorOptions } from './log-mirror.ts';
 
 const RETRY_MS = 1_000;
-const SILENT = new RaftError('unreachable', 'The node does not answer, directly or through another one.');
+export const SILENT_MEMBER_ERROR = new RaftError(
+  'unreachable',
+  'The node does not answer, directly or through another one.',
+);
 
 /** Keeps the copy of one member's log current. Tells a member that fails from a link that does. */
 export class MirroredMember {
@@ -34,7 +37,7 @@ export class MirroredMember {
 
   /** `error` for a list of members, in which the client's message could blame the address of a healthy relay. */
   get failure(): RaftError | undefined {
-    return this.error?.code === 'unreachable' ? SILENT : this.error;
+    return this.error?.code === 'unreachable' ? SILENT_MEMBER_ERROR : this.error;
   }
 
   /** Why a view cannot use the copy. A failure that may be the link's leaves it in use. */

@@ -105,6 +105,16 @@ it('compares through one address without a leader, and names each member that is
   expect(await run('diff', 'node1', 'node9')).toMatchObject({ code: 2 });
 
   for (const number of [3, 4]) await cluster.kill(getNode(number));
+  const getAddress = (number: number) => new URL(getNode(number).url).host;
+  for (const [args, code, text] of [
+    [['stats', getNode(2).id], 0, 'of node2 via'],
+    [['stats', getAddress(2)], 0, 'of node2 via'],
+    [['stats', getNode(3).id], 69, 'does not answer'],
+    [['diff', getAddress(1), getAddress(2)], 0, "members' logs"],
+    [['diff', getNode(1).id, getAddress(3)], 69, 'does not answer'],
+    [['diff', 'node1', getAddress(1)], 2, 'given twice'],
+  ] as const)
+    expect(await run(...args), args.join(' ')).toMatchObject({ code, stderr: expect.stringContaining(text) });
   expect(JSON.parse((await run('diff', '--json')).stdout)).toMatchObject({
     logs: [1, 2].map((number) => ({ log: `node${number}`, id: getNode(number).id })),
     unknownLogs: [3, 4].map((number) => ({ id: getNode(number).id, code: 'unreachable' })),
