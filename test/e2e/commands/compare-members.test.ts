@@ -84,7 +84,7 @@ it('top opens compacted logs, and the table follows the members and a new data d
 
   await press('\u001b', /Events/);
   expect(listSnapshots()).toEqual([]);
-  await press('i', /node1.*no damage/);
+  await press('i', /node1.*no damage.*row (\d+) of \1 .*following/s);
 });
 
 it('compares through one address without a leader, and names each member that is unknown', async (context) => {

@@ -27,7 +27,7 @@ describe('raft top', () => {
     const terminal = topOf(cluster, { ...SMALL, isHangupIgnored: true });
     await terminal.shows(/^│ Writes are accepted\./m);
     terminal.type('i');
-    await terminal.shows(/^╰ row 1 of /m);
+    await terminal.shows(/^╰ row (\d+) of \1 .*following/ms);
 
     await terminal.hangUp();
   });

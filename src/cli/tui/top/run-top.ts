@@ -107,7 +107,7 @@ class TopScreen {
     let message: TopState['message'];
     try {
       const { nodeFiles, serverFlags } = this.#request;
-      const options = { isFollowing: showsAll, areSecretsMasked: true };
+      const options = { isFollowing: true, areSecretsMasked: true };
       if (nodeFiles === undefined) {
         const id = findSelectedNode(this.#state, this.#overview ?? EMPTY_OVERVIEW)?.id ?? nodeName;
         return serverFlags && (await this.#inspectRemote(serverFlags, showsAll ? [] : [id], options));
