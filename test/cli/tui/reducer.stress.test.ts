@@ -291,17 +291,39 @@ describe('the keys of the inspector', () => {
   });
 
   it.each([
-    [80, '/user/7', 'n', 'No match below (N searches up): /user/7/'],
-    [80, '/user/7', 'N', 'No match above (n searches down): /user/7/'],
-    [80, `/${'x'.repeat(60)}`, 'n', /^No match below \(N searches up\): \/x+…$/],
-    [40, '/user/7', 'n', 'No match below (N searches up): /user/7/'],
-  ] as const)('say how to search on if nothing is found: %d columns, %s %s', async (columns, search, key, words) => {
+    [80, '/user/7', 'n', 'No match: /user/7/'],
+    [80, '/user/7', 'N', 'No match: /user/7/'],
+    [80, `/${'x'.repeat(80)}`, 'n', /^No match: \/x+…$/],
+  ] as const)('say that nothing is found: %d columns, %s %s', async (columns, search, key, words) => {
     await using dir = await TempDir.make();
     const path = await dir.write('a.log', encodeFrames(plainLog(10, 20)));
     const screen = await openScreen(path, { columns, rows: 10 });
     await screen.press(`${search}<enter>${key}`);
     await screen.search();
     expect(screen.frame.split('\n').at(-1)).toMatch(words);
+  });
+
+  it('wrap a search around, and repeat one that may have missed rows that were loading', async () => {
+    await using dir = await TempDir.make();
+    const screen = await inspected(dir, 10);
+    const search = async (keys: string) => {
+      await screen.press(keys);
+      await screen.search();
+      return [screen.at, screen.state.message];
+    };
+    expect(await search('G/.<enter>')).toEqual(['1', 'Search wrapped to the top.']);
+    expect(await search('N')).toEqual(['10', 'Search wrapped to the bottom.']);
+    expect(await search('N')).toEqual(['9', undefined]);
+
+    const backlog = { earlierCount: 0, laterCount: 1, staleSinceMs: undefined };
+    screen.state = { ...screen.state, backlog };
+    expect(await search('jn')).toEqual(['1', 'Still loading. Search wrapped to the top.']);
+    expect(await search('/late<enter>')).toEqual(['1', 'Still loading. No match: /late/']);
+    await screen.press('n');
+    await append(dir, screen, 11, ['late']);
+    screen.state = { ...screen.state, backlog: undefined };
+    await screen.tell({ type: 'search-ended', id: screen.state.lastScanId, outcome: { type: 'nothing' } });
+    expect(await search('')).toEqual(['11', undefined]);
   });
 
   it('move within a help that is longer than the screen, and words in it are whole', async () => {

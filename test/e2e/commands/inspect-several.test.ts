@@ -62,7 +62,10 @@ it('searches every version of an entry, in both directions', async () => {
     ['g/needle\r', /Entry 1002 /],
     ['n', /Entry 2501 /],
     ['N', /Entry 1002 /],
-    ['N', /No match above/],
+    ['N', /Entry 2501 .*wrapped to the bottom/s],
+    ['n', /Entry 1002 .*wrapped to the top/s],
+    ['/absent\r', /Entry 1002 .*No match: \/absent/s],
+    ['G/won\r', /Entry 2501 .*wrapped to the top/s],
   ] as const) {
     terminal.type(keys);
     await terminal.shows(expected);

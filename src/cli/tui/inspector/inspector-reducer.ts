@@ -19,7 +19,6 @@ import {
   type ListFilter,
   type PaneMode,
   type Prompt,
-  type RunningSearch,
   type SearchOutcome,
   type TimeSearch,
 } from './inspector-state.ts';
@@ -29,7 +28,6 @@ import {
   jumpRememberingOrigin,
   jumpToEnd,
   jumpToIndex,
-  limitToFetched,
   locateBookmark,
   moveCursor,
   restoreCursor,
@@ -156,39 +154,28 @@ function handleSearchEnded(
   const { search } = state;
   if (search?.id !== id) return state;
   const withoutSearch = { ...state, search: undefined };
-  switch (outcome.type) {
-    case 'found':
-      return {
-        ...jumpRememberingOrigin(withoutSearch, outcome.row, log),
-        message: outcome.note && (describeBareTime('Earliest possible match for', search) ?? outcome.note),
-      };
-    case 'nothing':
-      return {
-        ...withoutSearch,
-        message: describeBareTime('No entry since', search) ?? limitToFetched(state, describeNoMatch(search)),
-      };
-    case 'refused':
-      // An invalid pattern is forgotten, so that `n` does not repeat it.
-      return 'time' in search
-        ? { ...withoutSearch, message: outcome.reason }
-        : { ...withoutSearch, pattern: undefined, message: outcome.reason };
-    default:
-      return assertNever(outcome, 'outcome');
-  }
+  if (outcome.type === 'refused')
+    // An invalid pattern is forgotten, so that `n` does not repeat it.
+    return { ...withoutSearch, pattern: 'time' in search ? state.pattern : undefined, message: outcome.reason };
+  const match = outcome.type === 'found' ? outcome : undefined;
+  const ended = match ? jumpRememberingOrigin(withoutSearch, match.row, log) : withoutSearch;
+  if ('time' in search) return { ...ended, message: describeTimeResult(search, match) };
+  const isForward = search.direction === 'forward';
+  if (match && (isForward ? match.row > search.fromRow : match.row < search.fromRow))
+    return { ...ended, message: undefined };
+  // The search has passed an end of the list, at which rows may have arrived since.
+  if (search.isPartial && areRowsLoaded(state)) return startSearch(state, search);
+  // The pattern comes last, because a narrow screen truncates the end.
+  const result = match ? `Search wrapped to the ${isForward ? 'top' : 'bottom'}.` : `No match: /${search.pattern}/`;
+  return { ...ended, message: areRowsLoaded(state) ? result : `Still loading. ${result}` };
 }
 
-/** A bare time means today, which is easy to overlook after midnight or in an old log. */
-function describeBareTime(result: string, search: RunningSearch): string | undefined {
-  if (!('time' in search && isTimeOfDay(search.time))) return undefined;
-  return `${result} ${search.time} today. Try :yesterday ${search.time}, or a date.`;
-}
-
-/** Describes a failed search. The pattern comes last, because a narrow screen truncates the end. */
-function describeNoMatch(search: RunningSearch): string {
-  if ('time' in search) return `No entry was written at or after ${search.time}.`;
-  const { pattern, direction } = search;
-  const where = direction === 'forward' ? 'below (N searches up)' : 'above (n searches down)';
-  return `No match ${where}: /${pattern}/`;
+function describeTimeResult({ time }: TimeSearch, match: { readonly note?: string | undefined } | undefined) {
+  if (match && !match.note) return undefined;
+  if (!isTimeOfDay(time)) return match?.note ?? `No entry was written at or after ${time}.`;
+  // A bare time means today, which is easy to overlook after midnight or in an old log.
+  const result = match ? 'Earliest possible match for' : 'No entry since';
+  return `${result} ${time} today. Try :yesterday ${time}, or a date.`;
 }
 
 const HALF_PAGE = 0.5;
@@ -456,7 +443,8 @@ function searchForPattern(state: InspectorState, direction: 'forward' | 'backwar
 
 function startSearch(state: InspectorState, request: SearchRequest | TimeSearch): InspectorState {
   const id = state.lastScanId + 1;
-  return { ...state, search: { ...request, id, reachedRow: request.fromRow }, lastScanId: id };
+  const isPartial = !areRowsLoaded(state);
+  return { ...state, search: { ...request, id, reachedRow: request.fromRow, isPartial }, lastScanId: id };
 }
 
 /** Restricts the list to the rows that match `pattern`. An empty pattern matches all rows. */

@@ -25,7 +25,12 @@ export interface Prompt {
 }
 
 /** A search that has scanned up to `reachedRow`. Results with another `id` are stale and are ignored. */
-export type RunningSearch = (SearchRequest | TimeSearch) & { readonly id: number; readonly reachedRow: number };
+export type RunningSearch = (SearchRequest | TimeSearch) & {
+  readonly id: number;
+  readonly reachedRow: number;
+  /** Whether rows were still loading when it started. */
+  readonly isPartial: boolean;
+};
 
 /** A search for the first entry at or after `time`, which is the unparsed text that the user typed. */
 export interface TimeSearch {

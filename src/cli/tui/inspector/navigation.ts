@@ -52,11 +52,6 @@ export function jumpRememberingOrigin(state: InspectorState, row: number, log: R
   return moveCursor({ ...state, listTop, rowBeforeJump: createBookmark(state.cursor, log) }, row, log);
 }
 
-/** Qualifies a message that says that something was not found. */
-export function limitToFetched({ backlog }: InspectorState, message: string): string {
-  return lacksEntries(backlog) ? `Still fetching. ${message}` : message;
-}
-
 export function jumpIfFound(
   state: InspectorState,
   row: number | undefined,
@@ -64,7 +59,7 @@ export function jumpIfFound(
   log: RowNavigation,
 ): InspectorState {
   return row === undefined
-    ? { ...state, message: limitToFetched(state, notFoundMessage) }
+    ? { ...state, message: lacksEntries(state.backlog) ? `Still fetching. ${notFoundMessage}` : notFoundMessage }
     : jumpRememberingOrigin(state, row, log);
 }
 

@@ -12,7 +12,7 @@ export interface SearchRequest {
   /** A JavaScript regular expression, as for `--grep`. */
   readonly pattern: string;
   readonly direction: 'forward' | 'backward';
-  /** The row from which to search. This row itself is not tested. */
+  /** The row from which to search. This row itself is tested last. */
   readonly fromRow: number;
 }
 
@@ -32,8 +32,8 @@ export interface MatchOptions {
 export const SEARCH_BATCH_ROWS = 1_000;
 
 /**
- * Returns the nearest matching row in one direction; undefined if there is none or `signal` aborts. Errors: `usage`
- * if the expression is invalid or too slow; `not-permitted`, `disk-failed`.
+ * Returns the nearest matching row in one direction, wrapping around at the end; undefined if there is none or `signal`
+ * aborts. Errors: `usage` if the expression is invalid or too slow; `not-permitted`, `disk-failed`.
  */
 export async function findNearestMatch(
   log: RowLookup,
@@ -42,14 +42,18 @@ export async function findNearestMatch(
 ): Promise<number | undefined> {
   const pattern = new TimeLimitedPattern(patternSource);
   const isForward = direction === 'forward';
-  let cursor = isForward ? fromRow + 1 : fromRow;
-  while (!signal.aborted && (isForward ? cursor < log.rowCount : cursor > 0)) {
-    const from = isForward ? cursor : Math.max(0, cursor - SEARCH_BATCH_ROWS);
-    const to = isForward ? Math.min(log.rowCount, cursor + SEARCH_BATCH_ROWS) : cursor;
-    const matchingRow = (await findMatchingRows(log, pattern, { from, to })).at(isForward ? 0 : -1);
-    if (matchingRow !== undefined) return signal.aborted ? undefined : matchingRow;
-    cursor = isForward ? to : from;
-    onProgress?.(cursor);
+  const above = { start: 0, end: isForward ? fromRow + 1 : fromRow };
+  const below = { start: above.end, end: Infinity };
+  for (const { start, end } of isForward ? [below, above] : [above, below]) {
+    for (let cursor = isForward ? start : end; !signal.aborted; ) {
+      const to = Math.min(end, log.rowCount, isForward ? cursor + SEARCH_BATCH_ROWS : cursor);
+      const from = isForward ? cursor : Math.max(start, to - SEARCH_BATCH_ROWS);
+      if (from >= to) break;
+      const matchingRow = (await findMatchingRows(log, pattern, { from, to })).at(isForward ? 0 : -1);
+      if (matchingRow !== undefined) return signal.aborted ? undefined : matchingRow;
+      cursor = isForward ? to : from;
+      onProgress?.(cursor);
+    }
   }
   return undefined;
 }

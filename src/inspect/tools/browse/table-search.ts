@@ -5,6 +5,7 @@ import { TimeLimitedPattern } from './pattern.ts';
 import { findMatchingRows, SEARCH_BATCH_ROWS, type SearchOptions, type SearchRequest } from './search.ts';
 
 const REINDEX_WAIT_MS = 50;
+const AFTER_ANY_INDEX = 2n ** 64n;
 
 /**
  * Like `findNearestMatch`, for every version of each entry in a table. It proceeds by index, because a compaction may
@@ -18,12 +19,18 @@ export async function findTableMatch(
   const pattern = new TimeLimitedPattern(source);
   const isForward = direction === 'forward';
   if (fromRow >= table.rows.rowCount) return undefined;
-  for (let reached = table.rows.at(fromRow).index; !signal.aborted; ) {
+  const origin = table.rows.at(fromRow).index;
+  for (let reached = origin, hasWrapped = false; !signal.aborted; ) {
     const { rows, columns } = table;
     const run = isForward
       ? rows.runs.find(({ from, length }) => from + BigInt(length - 1) > reached)
       : rows.runs.findLast(({ from }) => from < reached);
-    if (run === undefined) return undefined;
+    if (hasWrapped && (run === undefined || (isForward ? reached >= origin : reached <= origin))) return undefined;
+    if (run === undefined) {
+      hasWrapped = true;
+      reached = isForward ? -1n : AFTER_ANY_INDEX;
+      continue;
+    }
     const edge = Math.max(0, Math.min(run.length, Number(reached - run.from) + (isForward ? 1 : 0)));
     const from = isForward ? edge : Math.max(0, edge - SEARCH_BATCH_ROWS);
     const to = isForward ? Math.min(run.length, edge + SEARCH_BATCH_ROWS) : edge;

@@ -26,7 +26,7 @@ it.each([
 });
 
 it('resumes a search from the same entry', () => {
-  const search = { id: 1, pattern: 'a', direction: 'forward', fromRow: 50, reachedRow: 70 } as const;
+  const search = { id: 1, pattern: 'a', direction: 'forward', fromRow: 50, reachedRow: 70, isPartial: false } as const;
   const held = holdCursor({ ...AT_50, search }, 0, createRows(1));
   expect(held.search).toBeUndefined();
   expect(reduceInspector(held, INDEXED, createRows(41)).search).toMatchObject({ pattern: 'a', fromRow: 10 });

@@ -31,8 +31,10 @@ describe('a search in a log', () => {
     expect(await find('key39 ', 'backward', 5_999)).toBe(39);
     expect(await find('key\\d9 ', 'forward', 39)).toBe(49);
     expect(await find('key\\d9 ', 'backward', 39)).toBe(29);
-    expect(await find('key0 ', 'forward', 0)).toBeUndefined();
-    expect(await find('key5999 ', 'backward', 5_999)).toBeUndefined();
+    expect(await find('key0 ', 'forward', 0)).toBe(0);
+    expect(await find('key5999 ', 'backward', 5_999)).toBe(5_999);
+    expect(await find('key\\d9 ', 'forward', 99)).toBe(19);
+    expect(await find('key\\d9 ', 'backward', 19)).toBe(99);
     // The text of a long entry is looked at as far as the limit.
     expect(await find('^xxx', 'forward', 0)).toBe(40);
     expect(await find('needle', 'forward', 0)).toBeUndefined();
@@ -58,11 +60,11 @@ describe('a search in a log', () => {
     const all = async (pattern: string, direction: 'forward' | 'backward') => {
       const rows: number[] = [];
       let fromRow: number | undefined = direction === 'forward' ? -1 : log.rowCount;
-      while (fromRow !== undefined) {
+      for (;;) {
         fromRow = await findNearestMatch(log, { pattern, direction, fromRow }, { signal });
-        if (fromRow !== undefined) rows.push(fromRow);
+        if (fromRow === undefined || fromRow === rows[0]) return rows;
+        rows.push(fromRow);
       }
-      return rows;
     };
     const both = async (pattern: string) => {
       const rows = await all(pattern, 'forward');
