@@ -1,5 +1,5 @@
 import { Replay } from '../../inspect/log/replay/replay.ts';
-import { createOtherVersionError, getErrorMessage, RaftError } from '../../lib/errors.ts';
+import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { hashBytes, INITIAL_HASH } from '../../lib/hash.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import { generateTokens } from '../../raft/defined/state-tokens.ts';
@@ -11,7 +11,6 @@ import {
 } from '../../raft/machine/machine-name.ts';
 import { decodeSessionSnapshot, getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { decodeConfigurationEntry } from '../../raft/model/entry.ts';
-import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { EntriesFile } from './directory.ts';
 import {
@@ -102,8 +101,6 @@ export class BackupReplay {
         ...(configuration && { configuration: { index: entry.index, configuration } }),
       };
     }
-    // The entries may have raised the cluster's feature level beyond what this release supports.
-    if ((this.#replay?.level ?? 0) > LEVEL_MAX) throw createOtherVersionError(`Could not apply ${file.path}`);
     const nodeHash = valueHash ?? stateHash;
     if (throughIndex < file.last || nodeHash === undefined) return false;
     // Release 0.3.0 hashed the snapshot of a defined machine, in which equal states can differ.
