@@ -1,6 +1,7 @@
 // Restores the state of a backup at a log index, and finds the index that corresponds to a time. A restore chain is a
 // snapshot and the entry files that follow it without a gap.
 
+import { NewerVersionError } from '../../inspect/log/replay/replay.ts';
 import { TimeSearch } from '../../inspect/log/replay/time-search.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
@@ -75,7 +76,7 @@ async function replayTo<T>(
       const result = getResult(replay);
       await replayToNextHash(replay, chain).catch((error: unknown) => {
         // The code of that moment must suffice to restore it, even if the entries after it need a later version.
-        if (!(error instanceof WrongMachineError)) throw error;
+        if (!(error instanceof WrongMachineError || error instanceof NewerVersionError)) throw error;
       });
       return result;
     } catch (error) {
