@@ -8,7 +8,7 @@ import { TimeSlice } from '../index/time-slice.ts';
 import type { LogLocation } from '../locate.ts';
 import type { LockChange } from './lock-changes.ts';
 import type { ChangeRecorder, KeyChange, LogReplay, RecorderOptions, ReplayRequest } from './log-replay.ts';
-import { type ReplayedChange, type ReplayedEffect, type ReplayStep, replayLog } from './replay.ts';
+import { type ReplayedEffect, type ReplayStep, replayLog } from './replay.ts';
 import { startBoundedReplay } from './replay-to-time.ts';
 
 /** Batches are small so that they are short-lived: the garbage collector then frees them without copying them. */
@@ -50,31 +50,37 @@ async function* toBatches(steps: AsyncIterable<ReplayStep>): AsyncGenerator<read
   yield batch;
 }
 
+type ChangedValues = Pick<KeyChange, 'before' | 'after' | 'lock'>;
+type EntryFields = Omit<KeyChange, keyof ChangedValues>;
+
 function createNativeRecorder(options: RecorderOptions): ChangeRecorder<KeyChange, ReplayedEffect> {
   return {
     mayReviseEarlierChanges: false,
     record({ frame: entry, effect: { changes, lock } }, sink) {
-      const addChange = (key: string, item: KeyChange) => {
+      let fields: EntryFields | undefined;
+      const addChange = (key: string, values: ChangedValues) => {
+        fields ??= describeEntry(entry);
+        const item = { ...fields, ...values };
         const valueBytes = (item.before?.length ?? 0) + (item.after?.length ?? 0);
         sink.add({ key, index: entry.index, item, valueBytes });
       };
-      for (const change of changes) addChange(change.key, buildKeyChange(entry, change));
-      if (lock !== undefined && lock.name === options.key) addChange(lock.name, buildHolderChange(entry, lock));
+      for (const { key, before, after } of changes) addChange(key, { before, after });
+      if (lock !== undefined && lock.name === options.key) addChange(lock.name, describeHolderChange(lock));
     },
     toKeyChange: (item) => item,
   };
 }
 
-function buildHolderChange(entry: LogEntry, { name, slot, before, after }: LockChange): KeyChange {
-  const ownerChange = { key: name, before: before?.owner ?? null, after: after?.owner ?? null };
-  return { ...buildKeyChange(entry, ownerChange), lock: { slot, token: after?.token ?? null } };
+function describeHolderChange({ slot, before, after }: LockChange): ChangedValues {
+  return { before: before?.owner ?? null, after: after?.owner ?? null, lock: { slot, token: after?.token ?? null } };
 }
 
-function buildKeyChange(entry: LogEntry, { before, after }: ReplayedChange): KeyChange {
+/** Parses the entire command, so call it once for all keys of a transaction. */
+function describeEntry(entry: LogEntry): EntryFields {
   // `op` is the name of the operation, as a `--where` condition sees it.
   const { op, payload } = new EntryVariables(entry);
   const timeMs = getPayloadTimeMs(payload);
   const time = timeMs === undefined ? null : formatUtcTime(timeMs);
   const caller = findEntryCaller(entry) ?? null;
-  return { index: String(entry.index), term: String(entry.term), time, op, caller, before, after };
+  return { index: String(entry.index), term: String(entry.term), time, op, caller };
 }
