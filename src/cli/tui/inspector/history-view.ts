@@ -109,16 +109,20 @@ function formatTimeBetween(one: KeyChange, other: KeyChange): string | undefined
 }
 
 /** Descriptions are cached, because long values are slow to decode and compare, and each keystroke redraws the pane. */
-const descriptions = new WeakMap<KeyOperation, { readonly summary: string; readonly diff: readonly DiffLine[] }>();
+const descriptions = new WeakMap<
+  KeyOperation,
+  Readonly<{ term: string; summary: string; diff: readonly DiffLine[] }>
+>();
 
 function describeChange(operation: KeyOperation, change: KeyChange) {
   const cached = descriptions.get(operation);
-  if (cached !== undefined) return cached;
+  // Until the replay notices a truncation, it reports the change of the entry that was replaced.
+  if (cached?.term === change.term) return cached;
   const diff = computeValueDiff(change);
   // Two values of several lines each are easier to compare in the diff alone.
   const isLeftToDiff = diff.length > 2 && change.change === undefined && change.after !== null;
   const summary = isLeftToDiff ? SEE_DIFF_TEXT : formatTextPreview(describeEffect(change), FIELD_CHARACTERS_MAX);
-  const description = { summary, diff };
+  const description = { term: change.term, summary, diff };
   descriptions.set(operation, description);
   return description;
 }

@@ -1,5 +1,6 @@
 // The interfaces for replaying a log. A foreign log is one of etcd, Consul, Nomad or Vault.
 
+import { RaftError } from '../../../lib/errors.ts';
 import type { Position } from '../../../logfmt/frame.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
 import type { Decrypt, ForeignChange, TimeHint } from '../../model/foreign-replay.ts';
@@ -55,6 +56,8 @@ export interface ChangeHistoryRequest extends ReplayReadOptions {
   readonly needsRestoredItems?: boolean;
   /** A foreign database or snapshot that is larger than this makes the replay fail with `too-large`. */
   readonly stateBytesMax?: number | undefined;
+  /** Asks for `LogReplay.readAppended`, which only native logs have. */
+  readonly isFollowing?: boolean;
   /** Aborts a long read between two batches; the replay then throws. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -74,12 +77,21 @@ export interface LogReplay<Effect extends EntryEffect = EntryEffect> {
    * empty. Errors: `damaged`, `unsupported`.
    */
   readonly batches: AsyncIterable<readonly ReplayedEntry<Effect>[]>;
+  /** After the last batch, applies the entries that were appended since. Can also throw `LogTruncatedError`. */
+  readonly readAppended?: (() => LogReplay<Effect>['batches']) | undefined;
   /** Lists the state after the last batch, sorted by key. Empty if the replay continues across missing entries. */
   listItems(): Iterable<KeyStateItem>;
   listObjects?(): readonly StateObject[];
   /** Lists the lock holders after the last batch. Absent if the state machine has no locks. */
   listHeldLocks?(): readonly LockChange[];
   createRecorder(options: RecorderOptions): ChangeRecorder<unknown, Effect>;
+}
+
+/** A new leader has replaced entries that a replay has applied, so only a new replay can go on. */
+export class LogTruncatedError extends RaftError {
+  constructor() {
+    super('change-in-progress', 'The log was truncated during its replay.');
+  }
 }
 
 /** The parts of the history that a log does not contain. */

@@ -6,9 +6,18 @@ import { EntryVariables } from '../entry/expression/entry-values.ts';
 import { findEntryCaller, getPayloadTimeMs } from '../entry/payload.ts';
 import { TimeSlice } from '../index/time-slice.ts';
 import type { LogLocation } from '../locate.ts';
+import type { SegmentItem } from '../log-file.ts';
+import { NativeTailer } from '../native-tailer.ts';
 import type { LockChange } from './lock-changes.ts';
-import type { ChangeRecorder, KeyChange, LogReplay, RecorderOptions, ReplayRequest } from './log-replay.ts';
-import { type ReplayedEffect, type ReplayStep, replayLog } from './replay.ts';
+import {
+  type ChangeRecorder,
+  type KeyChange,
+  type LogReplay,
+  LogTruncatedError,
+  type RecorderOptions,
+  type ReplayRequest,
+} from './log-replay.ts';
+import { type ReplayedEffect, type ReplayStep, replayItems, replayLog } from './replay.ts';
 import { startBoundedReplay } from './replay-to-time.ts';
 
 /** Batches are small so that they are short-lived: the garbage collector then frees them without copying them. */
@@ -20,16 +29,28 @@ export async function openNativeReplay(
   request: ReplayRequest,
 ): Promise<LogReplay<ReplayedEffect>> {
   const { replay, at: stopIndex, note } = await startBoundedReplay(location, request);
+  const tailer = request.goal === 'changes' && request.isFollowing ? new NativeTailer(location) : undefined;
+  const readAppended = tailer && (() => toBatches(replayItems(pollItems(tailer, location), location, replay)));
   return {
     startPosition: { index: replay.startIndex, term: replay.startTerm },
     startValues: replay.values,
     note,
     gaps: { startIndex: replay.startIndex, isInitialStateUnknown: false, indexesAfterGaps: [] },
-    batches: toBatches(replayLog(location, replay, { ...request, at: stopIndex })),
+    batches: readAppended?.() ?? toBatches(replayLog(location, replay, { ...request, at: stopIndex })),
+    readAppended,
     listItems: () => replay.listItems(),
     listHeldLocks: () => replay.heldLocks,
     createRecorder: createNativeRecorder,
   };
+}
+
+async function* pollItems(tailer: NativeTailer, { kind, segments }: LogLocation): AsyncGenerator<SegmentItem, void> {
+  for await (const event of tailer.poll()) {
+    if (event.type === 'cut') throw new LogTruncatedError();
+    // A tailer goes on to the next segment, even if only one file was opened.
+    if (kind === 'file' && event.segment.name !== segments[0].name) return;
+    yield event;
+  }
 }
 
 /** Groups steps into batches of limited size and duration. If `steps` throws, the pending batch is yielded first. */

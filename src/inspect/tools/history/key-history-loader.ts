@@ -1,14 +1,17 @@
 import type { RaftError } from '../../../lib/errors.ts';
+import { maxBigInt } from '../../../lib/math.ts';
 import { SecretMasker } from '../../log/entry/secrets.ts';
 import { TimeSlice } from '../../log/index/time-slice.ts';
 import type { WriterStatus } from '../../log/read-log.ts';
 import { ChangeWindow } from '../../log/replay/change-window.ts';
-import type {
-  ChangeRecorder,
-  ChangeSink,
-  KeyChange,
-  RecorderOptions,
-  ReplaySource,
+import {
+  type ChangeRecorder,
+  type ChangeSink,
+  type KeyChange,
+  type LogReplay,
+  LogTruncatedError,
+  type RecorderOptions,
+  type ReplaySource,
 } from '../../log/replay/log-replay.ts';
 import type { TimeHint } from '../../model/foreign-replay.ts';
 import { BackgroundRun, isPermanentLogError } from './background-run.ts';
@@ -62,7 +65,8 @@ export interface KeyHistoryLoaderOptions extends Pick<RecorderOptions, 'formatVa
 
 /**
  * Finds what an entry did to a key, and the key's previous and next changes. The log is read in the background, once
- * for all keys. It is read again only after appends, or for a distant entry if the changes do not all fit in memory.
+ * for all keys. It is read again only after a truncation, after appends to a foreign log, or for a distant entry if
+ * the changes do not all fit in memory.
  */
 export class KeyHistoryLoader {
   readonly #source: ReplaySource;
@@ -88,12 +92,17 @@ export class KeyHistoryLoader {
   }
 
   /** Returns what is known so far, and reads on in the background if needed. Call it again after `onUpdate`. */
-  query(target: KeyAtEntry, lastLogIndex: bigint = target.index): KeyHistoryResult {
+  query(target: KeyAtEntry, lastEntryIndex: bigint = target.index): KeyHistoryResult {
     const isNewIndex = target.index !== this.#lastQueriedIndex;
     this.#lastQueriedIndex = target.index;
     this.#pendingQuery = target;
+    // In a damaged log, the last entry need not have the highest index.
+    const lastLogIndex = maxBigInt(lastEntryIndex, target.index);
     let pass = this.#pass;
-    if (pass?.canAnswer(target) !== true || (isNewIndex && pass.needsReread(target, lastLogIndex))) {
+    // A selection that rests on an older entry is not refreshed, because its pane would blink with every append.
+    const shouldRefresh = pass?.hasEnded === true && (isNewIndex || target.index > pass.lastLogIndexAtStart);
+    if (shouldRefresh) pass?.continueTo(lastLogIndex);
+    if (pass?.canAnswer(target) !== true || (shouldRefresh && pass.needsReread(target, lastLogIndex))) {
       pass?.backgroundRun.close();
       const onlyKey = this.#hasTooManyKeys ? target.key : undefined;
       pass = new LogPass(this.#source, this.#options, { targetIndex: target.index, onlyKey, lastLogIndex });
@@ -143,8 +152,8 @@ export class KeyHistoryLoader {
     void pass.backgroundRun.resume({
       needsMoreSteps: () =>
         this.#pendingQuery !== undefined && !pass.hasReadEnough(pass.computeResult(this.#pendingQuery)),
-      onStep: ({ done }) => {
-        pass.hasEnded = done === true;
+      onStep: ({ value }) => {
+        pass.hasEnded = value !== 'reading';
       },
       onProgress: () => this.#options.onUpdate(),
       onPause: (error) => {
@@ -157,6 +166,7 @@ export class KeyHistoryLoader {
   #handleFailure(pass: LogPass, error: RaftError): void {
     pass.failure = error;
     pass.hasEnded = true;
+    if (error instanceof LogTruncatedError) this.#pass = undefined;
     if (error.code !== 'too-large' || pass.onlyKey !== undefined) return;
     // Too many keys for memory: track only the selected key.
     this.#hasTooManyKeys = true;
@@ -174,15 +184,17 @@ class LogPass {
   /** The only key that this pass tracks, to save memory; undefined if it tracks all keys. */
   readonly onlyKey: string | undefined;
   lastReadIndex = 0n;
+  /** The last index that the caller knew when the pass started, or last continued. The files may have had more. */
+  lastLogIndexAtStart: bigint;
   hasEnded = false;
   failure: RaftError | undefined;
   readonly #source: ReplaySource;
   readonly #options: KeyHistoryLoaderOptions;
   readonly #window: ChangeWindow<unknown>;
-  readonly #lastLogIndexAtStart: bigint;
   /** The programs of the entries that were shown, because each redraw asks for all visible ones. */
   readonly #programs = new Map<bigint, string | undefined>();
   #recorder: ChangeRecorder | undefined;
+  #canContinue = false;
   #indexesAfterGaps: readonly bigint[] = [];
 
   constructor(
@@ -194,7 +206,7 @@ class LogPass {
     this.#options = options;
     this.#window = new ChangeWindow(start.targetIndex, options.sideBytesMax);
     this.onlyKey = start.onlyKey;
-    this.#lastLogIndexAtStart = start.lastLogIndex;
+    this.lastLogIndexAtStart = start.lastLogIndex;
   }
 
   /** Whether this pass has the result for `target`, or will reach it. */
@@ -202,11 +214,20 @@ class LogPass {
     return (this.onlyKey === undefined || this.onlyKey === target.key) && this.#window.containsIndex(target.index);
   }
 
+  /** Goes on if the log has grown, even by entries that were already read: a new leader may have replaced those. */
+  continueTo(lastLogIndex: bigint): void {
+    if (!this.#canContinue || this.failure !== undefined || lastLogIndex <= this.lastLogIndexAtStart) return;
+    this.lastLogIndexAtStart = lastLogIndex;
+    this.hasEnded = false;
+  }
+
   /** Whether this pass has ended with a transient error, or appended entries may change its result. */
   needsReread(target: KeyAtEntry, lastLogIndex: bigint): boolean {
     if (!this.hasEnded) return false;
     if (this.failure !== undefined && !isPermanentLogError(this.failure)) return true;
-    if (lastLogIndex <= this.#lastLogIndexAtStart || lastLogIndex <= this.lastReadIndex) return false;
+    // Appends do not help a pass that failed at an entry which was complete before it started.
+    if (this.failure !== undefined && this.lastReadIndex < this.lastLogIndexAtStart) return false;
+    if (lastLogIndex <= this.lastLogIndexAtStart || lastLogIndex <= this.lastReadIndex) return false;
     const result = this.computeResult(target);
     // Appended entries matter only if the key's next change has not been found yet.
     return result.type !== 'changes' || result.next === undefined;
@@ -252,12 +273,23 @@ class LogPass {
     return { time: this.#recorder?.estimateTime?.(index), program: this.#programs.get(index) };
   }
 
-  /** Yields after each time slice. Throws `too-large` if there are too many keys, and may throw if `signal` aborts. */
-  async *#read(signal: AbortSignal): AsyncGenerator<void, void> {
+  /**
+   * Yields after each time slice, and at the log's end. Throws `too-large` if there are too many keys, and may throw
+   * if `signal` aborts.
+   */
+  async *#read(signal: AbortSignal): AsyncGenerator<'reading' | 'at-end', void> {
     const key = this.onlyKey;
     const { writerStatus = 'none', areSecretsMasked, formatValue } = this.#options;
     const stateBytesMax = key === undefined ? FULL_STATE_BYTES_MAX : undefined;
-    const replay = await this.#source.replay({ goal: 'changes', key, writerStatus, stateBytesMax, signal });
+    const replay = await this.#source.replay({
+      goal: 'changes',
+      key,
+      writerStatus,
+      stateBytesMax,
+      signal,
+      isFollowing: true,
+    });
+    this.#canContinue = replay.readAppended !== undefined;
     const recorder = replay.createRecorder({ secrets: new SecretMasker(areSecretsMasked), formatValue });
     this.#recorder = recorder;
     this.#indexesAfterGaps = replay.gaps.indexesAfterGaps;
@@ -268,15 +300,18 @@ class LogPass {
       },
       findLatest: (name) => this.#window.findLatest(name),
     };
-    const slice = new TimeSlice();
-    for await (const batch of replay.batches) {
-      for (const entry of batch) {
-        recorder.record(entry, sink);
-        this.lastReadIndex = entry.frame.index;
+    for (let batches: LogReplay['batches'] | undefined = replay.batches; batches; batches = replay.readAppended?.()) {
+      const slice = new TimeSlice();
+      for await (const batch of batches) {
+        for (const entry of batch) {
+          recorder.record(entry, sink);
+          this.lastReadIndex = entry.frame.index;
+        }
+        if (!slice.isExpired) continue;
+        yield 'reading';
+        slice.restart();
       }
-      if (!slice.isExpired) continue;
-      yield;
-      slice.restart();
+      if (this.#canContinue) yield 'at-end';
     }
   }
 }

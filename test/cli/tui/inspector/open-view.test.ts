@@ -131,9 +131,8 @@ it('notices a damaged size in a long file', async () => {
 
 it('calls an effect unknown if the replay ends before the entry', async () => {
   const directory = temporaryDirectory();
-  const node = createChangingNode(directory, 1);
+  createChangingNode(directory, 1);
   const source = createLogSource(await locateLog(directory));
-  node.addSegment();
   const loader = new KeyHistoryLoader(source, { areSecretsMasked: true, onUpdate() {} });
   onTestFinished(() => loader.close());
   await expect
