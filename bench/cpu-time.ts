@@ -9,10 +9,12 @@ const TICK_MS = 10;
 
 /** Returns the CPU time of all nodes together since they started. */
 export function readCpuMs({ nodes }: Cluster): number {
-  return nodes.reduce((sum, { pid }) => {
-    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
-    return sum + (Number(fields[11]) + Number(fields[12])) * TICK_MS;
-  }, 0);
+  return nodes.reduce((sum, { pid }) => sum + readProcessCpuMs(pid), 0);
+}
+
+export function readProcessCpuMs(pid: number | undefined): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
+  return (Number(fields[11]) + Number(fields[12])) * TICK_MS;
 }
 
 /** Starts a command below a shell, which reports its CPU time in the end. `cpuMs` rejects if the command fails. */
