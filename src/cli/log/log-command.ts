@@ -39,9 +39,14 @@ export const secretsFlags = {
   }),
 };
 
-interface SecretsFlags extends EncryptionFlag {
+export interface SecretsFlags extends EncryptionFlag {
   readonly secrets?: boolean;
   readonly mask: boolean;
+}
+
+/** Text for people and decrypted output are masked unless `--secrets` is given; other output only with `--mask`. */
+export function shouldMaskSecrets(flags: SecretsFlags, isForPrograms: boolean): boolean {
+  return flags.mask || (!flags.secrets && (!isForPrograms || flags['encryption-config'] !== undefined));
 }
 
 /** The base class of the commands that show the content of a log, which may contain passwords, tokens and keys. */
@@ -150,10 +155,8 @@ export abstract class LogCommand extends BaseCommand {
       this.note(`This includes entries after index ${commitIndex}, which are not known to be committed.`);
   }
 
-  /** Text for people and decrypted output are masked unless `--secrets` is given; other output only with `--mask`. */
   protected createMasker(flags: SecretsFlags, isForPrograms = this.jsonEnabled()): SecretMasker {
-    const isMaskedByDefault = !isForPrograms || flags['encryption-config'] !== undefined;
-    return new SecretMasker(flags.mask || (isMaskedByDefault && !flags.secrets));
+    return new SecretMasker(shouldMaskSecrets(flags, isForPrograms));
   }
 
   protected warnIfSecretsShown({ secrets = false }: SecretsFlags, { hasShownSecret }: SecretMasker): void {

@@ -1,5 +1,4 @@
 import * as Flags from '@oclif/core/flags';
-import type { InferredFlags } from '@oclif/core/interfaces';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
@@ -7,6 +6,7 @@ import { canUseFullScreen } from '../../cli/io/terminal.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import type { OpenedLog } from '../../cli/log/chosen-log.ts';
 import { isClusterDirectory, isStreamOrArchive, logArgument } from '../../cli/log/find-log.ts';
+import { type InspectFlags, type InspectPlan, planInspect } from '../../cli/log/inspect-plan.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
@@ -16,19 +16,11 @@ import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/lo
 import { explainIgnoredServer, logServerFlags } from '../../cli/log/server-flags.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { MemberHistory } from '../../inspect/log/entry/members.ts';
-import {
-  type InspectRow,
-  inspectLog,
-  maskItemSecrets,
-  moveToOrigin,
-  type OutputRowOptions,
-  readSelectedItems,
-  toInspectRow,
-} from '../../inspect/log/entry/output-rows.ts';
-import type { SecretMasker } from '../../inspect/log/entry/secrets.ts';
-import { MatchCount, Selector } from '../../inspect/log/entry/selection.ts';
-import { isPastCommitIndex, type KnownCommitIndex } from '../../inspect/log/known-commit.ts';
-import { getIndexName, type LogLocation } from '../../inspect/log/locate.ts';
+import { inspectLog, readSelectedItems } from '../../inspect/log/entry/output-rows.ts';
+import { SecretMasker } from '../../inspect/log/entry/secrets.ts';
+import { MatchCount, type Selection } from '../../inspect/log/entry/selection.ts';
+import { isPastCommitIndex } from '../../inspect/log/known-commit.ts';
+import { getIndexName } from '../../inspect/log/locate.ts';
 import { requireLogMachine } from '../../inspect/log/log-machine.ts';
 import { startReplay } from '../../inspect/log/replay/replay.ts';
 import { tailLog } from '../../inspect/log/tail-log.ts';
@@ -77,23 +69,27 @@ the same logs as raft log diff, which also has the JSON output.`;
     ...logServerFlags,
   };
 
-  readonly #members = new MemberHistory();
-  #commitIndex: KnownCommitIndex;
-  #hasPassedCommitIndex = false;
-
   async run(): Promise<void> {
     const { args, argv, flags } = await this.parse(LogInspect);
-    if (flags.all || argv.length > 1) return await this.#showSideBySide(argv.map(String), flags);
-    const isFullScreen = canUseFullScreen() && !this.jsonEnabled();
+    const names = argv.map(String);
+    const plan = planInspect(names, { ...flags, json: this.jsonEnabled() }, canUseFullScreen());
+    if (flags.all && !names.every(isClusterDirectory))
+      throw createUsageError('--all shows a whole cluster. Omit it, or the names of the logs.');
+    const shown = plan.source === 'one-log' ? this.#showLog(args.log, flags, plan) : this.#showLogs(names, flags, plan);
+    if ((await shown) === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
+  }
+
+  async #showLog(argument: string | undefined, flags: InspectFlags, plan: InspectPlan) {
+    const isFullScreen = plan.output === 'screen';
     // Ink, the terminal UI library, is slow to load, so it loads only if needed, and while the log is being opened.
     const inspectorModule = isFullScreen ? import('../../cli/tui/inspector/run-inspector.ts') : undefined;
-    const log = await this.chooseLog(args.log, {
+    const log = await this.chooseLog(argument, {
       command: 'log inspect',
       flags,
       replay: isFullScreen ? 'on-demand' : 'none',
-      describesMembers: !this.jsonEnabled(),
+      describesMembers: plan.output !== 'json',
     });
-    if (flags.follow && !log.stage && (await isStreamOrArchive(log.name)))
+    if (plan.isFollowing && !log.stage && (await isStreamOrArchive(log.name)))
       throw createUsageError('--follow does not work with standard input or an archive.', [
         suggest('log inspect', log.args, 'shows the whole log'),
       ]);
@@ -106,104 +102,92 @@ the same logs as raft log diff, which also has the JSON output.`;
     // A staged log may not have its snapshot yet.
     if (machine !== undefined)
       await (log.stage ? requireLogMachine(location, machine.name) : startReplay(location, { machine }));
-    if (inspectorModule !== undefined) {
-      const { runInspector } = await inspectorModule;
-      const selectionLabel = describeSelection(flags);
-      const selectionOptions = selectionLabel === undefined ? {} : { selection, selectionLabel };
-      const sourceFlags = { 'wal-dir': flags['wal-dir'], backup: flags.backup };
-      const request = { location, live, sourceFlags, writerStatus, machine, ...selectionOptions, name };
-      const exit = await runInspector({ ...request, isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
-      noteUntimedEntries(selection, this.note);
-      return exit === 'interrupted' ? this.exit(getSignalExitCode('SIGINT')) : undefined;
+    if (inspectorModule === undefined)
+      return await this.#printLog({ location, writerStatus, live }, selection, flags, plan);
+    const selectionLabel = describeSelection(flags);
+    const selectionOptions = selectionLabel === undefined ? {} : { selection, selectionLabel };
+    const sourceFlags = { 'wal-dir': flags['wal-dir'], backup: flags.backup };
+    const request = { location, live, sourceFlags, writerStatus, machine, ...selectionOptions, name, ...plan };
+    const exit = await (await inspectorModule).runInspector(request);
+    noteUntimedEntries(selection, this.note);
+    return exit;
+  }
+
+  async #showLogs(names: readonly string[], flags: InspectFlags, { source, output, ...view }: InspectPlan) {
+    const masker = new SecretMasker(view.areSecretsMasked);
+    if (source === 'remote-logs') {
+      if (output === 'screen')
+        return await (await import('../../cli/tui/inspector/remote-views.ts')).inspectMembers(flags, names, view);
+      const { formatRemoteTable } = await import('../../cli/log/member-logs.ts');
+      return await this.#printTable(formatRemoteTable(flags, names, masker, this.note));
     }
-    await loadMemberNames(location, this.#members);
-    if (!this.jsonEnabled() && location.segments[0].format !== undefined)
-      await (await import('../../inspect/log/names.ts')).loadServerNames(location, this.#members);
-    this.#commitIndex = await this.readKnownCommitIndex(location);
-    this.print(formatInspectHeading(getIndexName(location)));
-    const masker = this.createMasker(flags);
-    if (flags.follow) {
-      // Following never finishes, so the existing entries are checked for timestamps first.
-      if (selection.hasTimeRange) for await (const _ of readSelectedItems(location, { writerStatus, selection }));
+    this.noteText(await explainIgnoredServer(this.argv, { command: 'log inspect', flags, names }));
+    const { formatLogTable, openLogTable } = await import('../../cli/log/log-table.ts');
+    const table = await openLogTable(names, {
+      dir: flags.dir,
+      note: this.note,
+      skipsMissing: names.length <= 1 && output === 'screen',
+      requireLog: (name) => this.requireLog(name, flags.dir),
+    });
+    if (output !== 'screen') return await this.#printTable(formatLogTable(table, masker));
+    return await (await import('../../cli/tui/inspector/table/run-table.ts')).runTable(table, view);
+  }
+
+  async #printTable(texts: AsyncIterable<string>): Promise<void> {
+    for await (const text of texts) await this.write(text);
+  }
+
+  async #printLog(log: OpenedLog, selection: Selection, flags: InspectFlags, plan: InspectPlan): Promise<void> {
+    const { location, writerStatus } = log;
+    const members = plan.output === 'table' ? new MemberHistory() : undefined;
+    if (members) await loadMemberNames(location, members);
+    if (members && location.segments[0].format !== undefined)
+      await (await import('../../inspect/log/names.ts')).loadServerNames(location, members);
+    const commitIndex = await this.readKnownCommitIndex(location);
+    const indexName = getIndexName(location);
+    this.print(formatInspectHeading(indexName));
+    // Following never finishes, so the existing entries are checked for timestamps first.
+    if (plan.isFollowing && selection.hasTimeRange) {
+      for await (const _ of readSelectedItems(location, { writerStatus, selection }));
       noteUntimedEntries(selection, this.note);
-      const selector = new Selector(selection, location, { isFollowing: true });
-      return await this.#printAndFollow({ location, live }, selector, masker, () =>
-        this.warnIfSecretsShown(flags, masker),
-      );
     }
-    const matchCount = new MatchCount();
-    const options = { writerStatus, selection, matches: matchCount, secrets: masker, ...this.#rowOptions };
-    for await (const row of inspectLog(location, options)) await this.#printRow(row, location);
-    this.warnIfSecretsShown(flags, masker);
-    this.note(describeNoMatch(flags, matchCount));
+    const [secrets, matches] = [new SecretMasker(plan.areSecretsMasked), new MatchCount()];
+    // The commit index does not apply to entries that arrive later, and the terminal may be resized.
+    const refresh = (): void => void Object.assign(options, { commitIndex: undefined, ...measurePreview(plan) });
+    const followed = plan.isFollowing ? this.#follow(log, refresh) : undefined;
+    const options = {
+      writerStatus,
+      selection,
+      members,
+      commitIndex,
+      secrets,
+      matches,
+      followed,
+      ...measurePreview(plan),
+    };
+    let [hasPassedCommit, hasShownSecret] = [false, false];
+    for await (const row of inspectLog(location, options)) {
+      if (plan.output === 'table' && !hasPassedCommit && row.type === 'entry') {
+        hasPassedCommit = isPastCommitIndex({ index: BigInt(row.index) }, options.commitIndex);
+        if (hasPassedCommit) this.note(`The entries after index ${commitIndex} are not known to be committed.`);
+      }
+      await this.writeResult(row, () => formatInspectRow(row, indexName));
+      if (plan.isFollowing && !hasShownSecret) this.warnIfSecretsShown(flags, secrets);
+      hasShownSecret = secrets.hasShownSecret;
+    }
+    if (plan.isFollowing) return;
+    this.warnIfSecretsShown(flags, secrets);
+    this.note(describeNoMatch(flags, matches));
     noteUntimedEntries(selection, this.note);
   }
 
-  async #showSideBySide(names: readonly string[], flags: InferredFlags<typeof LogInspect.flags>): Promise<void> {
-    if (this.jsonEnabled())
-      throw createUsageError('Several logs side by side have no JSON output.', [
-        suggest('log diff', [
-          ...names,
-          { entries: true, json: true, server: flags.server?.join(','), tls: flags.tls?.join(',') },
-        ]),
-      ]);
-    const singleLogFlags = Object.keys({ ...selectionFlags, ...backupFlag, ...walDirFlag, ...replayMachineFlag });
-    const singleLogFlag = singleLogFlags.find((name) => name in flags);
-    if (singleLogFlag !== undefined) throw createUsageError(`--${singleLogFlag} works only with a single log.`);
-    if (flags.all && !names.every(isClusterDirectory))
-      throw createUsageError('--all shows a whole cluster. Omit it, or the names of the logs.');
-    if (flags.follow && !canUseFullScreen()) throw createUsageError('--follow needs a terminal to show several logs.');
-    if (flags.server !== undefined) return await this.#showMembers(names, flags);
-    this.noteText(await explainIgnoredServer(this.argv, { command: 'log inspect', flags, names }));
-    const { formatLogTable, openLogTable } = await import('../../cli/log/log-table.ts');
-    const { dir } = flags;
-    const table = await openLogTable(names, {
-      dir,
-      note: this.note,
-      skipsMissing: names.length <= 1 && canUseFullScreen(),
-      requireLog: (name) => this.requireLog(name, dir),
-    });
-    if (!canUseFullScreen()) {
-      for await (const text of formatLogTable(table, this.createMasker(flags))) await this.write(text);
-      return;
-    }
-    const { runTable } = await import('../../cli/tui/inspector/table/run-table.ts');
-    const exit = await runTable(table, { isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
-    if (exit === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
-  }
-
-  async #showMembers(names: readonly string[], flags: InferredFlags<typeof LogInspect.flags>): Promise<void> {
-    if (!canUseFullScreen()) {
-      const { formatRemoteTable } = await import('../../cli/log/member-logs.ts');
-      for await (const text of formatRemoteTable(flags, names, this.createMasker(flags), this.note))
-        await this.write(text);
-      return;
-    }
-    const { inspectMembers } = await import('../../cli/tui/inspector/remote-views.ts');
-    const exit = await inspectMembers(flags, names, { isFollowing: flags.follow, areSecretsMasked: !flags.secrets });
-    if (exit === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
-  }
-
-  /** `--json` keeps the raw preview and its default limit: `raft log dump` is for full entries. */
-  get #rowOptions(): OutputRowOptions {
-    if (this.jsonEnabled()) return { commitIndex: this.#commitIndex };
-    const previewMax = process.stdout.isTTY ? computeCommandWidth(process.stdout.columns) : Number.POSITIVE_INFINITY;
-    return { previewMax, members: this.#members };
-  }
-
-  async #printAndFollow(
-    { location, live }: Pick<OpenedLog, 'location' | 'live'>,
-    selector: Selector,
-    masker: SecretMasker,
-    warnIfSecretsShown: () => void,
-  ): Promise<void> {
+  async *#follow({ location, writerStatus, live }: OpenedLog, refresh: () => void) {
     const onCaughtUp = async () => {
-      // The commit index was read at the start, so it does not apply to entries that arrive later.
-      this.#commitIndex = undefined;
+      refresh();
       this.noteText(await live?.poll());
     };
     let nextIndex = location.segments[0].firstIndex ?? 1n;
-    for await (const event of tailLog(location, { onCaughtUp })) {
+    for await (const event of tailLog(location, { writerStatus, onCaughtUp })) {
       if (event.type === 'cut') {
         const { name, firstIndex = 1n } = event.segment;
         const where = location.isStaged ? 'its log' : `${name} at offset ${event.offset}`;
@@ -215,21 +199,13 @@ the same logs as raft log diff, which also has the JSON output.`;
         continue;
       }
       if (event.item.type === 'entry') nextIndex = event.item.frame.index + 1n;
-      this.#members.observeItem(event);
-      const placed = moveToOrigin(event, location);
-      const { isShown, shouldStop } = selector.evaluate(placed.item);
-      const hasWarned = masker.hasShownSecret;
-      if (isShown) await this.#printRow(toInspectRow(maskItemSecrets(placed, masker), this.#rowOptions), location);
-      if (!hasWarned) warnIfSecretsShown();
-      if (shouldStop) return;
+      yield event;
     }
   }
+}
 
-  async #printRow(row: InspectRow, location: LogLocation): Promise<void> {
-    const isPast = row.type === 'entry' && isPastCommitIndex({ index: BigInt(row.index) }, this.#commitIndex);
-    if (isPast && !this.#hasPassedCommitIndex && !this.jsonEnabled())
-      this.note(`The entries after index ${this.#commitIndex} are not known to be committed.`);
-    this.#hasPassedCommitIndex ||= isPast;
-    await this.writeResult(row, () => formatInspectRow(row, getIndexName(location)));
-  }
+/** JSON keeps the default limit: `raft log dump` is for full entries. */
+function measurePreview({ output }: InspectPlan) {
+  if (output === 'json') return {};
+  return { previewMax: process.stdout.isTTY ? computeCommandWidth(process.stdout.columns) : Infinity };
 }

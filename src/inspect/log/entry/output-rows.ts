@@ -95,6 +95,8 @@ interface InspectDamage extends DumpDamage {
 }
 
 export interface OutputRowOptions extends ReadOptions {
+  /** The items of a log that is being followed. Default: those that its files have now. */
+  readonly followed?: AsyncIterable<SegmentItem> | undefined;
   /** The rows to include. Default: all. */
   readonly selection?: Selection;
   /** Called with every item that is read, selected or not. */
@@ -125,17 +127,18 @@ export async function* inspectLog(
 /** Yields the selected items of a log in order, in bounded memory. */
 export async function* readSelectedItems(
   location: LogLocation,
-  { selection, progress, matches, secrets, members, ...options }: OutputRowOptions,
+  { followed, selection, progress, matches, secrets, members, ...options }: OutputRowOptions,
 ): AsyncGenerator<SegmentItem, void> {
-  const selector = selection === undefined ? undefined : new Selector(selection, location);
-  for await (const stored of createLogSource(selection?.skipEarlierSegments(location) ?? location).read(options)) {
+  const selector = selection && new Selector(selection, location, { isFollowing: followed !== undefined });
+  const source = createLogSource(selection?.skipEarlierSegments(location) ?? location);
+  for await (const stored of followed ?? source.read(options)) {
     progress?.(stored);
     const segmentItem = moveToOrigin(stored, location);
     members?.observeItem(segmentItem);
     const decision = selector?.evaluate(segmentItem.item) ?? { isShown: true, shouldStop: false };
     matches?.observe(segmentItem.item, decision);
     if (decision.isShown) {
-      const itemWithTime = addEstimatedTime(segmentItem, selection);
+      const itemWithTime = followed ? segmentItem : addEstimatedTime(segmentItem, selection);
       yield secrets === undefined ? itemWithTime : maskItemSecrets(itemWithTime, secrets);
     }
     if (decision.shouldStop) return;
@@ -143,7 +146,7 @@ export async function* readSelectedItems(
 }
 
 /** Gives an entry of a partial copy the file name and the offset that it has on its node. */
-export function moveToOrigin(stored: SegmentItem, { origin, segments }: LogLocation): SegmentItem {
+function moveToOrigin(stored: SegmentItem, { origin, segments }: LogLocation): SegmentItem {
   const { segment, item } = stored;
   if (origin === undefined || item.type !== 'entry' || segment.path !== segments[0].path) return stored;
   const frame = { ...item.frame, offset: origin.offset + item.frame.offset };

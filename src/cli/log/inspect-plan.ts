@@ -1,0 +1,30 @@
+import { createUsageError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
+import type { LogUse } from './chosen-log.ts';
+import { type SecretsFlags, shouldMaskSecrets } from './log-command.ts';
+import { selectionFlags } from './selection-flags.ts';
+
+export type InspectFlags = LogUse['flags'] & SecretsFlags & { readonly all?: boolean };
+
+export interface InspectPlan {
+  readonly source: 'one-log' | 'local-logs' | 'remote-logs';
+  readonly output: 'screen' | 'table' | 'json';
+  readonly isFollowing: boolean;
+  readonly areSecretsMasked: boolean;
+}
+
+/** Decides what `raft log inspect` reads, and how it shows that. Errors: `usage`. */
+export function planInspect(names: readonly string[], flags: InspectFlags, hasScreen: boolean): InspectPlan {
+  const { json = false, follow = false, server, tls } = flags;
+  const output = json ? 'json' : hasScreen ? 'screen' : 'table';
+  const view = { output, isFollowing: follow, areSecretsMasked: shouldMaskSecrets(flags, json) } as const;
+  if (!flags.all && names.length <= 1) return { source: 'one-log', ...view };
+  if (json)
+    throw createUsageError('Several logs side by side have no JSON output.', [
+      suggest('log diff', [...names, { entries: true, json, server: server?.join(','), tls: tls?.join(',') }]),
+    ]);
+  const refused = [...Object.keys(selectionFlags), 'backup', 'wal-dir', 'machine'].find((name) => name in flags);
+  if (refused !== undefined) throw createUsageError(`--${refused} works only with a single log.`);
+  if (follow && !hasScreen) throw createUsageError('--follow needs a terminal to show several logs.');
+  return { source: server === undefined ? 'local-logs' : 'remote-logs', ...view };
+}
