@@ -3,6 +3,7 @@
 import { basename } from 'node:path';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import type { StoredLogClient } from '../../client/stored-log.ts';
+import { computeFirstIndex } from '../../inspect/log/entry/selection.ts';
 import type { LogLocation } from '../../inspect/log/locate.ts';
 import { FETCH_SILENCE_MS_MAX } from '../../operate/staging/log-mirror.ts';
 import { logIndex } from '../../raft/model/brands.ts';
@@ -16,17 +17,20 @@ interface DownloadPlan extends Pick<LogLocation, 'origin' | 'segmentCount'> {
   readonly bytes?: number;
 }
 
+export function computeFirstNeededIndex(flags: LogUse['flags'], lastIndex: number): number {
+  // An entry without a timestamp inherits the time of an earlier one.
+  return flags.since || flags.until ? 1 : computeFirstIndex(flags, lastIndex);
+}
+
 export async function planDownload(client: StoredLogClient, node: NodeStatus, use: LogUse): Promise<DownloadPlan> {
   const { flags, replay, describesMembers } = use;
   const options = { timeoutMs: FETCH_SILENCE_MS_MAX };
-  const { firstIndex, commitIndex, snapshots, segmentCount } = await client.fetchView(node.id, options);
+  const { firstIndex, lastIndex, commitIndex, snapshots, segmentCount } = await client.fetchView(node.id, options);
   // Release 0.6.0 does not describe its files, so only the whole log gives the offsets and the number of files.
   if (segmentCount === undefined && replay === 'none') return { from: firstIndex, to: Infinity };
   const to = Number((typeof flags.at === 'bigint' ? flags.at : flags.to) ?? Infinity);
   if (segmentCount === undefined) return { from: firstIndex, to };
-  // An entry without a timestamp inherits the time of an earlier one.
-  const wanted = flags.since || flags.until ? 1 : Number(flags.from ?? 1);
-  const from = Math.max(firstIndex, Math.min(wanted, commitIndex));
+  const from = Math.max(firstIndex, Math.min(computeFirstNeededIndex(flags, lastIndex), commitIndex));
   const { extents: [first] = [], remainingBytes = 0 } = await client.fetchPage(node.id, from, {
     ...options,
     to,

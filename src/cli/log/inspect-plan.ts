@@ -23,7 +23,9 @@ export function planInspect(names: readonly string[], flags: InspectFlags, hasSc
     throw createUsageError('Several logs side by side have no JSON output.', [
       suggest('log diff', [...names, { entries: true, json, server: server?.join(','), tls: tls?.join(',') }]),
     ]);
-  const refused = [...Object.keys(selectionFlags), 'backup', 'wal-dir', 'machine'].find((name) => name in flags);
+  const refused = [...Object.keys(selectionFlags), 'tail', 'backup', 'wal-dir', 'machine'].find(
+    (name) => name in flags,
+  );
   if (refused !== undefined) throw createUsageError(`--${refused} works only with a single log.`);
   if (follow && !hasScreen) throw createUsageError('--follow needs a terminal to show several logs.');
   return { source: server === undefined ? 'local-logs' : 'remote-logs', ...view };

@@ -1,4 +1,5 @@
 import { createLogSource } from '../../inspect/log/create-source.ts';
+import { findTailBoundary } from '../../inspect/log/entry/find-tail.ts';
 import { Selection, type SelectionRequest } from '../../inspect/log/entry/selection.ts';
 import type { TimedIndexRange } from '../../inspect/log/foreign/log-times.ts';
 import type { LogLocation } from '../../inspect/log/locate.ts';
@@ -17,6 +18,13 @@ export async function resolveSelection(
   flags: SelectionRequest,
   note: (text: string) => void,
 ): Promise<Selection> {
+  const selection = await resolveFilters(location, flags, note);
+  if (flags.tail !== undefined)
+    selection.tail = { count: flags.tail, boundary: await findTailBoundary(location, selection, flags.tail) };
+  return selection;
+}
+
+async function resolveFilters(location: LogLocation, flags: SelectionRequest, note: (text: string) => void) {
   // Report invalid flags before reading the log.
   const selection = await Selection.create(flags);
   if (!selection.hasTimeRange) return selection;

@@ -10,6 +10,7 @@ import {
 import { createUsageError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { integerFlag } from '../flags/flags.ts';
 import { createTimeFlag, parseTime } from '../flags/time-flag.ts';
 
 const UINT64_MAX = 2n ** 64n - 1n;
@@ -57,9 +58,18 @@ export const selectionFlags = {
   }),
 };
 
+export const tailFlag = {
+  tail: integerFlag({
+    description: 'Only the last N entries that match.',
+    helpValue: 'N',
+    min: 0,
+    max: Number.MAX_SAFE_INTEGER,
+  }),
+};
+
 /** Formats the selection as command-line flags. Returns undefined if no selection flag was given. */
 export function describeSelection(flags: SelectionRequest): SelectionLabel | undefined {
-  const { from, to, since, until, term, kind = [], grep, where } = flags;
+  const { from, to, since, until, term, kind = [], grep, where, tail } = flags;
   const flagValues: readonly (readonly [string, unknown])[] = [
     ['from', from],
     ['to', to],
@@ -69,18 +79,19 @@ export function describeSelection(flags: SelectionRequest): SelectionLabel | und
     ...kind.map((each) => ['kind', each] as const),
     ['grep', grep],
     ['where', where],
+    ['tail', tail],
   ];
   const formattedFlags = flagValues
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => `--${name} ${quoteShellArg(String(value))}`);
   if (formattedFlags.length === 0) return undefined;
-  return { flagsText: formattedFlags.join(' '), hasIndexRange: from !== undefined || to !== undefined };
+  return { flagsText: formattedFlags.join(' '), hasIndexRange: (from ?? to ?? tail) !== undefined };
 }
 
 /** Returns a note if the selection matched nothing, so that the log does not look empty. */
 export function describeNoMatch(flags: SelectionRequest, { readCount, selectedCount }: MatchCount): string | undefined {
   const label = describeSelection(flags);
-  if (selectedCount > 0 || label === undefined) return undefined;
+  if (selectedCount > 0 || label === undefined || flags.tail === 0) return undefined;
   return `0 of ${pluralize(readCount, 'entry', 'entries')}${label.hasIndexRange ? ' that were read' : ''} match.${explainKinds(flags)}`;
 }
 

@@ -3,7 +3,7 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { defineLogArgument, findLog } from '../../cli/log/find-log.ts';
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
-import { describeNoMatch, selectionFlags } from '../../cli/log/selection-flags.ts';
+import { describeNoMatch, selectionFlags, tailFlag } from '../../cli/log/selection-flags.ts';
 import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { dumpLog } from '../../inspect/log/entry/output-rows.ts';
 import { MatchCount } from '../../inspect/log/entry/selection.ts';
@@ -18,8 +18,8 @@ or is not UTF-8; for other systems, it describes the command. Index and term are
 Some entries also have time (from the leader's clock), caller or configuration. Those of kind "session" have session,
 sequence and clientCommand, which is the command without its session header, in base64.
 
-Damage is reported with the fields offset, length, problem and detail. Only --from and --to can filter it out. A healthy
-log can end with a "zero-tail" problem, which is preallocated space; for a verdict, run raft log verify. If you pass a
+Damage is reported with the fields offset, length, problem and detail. Only --from, --to and --tail can filter it out.
+A healthy log can end with a "zero-tail" problem, which is preallocated space; for a verdict, run raft log verify. If you pass a
 data directory that stores its log in segment files, every object also names its "segment". Safe to run on a live node.`;
 
   static override examples = [
@@ -29,7 +29,7 @@ data directory that stores its log in segment files, every object also names its
   ];
 
   static override args = defineLogArgument();
-  static override flags = { ...maskFlag, ...selectionFlags, ...dirFlags, ...logServerFlags };
+  static override flags = { ...maskFlag, ...selectionFlags, ...tailFlag, ...dirFlags, ...logServerFlags };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogDump);

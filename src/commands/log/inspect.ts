@@ -12,7 +12,7 @@ import { computeCommandWidth, formatInspectHeading, formatInspectRow } from '../
 import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
-import { describeNoMatch, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
+import { describeNoMatch, describeSelection, selectionFlags, tailFlag } from '../../cli/log/selection-flags.ts';
 import { explainIgnoredServer, logServerFlags } from '../../cli/log/server-flags.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { MemberHistory } from '../../inspect/log/entry/members.ts';
@@ -32,8 +32,8 @@ export class LogInspect extends LogCommand {
 
   static override description =
     prose`In a terminal, opens a full-screen viewer: press ? for help and q to quit. Otherwise prints a table, or one
-object per line with --json. Filters do not hide damage, except outside the range set by --from and --to. Safe to run
-on a live node, where a write in progress does not count as damage.
+object per line with --json. Filters do not hide damage, except outside the range set by --from, --to and --tail. Safe
+to run on a live node, where a write in progress does not count as damage.
 
 With several logs or --all, shows a row for each index and a column for each log, with the term of its entry. It takes
 the same logs as raft log diff, which also has the JSON output.`;
@@ -42,7 +42,7 @@ the same logs as raft log diff, which also has the JSON output.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1',
-    '<%= config.bin %> <%= command.id %> node1 --follow',
+    '<%= config.bin %> <%= command.id %> node1 --tail 20 --follow',
     '<%= config.bin %> <%= command.id %> --follow --server host-a:7600',
     '<%= config.bin %> <%= command.id %> node1 node2 node3',
     '<%= config.bin %> <%= command.id %> --all --follow',
@@ -65,6 +65,7 @@ the same logs as raft log diff, which also has the JSON output.`;
     ...walDirFlag,
     ...secretsFlags,
     ...selectionFlags,
+    ...tailFlag,
     ...dirFlags,
     ...logServerFlags,
   };

@@ -33,6 +33,7 @@ describe('the plan of raft log inspect', () => {
     [{ json: true }, 'no JSON output'],
     [{ follow: true }, '--follow needs a terminal'],
     [{ grep: 'a' }, '--grep works only'],
+    [{ tail: 0 }, '--tail works only'],
     [{ backup: ['a'] }, '--backup works only'],
     [{ 'wal-dir': 'a' }, '--wal-dir works only'],
     [{ machine: 'a' }, '--machine works only'],

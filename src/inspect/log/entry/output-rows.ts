@@ -131,6 +131,8 @@ export async function* readSelectedItems(
 ): AsyncGenerator<SegmentItem, void> {
   const selector = selection && new Selector(selection, location, { isFollowing: followed !== undefined });
   const source = createLogSource(selection?.skipEarlierSegments(location) ?? location);
+  // A running node may have appended entries since the tail was found.
+  let remainingCount = followed ? Infinity : (selection?.tail?.count ?? Infinity);
   for await (const stored of followed ?? source.read(options)) {
     progress?.(stored);
     const segmentItem = moveToOrigin(stored, location);
@@ -138,6 +140,7 @@ export async function* readSelectedItems(
     const decision = selector?.evaluate(segmentItem.item) ?? { isShown: true, shouldStop: false };
     matches?.observe(segmentItem.item, decision);
     if (decision.isShown) {
+      if (stored.item.type === 'entry' && remainingCount-- === 0) return;
       const itemWithTime = followed ? segmentItem : addEstimatedTime(segmentItem, selection);
       yield secrets === undefined ? itemWithTime : maskItemSecrets(itemWithTime, secrets);
     }

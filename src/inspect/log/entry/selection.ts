@@ -29,6 +29,22 @@ export interface SelectionRequest {
   readonly grep?: string | undefined;
   /** A CEL condition over the variables of `WHERE_CONTEXT`. */
   readonly where?: string | undefined;
+  /** Keeps only this many of the entries that pass the filters: the last ones in the log. */
+  readonly tail?: number | undefined;
+}
+
+/** The last entry that `tail` leaves out. Its index alone does not identify it, because indexes can repeat. */
+export interface TailBoundary extends Pick<LogEntry, 'index' | 'offset'> {
+  /** The highest index and term up to this entry. If it is removed or moved, a higher one begins the tail. */
+  readonly indexMax: bigint;
+  readonly termMax: bigint;
+}
+
+/** Returns an index before which nothing is selected, in a log without gaps that ends at `lastIndex`. */
+export function computeFirstIndex(request: SelectionRequest, lastIndex: number): number {
+  const { from = 1, to = Infinity, tail = Infinity, term, since, until, kind, grep, where } = request;
+  const isFiltered = [term, since, until, kind, grep, where].some((filter) => filter !== undefined);
+  return Math.max(Number(from), isFiltered ? 1 : Math.min(Number(to), lastIndex) + 1 - tail);
 }
 
 export interface SelectionLabel {
@@ -94,6 +110,8 @@ export class Selection {
   readonly indexesInTimeRange: TimedIndexRange | undefined;
   /** Where the time range has met entries without a timestamp: those it left out, and commands that inherited one. */
   readonly untimed: Partial<Record<'leftOut' | 'inherited', { readonly first: bigint; readonly last: bigint }>> = {};
+  /** Set once the log has been searched for its last entries. Without a boundary, no entry is left out. */
+  tail: { readonly count: number; readonly boundary: TailBoundary | undefined } | undefined;
 
   private constructor(
     { from = 0n, to = UINT64_MAX, term, since, until, kind, grep }: SelectionRequest,
@@ -165,14 +183,14 @@ export class Selection {
       this.untimed[outcome] = { first: this.untimed[outcome]?.first ?? entry.index, last: entry.index };
   }
 
-  /** Returns the location without the segments that end before the index range. */
-  skipEarlierSegments(location: LogLocation): LogLocation {
+  /** Returns the location without the segments that end before `startIndex`. */
+  skipEarlierSegments(location: LogLocation, startIndex = this.tail?.boundary?.index ?? this.fromIndex): LogLocation {
     const { format } = location.segments[0];
     // Skip nothing if an entry may inherit its time from an earlier segment, or if indexes can repeat, as in etcd.
     if (this.hasTimeRange || format?.canIndexesRepeat === true) return location;
     const { segments } = location;
     const firstNeededSegment = segments.findLastIndex(
-      ({ firstIndex }, position) => position > 0 && firstIndex !== undefined && firstIndex <= this.fromIndex,
+      ({ firstIndex }, position) => position > 0 && firstIndex !== undefined && firstIndex <= startIndex,
     );
     const [first, ...rest] = segments.slice(Math.max(0, firstNeededSegment));
     return first === undefined || firstNeededSegment <= 0
@@ -194,6 +212,8 @@ export class Selector {
   /** The latest timestamp so far, which an entry without one inherits. */
   #timeMs: number | undefined;
   #currentIndex = 0n;
+  /** Undefined once it is passed, so that the replacements of earlier entries are selected too. */
+  #tailBoundary: TailBoundary | undefined;
 
   constructor(
     selection: Selection,
@@ -203,6 +223,7 @@ export class Selector {
     this.#selection = selection;
     this.#canIndexesRepeat = segments[0].format?.canIndexesRepeat === true;
     this.#isFollowing = isFollowing;
+    this.#tailBoundary = selection.tail?.boundary;
   }
 
   evaluate(item: LogItem): SelectorDecision {
@@ -212,12 +233,22 @@ export class Selector {
     this.#timeMs = timeMs ?? this.#timeMs;
     if (item.type === 'entry') this.#currentIndex = item.frame.index;
     if (this.#currentIndex > toIndex) return { isShown: false, shouldStop: !this.#canIndexesRepeat };
-    const isInRange = this.#currentIndex >= fromIndex;
+    const isInRange = this.#advanceToTail(item) && this.#currentIndex >= fromIndex;
     if (isInRange && item.type === 'entry' && timeMs === undefined)
       this.#selection.recordUntimed(item.frame, this.#timeMs);
     const isLastOfRange = item.type === 'entry' && this.#currentIndex === toIndex;
     const isShown = isInRange && (item.type === 'problem' || this.#selection.matches(item.frame, this.#timeMs));
     return { isShown, shouldStop: isLastOfRange && this.#isFollowing && !this.#canIndexesRepeat };
+  }
+
+  /** Returns whether the item comes after the tail's boundary. */
+  #advanceToTail(item: LogItem): boolean {
+    const boundary = this.#tailBoundary;
+    if (boundary === undefined || item.type !== 'entry') return boundary === undefined;
+    const { index, term, offset } = item.frame;
+    const isPast = index > boundary.indexMax || term > boundary.termMax;
+    if (isPast || (index === boundary.index && offset === boundary.offset)) this.#tailBoundary = undefined;
+    return isPast;
   }
 }
 
