@@ -14,7 +14,7 @@ import { nodeId } from '../../raft/model/brands.ts';
 import { describeDownload, ProgressBar } from '../io/progress-bar.ts';
 import type { ChosenLog, LogUse, OpenedLog } from './chosen-log.ts';
 import { connectToLogs, type LogConnection } from './connect-logs.ts';
-import { planDownload } from './download-plan.ts';
+import { computeFirstNeededIndex, planDownload } from './download-plan.ts';
 import { LiveLog } from './live-log.ts';
 
 const CATCH_UP_MS_MAX = 3_000;
@@ -38,6 +38,11 @@ export async function chooseRemoteLog(argument: string | undefined, use: LogUse,
     const live = new LiveLog(new MirroredMember(node.id, mirror));
     if (use.replay === 'on-demand') {
       note(`Reading the log of ${name}.`);
+      if (use.flags.tail !== undefined) {
+        // The entry before the tail marks its start, which keeps earlier entries out of the view when they arrive.
+        mirror.firstShownIndex = computeFirstNeededIndex(use.flags, node.lastIndex) - 1;
+        await withDownloadBar('log', fetchLog);
+      }
       const { follow, from = 1, to = Infinity } = use.flags;
       mirror.firstShownIndex = Number(follow ? to : from);
       // The view opens with the first page. If a later one fails, the next poll resumes or reports it.

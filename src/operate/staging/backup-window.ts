@@ -1,6 +1,6 @@
 // Chooses the part of a backup that a command needs. A backup can hold days of entries, so staging all of it is slow.
 
-import type { SelectionRequest } from '../../inspect/log/entry/selection.ts';
+import { computeFirstIndex, type SelectionRequest } from '../../inspect/log/entry/selection.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { type BackupListing, getLastBackupIndex, listRestoreChains } from '../backup/directory.ts';
 import { readEntriesHeader, returnIfDamaged } from '../backup/files.ts';
@@ -36,12 +36,16 @@ export async function findSelectionWindow(backup: BackupListing, selection: Sele
     isSelected = timesMs === null || (timesMs[1] >= Number(since ?? 0) && timesMs[0] <= Number(until ?? Infinity));
     if (isSelected) [first, last] = [Math.min(first, file.first), Math.max(last, file.last)];
   }
-  return { after: Math.max(first, Number(from)) - 1, last: Math.min(last, Number(to)) };
+  last = Math.min(last, Number(to));
+  // Across a gap, the last entries begin earlier than their number suggests.
+  const start = computeFirstIndex(selection, lastIndex);
+  const isUnbroken = listRestoreChains(backup).some((chain) => chain.snapshot.index < start && chain.last >= last);
+  return { after: Math.max(first, isUnbroken ? start : Number(from)) - 1, last };
 }
 
-/** The viewer shows the first range if the selection has a start, and otherwise the last. */
-export function chooseViewedRange({ from, since }: SelectionRequest): 0 | -1 {
-  return (from ?? since) === undefined ? -1 : 0;
+/** The viewer shows the first range if the selection has a start but no tail, and otherwise the last. */
+export function chooseViewedRange({ from, since, tail }: SelectionRequest): 0 | -1 {
+  return (from ?? since) === undefined || tail !== undefined ? -1 : 0;
 }
 
 /** Like `findSelectionWindow`, but within one range between gaps. */

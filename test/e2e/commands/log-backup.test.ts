@@ -43,6 +43,16 @@ it('lists the entries on both sides of a gap, and names it', async () => {
   expect(listIndexes(await log('dump', dir, '--since', toSampleTime(5), '--until', toSampleTime(9)))).toEqual([5, 9]);
 });
 
+it('counts --tail across a gap, and otherwise unpacks only the end', async () => {
+  const { dir, files } = await createBackupWithGap();
+  expect(listIndexes(await log('dump', dir, '--tail=5'))).toEqual([5, 9, 10, 11, 12]);
+  expect(await log('dump', dir, '--tail=0')).toMatchObject({ code: 0, stdout: '' });
+  writeFileSync(files[0], 'junk');
+  const end = await log('dump', dir, '--tail=3');
+  expect(listIndexes(end)).toEqual([10, 11, 12]);
+  expect(end.stderr).not.toContain('damaged');
+});
+
 it('never replays across a gap', async () => {
   const { dir } = await createBackupWithGap();
   const states = [];

@@ -249,6 +249,8 @@ describe('a log of several files', () => {
     'dump --from=82 --to=89',
     'dump --from=40 --to=45 --where=offset>4000000',
     'inspect --from=98',
+    'dump --tail=3',
+    'inspect --tail=3 --to=52 --follow',
     'inspect --from=50 --to=52 --follow',
     'export --format=ndjson --from=50 --to=52',
     'stats --from=50 --to=52',
@@ -261,6 +263,13 @@ describe('a log of several files', () => {
     await expectSameAsOnHost(node, [flag], line.split(' '));
 
     expect(countBytes()).toBeLessThan(1_000_000);
+  });
+
+  it('shows only the entries of --tail in the viewer, also once it has the earlier ones', async () => {
+    const { url } = await getCluster().leader();
+    const terminal = inspect(`--server=${url}`, ['--tail=3'], { columns: 160 });
+    await terminal.shows(/effect +(created|changed|unchanged|")/);
+    await terminal.shows(/ 3 of \d+ entries read/);
   });
 
   it("reports the node's commit index and last index, whatever it fetches", async () => {
