@@ -1,6 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { describeBlankFile } from '../../inspect/log/blank-file.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
+import type { DumpRow, InspectRow } from '../../inspect/log/entry/output-rows.ts';
 import { SecretMasker } from '../../inspect/log/entry/secrets.ts';
 import { findDamage } from '../../inspect/log/find-damage.ts';
 import {
@@ -13,6 +14,7 @@ import { type LogLocation, openHistory } from '../../inspect/log/locate.ts';
 import type { DoubtBasis } from '../../inspect/model/history.ts';
 import { throwIfNotALog } from '../../inspect/open/require-log.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
+import { toJsonLine } from '../../lib/text/json-line.ts';
 import { BaseCommand } from '../base-command.ts';
 import { explainFutureTime } from '../flags/future-time.ts';
 import { addBackups } from './backup-flag.ts';
@@ -133,6 +135,11 @@ export abstract class LogCommand extends BaseCommand {
 
   protected override writeJson(value: unknown): Promise<void> {
     return super.writeJson(this.#addMark(value));
+  }
+
+  /** These rows have no bigint, and looking for one would double the time. */
+  protected formatJsonRow(row: DumpRow | InspectRow): string {
+    return toJsonLine(JSON.stringify(this.#addMark(row)));
   }
 
   #addMark(value: unknown): unknown {

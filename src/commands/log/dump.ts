@@ -1,5 +1,6 @@
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
+import { RowWriter } from '../../cli/io/row-writer.ts';
 import { defineLogArgument, findLog } from '../../cli/log/find-log.ts';
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
@@ -38,8 +39,10 @@ data directory that stores its log in segment files, every object also names its
     const selection = await resolveSelection(location, flags, this.note);
     const matchCount = new MatchCount();
     const masker = this.createMasker(flags, /* isForPrograms */ true);
+    await using rows = new RowWriter();
     for await (const row of dumpLog(location, { writerStatus, selection, matches: matchCount, secrets: masker }))
-      await this.writeJson(row);
+      await rows.write(this.formatJsonRow(row));
+    await rows.flush();
     this.warnIfSecretsShown(flags, masker);
     this.note(describeNoMatch(flags, matchCount));
     noteUntimedEntries(selection, this.note);

@@ -1,8 +1,9 @@
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
+import { RowWriter } from '../../cli/io/row-writer.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
-import { canUseFullScreen } from '../../cli/io/terminal.ts';
+import { canUseFullScreen, escapeMultilineIfTty } from '../../cli/io/terminal.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import type { OpenedLog } from '../../cli/log/chosen-log.ts';
 import { isClusterDirectory, isStreamOrArchive, logArgument } from '../../cli/log/find-log.ts';
@@ -152,10 +153,11 @@ the same logs as raft log diff, which also has the JSON output.`;
       for await (const _ of readSelectedItems(location, { writerStatus, selection }));
       noteUntimedEntries(selection, this.note);
     }
+    await using rows = new RowWriter();
     const [secrets, matches] = [new SecretMasker(plan.areSecretsMasked), new MatchCount()];
     // The commit index does not apply to entries that arrive later, and the terminal may be resized.
     const refresh = (): void => void Object.assign(options, { commitIndex: undefined, ...measurePreview(plan) });
-    const followed = plan.isFollowing ? this.#follow(log, refresh) : undefined;
+    const followed = plan.isFollowing ? this.#follow(log, rows, refresh) : undefined;
     const options = {
       writerStatus,
       selection,
@@ -170,33 +172,43 @@ the same logs as raft log diff, which also has the JSON output.`;
     for await (const row of inspectLog(location, options)) {
       if (plan.output === 'table' && !hasPassedCommit && row.type === 'entry') {
         hasPassedCommit = isPastCommitIndex({ index: BigInt(row.index) }, options.commitIndex);
-        if (hasPassedCommit) this.note(`The entries after index ${commitIndex} are not known to be committed.`);
+        if (hasPassedCommit)
+          await rows.insertNote(() =>
+            this.note(`The entries after index ${commitIndex} are not known to be committed.`),
+          );
       }
-      await this.writeResult(row, () => formatInspectRow(row, indexName));
-      if (plan.isFollowing && !hasShownSecret) this.warnIfSecretsShown(flags, secrets);
+      await rows.write(
+        plan.output === 'json'
+          ? this.formatJsonRow(row)
+          : `${escapeMultilineIfTty(formatInspectRow(row, indexName))}\n`,
+      );
+      if (plan.isFollowing && secrets.hasShownSecret && !hasShownSecret)
+        await rows.insertNote(() => this.warnIfSecretsShown(flags, secrets));
       hasShownSecret = secrets.hasShownSecret;
     }
     if (plan.isFollowing) return;
+    await rows.flush();
     this.warnIfSecretsShown(flags, secrets);
     this.note(describeNoMatch(flags, matches));
     noteUntimedEntries(selection, this.note);
   }
 
-  async *#follow({ location, writerStatus, live }: OpenedLog, refresh: () => void) {
+  async *#follow({ location, writerStatus, live }: OpenedLog, rows: RowWriter, refresh: () => void) {
     const onCaughtUp = async () => {
       refresh();
-      this.noteText(await live?.poll());
+      const message = await live?.poll();
+      await rows.insertNote(() => this.noteText(message));
     };
     let nextIndex = location.segments[0].firstIndex ?? 1n;
     for await (const event of tailLog(location, { writerStatus, onCaughtUp })) {
       if (event.type === 'cut') {
         const { name, firstIndex = 1n } = event.segment;
         const where = location.isStaged ? 'its log' : `${name} at offset ${event.offset}`;
-        this.note(
+        const message =
           firstIndex > nextIndex
             ? `The node compacted entries ${nextIndex} to ${firstIndex - 1n} before they could be read.`
-            : `The node truncated ${where}. The entries below replace the removed ones.`,
-        );
+            : `The node truncated ${where}. The entries below replace the removed ones.`;
+        await rows.insertNote(() => this.note(message));
         continue;
       }
       if (event.item.type === 'entry') nextIndex = event.item.frame.index + 1n;

@@ -6,6 +6,11 @@ export function formatJsonLine(value: unknown): string {
   const text = JSON.stringify(value, (_key, nestedValue: unknown) =>
     typeof nestedValue === 'bigint' ? nestedValue.toString() : nestedValue,
   );
+  return toJsonLine(text ?? 'null');
+}
+
+/** Escapes the terminal control characters that `JSON.stringify` keeps, and ends the line. */
+export function toJsonLine(json: string): string {
   const escapeCharacter = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return `${(text ?? 'null').replaceAll(/[\u007f-\u009f]/g, escapeCharacter)}\n`;
+  return `${json.replaceAll(/[\u007f-\u009f]/g, escapeCharacter)}\n`;
 }
