@@ -11,6 +11,7 @@ import { listSearchableTexts } from './entry-summary.ts';
 import { EntryVariables, WHERE_CONTEXT } from './expression/entry-values.ts';
 import { Expression } from './expression/expression.ts';
 import { decodeEntryPayload, getPayloadKind, getPayloadTimeMs } from './payload.ts';
+import { createWordFilter } from './word-filter.ts';
 
 /** The filters for a log. An entry is selected if it passes all that are given. */
 export interface SelectionRequest {
@@ -103,6 +104,7 @@ export class Selection {
   readonly #untilMs: number;
   readonly #kinds: readonly string[] | undefined;
   readonly #grepPattern: RegExp | undefined;
+  readonly #mayMatchGrep: ReturnType<typeof createWordFilter>;
   readonly #whereCondition: Expression<EntryVariables> | undefined;
   /** The estimated times, for a log whose entries have no timestamps. */
   readonly #estimatedTimes: LogTimes | undefined;
@@ -128,6 +130,7 @@ export class Selection {
     this.#untilMs = until?.getTime() ?? Number.POSITIVE_INFINITY;
     this.#kinds = kind?.map((each) => (each === 'config' ? 'configuration' : each));
     this.#grepPattern = grep === undefined ? undefined : compileGrepPattern(grep);
+    this.#mayMatchGrep = grep === undefined ? undefined : createWordFilter(grep);
     this.#whereCondition = where;
     this.#estimatedTimes = estimatedTimes;
     this.indexesInTimeRange = estimatedTimes?.findIndexRange(this.#sinceMs, this.#untilMs);
@@ -154,6 +157,7 @@ export class Selection {
     if (this.#term !== undefined && entry.term !== this.#term) return false;
     // Decoding is the expensive part, so skip it if no filter needs the payload.
     if (this.#kinds === undefined && this.#grepPattern === undefined && this.#whereCondition === undefined) return true;
+    if (entry.foreign === undefined && this.#mayMatchGrep?.(entry.command) === false) return false;
     // `--where` gets one set of variables for each key that the entry changes. All sets share the kind and payload.
     const [firstVars, ...otherVars] = EntryVariables.listPerChangedKey(entry, this.#whereCondition?.stringLiterals);
     if (firstVars === undefined) return false;

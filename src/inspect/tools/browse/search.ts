@@ -2,11 +2,11 @@ import { SEARCH_STEP_MS_MAX, SEARCH_TEXT_CHARACTERS_MAX } from '../../../lib/lim
 import { RESERVATION_PREFIX } from '../../../raft/model/lock.ts';
 import { listSearchableTexts } from '../../log/entry/entry-summary.ts';
 import { decodeEntryPayload } from '../../log/entry/payload.ts';
+import { createWordFilter } from '../../log/entry/word-filter.ts';
 import { decodeRowEntry, readEntryExcerpts } from '../../log/index/row-content.ts';
 import type { RowLookup } from '../../log/index/row-index.ts';
 import type { EntryContent } from '../../model/foreign-entry.ts';
 import { TimeLimitedPattern } from './pattern.ts';
-import { createWordFilter } from './word-filter.ts';
 
 export interface SearchRequest {
   /** A JavaScript regular expression, as for `--grep`. */

@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import { decodeConfigurationEntry, decodePayload } from '../../../raft/model/entry.ts';
 import { RESERVATION_PREFIX } from '../../../raft/model/lock.ts';
-import { SUMMARY_WORDS } from '../../log/entry/entry-summary.ts';
+import { SUMMARY_WORDS } from './entry-summary.ts';
 
 /** A pattern that matches only itself, and has no space or quote with which to span two parts of a summary. */
 const PLAIN_WORD = /^[\p{L}\p{N}_/:@-]+$/u;

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { listSearchableTexts } from '../../../../src/inspect/log/entry/entry-summary.ts';
+import { createWordFilter } from '../../../../src/inspect/log/entry/word-filter.ts';
 import { LogIndexer } from '../../../../src/inspect/log/index/log-indexer.ts';
 import { locateLog } from '../../../../src/inspect/log/locate.ts';
 import { TimeLimitedPattern } from '../../../../src/inspect/tools/browse/pattern.ts';
 import { findMatchingRows } from '../../../../src/inspect/tools/browse/search.ts';
-import { createWordFilter } from '../../../../src/inspect/tools/browse/word-filter.ts';
 import { encodeUtf8 } from '../../../../src/lib/bytes.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { decodePayload, ENTRY_MARK, encodePayload } from '../../../../src/raft/model/entry.ts';
