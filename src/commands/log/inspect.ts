@@ -212,7 +212,7 @@ the same logs as raft log diff, which also has the JSON output.`;
         continue;
       }
       if (event.item.type === 'entry') nextIndex = event.item.frame.index + 1n;
-      yield event;
+      yield [event];
     }
   }
 }

@@ -1,16 +1,24 @@
-import { DAY_MS } from '../time.ts';
+import { DAY_MS, MINUTE_MS } from '../time.ts';
 import { getLocalZone } from './time-zone.ts';
+
+/** Neighbouring log entries often share their minute, and formatting a date takes longer than decoding an entry. */
+let lastMinute = { startMs: Number.NaN, text: '' };
 
 /** Formats a time for machine-readable output: `2026-12-21T14:05:00.000Z`. */
 export function formatUtcTime(timeMs: number): string {
-  return new Date(timeMs).toISOString();
+  const wholeMs = new Date(timeMs).getTime();
+  const startMs = Math.floor(wholeMs / MINUTE_MS) * MINUTE_MS;
+  if (startMs !== lastMinute.startMs)
+    lastMinute = { startMs, text: new Date(startMs).toISOString().slice(0, -'00.000Z'.length) };
+  const digits = String(wholeMs - startMs).padStart(5, '0');
+  return `${lastMinute.text}${digits.slice(0, 2)}.${digits.slice(2)}Z`;
 }
 
 /** Formats a time in the local time zone: `2026-12-21 14:05:00`. */
 export function formatLocalTime(timeMs: number): string {
   const date = shiftToLocalTime(timeMs);
-  const dateParts = [date.getUTCFullYear(), padTwoDigits(date.getUTCMonth() + 1), padTwoDigits(date.getUTCDate())];
-  return `${dateParts.join('-')} ${formatUtcTimeOfDay(date)}`;
+  const day = `${date.getUTCFullYear()}-${padTwoDigits(date.getUTCMonth() + 1)}-${padTwoDigits(date.getUTCDate())}`;
+  return `${day} ${formatUtcTimeOfDay(date)}`;
 }
 
 /** Formats the local time of day: `14:05:00`. */
@@ -36,7 +44,7 @@ function shiftToLocalTime(timeMs: number): Date {
 }
 
 function formatUtcTimeOfDay(date: Date): string {
-  return [date.getUTCHours(), date.getUTCMinutes(), date.getUTCSeconds()].map(padTwoDigits).join(':');
+  return `${padTwoDigits(date.getUTCHours())}:${padTwoDigits(date.getUTCMinutes())}:${padTwoDigits(date.getUTCSeconds())}`;
 }
 
 function padTwoDigits(value: number): string {

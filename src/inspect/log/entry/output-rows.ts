@@ -7,12 +7,12 @@ import type { Configuration } from '../../../raft/model/configuration.ts';
 import type { PayloadKind } from '../../../raft/model/entry.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
 import type { TimeHint } from '../../model/foreign-replay.ts';
-import { createLogSource } from '../create-source.ts';
+import { readForeignBatches } from '../foreign/read.ts';
 import type { KnownCommitIndex } from '../known-commit.ts';
 import type { LogLocation } from '../locate.ts';
 import type { SegmentItem } from '../log-file.ts';
 import type { LogProgress } from '../progress.ts';
-import type { ReadOptions } from '../read-log.ts';
+import { type ReadOptions, readLogBatches } from '../read-log.ts';
 import { formatConfigurationSummary } from './entry-summary.ts';
 import { parseKvPayload } from './expression/entry-values.ts';
 import type { MemberHistory } from './members.ts';
@@ -96,7 +96,7 @@ interface InspectDamage extends DumpDamage {
 
 export interface OutputRowOptions extends ReadOptions {
   /** The items of a log that is being followed. Default: those that its files have now. */
-  readonly followed?: AsyncIterable<SegmentItem> | undefined;
+  readonly followed?: AsyncIterable<readonly SegmentItem[]> | undefined;
   /** The rows to include. Default: all. */
   readonly selection?: Selection;
   /** Called with every item that is read, selected or not. */
@@ -113,39 +113,43 @@ export interface OutputRowOptions extends ReadOptions {
   readonly secrets?: SecretMasker | undefined;
 }
 
-export async function* dumpLog(location: LogLocation, options: OutputRowOptions = {}): AsyncGenerator<DumpRow, void> {
-  for await (const item of readSelectedItems(location, options)) yield toDumpRow(item, location);
+export function dumpLog(location: LogLocation, options: OutputRowOptions = {}): AsyncGenerator<DumpRow, void> {
+  return readRows(location, options, (item) => toDumpRow(item, location));
 }
 
-export async function* inspectLog(
-  location: LogLocation,
-  options: OutputRowOptions = {},
-): AsyncGenerator<InspectRow, void> {
-  for await (const item of readSelectedItems(location, options)) yield toInspectRow(item, options);
+export function inspectLog(location: LogLocation, options: OutputRowOptions = {}): AsyncGenerator<InspectRow, void> {
+  return readRows(location, options, (item) => toInspectRow(item, options));
 }
 
 /** Yields the selected items of a log in order, in bounded memory. */
-export async function* readSelectedItems(
+export function readSelectedItems(location: LogLocation, options: OutputRowOptions): AsyncGenerator<SegmentItem, void> {
+  return readRows(location, options, (item) => item);
+}
+
+/** Takes one step of an async generator for each selected item, because a step costs more than reading an entry. */
+async function* readRows<Row>(
   location: LogLocation,
   { followed, selection, progress, matches, secrets, members, ...options }: OutputRowOptions,
-): AsyncGenerator<SegmentItem, void> {
+  toRow: (item: SegmentItem) => Row,
+): AsyncGenerator<Row, void> {
   const selector = selection && new Selector(selection, location, { isFollowing: followed !== undefined });
-  const source = createLogSource(selection?.skipEarlierSegments(location) ?? location);
+  const readBatches = location.segments[0].format === undefined ? readLogBatches : readForeignBatches;
   // A running node may have appended entries since the tail was found.
   let remainingCount = followed ? Infinity : (selection?.tail?.count ?? Infinity);
-  for await (const stored of followed ?? source.read(options)) {
-    progress?.(stored);
-    const segmentItem = moveToOrigin(stored, location);
-    members?.observeItem(segmentItem);
-    const decision = selector?.evaluate(segmentItem.item) ?? { isShown: true, shouldStop: false };
-    matches?.observe(segmentItem.item, decision);
-    if (decision.isShown) {
-      if (stored.item.type === 'entry' && remainingCount-- === 0) return;
-      const itemWithTime = followed ? segmentItem : addEstimatedTime(segmentItem, selection);
-      yield secrets === undefined ? itemWithTime : maskItemSecrets(itemWithTime, secrets);
+  for await (const batch of followed ?? readBatches(selection?.skipEarlierSegments(location) ?? location, options))
+    for (const stored of batch) {
+      progress?.(stored);
+      const segmentItem = moveToOrigin(stored, location);
+      members?.observeItem(segmentItem);
+      const decision = selector?.evaluate(segmentItem.item) ?? { isShown: true, shouldStop: false };
+      matches?.observe(segmentItem.item, decision);
+      if (decision.isShown) {
+        if (stored.item.type === 'entry' && remainingCount-- === 0) return;
+        const itemWithTime = followed ? segmentItem : addEstimatedTime(segmentItem, selection);
+        yield toRow(secrets === undefined ? itemWithTime : maskItemSecrets(itemWithTime, secrets));
+      }
+      if (decision.shouldStop) return;
     }
-    if (decision.shouldStop) return;
-  }
 }
 
 /** Gives an entry of a partial copy the file name and the offset that it has on its node. */
@@ -165,7 +169,8 @@ function addEstimatedTime(segmentItem: SegmentItem, selection: Selection | undef
 export function maskItemSecrets(segmentItem: SegmentItem, secrets: SecretMasker): SegmentItem {
   const { segment, item } = segmentItem;
   if (item.type === 'problem') return segmentItem;
-  return { segment, item: { ...item, frame: secrets.maskEntry(item.frame, segment) } };
+  const frame = secrets.maskEntry(item.frame, segment);
+  return frame === item.frame ? segmentItem : { segment, item: { ...item, frame } };
 }
 
 function toDumpRow({ segment, item }: SegmentItem, location: Pick<LogLocation, 'kind'>): DumpRow {

@@ -1,5 +1,6 @@
 // Formats commands and values for the terminal, with control characters made safe.
 
+import { decodeUtf8 } from '../../../lib/bytes.ts';
 import { isObjectOrArray, tryParseJson } from '../../../lib/json.ts';
 import { DETAIL_TEXT_CHARACTERS_MAX } from '../../../lib/limits.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
@@ -11,9 +12,11 @@ export const PREVIEW_CHARACTERS_MAX = 60;
 export function formatCommandPreview(command: Uint8Array, charactersMax: number = PREVIEW_CHARACTERS_MAX): string {
   // A character has at most four bytes. With `stream`, the decoder ignores an incomplete last character.
   const leadingPart = command.subarray(0, 4 * (charactersMax + 1));
-  const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(leadingPart, {
-    stream: leadingPart.length < command.length,
-  });
+  // Only a cut needs a decoder of its own, which is slow to create.
+  const isCut = leadingPart.length < command.length;
+  const text = isCut
+    ? new TextDecoder('utf-8', { ignoreBOM: true }).decode(leadingPart, { stream: true })
+    : decodeUtf8(command);
   const isText = !text.includes('\uFFFD');
   return formatTextPreview(isText ? text : `0x${Buffer.from(leadingPart).toString('hex')}`, charactersMax);
 }

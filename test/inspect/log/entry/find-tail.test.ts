@@ -5,7 +5,7 @@ import { resolveSelection } from '../../../../src/cli/log/resolve-selection.ts';
 import { dumpLog, type OutputRowOptions } from '../../../../src/inspect/log/entry/output-rows.ts';
 import { computeFirstIndex, type SelectionRequest } from '../../../../src/inspect/log/entry/selection.ts';
 import type { LogLocation } from '../../../../src/inspect/log/locate.ts';
-import { readLog } from '../../../../src/inspect/log/read-log.ts';
+import { readLogBatches } from '../../../../src/inspect/log/read-log.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
@@ -79,7 +79,7 @@ describe('--tail', () => {
 
   it('takes later entries only when following, including those that replace its start', async () => {
     const selection = await select(await writeLog(encodeFrames(ENTRIES.slice(0, 10))), { tail: 2 });
-    const follow = (location: LogLocation) => list(location, { selection, followed: readLog(location) });
+    const follow = (location: LogLocation) => list(location, { selection, followed: readLogBatches(location) });
     const grown = await writeLog(encodeFrames(ENTRIES));
     expect(await list(grown, { selection })).toBe('9 10');
     expect(await follow(grown)).toBe('9 10 11 12');
