@@ -23,7 +23,7 @@ import { MatchCount, type Selection } from '../../inspect/log/entry/selection.ts
 import { isPastCommitIndex } from '../../inspect/log/known-commit.ts';
 import { getIndexName } from '../../inspect/log/locate.ts';
 import { requireLogMachine } from '../../inspect/log/log-machine.ts';
-import { startReplay } from '../../inspect/log/replay/replay.ts';
+import { NewerVersionError, startReplay } from '../../inspect/log/replay/replay.ts';
 import { tailLog } from '../../inspect/log/tail-log.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
@@ -103,7 +103,12 @@ the same logs as raft log diff, which also has the JSON output.`;
     // Starting a replay throws if the machine does not match the log. Fail now, not when the user opens the state view.
     // A staged log may not have its snapshot yet.
     if (machine !== undefined)
-      await (log.stage ? requireLogMachine(location, machine.name) : startReplay(location, { machine }));
+      await (log.stage ? requireLogMachine(location, machine.name) : startReplay(location, { machine })).catch(
+        (error: unknown) => {
+          // The entries can still be listed.
+          if (!(error instanceof NewerVersionError)) throw error;
+        },
+      );
     if (inspectorModule === undefined)
       return await this.#printLog({ location, writerStatus, live }, selection, flags, plan);
     const selectionLabel = describeSelection(flags);
