@@ -83,7 +83,9 @@ function resolveDirectories(namesOrPaths: readonly string[], cluster: Cluster | 
 
 /** A copy of a node's directory has the same cluster id, but recovering it must not reset the local cluster. */
 function isLocalNode({ identity, directory }: Survivor, cluster: Cluster): boolean {
-  return identity.clusterId === cluster.clusterId && isNodeDirectory(directory, cluster);
+  const { clusterId, unfinished } = cluster;
+  const ownIds = [clusterId, ...(unfinished?.type === 'recovery' ? [unfinished.clusterId] : [])];
+  return ownIds.includes(identity.clusterId) && isNodeDirectory(directory, cluster);
 }
 
 function isNodeDirectory(directory: string, { nodes }: Cluster): boolean {

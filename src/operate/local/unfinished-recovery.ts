@@ -1,11 +1,12 @@
 import { readPendingReplacement } from '../../inspect/log/pending-files.ts';
 import { openDataDisk, readNodeIdentity } from '../../node/data-directory.ts';
 import { readGeneration } from '../../raft/storage/pending-replacement.ts';
+import { readSurvivor } from '../recovery/read-survivor.ts';
 import type { Cluster, ClusterNode, UnfinishedRecovery } from './cluster-format.ts';
 
 /**
  * Returns the recovery in `cluster.json` if it must be finished. It holds from the moment that the survivor's new files
- * are marked. It is void if another node has run since, because the old cluster may then have newer data.
+ * are marked. It is void if the survivor is damaged or another node has run since: the others may then have the best data.
  */
 export async function findUnfinishedRecovery(
   cluster: Cluster,
@@ -15,7 +16,10 @@ export async function findUnfinishedRecovery(
   const node = nodes.find(({ id }) => id === unfinished.survivorId);
   if (node === undefined) return undefined;
   const isMarked = (await readPendingReplacement(node.dataDir))?.cause.type === 'recovery';
-  if (!isMarked && (await readNodeIdentity(node.dataDir))?.clusterId !== unfinished.clusterId) return undefined;
+  if (!isMarked) {
+    const survivor = await readSurvivor(node.name, node.dataDir).catch(() => undefined);
+    if (survivor?.identity.clusterId !== unfinished.clusterId || survivor.damage !== undefined) return undefined;
+  }
   const generations = await readGenerations(cluster, unfinished);
   return generations.every((each) => unfinished.replaces.includes(each)) ? { ...unfinished, node } : undefined;
 }

@@ -31,6 +31,7 @@ export async function finishClusterRecovery(
   await requireAllNodesStopped(cluster);
   await finishRecovery(node.name, node.dataDir);
   const survivor = await readSurvivor(node.name, node.dataDir);
+  if (survivor.damage !== undefined) return undefined;
   return await resetOtherNodes(cluster, await readRecovery(survivor, clusterId, safeThrough));
 }
 

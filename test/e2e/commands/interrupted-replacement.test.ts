@@ -7,6 +7,7 @@ import { requirePresent } from '../../../src/lib/assert.ts';
 import { readNodeIdentity } from '../../../src/node/data-directory.ts';
 import { startNode } from '../../../src/node/start-node.ts';
 import { findUnfinishedRecovery } from '../../../src/operate/local/unfinished-recovery.ts';
+import { finishRecovery } from '../../../src/operate/recovery/recover-node.ts';
 import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { RealCluster, shareCluster } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -122,7 +123,7 @@ it('a local cluster is restored and then recovered, although each attempt is kil
   for (const name of ['node1', 'node2']) expect(listLeftovers(join(cluster.dir, name))).toEqual(['before-rejoin-1']);
 });
 
-it('a local recovery is void once another node has run, or its survivor is lost', async () => {
+it('a local recovery is void once another node has run, or its survivor is lost or damaged', async () => {
   await using cluster = await TestCluster.up(2);
   await cluster.do('cluster down');
   await killAfterRenameTo('node1/prepared.json', ['recover', 'apply', 'node1', '--dir', cluster.dir]);
@@ -131,6 +132,11 @@ it('a local recovery is void once another node has run, or its survivor is lost'
   renameSync(join(cluster.dir, 'node1'), join(cluster.dir, 'lost'));
   expect(await isBinding()).toBe(false);
   renameSync(join(cluster.dir, 'lost'), join(cluster.dir, 'node1'));
+  expect(await isBinding()).toBe(true);
+  await finishRecovery('node1', join(cluster.dir, 'node1'));
+  renameSync(join(cluster.dir, 'node1/log'), join(cluster.dir, 'lost'));
+  expect(await isBinding()).toBe(false);
+  renameSync(join(cluster.dir, 'lost'), join(cluster.dir, 'node1/log'));
   expect(await isBinding()).toBe(true);
   await (await startNode({ dataDir: join(cluster.dir, 'node2') })).stop();
   expect(await isBinding()).toBe(false);
