@@ -97,9 +97,12 @@ async function listSegmentFiles(directory: string): Promise<readonly SegmentFile
 }
 
 /** Lists the current segments from `first` on. A running node adds segments, and truncation can remove some. */
-export async function listSegmentsFrom(first: SegmentFile): Promise<readonly SegmentFile[]> {
+export async function listSegmentsFrom(first: SegmentFile, { kind }: LogLocation): Promise<readonly SegmentFile[]> {
   if (first.firstIndex === undefined) return [first];
-  return (await listSegments(dirname(first.path))).filter(({ name }) => name >= first.name);
+  // A file that the user named is read even if a snapshot has replaced it.
+  return (await (kind === 'file' ? listSegmentFiles : listSegments)(dirname(first.path))).filter(
+    ({ name }) => name >= first.name,
+  );
 }
 
 /** Returns the data directory of a log, or undefined if its files are not in a `log` directory. */

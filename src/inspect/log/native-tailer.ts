@@ -52,13 +52,13 @@ export class NativeTailer implements LogTailer {
   }
 
   async *poll(): AsyncGenerator<TailEvent, void> {
-    const current = await listSegmentsFrom(this.#firstSegment);
+    const current = await listSegmentsFrom(this.#firstSegment, this.#location);
     // The node is replacing its log with a snapshot.
     if (current[0]?.isPlaceholder) return;
     if (await this.#wasTruncated(current)) yield* this.#rewind();
     for (;;) {
       // Check for a later segment before reading: if one exists, the current segment is already complete.
-      const segments = await listSegmentsFrom(this.#currentSegment);
+      const segments = await listSegmentsFrom(this.#currentSegment, this.#location);
       const nextSegment = segments.find(({ name }) => name > this.#currentSegment.name);
       const isFullyRead = yield* this.#pollSegment(nextSegment === undefined ? 'last' : 'earlier');
       if (!isFullyRead || nextSegment === undefined || nextSegment.isPlaceholder) return;
@@ -127,7 +127,7 @@ export class NativeTailer implements LogTailer {
     while (lastSurvivingEntry !== undefined && !(await isStillInLog(lastSurvivingEntry)))
       lastSurvivingEntry = this.#recentEntries.pop();
     if (lastSurvivingEntry === undefined) {
-      const [first = this.#firstSegment] = await listSegmentsFrom(this.#firstSegment);
+      const [first = this.#firstSegment] = await listSegmentsFrom(this.#firstSegment, this.#location);
       this.#startSegment(first);
     } else {
       this.#recentEntries.push(lastSurvivingEntry);

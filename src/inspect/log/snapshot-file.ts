@@ -10,7 +10,12 @@ import {
   readSnapshotInfo,
 } from '../../logfmt/snapshot.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
-import { parseInstallingName, parseSnapshotName, SNAPSHOT_DIRECTORY } from '../../raft/storage/layout.ts';
+import {
+  getSnapshotPath,
+  parseInstallingName,
+  parseSnapshotName,
+  SNAPSHOT_DIRECTORY,
+} from '../../raft/storage/layout.ts';
 import { createUnreadableLogError } from './read-error.ts';
 
 /** A snapshot file, which contains the state after the entry at `index`. */
@@ -80,7 +85,12 @@ export async function verifyLoneSnapshot(path: string): Promise<SnapshotReport |
 }
 
 async function withFileReader<T>(path: string, action: (read: ReadFile) => Promise<T>): Promise<T> {
-  const file = await open(path);
+  const file = await open(path).catch((error: unknown) => {
+    // A running node may have finished the installation since the file was listed.
+    const index = parseInstallingName(basename(path));
+    if (index === undefined || !isNotFoundError(error)) throw error;
+    return open(join(path, '../..', getSnapshotPath(index)));
+  });
   try {
     return await action(async (position, length) => {
       const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, position);

@@ -1,7 +1,7 @@
 // Every reader of native logs, and a starting node, must give the same verdict.
 
 import { readdirSync, readFileSync } from 'node:fs';
-import { open } from 'node:fs/promises';
+import { open, rename } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
@@ -141,6 +141,19 @@ it.each<[string, Files, Verdict]>([
   expect(await askAllReaders(dir.path)).toMatchObject({ verdict, ok: starts });
   expect((await planRepair(await surveyLog(await locateLog(dir.path)), undefined)).verdict === 'whole').toBe(starts);
   expect((await readSurvivor('node', dir.path)).damage === undefined).toBe(starts);
+});
+
+it('during an install, a named segment can be followed, and verify keeps up with the rename', async () => {
+  await using dir = await TempDir.make();
+  await writeNode(dir, { 1: frames(1, 5), ...snapshotAt(3, 'snapshot'), ...snapshotAt(9, 'installing') });
+  const tailer = createLogSource(await locateLog(join(dir.path, segmentName(1)))).createTailer();
+  expect(await collect(tailer.poll())).toHaveLength(5);
+
+  const reports = createLogSource(await locateLog(dir.path)).verify();
+  await reports.next();
+  const stem = join(dir.path, 'snapshots', '9'.padStart(20, '0'));
+  await rename(`${stem}.installing`, `${stem}.snapshot`);
+  expect(await collect(reports)).toMatchObject([{ snapshotOf: '9', ok: true }, { ok: true }]);
 });
 
 it('no other code scans a log', () => {
