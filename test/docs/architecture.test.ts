@@ -4,7 +4,9 @@ import { readDocument } from './markdown.ts';
 const PAGE = readDocument('docs/internals/architecture.md');
 
 function isDeclared(name: string, file: string): boolean {
-  return new RegExp(`(function|class|interface) ${name}\\b|^  (async )?${name}\\(.*\\{$`, 'm').test(readDocument(file));
+  return new RegExp(`(function[*]?|class|interface) ${name}\\b|^  (async )?${name}\\(.*\\{$`, 'm').test(
+    readDocument(file),
+  );
 }
 
 it('each name that the page cites is declared in the file beside it', () => {

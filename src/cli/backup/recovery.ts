@@ -130,7 +130,8 @@ export function renderRecoveryPlan(
       String(survivor.lastIndex),
       String(survivor.lastTerm),
       String(survivor.committedThrough),
-      survivor.damage ?? (voting.includes(survivor) ? 'ok' : 'ok, but the node has lost data and cannot vote'),
+      survivor.damage ??
+        `${survivor.hasSuspectTail ? 'usable up to a suspect tail' : 'ok'}${voting.includes(survivor) ? '' : ', but the node has lost data and cannot vote'}`,
     ]),
   );
   const advice = canElectLeader

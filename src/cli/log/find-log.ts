@@ -58,6 +58,10 @@ export async function findLog(
     await (await import('../../inspect/open/state-file.ts')).throwIfUnrecognizable(readablePath, name);
   if (readablePath !== path) return { location: await locateCopy(readablePath, name), writerStatus: 'none' };
   const location = await locateLogOrExplain(path, clusterDir);
+  if (location.segments[0].isPlaceholder)
+    note(
+      `In ${name}, a snapshot at index ${location.snapshotIndex} is replacing the log. The new log is empty, and its file may not exist yet.`,
+    );
   return { location, writerStatus: await detectWriterStatus(location, note) };
 }
 

@@ -76,6 +76,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
     const keyring = await loadKeyring(flags);
     const audit = flags['audit-log'] && (await this.#readAuditLogs(flags['audit-log'], key));
     let unnamedCount = 0;
+    let isSuspect = false;
     let lastIndex = 0n;
     const commitIndex = await this.readKnownCommitIndex(location);
     const printChanges = (range: LogLocation, beforeGap: KeyHistory | undefined) =>
@@ -84,6 +85,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
         const keyHistory = await readKeyHistory(createLogSource(range), key, {
           writerStatus,
           progress,
+          onDamage: () => (isSuspect = true),
           secrets: masker,
           decrypt: keyring?.decryptSelected,
         });
@@ -115,6 +117,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
     for (const range of earlierRanges) previous = await printChanges(range, previous);
     const history = await printChanges(location, previous);
     if (damage !== undefined) throw damage;
+    if (isSuspect) await this.warnIfDamaged(location, isSuspect);
     this.warnIfUncommitted(lastIndex, commitIndex);
     if (unnamedCount > 0 && audit !== undefined)
       this.note(`The audit log does not prove who made ${pluralize(unnamedCount, 'change')}.`);

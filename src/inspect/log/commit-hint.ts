@@ -22,6 +22,8 @@ export async function readCommitHint(location: LogLocation): Promise<bigint> {
   if (lastSegment?.firstIndex === undefined) return 0n;
   const directory = getDataDirectory(location);
   if (directory === undefined) return 0n;
+  // A leader sends a snapshot only if it is ahead of all that the node has committed.
+  if (lastSegment.isPlaceholder) return lastSegment.firstIndex - 1n;
   const commitHint = await readCommitHintFile(directory);
   // Check for a later segment only after reading the hint: a running node may have just started one.
   return (await classifySegment(lastSegment)) === 'last' ? commitHint : 0n;

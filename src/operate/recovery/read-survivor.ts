@@ -49,6 +49,7 @@ export interface Survivor {
   readonly configurations: readonly SnapshotInfo['configuration'][];
   /** Whether the log ends before the snapshot. No entry is missing, but the node refuses to start. */
   readonly isBehindSnapshot: boolean;
+  readonly hasSuspectTail?: boolean;
   /** Why the log cannot be used as it is; undefined if it is intact. */
   readonly damage: string | undefined;
   /** The last index before any damage. The state can be replayed up to here. */
@@ -99,6 +100,7 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
     snapshotPath: firstIndex > 1n || logEnd < snapshotIndex ? path : undefined,
     isBehindSnapshot: installing === undefined && logEnd < snapshotIndex,
     committedThrough: maxBigInt(snapshotIndex, commitHint),
+    hasSuspectTail: maybeAcknowledgedThrough > 0n,
     damage: damage ?? describeMissingData(),
     state: hardState && {
       ...hardState,

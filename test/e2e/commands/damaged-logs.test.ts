@@ -98,3 +98,14 @@ describe('a node whose log is damaged', () => {
     expect(await starts(node)).toBe(true);
   });
 });
+
+it('the commands that pass over a suspect tail say so', async () => {
+  const node = await nodeWith('bad-last-frame');
+  expect(await raft(['log', 'verify', node])).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining(': SUSPECT TAIL'),
+  });
+  for (const command of [['state'], ['blame', 'k21'], ['repair']])
+    expect((await raft(['log', ...command, node])).stderr).toContain('is damaged or incomplete');
+  expect((await raft(['recover', 'plan', node])).stdout).toContain('suspect tail');
+});

@@ -200,7 +200,10 @@ function buildListPanel(state: InspectorState, data: InspectorData): PanelConten
   const soFar = areRowsLoaded(state) && state.filter?.isStopped !== true ? '' : ' so far';
   const damage =
     log.damageCount === 0
-      ? span(`no damage${soFar}${soFar && formatListedRange(log)}`, 'healthy')
+      ? span(
+          `no damage${selectionLabel?.hasIndexRange && !soFar ? ' shown' : soFar}${soFar && formatListedRange(log)}`,
+          'healthy',
+        )
       : span(`${formatCountWithNoun(log.damageCount, 'damaged range')}${soFar}`, 'fatal');
   const legend = isPastCommitIndex(log.extent, log.commitIndex) ? `  ? ${PAST_COMMIT_TEXT}` : '';
   const position = groupDigits(Math.min(state.cursor + 1, log.rowCount));

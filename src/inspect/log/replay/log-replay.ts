@@ -25,7 +25,7 @@ export type ReplayRequest = StateRequest | ChangeHistoryRequest;
 
 export interface ReplayReadOptions extends ReadOptions {
   readonly progress?: LogProgress | undefined;
-  /** Called if the replay of a foreign state passes over a damaged range, or a saved state that it cannot read. */
+  /** Called if a replay passes over a suspect tail or, for a foreign state, any damage or unreadable saved state. */
   readonly onDamage?: (() => void) | undefined;
 }
 
