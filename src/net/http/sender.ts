@@ -12,6 +12,7 @@ export interface Sender {
   readonly caller: Caller | undefined;
   /** Shows whether the sender has left. A simulated request has none. */
   readonly socket: Socket | undefined;
+  readonly address: string;
   /** What operators see: the caller's name, or else its address. */
   readonly name: string;
   /** Who takes turns: the ID that the client sent, or else that of its connection. */
@@ -34,7 +35,7 @@ export function createSender(headers: IncomingHttpHeaders, caller?: Caller, sock
   // The header is a hint that saves work, so anything but a positive number is ignored.
   const hintMs = Number(headers[HEADERS.timeout] ?? 0);
   const timeoutMs = hintMs > 0 ? hintMs : undefined;
-  return { caller, socket, name, client: sentId || id, program: sentId || name, isForwarded, timeoutMs };
+  return { caller, socket, address, name, client: sentId || id, program: sentId || name, isForwarded, timeoutMs };
 }
 
 /** The ID is random, so that it is unique at the leader too. */

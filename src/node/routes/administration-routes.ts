@@ -17,13 +17,16 @@ import {
   TEXT_CONTENT_TYPE,
 } from '../../net/http/route.ts';
 import { nodeId } from '../../raft/model/brands.ts';
-import type { RaftService, RequestOptions } from '../../raft/service.ts';
+import type { MembershipRequest, RaftService, RequestOptions, ServiceStatus } from '../../raft/service.ts';
+import type { MemberFormatter } from '../../raft/runtime/telemetry/server-status.ts';
+import type { AuditLog } from './audit-log.ts';
 
 /** `toRequestOptions` may throw to reject a request. */
 export function createAdministrationRoutes(
   service: RaftService,
   toRequestOptions: (request: RouteRequest) => RequestOptions,
   forwarder: HttpForwarder | undefined,
+  audit: AuditLog,
 ): readonly Route[] {
   const createPostRoute = (
     path: string,
@@ -51,21 +54,50 @@ export function createAdministrationRoutes(
       const response = await forwarder.postAdminRequest(nodeId(leaderId), path, json, signal);
       return buildJsonResponse(200, tryParseJsonBytes(response));
     });
+  const changeMembers = (change: MembershipRequest, options: RequestOptions, { sender }: RouteRequest) => {
+    const run = () => service.changeConfiguration(change, options);
+    return change.isDryRun
+      ? run()
+      : audit.record(sender, (format) => describeChange(change, service.status(), format), run);
+  };
+  const upgradeRoute = createLeaderRoute(
+    PATHS.upgrade,
+    () => ({}),
+    (_, options) => service.finishUpgrade(options),
+  );
   return [
-    createPostRoute(PATHS.configuration, async (body, options) =>
-      buildJsonResponse(200, await service.changeConfiguration(parseMembershipRequest(body), options)),
+    createPostRoute(PATHS.configuration, async (body, ...rest) =>
+      buildJsonResponse(200, await changeMembers(parseMembershipRequest(body), ...rest)),
     ),
-    createPostRoute(PATHS.setConfiguration, (body, options) => handleSetConfiguration(service, body, options)),
-    createPostRoute(PATHS.transfer, async (body, options) =>
-      buildJsonResponse(200, await service.transferLeadership(parseTransferRequest(body), options)),
+    createPostRoute(PATHS.setConfiguration, (body, ...rest) =>
+      handleSetConfiguration(() => changeMembers(parseSetConfigurationRequest(body), ...rest)),
     ),
+    createPostRoute(PATHS.transfer, async (body, options, { sender }) => {
+      const target = parseTransferRequest(body);
+      const describe = (format: MemberFormatter) =>
+        `transfer leadership to ${target === null ? 'any voter' : format(target)}`;
+      return buildJsonResponse(
+        200,
+        await audit.record(sender, describe, () => service.transferLeadership(target, options)),
+      );
+    }),
     createLeaderRoute(PATHS.reserve, parseReservationRequest, (json, options) => service.reserveStop(json, options)),
-    createLeaderRoute(
-      PATHS.upgrade,
-      () => ({}),
-      (_, options) => service.finishUpgrade(options),
-    ),
+    {
+      ...upgradeRoute,
+      handle: (request) =>
+        audit.record(
+          request.sender,
+          () => 'finish the upgrade',
+          async () => upgradeRoute.handle(request),
+        ),
+    },
   ];
+}
+
+function describeChange({ voters, learners }: MembershipRequest, { members }: ServiceStatus, format: MemberFormatter) {
+  const removing = members.filter(({ id }) => ![...voters, ...learners].some((each) => each.id === id));
+  const groups = Object.entries({ voters, learners, removing }).filter(([, list]) => list.length > 0);
+  return `change the members to ${groups.map(([label, list]) => `${label} ${list.map(({ id }) => format(id)).join(', ')}`).join('; ')}`;
 }
 
 /**
@@ -73,13 +105,9 @@ export function createAdministrationRoutes(
  * and never worked. Here it takes `{"peers":[{"id","url"}]}` with all voters of the new configuration.
  * The response matches that library's: `{"success":true}` or `{"error"}`.
  */
-async function handleSetConfiguration(
-  service: RaftService,
-  body: Uint8Array,
-  options: RequestOptions,
-): Promise<RouteResponse> {
+async function handleSetConfiguration(change: () => Promise<unknown>): Promise<RouteResponse> {
   try {
-    await service.changeConfiguration(parseSetConfigurationRequest(body), options);
+    await change();
     return buildLegacyResponse(200, { success: true });
   } catch (thrown) {
     const error = toRaftError(thrown);

@@ -39,6 +39,8 @@ import {
   type RequestOptions,
 } from '../../raft/service.ts';
 import { createAdministrationRoutes } from './administration-routes.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { AuditLog } from './audit-log.ts';
 import { handleLog, handleSnapshot, LOG_PAGE_COST, SNAPSHOT_COST } from './backup-routes.ts';
 import { createBatchRoutes, createForwardedBatchRoute } from './batch-routes.ts';
 import { type CallerOptions, type CallerRequest, toCallerOptions } from './caller-options.ts';
@@ -52,6 +54,7 @@ import { type HeartbeatCache, handleWatch } from './watch-route.ts';
 
 export interface ClientRoutesOptions {
   readonly service: RaftService;
+  readonly logger?: Logger | undefined;
   /** Rejects unless the cluster can serve scoped callers. Without it, they are refused. */
   requireScopeSupport?(): Promise<void>;
   readonly forwarder?: HttpForwarder | undefined;
@@ -79,6 +82,7 @@ const READ_ROUTE = { isFrequent: true, role: 'read', bodyBytesMax: SMALL_BODY_BY
 
 export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRoute[] {
   const { service, node } = options;
+  const audit = new AuditLog(service, options.logger);
   const toOptions = (request: CallerRequest) => toCallerOptions(requireSameCluster(node.clusterId, request));
   const toOptionsWithSignal = (request: RouteRequest) => ({ ...toOptions(request), signal: request.signal });
   const frequentRoutes: readonly FastPathRoute[] = [
@@ -105,14 +109,18 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
   return [
     ...createStoreRoutes((request) => selectStore(options, request), node),
     ...frequentRoutes,
-    ...createAdministrationRoutes(service, toOptionsWithSignal, options.forwarder),
+    ...createAdministrationRoutes(service, toOptionsWithSignal, options.forwarder, audit),
     createGetRoute(PATHS.snapshot, 'read', SNAPSHOT_COST, (request) =>
-      handleSnapshot(service, toOptionsWithSignal(request)),
+      audit.record(
+        request.sender,
+        () => 'download a snapshot',
+        () => handleSnapshot(service, toOptionsWithSignal(request)),
+      ),
     ),
     createGetRoute(PATHS.log, 'read', LOG_PAGE_COST, (request) =>
       handleLog(service, requireSameCluster(node.clusterId, request)),
     ),
-    ...createStoredRoutes(options.stored, (request) => requireSameCluster(node.clusterId, request)),
+    ...createStoredRoutes(options.stored, audit, (request) => requireSameCluster(node.clusterId, request)),
     createGetRoute(PATHS.stats, 'read', { kind: 'control' }, async () => {
       await options.checkDisk?.();
       return buildJsonResponse(200, buildNodeReport(options));

@@ -7,6 +7,7 @@ import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import { createGetRoute, type Route, type RouteRequest, type RouteResponse } from '../../net/http/route.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import type { StoredLogService } from '../../raft/service.ts';
+import type { AuditLog } from './audit-log.ts';
 import { LOG_PAGE_COST } from './backup-routes.ts';
 
 type Answer = Pick<RouteResponse, 'body' | 'headers'>;
@@ -25,6 +26,7 @@ export interface StoredRoutesOptions {
 
 export function createStoredRoutes(
   options: StoredRoutesOptions | undefined,
+  audit: AuditLog,
   requireSameCluster: (request: RouteRequest) => void,
 ): readonly Route[] {
   const createRoute = (path: string, cost: Route['cost'], read: ReadStored) =>
@@ -35,7 +37,9 @@ export function createStoredRoutes(
       const id = query.get('member') ?? options.id;
       if (id !== options.id && sender.isForwarded)
         throw new RaftError('unreachable', `Node ${options.id} answers at the address of node ${id}.`);
-      const answer = await (id === options.id ? read(options, query) : options.relay(id, `${path}?${query}`, signal));
+      const fetch = () => (id === options.id ? read(options, query) : options.relay(id, `${path}?${query}`, signal));
+      const startsSnapshot = path === PATHS.storedSnapshot && Number(query.get('offset')) === 0;
+      const answer = await (startsSnapshot ? audit.record(sender, () => 'download a stored snapshot', fetch) : fetch());
       return { status: 200, contentType: 'application/octet-stream', ...answer };
     });
   return [

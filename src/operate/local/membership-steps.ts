@@ -31,5 +31,6 @@ export class MembershipSteps {
 
 function parseStep(line: string): Step | undefined {
   const [, key, index] = STEP_PATTERN.exec(line) ?? [];
-  return key === undefined ? undefined : { index: Number(index), key };
+  // Not every node knows the name of every member.
+  return key === undefined ? undefined : { index: Number(index), key: key.replaceAll(/ \(.*?\)/g, '') };
 }

@@ -14,7 +14,8 @@ export class NodeNameResolver {
     this.#dir = dir;
   }
 
-  async replaceIds(line: string): Promise<string> {
+  async replaceIds(output: string): Promise<string> {
+    const line = output.replaceAll(/(\d{19,20}) \([\w.-]+\)/g, '$1');
     const ids = [...line.matchAll(NODE_IDS_PATTERN)].flatMap(([, idList = '']) => idList.split(', '));
     if (ids.length === 0) return line;
     // Reload on an unknown id. A node is always in `cluster.json` before its id appears in any output.

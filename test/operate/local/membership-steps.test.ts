@@ -11,7 +11,9 @@ function isShown(steps: MembershipSteps, report: string): boolean {
   const configuration = { voters: members, oldVoters: null, learners: [] };
   const lines: string[] = [];
   createLineLogger('text', (line) => lines.push(line.trimEnd())).info(
-    describeCoreEvent({ type: 'configuration', index: logIndex(Number(index)), configuration, members }),
+    describeCoreEvent({ type: 'configuration', index: logIndex(Number(index)), configuration, members }, (id) =>
+      node === 'a' ? `${id} (node${id})` : id,
+    ),
   );
   return lines.every((line) => steps.admit({ node, line }));
 }

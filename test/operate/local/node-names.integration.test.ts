@@ -16,6 +16,7 @@ it('the output of nodes names them, also those that came later or have left', as
   const replaced = [
     [`node1 (${one}) listens on http://127.0.0.1:7600`, 'node1 listens on http://127.0.0.1:7600'],
     [`node ${two} is the leader of term 1`, 'node2 is the leader of term 1'],
+    [`voters ${two} (node2), ${one}`, 'voters node1, node2'],
     [`voters ${two}, ${one} and learners ${three}`, 'voters node1, node2 and learners node3'],
   ] as const;
   for (const [line, named] of replaced) expect(await names.replaceIds(line)).toBe(named);

@@ -139,7 +139,19 @@ export function getKnownMembers(core: CoreState): KnownMembers {
 /** `raft cluster up` finds the steps of a membership change in the nodes' output by this prefix. */
 export const CONFIGURATION_LOG_PREFIX = 'using the configuration at index';
 
-export function describeCoreEvent(event: CoreEvent): string {
+export type MemberFormatter = (id: string) => string;
+
+/** Formats `ID (NAME)` with the last name in `known`, or just the ID if the name is unknown or only repeats it. */
+export function createMemberFormatter(
+  known: readonly { readonly id: string; readonly name: string }[],
+): MemberFormatter {
+  return (id) => {
+    const name = known.findLast((each) => each.id === id)?.name ?? '';
+    return ['', id, `node-${id}`].includes(name) ? id : `${id} (${name})`;
+  };
+}
+
+export function describeCoreEvent(event: CoreEvent, format: MemberFormatter = String): string {
   switch (event.type) {
     case 'role':
       return `${event.role} in term ${event.term}: ${event.reason}`;
@@ -150,21 +162,18 @@ export function describeCoreEvent(event: CoreEvent): string {
     case 'outdated':
       return `node ${event.by} has seen newer data from this node: this node will not vote`;
     case 'configuration':
-      return `${CONFIGURATION_LOG_PREFIX} ${event.index}: ${formatConfiguration(event.configuration)}`;
+      return `${CONFIGURATION_LOG_PREFIX} ${event.index}: ${formatConfiguration(event.configuration, format)}`;
     case 'removed':
       return `removed from the cluster by the configuration at index ${event.index}`;
   }
 }
 
-function formatConfiguration({ voters, oldVoters, learners }: Configuration): string {
+function formatConfiguration({ voters, oldVoters, learners }: Configuration, format: MemberFormatter): string {
+  const formatIds = (members: readonly Member[]) => members.map(({ id }) => format(id)).join(', ');
   const change = oldVoters === null ? '' : `changing from ${formatIds(oldVoters)} to `;
   const groups = [`voters ${change}${formatIds(voters)}`];
   if (learners.length > 0) groups.push(`learners ${formatIds(learners)}`);
   return groups.join(' and ');
-}
-
-function formatIds(members: readonly Member[]): string {
-  return members.map(({ id }) => id).join(', ');
 }
 
 /** Logged when a node learns that it runs on lost or older data, and again at each later start. */

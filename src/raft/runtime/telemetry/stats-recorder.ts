@@ -202,6 +202,10 @@ export class StatsRecorder {
     if (this.#contactHistory.length > CONTACTS_MAX) this.#contactHistory.shift();
   }
 
+  listContacts(): readonly Contact[] {
+    return this.#contactHistory.map(({ contact }) => contact);
+  }
+
   recordInitialConfiguration(configuration: Configuration): void {
     this.#events.earlierMembers = toMemberIds(configuration);
   }
@@ -248,7 +252,7 @@ export class StatsRecorder {
       writingForMs: this.#getCurrentWriteDurationMs(),
       writes: this.#countRecentWrites(),
       peers: this.#buildPeerStats(core),
-      contacts: this.#contactHistory.map(({ contact }) => contact),
+      contacts: this.listContacts(),
       history: {
         commandsPerSecond: this.#totalsBySecond
           .slice(1)
