@@ -1,17 +1,13 @@
-import { execFile } from 'node:child_process';
-import { writeSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { toFailure } from '../../cli/failure.ts';
 import { createTlsFlag, directoryFlag, inferDefaultScheme, integerFlag } from '../../cli/flags/flags.ts';
-import { createMachineFlag, loadOptionalMachine } from '../../cli/flags/machine-flag.ts';
+import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
 import { resolveSwitchValues } from '../../cli/flags/switch-values.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
+import { runForegroundNode } from '../../cli/node/foreground-node.ts';
 import { fillPlaceholders, parseHostIdentity } from '../../cli/node/host-identity.ts';
-import { suggestJoinCommand, suggestRejoinCommand } from '../../cli/node/suggest-start.ts';
-import { checkTlsMismatch } from '../../cli/node/tls-mismatch.ts';
 import { hasFlag, listUnknownVariables, nameVariables, readVariables } from '../../cli/node/variables.ts';
 import {
   type HostPort,
@@ -23,27 +19,12 @@ import {
 } from '../../client/addresses.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { ELECTION_TIMEOUT_RANGE_MS } from '../../lib/limits.ts';
-import { createSafeLogger, type Logger } from '../../lib/logger.ts';
-import { createLineLogger } from '../../lib/sys/line-logger.ts';
 import { acceptSigterm } from '../../lib/sys/platform/signals.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
-import { suggest } from '../../lib/text/suggestion.ts';
-import type { IdentityPeer } from '../../logfmt/identity.ts';
 import { parseAllowedHosts } from '../../net/http/host-guard.ts';
-import { resolvePemPath } from '../../net/tls/pem.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
-import { hasNoNodeFiles, readStartingIdentity } from '../../node/data-directory.ts';
-import type { JoinOptions } from '../../node/join/decide-step.ts';
-import { resolveAutoJoinSettings, resolveNodeSettings } from '../../node/node-settings.ts';
-import type { NodeOptions } from '../../node/open-node.ts';
-import { readStartupSettings } from '../../node/startup-settings.ts';
-import { READD_ADVICE } from '../../operate/local/names.ts';
-import { rotateOutputIfFull } from '../../operate/local/output.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
-
-const STDOUT_FD = 1;
 
 const peersFlag = Flags.custom<readonly PeerAddress[]>({
   helpValue: 'ID=URL,…',
@@ -219,91 +200,14 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
 
   async run(): Promise<void> {
     const flags = await this.#parseFlags();
-    const dataDir = resolve(flags['data-dir']);
-    const machine = await loadOptionalMachine(flags.machine);
-    const flagSettings = {
-      ...flags,
-      machine: machine?.name,
-      join: flags.join === undefined ? undefined : { servers: flags.join, part: getJoinMode(flags) },
-      tls:
-        flags.tls === undefined
-          ? undefined
-          : { files: flags.tls.map(resolvePemPath), acceptsPlain: flags['accept-plain'] },
-      allowedHosts: flags['allowed-hosts'],
-      denyFile: flags['no-deny-file'] ? (false as const) : flags['deny-file'],
-      electionTimeoutMs: flags['election-timeout-ms'],
-      heartbeatMs: flags['heartbeat-ms'],
-    };
-    // With these flags the node can start without its saved settings, so an unreadable settings file is tolerated.
-    const hasRequiredFlags = flags.id !== undefined && flags.listen !== undefined && flags.machine !== undefined;
-    const savedSettings = await readStartupSettings(dataDir).catch((error) => {
-      if (!hasRequiredFlags) throw error;
-      return undefined;
+    await runForegroundNode(flags, {
+      argv: this.argv,
+      format: this.jsonEnabled() ? 'json' : 'text',
+      unknownVariables: listUnknownVariables(NodeRun.flags, process.env),
+      waitForStopRequest: () => this.#waitForStopRequest(flags.supervised),
     });
-    const lacksIdOrAddress = flags.id === undefined || (flags.listen ?? flags.advertise ?? flags.peers) === undefined;
-    if (flags.established && savedSettings === undefined && lacksIdOrAddress) await requireNodeFiles(dataDir);
-    const resolveSettings = flags['auto-join'] ? resolveAutoJoinSettings : resolveNodeSettings;
-    const settings = resolveSettings(flagSettings, savedSettings, dataDir);
-    const plaintextWarning = checkTlsMismatch({
-      settings,
-      // A data directory that was restored from a snapshot records the node's URL, so `--advertise` may be absent.
-      url: settings.advertise ?? (await readInitialPeers(dataDir)).find(({ id }) => id === settings.id)?.url,
-      hasStartedBefore: savedSettings !== undefined,
-      command: ['raft node run', ...this.argv.map(quoteShellArg)].join(' '),
-    });
-    const logger = createSafeLogger(this.#createLogger(flags['output-file']));
-    if (plaintextWarning !== undefined) logger.warn(plaintextWarning);
-    for (const warning of machine?.warnings ?? []) logger.warn(warning);
-    for (const name of listUnknownVariables(NodeRun.flags, process.env))
-      logger.warn(`${name} is not a setting, and is ignored.`);
-    const stopController = new AbortController();
-    void this.#waitForStopRequest(flags.supervised).then((reason) => {
-      logger.info(`stopping: ${reason}`);
-      stopController.abort();
-    });
-    const options: NodeOptions = {
-      ...settings,
-      dataDir,
-      logger,
-      createMachine: machine?.create,
-      clusterId: flags['cluster-id'],
-      networkFile: flags['network-file'],
-      quickHttp: !flags['no-quick-http'],
-      moved: flags.moved,
-      // With `--established`, an empty data directory means data loss, unless a saved `join` is still unfinished.
-      blankDirectory: flags.established && savedSettings?.join === undefined ? 'refuse' : 'initialize',
-    };
-    const seeds = flags['auto-join'] ? { peers: flags.peers ?? [], services: flags.join ?? [] } : undefined;
-    const { runNode } = await import('../../node/run-node.ts');
-    const stopError = await runNode(options, {
-      seeds,
-      signal: stopController.signal,
-      keepsDamagedData: flags['keep-damaged'],
-      // Otherwise `systemctl start` would hang on the first host until all the others are set up.
-      onWaiting: seeds && (() => notifySystemdReady(logger)),
-      onStarted: ({ url }) => {
-        logger.info(`${settings.name} (${settings.id}) listens on ${url}, its data is in ${dataDir}`);
-        notifySystemdReady(logger);
-      },
-    });
-    if (stopError !== null && stopError.code !== 'removed') throw stopError;
-    // The node was removed from the cluster, which is not a failure.
-    if (stopError !== null) await logRemoval(options, stopError);
-    logger.info(`${settings.name} has stopped`);
     // Exit explicitly: the open standard input of a supervised node would keep the process alive.
     this.exit(0);
-  }
-
-  /** With an output file, the logger writes synchronously, so that the last lines before a crash are not lost. */
-  #createLogger(outputFile: string | undefined): Logger {
-    return createLineLogger(this.jsonEnabled() ? 'json' : 'text', (line) => {
-      if (outputFile === undefined) {
-        process.stdout.write(line);
-        return;
-      }
-      rotateOutputIfFull(outputFile, STDOUT_FD);
-      writeSync(STDOUT_FD, line);
-    });
   }
 
   /** Resolves with the reason to stop. Without a supervisor, a second signal exits the process at once. */
@@ -322,41 +226,4 @@ rebuild it from its peers, 73 if the directory or the port is in use, and 78 if 
       if (isSupervised) process.stdin.resume().on('close', () => resolve('the supervisor exited'));
     });
   }
-}
-
-/** Reports lost data before any missing flag, which would make the node look new. */
-async function requireNodeFiles(dataDir: string): Promise<void> {
-  if (!(await hasNoNodeFiles(dataDir))) return;
-  throw new RaftError('usage', `${dataDir} is empty or missing, but --established requires the node's data.`, {
-    suggestions: [
-      'Check that this is the right directory, and that its disk is mounted. If the data is lost:',
-      suggest('config remove', ['ID'], 'on another node'),
-      suggestJoinCommand(undefined, dataDir),
-    ],
-  });
-}
-
-async function logRemoval({ id, dataDir, join, logger }: NodeOptions, removal: RaftError): Promise<void> {
-  const hasOtherPeers = (await readInitialPeers(dataDir)).some((peer) => peer.id !== id);
-  logger.info(removal.message);
-  logger.info(`${READD_ADVICE} ${suggestRejoinCommand(dataDir, hasOtherPeers, join?.servers)}`);
-}
-
-/** Reads the cluster's initial members from the data directory. Empty for a node that joined a running cluster. */
-async function readInitialPeers(dataDir: string): Promise<readonly IdentityPeer[]> {
-  return (await readStartingIdentity(dataDir))?.peers ?? [];
-}
-
-/** `none` means that the node waits until an operator adds it. */
-function getJoinMode(flags: { readonly learner: boolean; readonly standby: boolean }): JoinOptions['part'] {
-  if (flags.standby) return 'none';
-  return flags.learner ? 'learner' : 'voter';
-}
-
-/** Tells systemd that the node has started. Runs `systemd-notify`, as Node.js cannot write to `NOTIFY_SOCKET`. */
-function notifySystemdReady(logger: Logger): void {
-  if ((process.env.NOTIFY_SOCKET ?? '') === '') return;
-  execFile('systemd-notify', ['--ready'], (error) => {
-    if (error !== null) logger.warn(`systemd-notify failed: ${error.message.trim()}`);
-  });
 }

@@ -1,0 +1,118 @@
+import { execFile } from 'node:child_process';
+import { writeSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { RaftError } from '../../lib/errors.ts';
+import { createSafeLogger, type Logger } from '../../lib/logger.ts';
+import { createLineLogger } from '../../lib/sys/line-logger.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
+import type { IdentityPeer } from '../../logfmt/identity.ts';
+import { hasNoNodeFiles, readStartingIdentity } from '../../node/data-directory.ts';
+import type { NodeOptions } from '../../node/open-node.ts';
+import { readStartupSettings } from '../../node/startup-settings.ts';
+import { READD_ADVICE } from '../../operate/local/names.ts';
+import { rotateOutputIfFull } from '../../operate/local/output.ts';
+import { loadOptionalMachine } from '../flags/machine-flag.ts';
+import { planNodeRun, type RunFlags } from './run-plan.ts';
+import { suggestJoinCommand, suggestRejoinCommand } from './suggest-start.ts';
+import { checkTlsMismatch } from './tls-mismatch.ts';
+
+const STDOUT_FD = 1;
+
+interface Host {
+  readonly argv: readonly string[];
+  readonly format: 'json' | 'text';
+  readonly unknownVariables: readonly string[];
+  /** Resolves with the reason to stop. */
+  waitForStopRequest(): Promise<string>;
+}
+
+/** Runs a node in this process until it stops. Throws the error that stopped it. */
+export async function runForegroundNode(flags: RunFlags, host: Host): Promise<void> {
+  const dataDir = resolve(flags['data-dir']);
+  const machine = await loadOptionalMachine(flags.machine);
+  // With these flags the node can start without its saved settings, so an unreadable settings file is tolerated.
+  const hasRequiredFlags = flags.id !== undefined && flags.listen !== undefined && flags.machine !== undefined;
+  const savedSettings = await readStartupSettings(dataDir).catch((error) => {
+    if (!hasRequiredFlags) throw error;
+    return undefined;
+  });
+  const lacksIdOrAddress = flags.id === undefined || (flags.listen ?? flags.advertise ?? flags.peers) === undefined;
+  if (flags.established && savedSettings === undefined && lacksIdOrAddress) await requireNodeFiles(dataDir);
+  const { settings, policy } = planNodeRun(flags, machine?.name, savedSettings);
+  const plaintextWarning = checkTlsMismatch({
+    settings,
+    // A data directory that was restored from a snapshot records the node's URL, so `--advertise` may be absent.
+    url: settings.advertise ?? (await readInitialPeers(dataDir)).find(({ id }) => id === settings.id)?.url,
+    hasStartedBefore: savedSettings !== undefined,
+    command: ['raft node run', ...host.argv.map(quoteShellArg)].join(' '),
+  });
+  const logger = createSafeLogger(createLogger(host.format, flags['output-file']));
+  if (plaintextWarning !== undefined) logger.warn(plaintextWarning);
+  for (const warning of machine?.warnings ?? []) logger.warn(warning);
+  for (const name of host.unknownVariables) logger.warn(`${name} is not a setting, and is ignored.`);
+  const stopController = new AbortController();
+  void host.waitForStopRequest().then((reason) => {
+    logger.info(`stopping: ${reason}`);
+    stopController.abort();
+  });
+  const options = { ...settings, logger, createMachine: machine?.create };
+  const { runNode } = await import('../../node/run-node.ts');
+  const stopError = await runNode(options, {
+    ...policy,
+    signal: stopController.signal,
+    // Otherwise `systemctl start` would hang on the first host until all the others are set up.
+    onWaiting: policy.seeds && (() => notifySystemdReady(logger)),
+    onStarted: ({ url }) => {
+      logger.info(`${settings.name} (${settings.id}) listens on ${url}, its data is in ${dataDir}`);
+      notifySystemdReady(logger);
+    },
+  });
+  if (stopError !== null && stopError.code !== 'removed') throw stopError;
+  // The node was removed from the cluster, which is not a failure.
+  if (stopError !== null) await logRemoval(options, stopError);
+  logger.info(`${settings.name} has stopped`);
+}
+
+/** With an output file, the logger writes synchronously, so that the last lines before a crash are not lost. */
+function createLogger(format: 'json' | 'text', outputFile: string | undefined): Logger {
+  return createLineLogger(format, (line) => {
+    if (outputFile === undefined) {
+      process.stdout.write(line);
+      return;
+    }
+    rotateOutputIfFull(outputFile, STDOUT_FD);
+    writeSync(STDOUT_FD, line);
+  });
+}
+
+/** Reports lost data before any missing flag, which would make the node look new. */
+async function requireNodeFiles(dataDir: string): Promise<void> {
+  if (!(await hasNoNodeFiles(dataDir))) return;
+  throw new RaftError('usage', `${dataDir} is empty or missing, but --established requires the node's data.`, {
+    suggestions: [
+      'Check that this is the right directory, and that its disk is mounted. If the data is lost:',
+      suggest('config remove', ['ID'], 'on another node'),
+      suggestJoinCommand(undefined, dataDir),
+    ],
+  });
+}
+
+async function logRemoval({ id, dataDir, join, logger }: NodeOptions, removal: RaftError): Promise<void> {
+  const hasOtherPeers = (await readInitialPeers(dataDir)).some((peer) => peer.id !== id);
+  logger.info(removal.message);
+  logger.info(`${READD_ADVICE} ${suggestRejoinCommand(dataDir, hasOtherPeers, join?.servers)}`);
+}
+
+/** Reads the cluster's initial members from the data directory. Empty for a node that joined a running cluster. */
+async function readInitialPeers(dataDir: string): Promise<readonly IdentityPeer[]> {
+  return (await readStartingIdentity(dataDir))?.peers ?? [];
+}
+
+/** Tells systemd that the node has started. Runs `systemd-notify`, as Node.js cannot write to `NOTIFY_SOCKET`. */
+function notifySystemdReady(logger: Logger): void {
+  if ((process.env.NOTIFY_SOCKET ?? '') === '') return;
+  execFile('systemd-notify', ['--ready'], (error) => {
+    if (error !== null) logger.warn(`systemd-notify failed: ${error.message.trim()}`);
+  });
+}

@@ -1,0 +1,64 @@
+import { resolve } from 'node:path';
+import { resolvePemPath } from '../../net/tls/pem.ts';
+import type { Policy } from '../../node/decide-next.ts';
+import type { JoinOptions } from '../../node/join/decide-step.ts';
+import { type NodeFlags, resolveAutoJoinSettings, resolveNodeSettings } from '../../node/node-settings.ts';
+import type { NodeOptions } from '../../node/open-node.ts';
+import type { StartupSettings } from '../../node/startup-settings.ts';
+
+type Optional<Name extends string, Value> = { readonly [Key in Name]?: Value | undefined };
+
+/** The parsed flags of `raft node run`. */
+export type RunFlags = { readonly 'data-dir': string } & Pick<
+  NodeFlags,
+  'id' | 'name' | 'listen' | 'advertise' | 'peers' | 'insecure'
+> &
+  Pick<NodeOptions, 'moved'> &
+  Optional<'machine' | 'deny-file' | 'cluster-id' | 'output-file' | 'network-file', string> &
+  Optional<'join' | 'tls' | 'allowed-hosts', readonly string[]> &
+  Optional<'election-timeout-ms' | 'heartbeat-ms', number> &
+  Optional<'auto-join' | 'learner' | 'standby' | 'established' | 'keep-damaged', boolean> &
+  Optional<'no-deny-file' | 'no-quick-http', boolean> & { readonly 'accept-plain': boolean };
+
+/** Decides how a node runs. `machine` is the name of the one that the flag has loaded. Errors: `usage`, `configuration`. */
+export function planNodeRun(
+  flags: RunFlags,
+  machine: string | undefined,
+  saved: StartupSettings | undefined,
+): { readonly settings: Omit<NodeOptions, 'logger'>; readonly policy: Policy } {
+  const dataDir = resolve(flags['data-dir']);
+  const flagSettings = {
+    ...flags,
+    machine,
+    join: flags.join === undefined ? undefined : { servers: flags.join, part: getJoinMode(flags) },
+    tls:
+      flags.tls === undefined
+        ? undefined
+        : { files: flags.tls.map(resolvePemPath), acceptsPlain: flags['accept-plain'] },
+    allowedHosts: flags['allowed-hosts'],
+    denyFile: flags['no-deny-file'] ? (false as const) : flags['deny-file'],
+    electionTimeoutMs: flags['election-timeout-ms'],
+    heartbeatMs: flags['heartbeat-ms'],
+  };
+  const resolveSettings = flags['auto-join'] ? resolveAutoJoinSettings : resolveNodeSettings;
+  const seeds = flags['auto-join'] ? { peers: flags.peers ?? [], services: flags.join ?? [] } : undefined;
+  return {
+    settings: {
+      ...resolveSettings(flagSettings, saved, dataDir),
+      dataDir,
+      clusterId: flags['cluster-id'],
+      networkFile: flags['network-file'],
+      quickHttp: !flags['no-quick-http'],
+      moved: flags.moved,
+      // With `--established`, an empty data directory means data loss, unless a saved `join` is still unfinished.
+      blankDirectory: flags.established && saved?.join === undefined ? 'refuse' : 'initialize',
+    },
+    policy: { seeds, keepsDamagedData: flags['keep-damaged'] === true },
+  };
+}
+
+/** `none` means that the node waits until an operator adds it. */
+function getJoinMode(flags: RunFlags): JoinOptions['part'] {
+  if (flags.standby) return 'none';
+  return flags.learner ? 'learner' : 'voter';
+}

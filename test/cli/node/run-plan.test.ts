@@ -1,0 +1,61 @@
+import { resolve } from 'node:path';
+import { expect, it } from 'vitest';
+import { planNodeRun, type RunFlags } from '../../../src/cli/node/run-plan.ts';
+import type { StartupSettings } from '../../../src/node/startup-settings.ts';
+import { nodeId } from '../../../src/raft/model/brands.ts';
+
+const id = nodeId('1');
+const listen = { host: '127.0.0.1', port: 1 };
+const peers = [{ id, url: 'http://127.0.0.1:1' }];
+const join = ['http://127.0.0.1:2'];
+
+function plan(flags: Partial<RunFlags>, saved?: StartupSettings) {
+  const { settings, policy } = planNodeRun(
+    { id, listen, 'data-dir': 'missing', 'accept-plain': false, ...flags },
+    'echo',
+    saved,
+  );
+  return { ...settings, ...policy };
+}
+
+it.each<[Partial<RunFlags>, object]>([
+  [
+    {},
+    {
+      dataDir: resolve('missing'),
+      machine: 'echo',
+      peers,
+      quickHttp: true,
+      blankDirectory: 'initialize',
+      seeds: undefined,
+      keepsDamagedData: false,
+    },
+  ],
+  [{ join }, { join: { servers: join, part: 'voter' }, peers: undefined }],
+  [{ join, learner: true }, { join: { part: 'learner' } }],
+  [{ join, standby: true }, { join: { part: 'none' } }],
+  [{ join, peers, 'auto-join': true }, { seeds: { peers, services: join } }],
+  [{ established: true }, { blankDirectory: 'refuse' }],
+  [
+    { 'keep-damaged': true, 'no-quick-http': true },
+    { keepsDamagedData: true, quickHttp: false },
+  ],
+  [
+    { 'election-timeout-ms': 900, 'heartbeat-ms': 7 },
+    { electionTimeoutMs: 900, heartbeatMs: 7 },
+  ],
+  [
+    { 'cluster-id': 'a', 'allowed-hosts': ['b'], moved: peers },
+    { clusterId: 'a', allowedHosts: ['b'], moved: peers },
+  ],
+])('node run turns %j into its settings', (flags, expected) => {
+  expect(plan(flags)).toMatchObject(expected);
+});
+
+it('an unfinished join may start empty in spite of --established', () => {
+  expect(plan({ established: true }, plan({ join }))).toMatchObject({ blankDirectory: 'initialize' });
+});
+
+it('--no-deny-file unsets the saved file', () => {
+  expect(plan({ 'no-deny-file': true }, { ...plan({}), denyFile: '/denied' }).denyFile).toBeUndefined();
+});
