@@ -3,7 +3,7 @@ import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { omitDefaultDir } from '../../operate/local/names.ts';
-import { type ClusterUpOptions, getInheritedFlags, getNodePort } from '../../operate/local/prepare.ts';
+import { type ClusterUpOptions, compareLayout, getInheritedFlags } from '../../operate/local/prepare.ts';
 
 /**
  * Describes the flags of `raft cluster up` that are ignored because the cluster already exists, and suggests commands
@@ -13,19 +13,14 @@ export function describeIgnoredFlags(
   cluster: Cluster,
   { count, basePort }: Pick<ClusterUpOptions, 'count' | 'basePort'>,
 ): string | undefined {
-  const { dir, nodes, initialPeers } = cluster;
-  // Accept the initial size too, so that the command that created the cluster stays valid after a resize.
-  const hasOtherSize = count !== undefined && ![nodes.length, initialPeers.length].includes(count);
-  const firstPort = getNodePort(initialPeers[0] ?? { url: '' });
-  // `--base-port 0` asks for any free ports, so it matches every cluster.
-  const hasOtherPorts = basePort !== undefined && basePort !== 0 && basePort !== firstPort;
-  const ignored = [...(hasOtherSize ? [`-n ${count}`] : []), ...(hasOtherPorts ? [`--base-port ${basePort}`] : [])];
+  const { dir, nodes } = cluster;
+  const { hasOtherSize, hasOtherPorts, firstPort, differing: ignored } = compareLayout(cluster, { count, basePort });
   if (ignored.length === 0) return undefined;
   const suggestedPort = hasOtherPorts ? basePort : 0;
   const existingSummary = `${pluralize(nodes.length, 'node')}${hasOtherPorts ? `, from port ${firstPort}` : ''}`;
   return [
     `${ignored.join(' and ')} ${ignored.length === 1 ? 'was' : 'were'} ignored: ${dir} already has a cluster with ${existingSummary}.`,
-    ...(hasOtherSize ? [`  ${suggestResize(count, { dir, nodes })}`] : []),
+    ...(hasOtherSize && count !== undefined ? [`  ${suggestResize(count, { dir, nodes })}`] : []),
     `  ${suggest('cluster up', [{ n: count ?? nodes.length, 'base-port': suggestedPort, ...getInheritedFlags(cluster), dir: findUnusedDirectory(dir) }], 'starts another cluster')}`,
   ].join('\n');
 }

@@ -17,8 +17,8 @@ import {
   TEXT_CONTENT_TYPE,
 } from '../../net/http/route.ts';
 import { nodeId } from '../../raft/model/brands.ts';
-import type { MembershipRequest, RaftService, RequestOptions, ServiceStatus } from '../../raft/service.ts';
 import type { MemberFormatter } from '../../raft/runtime/telemetry/server-status.ts';
+import type { MembershipRequest, RaftService, RequestOptions, ServiceStatus } from '../../raft/service.ts';
 import type { AuditLog } from './audit-log.ts';
 
 /** `toRequestOptions` may throw to reject a request. */

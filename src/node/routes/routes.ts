@@ -10,6 +10,7 @@ import type { NodeProbeResult } from '../../client/protocol/probe-result.ts';
 import type { NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, READY_TIMEOUT_MS, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import {
@@ -39,7 +40,6 @@ import {
   type RequestOptions,
 } from '../../raft/service.ts';
 import { createAdministrationRoutes } from './administration-routes.ts';
-import type { Logger } from '../../lib/logger.ts';
 import { AuditLog } from './audit-log.ts';
 import { handleLog, handleSnapshot, LOG_PAGE_COST, SNAPSHOT_COST } from './backup-routes.ts';
 import { createBatchRoutes, createForwardedBatchRoute } from './batch-routes.ts';

@@ -1,6 +1,7 @@
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { type SuggestedFlags, suggest } from '../../lib/text/suggestion.ts';
+import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 import { createCluster, editCluster, readCluster } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { requireSameMachine } from './cluster-machine.ts';
@@ -45,6 +46,51 @@ export async function prepareCluster(options: ClusterUpOptions, processLookup?: 
   await assertNoNodeRunning(existing, options, processLookup);
   await assertPortsFree(existing.nodes.map(getNodePort), `Start the other nodes: ${suggest('cluster start')}`);
   return existing;
+}
+
+/** Returns the cluster if any of its nodes runs. Throws `configuration` if a start could not give it these settings. */
+export async function findRunningCluster(options: ClusterUpOptions): Promise<Cluster | undefined> {
+  const cluster = await readCluster(options.dir);
+  if (cluster === undefined) return undefined;
+  const isRunning = (await listLiveNodes(cluster)).length > 0;
+  requireSameSettings(cluster, options, isRunning);
+  return isRunning ? cluster : undefined;
+}
+
+export function requireSameSettings(cluster: Cluster, options: ClusterUpOptions, isRunning: boolean): void {
+  assertFlagsMatchCluster(cluster, options);
+  const savedMs = cluster.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;
+  const { electionTimeoutMs = savedMs, machineFile = cluster.machineFile } = options;
+  const differing = [
+    ...compareLayout(cluster, options).differing,
+    ...(isRunning && electionTimeoutMs !== savedMs ? [`--election-timeout-ms ${electionTimeoutMs}`] : []),
+    ...(isRunning && machineFile !== cluster.machineFile ? [`--machine ${machineFile}`] : []),
+  ];
+  if (differing.length === 0) return;
+  throw new RaftError(
+    'configuration',
+    `The cluster in ${cluster.dir} does not match ${differing.join(' or ')}. Nothing was changed.`,
+    {
+      suggestions: [
+        suggest('cluster status', [], 'shows its nodes'),
+        'Or create another one: add --base-port 0 --dir DIR',
+      ],
+    },
+  );
+}
+
+/** Compares the flags that apply only to a new cluster with an existing one. */
+export function compareLayout(
+  { nodes, initialPeers }: Cluster,
+  { count, basePort }: Pick<ClusterUpOptions, 'count' | 'basePort'>,
+) {
+  // Accept the initial size too, so that the command that created the cluster stays valid after a resize.
+  const hasOtherSize = count !== undefined && ![nodes.length, initialPeers.length].includes(count);
+  const firstPort = getNodePort(initialPeers[0] ?? { url: '' });
+  // `--base-port 0` asks for any free ports, so it matches every cluster.
+  const hasOtherPorts = basePort !== undefined && basePort !== 0 && basePort !== firstPort;
+  const differing = [...(hasOtherSize ? [`-n ${count}`] : []), ...(hasOtherPorts ? [`--base-port ${basePort}`] : [])];
+  return { hasOtherSize, hasOtherPorts, firstPort, differing };
 }
 
 /** Saves the election timeout that each node gets at its next start. Does nothing without a timeout. */

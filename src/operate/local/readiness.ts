@@ -22,7 +22,7 @@ interface WaitOptions {
   readonly onFailure?: (reason: RaftError) => void;
 }
 
-interface LeaderWaitOptions {
+export interface LeaderWaitOptions {
   readonly signal: AbortSignal;
   /** Receives a sentence about what the start is waiting for, if it takes long. */
   readonly onWait: (sentence: string) => void;
