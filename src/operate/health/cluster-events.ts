@@ -1,6 +1,7 @@
 import { compareNaturally, formatDuration } from '../../lib/text/format.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { MemberIds, ServiceEvent } from '../../raft/stats.ts';
+import { getEventKey } from './event-kind.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import type { ClusterEvent } from './overview.ts';
 import { findTransferTarget } from './transfers.ts';
@@ -57,13 +58,6 @@ function listKnownVotes(leaderId: string, term: number, nodes: readonly Observed
     return [...(won?.votes ?? []), ...(status.term === term && status.votedFor === leaderId ? [status.id] : [])];
   });
   return [...new Set(ids)];
-}
-
-/** Identifies an event. Every node reports an election or a configuration, each at its own time. */
-export function getEventKey({ atMs, node, type, message, term, index }: ClusterEvent): string {
-  if (index !== undefined) return `configuration ${index}`;
-  // The message of a step-down changes once it is known to be a transfer.
-  return term === undefined ? `${atMs} ${node} ${type === 'role' ? type : message}` : message;
 }
 
 /** A node that truncates its log reports the configuration that it returns to. */

@@ -1,3 +1,4 @@
+import { isKind } from './event-kind.ts';
 import type { ClusterEvent, ClusterOverview } from './overview.ts';
 
 /** An interval between two Unix times, in milliseconds. */
@@ -18,16 +19,15 @@ export interface Leadership extends TimeSpan {
  * is known, the period ends when any node loses contact.
  */
 export function listLeaderships({ atMs, events }: Pick<ClusterOverview, 'atMs' | 'events'>): readonly Leadership[] {
-  // A `role` event with a term is an election. Without one, the node stepped down or lost contact with its leader.
   const roleEvents = omitLateStepDowns(events)
     .filter(({ type }) => type === 'role')
     .toReversed();
   return roleEvents.flatMap(({ node, term, atMs: fromMs }, i): readonly Leadership[] => {
     if (term === undefined) return [];
     const laterEvents = roleEvents.slice(i + 1);
-    const successor = laterEvents.find((event) => event.term !== undefined)?.node;
+    const successor = laterEvents.find((event) => isKind(event, 'elected'))?.node;
     const endEvent = laterEvents.find(
-      (event) => event.term !== undefined || event.node === node || successor === undefined || event.node === successor,
+      (event) => isKind(event, 'elected') || event.node === node || successor === undefined || event.node === successor,
     );
     return [{ node, term, fromMs, toMs: endEvent?.atMs ?? atMs }];
   });
@@ -36,9 +36,9 @@ export function listLeaderships({ atMs, events }: Pick<ClusterOverview, 'atMs' |
 /** A former leader that steps down after its successor's election must not seem to end the successor's term. */
 function omitLateStepDowns(events: readonly ClusterEvent[]): readonly ClusterEvent[] {
   const roleEvents = events.filter(({ type }) => type === 'role' || type === 'started');
-  return roleEvents.filter(({ node, term }, i) => {
-    const previousOwn = roleEvents.find((each, j) => j > i && each.node === node);
-    const lastElection = roleEvents.find((each, j) => j > i && each.term !== undefined);
-    return term !== undefined || previousOwn?.term === undefined || previousOwn === lastElection;
+  return roleEvents.filter((event, i) => {
+    const previousOwn = roleEvents.find((each, j) => j > i && each.node === event.node);
+    const lastElection = roleEvents.find((each, j) => j > i && isKind(each, 'elected'));
+    return isKind(event, 'elected') || !isKind(previousOwn, 'elected') || previousOwn === lastElection;
   });
 }

@@ -1,5 +1,6 @@
-import { getEventKey, OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
+import { OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
 import { getNodeLabel, hasLeftCluster } from '../health/describe-overview.ts';
+import { getEventKey } from '../health/event-kind.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
 import { CONTACT_TIMEOUT_MS, findNodeStateSinceMs } from './timeline/phase.ts';
 import { findLaneNode, SILENCE_BEFORE_DOWN_MS } from './timeline/timeline.ts';

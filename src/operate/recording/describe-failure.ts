@@ -1,5 +1,6 @@
 import { sum } from '../../lib/math.ts';
 import { formatDuration } from '../../lib/text/format.ts';
+import { isKind } from '../health/event-kind.ts';
 import { joinWithAnd } from '../health/finding.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterEvent } from '../health/overview.ts';
@@ -103,7 +104,7 @@ export function describeUnexplainedGap(
     ({ type, node, atMs, term }) =>
       type === 'role' && node === previousLeader.name && atMs > previousLeader.fromMs && term !== previousLeader.term,
   );
-  const isStepDown = next !== undefined && next.term === undefined && next.atMs - fromMs < ELECTION_MS_MAX;
+  const isStepDown = next !== undefined && !isKind(next, 'elected') && next.atMs - fromMs < ELECTION_MS_MAX;
   return `${previousLeader.name} ${isStepDown ? next.message : 'lost its leadership'}. ${outcomeText}`;
 }
 

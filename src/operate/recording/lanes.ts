@@ -1,4 +1,5 @@
 import { getNodeLabel } from '../health/describe-overview.ts';
+import { isKind } from '../health/event-kind.ts';
 import { type Leadership, listLeaderships, type TimeSpan } from '../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
 import {
@@ -140,7 +141,7 @@ function addStepDown(
   nodeEvents: readonly ClusterEvent[],
 ): readonly PhasePeriod[] {
   const stepDown = nodeEvents.findLast((each) => each.type === 'role' && each.atMs > fromMs);
-  if (stepDown === undefined || stepDown.term !== undefined) return periods;
+  if (stepDown === undefined || isKind(stepDown, 'elected')) return periods;
   const { atMs, leaderlessMs = 0 } = stepDown;
   // The node's clock may be ahead of the recorder's, so the time alone could select a later term.
   const led = periods.find(
@@ -280,7 +281,7 @@ function findOutageStart(
   if (!isDownOrPaused(period.phase) && period.phase !== 'silent') return period.fromMs;
   const samples = listSamples(period, lane, listPolls).filter(({ node }) => node.state !== 'running');
   const firstPollAtMs = samples[0]?.atMs ?? period.fromMs;
-  const election = nodeEvents.find(({ term, atMs }) => term !== undefined && atMs <= firstPollAtMs);
+  const election = nodeEvents.find((event) => isKind(event, 'elected') && event.atMs <= firstPollAtMs);
   const restart = nodeEvents.findLast(({ type, atMs }) => type === 'started' && atMs > period.fromMs);
   const awaySinceMs = restart?.awayMs === undefined ? 0 : restart.atMs - restart.awayMs;
   // If the node was away only after the first poll, the restart belongs to a later outage.

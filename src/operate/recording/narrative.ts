@@ -7,6 +7,7 @@ import { formatDuration } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { mergeBusyHosts } from '../health/busy-hosts.ts';
 import { describeWriteAvailability, getNodeLabel } from '../health/describe-overview.ts';
+import { isKind } from '../health/event-kind.ts';
 import { joinWithAnd } from '../health/finding.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview, Problem, ProblemCode } from '../health/overview.ts';
@@ -34,7 +35,6 @@ import {
   type WriteInterruptions,
 } from './interruptions.ts';
 import { findUnobservedSpans, listAllEvents, omitRemovedNodes, type UnobservedSpan } from './polls.ts';
-import { NO_MORE_FAULTS } from './with-faults.ts';
 
 export interface NarrativeEvent {
   /** The Unix time of the event. */
@@ -71,9 +71,9 @@ export function buildNarrative(
   });
   const events: readonly NarrativeEvent[] = [
     // Faults and failures come first, so that at equal times the cause sorts before its effect.
-    ...faults.map(({ atMs, message }) => ({
-      atMs,
-      text: message === NO_MORE_FAULTS ? 'Fault injection ends.' : `Fault: ${message}.`,
+    ...faults.map((fault) => ({
+      atMs: fault.atMs,
+      text: isKind(fault, 'faults-ended') ? 'Fault injection ends.' : `Fault: ${fault.message}.`,
     })),
     ...unobservedSpans.map(describeUnobservedSpan),
     ...failureEvents,
@@ -208,9 +208,7 @@ function collectClusterEvents(events: readonly ClusterEvent[]): readonly Narrati
     // In recordings of earlier releases, a configuration has no index, and `node` is the node that reported it.
     if (type === 'configuration')
       eventsByKey.set(`${index ?? message}`, { atMs, text: `${(index !== undefined && node) || 'The'} ${message}.` });
-    // An event without a node is the end of an unobserved span.
-    if ((type === 'other' && node !== '') || type === 'healed')
-      eventsByKey.set(`${atMs} ${node}`, { atMs, text: `${node} ${message}.` });
+    if (isKind(event, 'other', 'healed')) eventsByKey.set(`${atMs} ${node}`, { atMs, text: `${node} ${message}.` });
   }
   return [...eventsByKey.values()];
 }

@@ -1,8 +1,9 @@
 // Answers questions about the polls of a recording as a whole: when they are missing, and what they reported.
 
 import { findFirstPosition } from '../../lib/binary-search.ts';
-import { getEventKey, OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
+import { OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
 import { getNodeLabel } from '../health/describe-overview.ts';
+import { getEventKey } from '../health/event-kind.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview } from '../health/overview.ts';
 

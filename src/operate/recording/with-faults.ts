@@ -8,9 +8,6 @@ export interface InjectedFault {
   readonly description: string;
 }
 
-/** What `raft chaos` and `raft simulate` report after the last fault. Recordings store it as if it were a fault. */
-export const NO_MORE_FAULTS = 'no more faults';
-
 export function withFaultEvents(overview: ClusterOverview, faults: readonly InjectedFault[]): ClusterOverview {
   const faultEvents = faults
     .slice(-OVERVIEW_EVENTS_MAX)

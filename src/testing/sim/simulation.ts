@@ -7,7 +7,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { sum } from '../../lib/math.ts';
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng, pickRandom } from '../../lib/prng.ts';
-import { NO_MORE_FAULTS } from '../../operate/recording/with-faults.ts';
+import { NO_MORE_FAULTS } from '../../operate/health/event-kind.ts';
 import type { BuiltInMachine } from '../../raft/built-in-machine.ts';
 import type { CommandCounts } from '../check/command-sampler.ts';
 import { History } from '../check/history.ts';

@@ -12,6 +12,7 @@ import {
   getNodeLabelById,
   isVoter,
 } from '../../../operate/health/describe-overview.ts';
+import { isKind } from '../../../operate/health/event-kind.ts';
 import type { ClusterEvent, ClusterOverview, Problem } from '../../../operate/health/overview.ts';
 import { describeUpgrade, isUpgrading } from '../../../operate/health/upgrade.ts';
 import { getQuorumSize } from '../../../raft/model/configuration.ts';
@@ -172,11 +173,10 @@ export function renderClusterEvents(
   });
 }
 
-/** Failures are red, and signs of trouble are orange. The types `answers` and `role` also cover recoveries. */
-function getEventStyle({ type, state, term, isTransfer }: ClusterEvent): Style {
-  if (type === 'answers') return state === 'running' ? 'plain' : 'fatal';
-  if (type === 'role') return term === undefined && !isTransfer ? 'note' : 'plain';
-  return type === 'slow' || type === 'healed' || type === 'fault' ? 'note' : 'plain';
+/** Failures are red, and signs of trouble are orange. */
+function getEventStyle(event: ClusterEvent): Style {
+  if (isKind(event, 'failed')) return 'fatal';
+  return isKind(event, 'leaderless', 'stalled', 'slow-disk', 'healed', 'fault', 'faults-ended') ? 'note' : 'plain';
 }
 
 export function renderLocks({ locks, atMs, nodes }: ClusterOverview, rows: number): readonly Line[] {

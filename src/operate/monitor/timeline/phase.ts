@@ -1,4 +1,5 @@
 import { getNodeLabel } from '../../health/describe-overview.ts';
+import { isKind } from '../../health/event-kind.ts';
 import type { TimeSpan } from '../../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../health/overview.ts';
 
@@ -54,20 +55,18 @@ export function findNodeStateSinceMs(node: NodeOverview, overview: ClusterOvervi
   const leaderElectedAtMs = leaderForMs === null ? null : atMs - leaderForMs;
   if (phase === 'leader') return leaderElectedAtMs;
   const lastPhaseEvent = overview.events.find((event) => event.node === getNodeLabel(node) && isPhaseChange(event));
-  // A `role` event without a term means that the node lost contact with its leader, or stepped down.
-  const hasLostContact = lastPhaseEvent?.type === 'role' && lastPhaseEvent.term === undefined;
+  const hasLostContact = lastPhaseEvent !== undefined && isKind(lastPhaseEvent, 'leaderless', 'transferred');
   if (phase === 'no-contact') return hasLostContact ? lastPhaseEvent.atMs : lastHeardAtMs;
   if (lastPhaseEvent === undefined) return leaderElectedAtMs;
   if (lastPhaseEvent.type !== 'role') return lastPhaseEvent.atMs;
   // The node lost contact or stepped down, so it has followed since the next election. Events are newest first.
   return (
-    overview.events.findLast(({ term, atMs: eventAtMs }) => term !== undefined && eventAtMs > lastPhaseEvent.atMs)
-      ?.atMs ?? null
+    overview.events.findLast((event) => isKind(event, 'elected') && event.atMs > lastPhaseEvent.atMs)?.atMs ?? null
   );
 }
 
-function isPhaseChange({ type, pausedMs }: ClusterEvent): boolean {
-  return type === 'started' || type === 'role' || pausedMs !== undefined;
+function isPhaseChange(event: ClusterEvent): boolean {
+  return isKind(event, 'started', 'elected', 'transferred', 'leaderless', 'stalled');
 }
 
 /** Returns the greater of the values that are known. */

@@ -3,6 +3,7 @@
 
 import { SECOND_MS } from '../../../lib/time.ts';
 import { getNodeLabel, hasLeftCluster } from '../../health/describe-overview.ts';
+import { isKind } from '../../health/event-kind.ts';
 import type { TimeSpan } from '../../health/leaderships.ts';
 import { listLeaderships } from '../../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../health/overview.ts';
@@ -270,10 +271,10 @@ function* listCandidatePeriods(node: NodeOverview, overview: ClusterOverview): G
 
 /** Yields the outages that an event implies: downtime before a restart (`awayMs`), a pause, or no leader. */
 function* inferOutages(event: ClusterEvent): Generator<PhasePeriod> {
-  const { atMs, type, term, awayMs = 0, pausedMs = 0, leaderlessMs = 0 } = event;
+  const { atMs, awayMs = 0, pausedMs = 0, leaderlessMs = 0 } = event;
   if (awayMs > 0) yield { fromMs: atMs - awayMs, toMs: atMs, phase: 'silent', term: null };
   if (pausedMs > 0) yield { fromMs: atMs - pausedMs, toMs: atMs, phase: 'paused', term: null };
-  if (type === 'started' || (type === 'role' && term === undefined && !event.isTransfer))
+  if (isKind(event, 'started', 'leaderless'))
     yield { fromMs: atMs, toMs: atMs + leaderlessMs, phase: 'no-contact', term: null };
 }
 
