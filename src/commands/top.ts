@@ -10,7 +10,7 @@ import { createLocalNodeFiles } from '../cli/node/local-node-files.ts';
 import type { TopExit } from '../cli/tui/top/run-top.ts';
 import { createUsageError } from '../lib/errors.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
-import { createTopActions } from '../operate/local/node-actions.ts';
+import { createRemoteActions, createTopActions } from '../operate/local/node-actions.ts';
 import { type WatchClusterOptions, watchCluster } from '../operate/monitor/watch-cluster.ts';
 import { readRecording } from '../operate/recording/read-recording.ts';
 
@@ -74,7 +74,8 @@ addresses, but no keys or values.`;
           // Imported lazily, because Ink is slow to load.
           const { runTop } = await import('../cli/tui/top/run-top.ts');
           const { localCluster, foreignPoller, servers } = targetCluster;
-          const actions = localCluster === undefined || flags['read-only'] ? undefined : createTopActions(localCluster);
+          const allActions = localCluster ? createTopActions(localCluster) : createRemoteActions(targetCluster);
+          const actions = foreignPoller || flags['read-only'] ? undefined : allActions;
           const nodeFiles = localCluster && createLocalNodeFiles(localCluster);
           const serverFlags = foreignPoller ? undefined : { server: servers, tls: flags.tls };
           exitReason = await runTop({ samples: overviews, intervalMs, actions, nodeFiles, serverFlags });

@@ -3,7 +3,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import { requireSignals } from '../../lib/sys/platform/signals.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { toTargetCluster } from '../target-cluster.ts';
+import { type TargetCluster, toTargetCluster } from '../target-cluster.ts';
 import { transferLeadership } from '../transfer-leadership.ts';
 import { markEstablished, requireCluster, selectNodes } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
@@ -99,6 +99,15 @@ export async function signalAndWait(
   }
 }
 
+export function createRemoteActions(targetCluster: TargetCluster): Pick<TopNodeActions, 'transfer'> {
+  return {
+    async transfer(name) {
+      const leader = await transferLeadership(targetCluster, name);
+      return `${leader.name || leader.id} is the leader in term ${leader.term}.`;
+    },
+  };
+}
+
 export function createTopActions({ dir }: Cluster): TopNodeActions {
   // A stop and a kill can overlap, so both report the recorded cause.
   const describeExit = async (name: string) => {
@@ -119,9 +128,6 @@ export function createTopActions({ dir }: Cluster): TopNodeActions {
       await signalNodes(dir, [name], 'SIGKILL', 'raft top');
       return await describeExit(name);
     },
-    async transfer(name) {
-      const leader = await transferLeadership(toTargetCluster(await requireCluster(dir)), name);
-      return `${leader.name} is the leader in term ${leader.term}.`;
-    },
+    transfer: async (name) => createRemoteActions(toTargetCluster(await requireCluster(dir))).transfer(name),
   };
 }

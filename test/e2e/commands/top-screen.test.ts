@@ -1,10 +1,11 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { PtyTerminal } from '../../support/pty-terminal.ts';
 import type { TestCluster } from './cluster-runner.ts';
 import { RESTORED, SMALL, threeNodes, topOf } from './top-terminal.ts';
 
 let cluster: TestCluster;
 
-/** One cluster for both tests, which depend on their order. */
+/** One cluster for all tests, which depend on their order. */
 beforeAll(async () => {
   cluster = await threeNodes();
 });
@@ -41,6 +42,19 @@ describe('raft top on a terminal', () => {
     terminal.type('q');
 
     expect(await terminal.left()).toMatchObject({ code: 0, ...RESTORED });
+  });
+
+  it('transfers leadership with --server', async () => {
+    const { name, url } = JSON.parse((await cluster.run('leader', 'show', '--json')).stdout);
+    const terminal = new PtyTerminal(['top', '--server', url], SMALL);
+    onTestFinished(() => terminal.close());
+    await terminal.shows(/1 of 3 nodes can fail/);
+    const [key, target] = name === 'node1' ? ['G', 'node3'] : ['g', 'node1'];
+    terminal.type(`${key}T`);
+    await terminal.shows(new RegExp(`Transfer leadership to ${target}\\?`));
+    terminal.type('y');
+    await terminal.shows(row(target, '★ LEADER'));
+    expect(JSON.parse((await cluster.run('leader', 'show', '--json')).stdout).name).toBe(target);
   });
 
   it('kills and restarts the leader, and names it as the cause', async () => {

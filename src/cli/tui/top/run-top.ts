@@ -24,7 +24,7 @@ export interface TopRequest {
   /** The usual interval between two samples. */
   readonly intervalMs: number;
   /** The actions that change the cluster. Without them, the view is read-only. */
-  readonly actions?: TopNodeActions | undefined;
+  readonly actions?: Partial<TopNodeActions> | undefined;
   /** Access to the nodes' logs and process output. Only a local cluster has it. */
   readonly nodeFiles?: LocalNodeFiles | undefined;
   /** Where to fetch the logs from, without `nodeFiles`. */
@@ -207,7 +207,7 @@ class TopScreen {
 
   async #runAction(request: NodeActionRequest): Promise<void> {
     try {
-      const text = await this.#request.actions?.[request.action](request.nodeName);
+      const text = await this.#request.actions?.[request.action]?.(request.nodeName);
       this.#dispatch({
         type: 'action-finished',
         atMs: Date.now(),

@@ -11,7 +11,7 @@ import { renderClientTable } from './client-table.ts';
 import { renderAllProblems } from './health-lines.ts';
 import { renderNodeDetail } from './node-detail.ts';
 import { filterAndSortNodes, includesIgnoreCase } from './node-order.ts';
-import type { TopState } from './top-state.ts';
+import { canUseActionKey, type TopState } from './top-state.ts';
 
 /** Returns the selected node, or else the first one in the table; undefined if the cluster has no nodes. */
 export function findSelectedNode(state: TopState, overview: ClusterOverview): NodeOverview | undefined {
@@ -31,7 +31,8 @@ export function buildCurrentPage(
   const name = node === undefined ? '' : getNodeLabel(node);
   switch (page.type) {
     case 'help': {
-      const entries = [...GENERAL_KEY_HELP, ...(state.canChangeCluster ? ACTION_KEY_HELP : []), ...COLUMN_HELP];
+      const actionKeys = ACTION_KEY_HELP.filter(([key]) => canUseActionKey(state, key));
+      const entries = [...GENERAL_KEY_HELP, ...actionKeys, ...COLUMN_HELP];
       return { title: 'Help', ...buildHelpPage(entries, TOP_LEGEND, size) };
     }
     case 'problems': {

@@ -10,7 +10,14 @@ import { filterAndSortNodes, getNextSortKey } from './node-order.ts';
 import { adjustZoom } from './timeline-view.ts';
 import { planLayout } from './top-layout.ts';
 import { buildCurrentPage, findSelectedNode } from './top-pages.ts';
-import { ACTIONS_BY_KEY, isShutdown, type NodeOutput, type TopEvent, type TopState } from './top-state.ts';
+import {
+  ACTIONS_BY_KEY,
+  canUseActionKey,
+  isShutdown,
+  type NodeOutput,
+  type TopEvent,
+  type TopState,
+} from './top-state.ts';
 
 /** Returns the state of `raft top` after an event. `overview` is the cluster status on the screen. */
 export function reduceTop(
@@ -187,8 +194,9 @@ function requestAction(state: TopState, character: string, overview: ClusterOver
   const action = ACTIONS_BY_KEY[character];
   const node = findSelectedNode(state, overview);
   if (action === undefined) return refuse(`Unknown key ${JSON.stringify(character)}. Press ? for help.`);
-  if (!state.canChangeCluster)
-    return refuse(`${character} works only on a live local cluster, not with --server or --read-only.`);
+  if (!state.canChangeCluster) return refuse(`${character} does not work with --read-only, a recording or etcd.`);
+  if (!canUseActionKey(state, character))
+    return refuse(`${character} works only on a local cluster, not with --server.`);
   if (node === undefined) return refuse('No node is selected. Press Esc to clear the filter.');
   if (state.isPaused) return refuse('The screen is frozen and may be out of date. Press p first.');
   const nodeName = getNodeLabel(node);
@@ -197,7 +205,8 @@ function requestAction(state: TopState, character: string, overview: ClusterOver
   // A node that is slow to start or stop can still be stopped or killed.
   if (busy && (busy === action || !isShutdown(request)))
     return refuse(`Wait for the ${busy} of ${nodeName} to finish.`);
-  if (node.state === 'stopped' && action !== 'start') return refuse(`${nodeName} is down. Press R to start it.`);
+  if (node.state === 'stopped' && action !== 'start')
+    return refuse(`${nodeName} is down.${state.isLocal ? ' Press R to start it.' : ''}`);
   if (node.state === 'paused' && !isShutdown(request))
     return refuse(`${nodeName} is paused: ${suggest('cluster resume', [nodeName])}`);
   if (node.state === 'running' && action === 'start') return refuse(`${nodeName} is already running.`);

@@ -13,6 +13,11 @@ export interface NodeActionRequest {
 
 export const ACTIONS_BY_KEY: Record<string, keyof TopNodeActions> = { S: 'stop', R: 'start', K: 'kill', T: 'transfer' };
 
+/** A transfer is a request to the leader. The other actions need the node's process on this host. */
+export function canUseActionKey({ canChangeCluster, isLocal }: TopState, key: string): boolean {
+  return canChangeCluster && (isLocal || ACTIONS_BY_KEY[key] === 'transfer');
+}
+
 export function isShutdown({ action }: NodeActionRequest): boolean {
   return action === 'stop' || action === 'kill';
 }
@@ -26,7 +31,7 @@ export interface NodeOutput {
 /** Everything that the screen of `raft top` depends on, except the cluster itself. */
 export interface TopState {
   readonly size: TerminalSize;
-  /** Whether the user can stop, start and kill nodes and transfer leadership. */
+  /** Whether the user can transfer leadership and, in a local cluster, stop, start and kill nodes. */
   readonly canChangeCluster: boolean;
   /** Whether the files of the nodes are on this host. */
   readonly isLocal: boolean;

@@ -7,7 +7,7 @@ import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { Dialog } from '../screen/components.tsx';
 import { renderKeys } from '../screen/keys.ts';
 import { type Line, line, PANEL_FRAME, span, wrapToLines } from '../screen/line.ts';
-import { ACTIONS_BY_KEY, isShutdown, type NodeActionRequest, type TopState } from './top-state.ts';
+import { ACTIONS_BY_KEY, canUseActionKey, isShutdown, type NodeActionRequest, type TopState } from './top-state.ts';
 
 const ACTION_TEXTS = {
   stop: { verb: 'Stop', running: 'Stopping', effect: 'The node shuts down cleanly and keeps its data.' },
@@ -48,10 +48,10 @@ function findQuorumWarning(request: NodeActionRequest, state: TopState, overview
 }
 
 /** Renders as many keys as fit in `columns`. */
-export function renderKeyBar({ canChangeCluster }: TopState, columns: number): Line {
+export function renderKeyBar(state: TopState, columns: number): Line {
   const keys = [
     ...Object.entries({ '?': 'help', q: 'quit', Enter: 'details', i: 'log', a: 'all logs' }),
-    ...Object.entries(canChangeCluster ? ACTIONS_BY_KEY : {}),
+    ...Object.entries(ACTIONS_BY_KEY).filter(([key]) => canUseActionKey(state, key)),
     ...Object.entries({ c: 'clients', l: 'output', '/': 'filter', s: 'sort', '+ -': 'zoom', p: 'freeze' }),
   ];
   return renderKeys(keys, columns);

@@ -193,12 +193,24 @@ describe('an action', () => {
     expect(screen.text).toContain('Writes will stop: this leaves 1 of 3 voters.');
   });
 
+  it('is limited to a transfer in a remote cluster', () => {
+    const screen = new Screen(HEALTHY);
+    screen.state = { ...screen.state, isLocal: false };
+    expect(screen.lastLine).toMatch(/all logs +T transfer/);
+    for (const key of 'SRK') {
+      screen.press(key);
+      expect(screen.lastLine).toContain(`${key} works only on a local cluster`);
+    }
+    screen.press('?');
+    expect(screen.text.match(/^│ [SRKT] /gm)).toEqual(['│ T ']);
+  });
+
   it('does not exist where the cluster can only be looked at', () => {
     const screen = new Screen(HEALTHY, { canChangeCluster: false });
     for (const key of 'SRKT') {
       screen.press(key);
       expect(screen.state.pendingAction).toBeUndefined();
-      expect(screen.lastLine).toContain(`${key} works only on a live local cluster`);
+      expect(screen.lastLine).toContain(`${key} does not work with --read-only`);
     }
     screen.press('?');
     expect(screen.text).toContain('select a node');
