@@ -28,6 +28,7 @@ export function renderNodeDetail(
   overview: ClusterOverview,
   columns: number,
   output: readonly string[] = [],
+  charts: readonly Line[] = [],
 ): readonly Line[] {
   const name = getNodeLabel(node);
   const problems = overview.problems.filter(({ nodes }) => nodes.includes(name));
@@ -36,6 +37,7 @@ export function renderNodeDetail(
     renderOutage(node, overview, columns, output),
     renderAllProblems(problems, columns),
     renderFields(node, columns),
+    charts,
     renderClusterEvents(events, overview, columns),
   ];
   return sections.filter(({ length }) => length > 0).flatMap((lines, i) => (i === 0 ? lines : [EMPTY_LINE, ...lines]));

@@ -7,6 +7,7 @@ import { formatCount, formatDuration } from '../../../lib/text/format.ts';
 import { getNodeLabel, hasLeftCluster } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import {
+  computePeakCells,
   computePhaseCells,
   computeThroughputCells,
   HISTORY_SECONDS,
@@ -16,7 +17,7 @@ import { classifyPhase, type Phase } from '../../../operate/monitor/timeline/pha
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import { fitLine, type Line, measureLine, type Span, type Style, span, type TerminalSize } from '../screen/line.ts';
 import { measureText } from '../screen/text-width.ts';
-import { findAxisMax, renderAreaChart, renderSparkline } from './chart.ts';
+import { findAxisMax, renderAreaChart, renderSparkline, renderTimeTicks } from './chart.ts';
 
 /** The style `kind` only picks a colour. The symbols differ, so that lanes are readable without it. */
 const PHASE_APPEARANCE: Readonly<Record<Phase, readonly [symbol: string, label: string, style: Style]>> = {
@@ -53,9 +54,11 @@ const formatLatency = (ms: number | null) => formatDuration(ms, 'compact');
 const CHARTS = {
   writesPerSecond: { title: 'Writes/s', palette: 'rate', format: formatCount },
   commitP99Ms: { title: 'Commit p99', palette: 'latency', format: formatLatency },
+  lagMs: { title: 'Lag', palette: 'latency', format: formatLatency },
+  diskP99Ms: { title: 'Disk write p99', palette: 'latency', format: formatLatency },
 } as const;
 
-type ChartMetric = keyof typeof CHARTS;
+type ChartMetric = keyof ClusterOverview['history'];
 
 export interface TimelineInput {
   readonly overview: ClusterOverview;
@@ -93,19 +96,42 @@ export function renderLanes(input: TimelineInput, grid: TimeGrid, { columns, row
 
 /** Prepares a chart of `count` columns, beside its scale, that covers the same time as the lanes' `grid`. */
 export function buildChart(input: TimelineInput, metric: ChartMetric, grid: TimeGrid, count: number) {
-  const { title, palette, format } = CHARTS[metric];
+  const { title, format } = CHARTS[metric];
   const cellMs = (grid.cellMs * grid.count) / count;
   const dotGrid = { toMs: grid.toMs, cellMs: cellMs / 2, count: 2 * count };
   const values = computeThroughputCells(input.timeline.steps, dotGrid).map((cell) => cell[metric]);
-  const axisMax = findAxisMax(values);
-  const render = ({ columns, rows }: TerminalSize) =>
-    renderAreaChart(values, rows).map((dots, i): Line => {
-      const isMiddle = rows >= 5 && i === Math.floor(rows / 2);
-      const label = i === 0 ? format(axisMax) : isMiddle ? format(axisMax / 2) : i === rows - 1 ? '0' : '';
-      const shade = i + 1 <= rows / 3 ? 'high' : i + 1 <= (2 * rows) / 3 ? 'middle' : 'low';
-      return [span(`${label} │`.padStart(columns - count), 'dim'), span(dots, `${palette}-${shade}`)];
-    });
+  const render = (size: TerminalSize) => renderChart(values, metric, size);
   return { title, current: format(input.overview.history[metric].at(-1) ?? null), grid: { cellMs, count }, render };
+}
+
+/** Renders the charts of a node's lag and disk latency side by side. `rows` excludes their titles and time axes. */
+export function renderNodeCharts(
+  input: TimelineInput,
+  node: NodeOverview,
+  { columns, rows }: TerminalSize,
+): readonly Line[] {
+  const grid = buildScreenGrid(input, columns);
+  const width = Math.floor(columns / 2);
+  const count = Math.max(1, width - SCALE_WIDTH - 1);
+  const cellMs = (grid.cellMs * grid.count) / count;
+  const dotGrid = { toMs: grid.toMs, cellMs: cellMs / 2, count: 2 * count };
+  const [left = [], right = []] = (['lagMs', 'diskP99Ms'] as const).map((metric) => {
+    const values = computePeakCells(input.timeline.getDelays(node), metric, dotGrid);
+    const axis = [span(renderTimeTicks({ cellMs, count }, width - 1), 'dim')];
+    return [[span(CHARTS[metric].title, 'bold')], ...renderChart(values, metric, { columns: width - 1, rows }), axis];
+  });
+  return left.map((row, i) => [...fitLine(row, width), ...(right[i] ?? [])]);
+}
+
+function renderChart(values: readonly (number | null)[], metric: keyof typeof CHARTS, { columns, rows }: TerminalSize) {
+  const { palette, format } = CHARTS[metric];
+  const axisMax = findAxisMax(values);
+  return renderAreaChart(values, rows).map((dots, i): Line => {
+    const isMiddle = rows >= 5 && i === Math.floor(rows / 2);
+    const label = i === 0 ? format(axisMax) : isMiddle ? format(axisMax / 2) : i === rows - 1 ? '0' : '';
+    const shade = i + 1 <= rows / 3 ? 'high' : i + 1 <= (2 * rows) / 3 ? 'middle' : 'low';
+    return [span(`${label} │`.padStart(columns - dots.length), 'dim'), span(dots, `${palette}-${shade}`)];
+  });
 }
 
 /** Renders the lanes, charts, time axis and legend of the plain text output. */

@@ -11,7 +11,11 @@ import { renderClientTable } from './client-table.ts';
 import { renderAllProblems } from './health-lines.ts';
 import { renderNodeDetail } from './node-detail.ts';
 import { filterAndSortNodes, includesIgnoreCase } from './node-order.ts';
+import { buildInitialTimeline, renderNodeCharts } from './timeline-view.ts';
 import { canUseActionKey, type TopState } from './top-state.ts';
+
+/** The rows of a node's page that its fields and headings take. The charts and the events share the rest. */
+const NODE_TEXT_ROWS = 15;
 
 /** Returns the selected node, or else the first one in the table; undefined if the cluster has no nodes. */
 export function findSelectedNode(state: TopState, overview: ClusterOverview): NodeOverview | undefined {
@@ -19,10 +23,11 @@ export function findSelectedNode(state: TopState, overview: ClusterOverview): No
   return nodes.find(({ url }) => url === state.selectedUrl) ?? nodes[0];
 }
 
-/** Builds the page that `state.page` names; undefined if the cluster view is shown. */
+/** Builds the page that `state.page` names, if any. `timeline` does not affect its length. */
 export function buildCurrentPage(
   state: TopState,
   overview: ClusterOverview,
+  timeline = buildInitialTimeline(overview),
 ): (PageText & { readonly title: string }) | undefined {
   const { page } = state;
   const size = measurePage(state.size);
@@ -50,8 +55,10 @@ export function buildCurrentPage(
       };
     }
     case 'node': {
+      const chartSize = { ...size, rows: Math.max(3, Math.floor((size.rows - NODE_TEXT_ROWS) / 2)) };
+      const charts = node && renderNodeCharts({ overview, timeline, nodes: [node], zoom: state.zoom }, node, chartSize);
       const lines =
-        node === undefined ? [] : renderNodeDetail(node, overview, size.columns, getNodeOutput(node, state));
+        node === undefined ? [] : renderNodeDetail(node, overview, size.columns, getNodeOutput(node, state), charts);
       const title = node === undefined ? '' : `${name}  ${formatNodeRole(node, overview.leader)}`;
       return { title, lines, legend: [], keyHints: { scroll: 'PgUp PgDn move', back: 'Esc goes back' } };
     }

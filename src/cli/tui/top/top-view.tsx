@@ -54,7 +54,7 @@ export function renderTopScreen(
 ): ReactElement {
   const { size, zoom } = state;
   const notice = renderNotice(state, overview.atMs);
-  const page = buildCurrentPage(state, overview);
+  const page = buildCurrentPage(state, overview, timeline);
   if (page !== undefined)
     return (
       <Page title={line(page.title, 'bold')} page={page} size={size} top={state.page?.top ?? 0} status={notice}>

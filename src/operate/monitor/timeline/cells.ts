@@ -20,12 +20,11 @@ export type ThroughputCell = Pick<ThroughputStep, 'writesPerSecond' | 'commitP99
 export function computeThroughputCells(steps: readonly ThroughputStep[], grid: TimeGrid): readonly ThroughputCell[] {
   const weightedRateSums = Array.from({ length: grid.count }, () => 0);
   const knownRateDurationsMs = Array.from({ length: grid.count }, () => 0);
-  const maxLatenciesMs = Array.from({ length: grid.count }, (): number | null => null);
+  const maxLatenciesMs = computePeakCells(steps, 'commitP99Ms', grid);
   for (const step of dropBeforeGrid(steps, grid)) {
-    const { writesPerSecond, commitP99Ms } = step;
+    const { writesPerSecond } = step;
+    if (writesPerSecond === null) continue;
     for (const { cell, overlapMs } of splitAcrossCells(step, grid)) {
-      if (commitP99Ms !== null) maxLatenciesMs[cell] = Math.max(commitP99Ms, maxLatenciesMs[cell] ?? 0);
-      if (writesPerSecond === null) continue;
       weightedRateSums[cell] = (weightedRateSums[cell] ?? 0) + writesPerSecond * overlapMs;
       knownRateDurationsMs[cell] = (knownRateDurationsMs[cell] ?? 0) + overlapMs;
     }
@@ -34,6 +33,21 @@ export function computeThroughputCells(steps: readonly ThroughputStep[], grid: T
     writesPerSecond: durationMs === 0 ? null : (weightedRateSums[cell] ?? 0) / durationMs,
     commitP99Ms: maxLatenciesMs[cell] ?? null,
   }));
+}
+
+/** Returns the highest value of a metric in each cell, or null if it is unknown. */
+export function computePeakCells<M extends string>(
+  steps: readonly (TimeSpan & Record<NoInfer<M>, number | null>)[],
+  metric: M,
+  grid: TimeGrid,
+): readonly (number | null)[] {
+  const peaks = Array.from({ length: grid.count }, (): number | null => null);
+  for (const step of dropBeforeGrid(steps, grid)) {
+    const value: number | null = step[metric];
+    if (value === null) continue;
+    for (const { cell } of splitAcrossCells(step, grid)) peaks[cell] = Math.max(value, peaks[cell] ?? 0);
+  }
+  return peaks;
 }
 
 /** The phases (states of a node, as the monitor observes them), most severe first. */

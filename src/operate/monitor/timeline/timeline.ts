@@ -7,6 +7,7 @@ import { isKind } from '../../health/event-kind.ts';
 import type { TimeSpan } from '../../health/leaderships.ts';
 import { listLeaderships } from '../../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../../health/overview.ts';
+import { appendDelays, type DelayStep } from './node-delays.ts';
 import {
   classifyPhase,
   findNodeStateSinceMs,
@@ -73,6 +74,7 @@ export class Timeline {
   readonly #intervalMs: number;
   #lanes: readonly (Lane & { readonly periods: PhasePeriod[] })[] = [];
   #steps: ThroughputStep[] = [];
+  readonly #delaysById = new Map<string | null, readonly DelayStep[]>();
   /** The nodes that the previous overview could not observe. */
   #unobservedIds: readonly (string | null)[] = [];
   #firstOverviewAtMs: number | undefined;
@@ -99,6 +101,10 @@ export class Timeline {
     return this.#firstOverviewAtMs;
   }
 
+  getDelays({ id }: NodeOverview): readonly DelayStep[] {
+    return this.#delaysById.get(id) ?? [];
+  }
+
   add(overview: ClusterOverview): void {
     const { atMs, nodes } = overview;
     const previousAtMs = this.#lastOverviewAtMs;
@@ -110,6 +116,8 @@ export class Timeline {
       if (isContinuous && !this.#unobservedIds.includes(node.id)) extendPeriods(periods, node, overview, previousAtMs);
       else periods.push(...reconstructPeriods(node, overview, periods.at(-1)?.toMs));
       if (periods.length > PERIODS_MAX) periods.splice(0, PERIODS_MAX / 10);
+      if (isContinuous)
+        this.#delaysById.set(node.id, appendDelays(this.getDelays(node), node, { fromMs: previousAtMs, toMs: atMs }));
     }
     this.#unobservedIds = nodes.filter((node) => node.isUnobserved).map(({ id }) => id);
     const commit = findHighestCommitSample(overview);

@@ -43,6 +43,19 @@ it.each(Object.entries(SIZES))('the pages on %s are as they were', (size, [colum
   }
 });
 
+it.each([60, 5_000])("charts a node's lag and disk latency over %i s, and keeps a short peak", (seconds) => {
+  const timeline = new Timeline({ intervalMs: 1_000 });
+  for (let ago = seconds; ago >= 0; ago--) {
+    const delays = { lagMs: ago === seconds * 0.75 ? 700 : 0, diskP99Ms: ago < seconds / 4 ? 35 : 2 };
+    const nodes = HEALTHY.nodes.map((node) => (node.name === 'node1' ? { ...node, ...delays } : node));
+    timeline.add({ ...HEALTHY, atMs: HEALTHY.atMs - 1_000 * ago, nodes });
+  }
+  const state = createTopState({ columns: 80, rows: 24 }, { canChangeCluster: true });
+  const screen = renderTopScreen({ ...state, page: { type: 'node', top: 0 } }, HEALTHY, timeline);
+  expectFrame(`top-node-charts-${seconds}`, renderRows(screen, 80).join('\n'));
+  for (const node of HEALTHY.nodes) expect(timeline.getDelays(node).length).toBeLessThanOrEqual(2_000);
+});
+
 it('is plain text where nothing can be drawn', () => {
   expectFrame('top-text', formatTopText(LEADER_DIED, { columns: 80 }));
 });
