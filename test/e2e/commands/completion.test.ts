@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { spawn } from '@lydell/node-pty';
 import { expect, it, onTestFinished } from 'vitest';
+import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import { requireProgram } from '../../support/programs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
@@ -19,20 +20,31 @@ const SHELLS = [
 /** What is typed before Tab, and what the line then is. */
 const LINES = [
   ['raft log ver', 'raft log verify'],
-  ['raft log inspect no', 'raft log inspect node1.log'],
+  ['raft log inspect node1.', 'raft log inspect node1.log'],
   ['raft snapshot restore ba', 'raft snapshot restore backup.snapshot'],
   ['raft snapshot save -o ba', 'raft snapshot save -o backup.snapshot'],
-  ['raft node run --data-dir da', 'raft node run --data-dir data/'],
+  ['raft node run --data-dir da', 'raft node run --data-dir data'],
+  ['raft cluster up -n 5 --de', 'raft cluster up -n 5 --detach'],
+  ['raft --server http://127.0.0.1:1 member prom', 'raft --server http://127.0.0.1:1 member promote'],
+  ['raft log export --format=cs', 'raft log export --format=csv'],
+  ['raft top --replay=ba', 'raft top --replay=backup.snapshot'],
+  ["raft --dir 'my cluster' cluster stop n", "raft --dir 'my cluster' cluster stop node1"],
+  ['raft log dump --dir ~/my\\ cluster le', 'raft log dump --dir ~/my\\ cluster leader'],
+  ['raft node run --machine e', 'raft node run --machine ec'],
+  ['raft kv get ba', 'raft kv get ba'],
+  // Ctrl-B moves the cursor back.
+  ['raft kv ge a\u0002\u0002', 'raft kv get a'],
 ] as const;
 
-it.for(SHELLS)('%s completes commands and file names', async ([shell, args], context) => {
+it.for(SHELLS)('%s completes anywhere in the line', async ([shell, args], context) => {
   requireProgram(shell, context);
   const home = temporaryDirectory();
   const bin = join(home, 'bin');
   await mkdir(bin);
   await mkdir(join(home, 'data'));
   await symlink(RUN, join(bin, 'raft'));
-  for (const file of ['node1.log', 'backup.snapshot']) await writeFile(join(home, file), '');
+  for (const file of ['node1.log', 'backup.snapshot', 'ecology.js']) await writeFile(join(home, file), '');
+  await createCluster(join(home, 'my cluster'), { ports: [1], machine: 'kv' });
   const env = { HOME: home, PATH: `${bin}${delimiter}${process.env.PATH}`, TERM: 'dumb', PS1: '$ ' };
   await promisify(execFile)('raft', ['autocomplete', shell], { env });
 
@@ -50,14 +62,15 @@ it.for(SHELLS)('%s completes commands and file names', async ([shell, args], con
       look();
     });
 
+  // The program need not be in PATH.
+  if (shell === 'bash') pty.write(`mv bin/raft bin/moved; alias raft=moved\n`);
   pty.write(`source <(raft autocomplete script ${shell}); echo rea''dy\n`);
   await shows('ready');
   for (const [typed, completed] of LINES) {
     shown = '';
-    pty.write(`${typed}\t`);
-    await shows(completed);
-    // Ctrl-U deletes the line.
-    pty.write('\u0015');
+    // After Tab, Ctrl-A and Ctrl-E wrap the line in a command that prints it.
+    pty.write(`${typed}\t\u0001echo "<""<\u0005>"">"\n`);
+    await shows('>>');
+    expect(/<<(.*)>>/.exec(shown)?.[1]?.replace(/ +/g, ' ').replace(/[ /]$/, '')).toBe(completed);
   }
-  expect(shown).toContain('raft node run --data-dir data/');
 });
