@@ -5,7 +5,7 @@ const PAGE = 'docs/reference/commands.md';
 /** A rarer flag is easier to read beside its command. */
 const SHARING_COMMANDS_MIN = 5;
 const HELP_BLOCK = /^```\nUSAGE\n.*?^```$/gms;
-const FLAG_SECTION = /^(?:GLOBAL )?FLAGS\n(?: .*\n)+\n/gm;
+const FLAG_SECTION = /^(?:[A-Z]+ )?FLAGS\n(?: .*\n)+\n/gm;
 /** A flag's line and the lines that continue its description, which are indented further than any flag. */
 const FLAG_ENTRY = /^ {2,6}-.*\n(?: {7}.*\n)*/gm;
 

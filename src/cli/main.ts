@@ -15,9 +15,12 @@ import {
   toFailureJson,
 } from './failure.ts';
 import { writeStderr } from './io/terminal.ts';
-import { ROOT_HELP } from './root-help.ts';
+import { getRootHelp } from './root-help.ts';
 import { maskArguments, maskMessage } from './secret-arguments.ts';
 import { createUnknownCommandError, readCommandNames } from './unknown-command.ts';
+
+// biome-ignore lint/performance/noBarrelFile: oclif loads it from here. Another entry point would split the bundle.
+export { RaftHelp } from './help/help.ts';
 
 const FLUSH_TIMEOUT_MS = 10_000;
 
@@ -50,7 +53,7 @@ export async function main(
   applyNoColor();
   const unexpandedArgs = expandHelpAndVersion(typedArgs);
   const args = expandAlias(unexpandedArgs);
-  if (args.every((arg) => arg === '--help' || arg === '-h')) return ux.stdout(ROOT_HELP);
+  if (args.every((arg) => arg === '--help' || arg === '-h')) return ux.stdout(getRootHelp(args.join() === '-h'));
   try {
     // oclif would load code that a file in the home directory names. After `sudo -E`, that is another user's file.
     await run(args, { root: fileURLToPath(root), plugins, userPlugins: false, logger: SILENT_LOGGER });

@@ -63,3 +63,13 @@ TEST
 
 Flags and examples: raft COMMAND --help. The commands above accept --json.
 Shell completion: ${RAFT} autocomplete. Version: ${RAFT} --version.`;
+
+const COMMON_COMMAND_LINE =
+  /^ {2}(cluster up\||node run|member|kv|lock|command|status {2}|top|log (verify|inspect|undelete)|backup DIR).*/gm;
+
+/** The short form, for `raft -h`, fits one screen. */
+export function getRootHelp(isShort: boolean): string {
+  if (!isShort) return ROOT_HELP;
+  const common = ['COMMON COMMANDS', ...(ROOT_HELP.match(COMMON_COMMAND_LINE) ?? [])].join('\n');
+  return [...ROOT_HELP.split('\n\n', 2), common, `All commands: ${RAFT} --help`].join('\n\n');
+}

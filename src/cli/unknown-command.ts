@@ -190,7 +190,7 @@ export function addUsageSuggestions(failure: Failure, error: unknown, command: C
 }
 
 /** Formats the required flags and the arguments for a usage line, as in ` KEY VALUE` or ` --data-dir DIR [NODE]`. */
-function formatUsageParameters({ args, flags }: CommandClass): string {
+export function formatUsageParameters({ args, flags }: CommandClass | Command.Loadable): string {
   const required = Object.entries(flags).filter(([, flag]) => flag.required === true);
   const words = [
     ...required.map(([name, flag]) => `--${name} ${'helpValue' in flag ? flag.helpValue : 'VALUE'}`),

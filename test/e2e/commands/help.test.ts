@@ -85,7 +85,7 @@ describe('the help', () => {
     expect(bare).toMatchObject({ code: 0, stdout: program.stdout });
     expect(alias.stdout).toContain('$ raft config add MEMBER');
     expect(topic.stdout).toContain('cluster up ');
-    expect(command.stdout).toContain('$ raft cluster up -n 5');
+    expect(command.stdout).toMatch(/\$ raft cluster up -n 5.*\nFLAGS\n/s);
   });
 
   it('names the version', async () => {
