@@ -15,9 +15,10 @@ import {
   toFailureJson,
 } from './failure.ts';
 import { writeStderr } from './io/terminal.ts';
+import { moveLeadingFlags } from './leading-flags.ts';
 import { getRootHelp } from './root-help.ts';
 import { maskArguments, maskMessage } from './secret-arguments.ts';
-import { createUnknownCommandError, readCommandNames } from './unknown-command.ts';
+import { createUnknownCommandError, readCommandNames, readCommands } from './unknown-command.ts';
 
 // biome-ignore lint/performance/noBarrelFile: oclif loads it from here. Another entry point would split the bundle.
 export { RaftHelp } from './help/help.ts';
@@ -51,15 +52,17 @@ export async function main(
 ): Promise<void> {
   saveUserEnvironment(environment ?? process.env);
   applyNoColor();
-  const unexpandedArgs = expandHelpAndVersion(typedArgs);
-  const args = expandAlias(unexpandedArgs);
+  const mayHaveLeadingFlags = typedArgs.length > 1 && typedArgs[0]?.startsWith('-');
+  const commands = mayHaveLeadingFlags ? await readCommands(root) : [];
+  const normalize = (words: readonly string[]) => expandHelpAndVersion(moveLeadingFlags(words, commands));
+  const args = expandAlias(normalize(typedArgs));
   if (args.every((arg) => arg === '--help' || arg === '-h')) return ux.stdout(getRootHelp(args.join() === '-h'));
   try {
     // oclif would load code that a file in the home directory names. After `sudo -E`, that is another user's file.
     await run(args, { root: fileURLToPath(root), plugins, userPlugins: false, logger: SILENT_LOGGER });
   } catch (error) {
     const cause = isUnknownCommand(error)
-      ? createUnknownCommandError(maskArguments(unexpandedArgs), await readCommandNames(root))
+      ? createUnknownCommandError(normalize(maskArguments(typedArgs)), await readCommandNames(root))
       : error;
     const exitCode = getRequestedExitCode(error) ?? reportFailure(cause, args);
     // Exiting at once would truncate output to a slow pipe. But a stalled reader must not keep a failed node alive.

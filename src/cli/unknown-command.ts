@@ -84,9 +84,13 @@ export function createUnknownCommandError(typedArgs: readonly string[], commands
   ]);
 }
 
-export async function readCommandNames(root: URL): Promise<readonly string[]> {
+export async function readCommands(root: URL): Promise<readonly Command.Cached[]> {
   const manifest = await readFile(new URL('oclif.manifest.json', root)).catch(() => new Uint8Array());
-  return Object.keys(getField(tryParseJsonBytes(manifest), 'commands') ?? {}).map((id) => id.replaceAll(':', ' '));
+  return Object.values(getField(tryParseJsonBytes(manifest), 'commands') ?? {});
+}
+
+export async function readCommandNames(root: URL): Promise<readonly string[]> {
+  return (await readCommands(root)).map(({ id }) => id.replaceAll(':', ' '));
 }
 
 function formatCorrectedCommand(args: readonly string[], { name, replacedWordCount }: CommandGuess): string {
