@@ -28,7 +28,7 @@ export function requireInstalledServers(options: DiscoveryOptions, root = '/'): 
     ...(wasDenied ? ['Permission denied for some etcd, Consul, Nomad or Vault files on this host. Try sudo.'] : []),
     ...failure.suggestions,
   ];
-  throw new RaftError(failure.code, failure.message, { suggestions });
+  throw new RaftError(failure.code, failure.message, { suggestions, cause: failure });
 }
 
 export function describeServer({ program, kind = 'service' }: InstalledServer): string {

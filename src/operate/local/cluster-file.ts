@@ -184,6 +184,9 @@ function throwUnlessMissing(error: unknown, dir: string): undefined {
   });
 }
 
+/** Lets the command line tell a missing cluster from other missing files. */
+export class MissingClusterError extends RaftError {}
+
 /** Reads the local cluster in `dir`, or in the default directory. Throws `no-such-file` if there is none. */
 export async function requireCluster(
   dir: string | undefined,
@@ -192,7 +195,7 @@ export async function requireCluster(
   const directory = dir ?? DEFAULT_CLUSTER_DIR;
   const cluster = await readCluster(directory);
   if (cluster !== undefined) return cluster;
-  throw new RaftError('no-such-file', `There is no cluster in ${resolve(directory)}.`, {
+  throw new MissingClusterError('no-such-file', `There is no cluster in ${resolve(directory)}.`, {
     suggestions: [`Create one: ${suggest('cluster up', [{ n: '5' }])}`, alternativeSuggestion],
   });
 }
