@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { isatty } from 'node:tty';
 import { Command } from '@oclif/core/command';
 import { ExitError } from '@oclif/core/errors';
 import type { FlagInput, Input, ParserOutput } from '@oclif/core/interfaces';
@@ -13,6 +14,7 @@ import { getServerEnvVar, parseClusterFlags, pickClusterFlags, type ServerFlags 
 import { type Failure, getRequestedExitCode, maskFailure, renderFailure, toFailure, toFailureJson } from './failure.ts';
 import { rejectInvalidUtf8 } from './flags/parse-values.ts';
 import { resolveSwitchValues } from './flags/switch-values.ts';
+import { rejectGuessedName } from './guessed-name.ts';
 import { getSignalExitCode, onTerminationSignal, type TerminationSignal } from './io/signals.ts';
 import { escapeMultilineIfTty, writeStderr } from './io/terminal.ts';
 import { appendClusterFlags, getProgramName, needsLocalCluster, renderSuggestions } from './render-suggestions.ts';
@@ -70,6 +72,7 @@ export abstract class BaseCommand extends Command {
     argv?: string[],
   ): Promise<ParserOutput<F, B, A>> {
     rejectInvalidUtf8(argv ?? this.argv);
+    if (process.stderr.isTTY && isatty(0)) rejectGuessedName(this.ctor.id, this.argv);
     // Extract the cluster flags first, so that suggestions include them even if parsing fails.
     this.#setClusterFlags(parseClusterFlags(argv ?? this.argv));
     const { args = {}, flags } = this.ctor;
