@@ -10,6 +10,7 @@ import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createIndexFlag, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { logServerFlags } from '../../cli/log/server-flags.ts';
+import { maskArguments } from '../../cli/secret-arguments.ts';
 import { readCommitHint } from '../../inspect/log/commit-hint.ts';
 import type { LogLocation } from '../../inspect/log/locate.ts';
 import { createLogProgress } from '../../inspect/log/progress.ts';
@@ -17,7 +18,8 @@ import { type ExportCounters, exportAsText, exportPeterbourgonLog } from '../../
 import { exportParquet } from '../../inspect/tools/report/export-parquet.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { suggest } from '../../lib/text/suggestion.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
+import { quoteArguments, suggest } from '../../lib/text/suggestion.ts';
 
 /** `original` is the log file format of peterbourgon/raft, the Go implementation. */
 const FORMATS = ['ndjson', 'csv', 'parquet', 'original'] as const;
@@ -60,7 +62,7 @@ pass a data directory or --committed.`;
   };
 
   async run(): Promise<void> {
-    const { args, flags } = await this.parse(LogExport);
+    const { args, flags, metadata } = await this.parse(LogExport);
     const log = await this.chooseLog(args.log, { command: 'log export', flags, replay: 'none' });
     const { format, committed: committedIndex, 'escape-formulas': escapesFormulas } = flags;
     const outputPath = flags.output === STDIO_PATH ? undefined : flags.output;
@@ -88,6 +90,7 @@ pass a data directory or --committed.`;
       } else if (format === 'parquet') await this.#writeOutput(exportParquet(location, counters, options), outputPath);
       else await this.#writeOutput(exportAsText(location, format, counters, options), outputPath);
     });
+    if (outputPath !== undefined && metadata.flags.format?.setFromDefault) this.#warnOfExtension(outputPath);
     this.#reportCounts(location, counters);
     noteUntimedEntries(selection, this.note);
     this.warnIfSecretsShown(flags, masker);
@@ -96,6 +99,15 @@ pass a data directory or --committed.`;
   async #writeOutput(chunks: AsyncIterable<string | Uint8Array>, path: string | undefined): Promise<void> {
     if (path !== undefined) return await writeNewFile(path, chunks);
     for await (const chunk of chunks) await this.write(chunk);
+  }
+
+  /** Scripts rely on the default format, so the name of the file cannot choose another. */
+  #warnOfExtension(path: string): void {
+    const format = /\.(csv|parquet)$/.exec(path.toLowerCase())?.[1];
+    if (format === undefined) return;
+    const again = [suggest('log export', [{ format }]), ...maskArguments(this.argv).map(quoteShellArg)].join(' ');
+    this.noteText(`Warning: ${path} contains NDJSON, the default format. To get ${format}:`);
+    this.note(`  mv -i ${quoteArguments([path, `${path}.ndjson`]).join(' ')} && ${again}`);
   }
 
   #reportCounts({ path }: LogLocation, { problems, nonCommands, formulas }: ExportCounters): void {
