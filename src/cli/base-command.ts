@@ -5,7 +5,7 @@ import { ExitError } from '@oclif/core/errors';
 import type { FlagInput, Input, ParserOutput } from '@oclif/core/interfaces';
 import { OtherClusterError } from '../client/transport/other-cluster-error.ts';
 import { decodeUtf8 } from '../lib/bytes.ts';
-import { getExitCode } from '../lib/errors.ts';
+import { getExitCode, RaftError } from '../lib/errors.ts';
 import { classifyDiskError } from '../lib/fs-errors.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';
 import { escapeMultilineText } from '../lib/text/terminal-escape.ts';
@@ -102,8 +102,10 @@ export abstract class BaseCommand extends Command {
   /** Prints the failure as text or JSON, then exits with its exit code. */
   protected override async catch(error: unknown): Promise<never> {
     if (getRequestedExitCode(error) !== undefined) throw error;
-    const explained = await this.#explainOtherCluster(error);
-    const unmasked = this.#rewriteFailureSuggestions(addUsageSuggestions(toFailure(explained), error, this.ctor));
+    const explained = await this.#explainClusterError(error);
+    const unmasked = this.#rewriteFailureSuggestions(
+      addUsageSuggestions(toFailure(explained), error, this.ctor, this.argv),
+    );
     const failure = maskFailure(unmasked, this.argv);
     this.#failureExitCode = failure.exitCode;
     if (this.jsonEnabled()) this.printJson(toFailureJson(failure));
@@ -235,7 +237,11 @@ export abstract class BaseCommand extends Command {
   protected readonly completeSuggestion = (line: string): string =>
     appendClusterFlags(line, this.#clusterFlags, getProgramName());
 
-  async #explainOtherCluster(error: unknown): Promise<unknown> {
+  async #explainClusterError(error: unknown): Promise<unknown> {
+    if (error instanceof RaftError && error.code === 'no-such-file' && this.#clusterFlags.dir === undefined) {
+      const { explainMissingCluster } = await import('./cluster/missing-cluster.ts');
+      return 'dir' in this.ctor.flags ? explainMissingCluster(error, this.ctor.id, this.argv) : error;
+    }
     if (!(error instanceof OtherClusterError) || this.#isSelectedByAddress) return error;
     const { explainOtherClusterError } = await import('./cluster/other-cluster.ts');
     return explainOtherClusterError(error, this.#clusterFlags.dir);

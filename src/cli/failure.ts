@@ -77,7 +77,7 @@ export function getRequestedExitCode(error: unknown): number | undefined {
 }
 
 export function isUnknownCommand(error: unknown): boolean {
-  return isOclifError(error) && /^command .* not found$/s.test(error.message);
+  return isOclifError(error) && /^command .* not found\.?$/is.test(error.message);
 }
 
 /** Whether a part of the bundle that is loaded on demand is gone. Any code change renames these files. */

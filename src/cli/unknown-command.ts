@@ -5,6 +5,7 @@ import type { Command } from '@oclif/core/command';
 import { distance as editDistance } from 'fastest-levenshtein';
 import { createUsageError, type RaftError } from '../lib/errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { ALIASES, expandAlias, getTypedCommandName } from './aliases.ts';
 import { type Failure, HELP_SUGGESTION } from './failure.ts';
@@ -19,6 +20,7 @@ const ARGUMENTS_LENGTH_MAX = 1_000;
 
 /** For each command, the names that other tools use for the same action. */
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
+  autocomplete: ['completion', 'completions'],
   status: ['stats', 'state', 'health', 'nodes'],
   'kv put': ['set', 'write', 'store', 'insert'],
   'kv get': ['read', 'fetch'],
@@ -69,6 +71,7 @@ export function createUnknownCommandError(typedArgs: readonly string[], commands
   if (knownCommand !== undefined) {
     const extraArguments = words.slice(knownCommand.split(' ').length).join(' ');
     return createUsageError(`Unexpected argument: ${truncateName(extraArguments)}.`, [
+      ...suggestFirstRun(knownCommand, args.slice(knownCommand.split(' ').length), extraArguments),
       `raft ${getTypedCommandName(knownCommand, typedArgs)} --help   # explains its arguments and flags`,
     ]);
   }
@@ -79,7 +82,9 @@ export function createUnknownCommandError(typedArgs: readonly string[], commands
   const names = [...commands, ...ALIASES.keys()].filter((name) => name.startsWith(topic));
   const guess = guessBySynonym(words, commands) ?? guessBySpelling(words, names);
   return createUsageError(`Unknown command: ${JSON.stringify(truncateName(typedName))}.`, [
-    ...(guess === undefined ? [] : [`Did you mean: ${formatCorrectedCommand(args, guess)}`]),
+    ...(guess === undefined || guess.name === `${topic}--help`
+      ? []
+      : [`Did you mean: ${formatCorrectedCommand(args, guess)}`]),
     `raft ${topic === '' ? '' : `${typedArgs[0]} `}--help   # lists the commands`,
   ]);
 }
@@ -107,6 +112,13 @@ function guessBySynonym(
   const topicCommands = commands.filter((name) => name.startsWith(`${first} `));
   const word = topicCommands.length > 0 ? second : first;
   if (word === undefined) return undefined;
+  if (word === 'help') {
+    const name = topicCommands.find((each) => each === `${first} ${third}`) ?? first;
+    return { name: `${name} --help`, replacedWordCount: Number.POSITIVE_INFINITY };
+  }
+  if (first === 'kv' && (word === 'export' || word === 'dump'))
+    // As in Consul, the argument is a prefix. The name of an output file would match no keys.
+    return { name: 'kv list --json', replacedWordCount: third?.endsWith('.json') ? 3 : 2 };
   // Without a node, `cluster stop` would stop them all, and `start` more likely means `node run`.
   if (first === 'node' && LOCAL_NODE_ACTIONS.includes(word) && (third !== undefined || word !== 'start'))
     return { name: `cluster ${word}${third === undefined ? ' NODE' : ''}`, replacedWordCount: 2 };
@@ -175,7 +187,12 @@ const FREE_TEXT_ARGUMENTS: readonly string[] = ['key', 'prefix', 'text'];
 type CommandClass = Pick<typeof Command, 'id' | 'args' | 'flags'>;
 
 /** Replaces `HELP_SUGGESTION` with the command's usage line, or with the flag that the user probably meant. */
-export function addUsageSuggestions(failure: Failure, error: unknown, command: CommandClass): Failure {
+export function addUsageSuggestions(
+  failure: Failure,
+  error: unknown,
+  command: CommandClass,
+  argv: readonly string[],
+): Failure {
   if (!failure.suggestions.includes(HELP_SUGGESTION)) return failure;
   const flags = Object.keys(command.flags).filter((name) => command.flags[name]?.hidden !== true);
   const unknownFlag = findUnknownFlag(error);
@@ -184,6 +201,7 @@ export function addUsageSuggestions(failure: Failure, error: unknown, command: C
   const mayBeValue =
     unknownFlag !== undefined && Object.keys(command.args).some((arg) => FREE_TEXT_ARGUMENTS.includes(arg));
   const suggestions = [
+    ...suggestFirstRun(command.id.replaceAll(':', ' '), argv, String(getField(error, 'args'))),
     suggestedFlag === undefined
       ? `Usage: ${name}${formatUsageParameters(command)}`
       : `Did you mean --${suggestedFlag}?`,
@@ -191,6 +209,17 @@ export function addUsageSuggestions(failure: Failure, error: unknown, command: C
     `${name} --help   # explains its arguments and flags`,
   ];
   return { ...failure, suggestions };
+}
+
+/** Suggests a working line for `raft node run` alone, and for `raft cluster up 5`. */
+function suggestFirstRun(name: string, argv: readonly string[], unexpected: string): readonly string[] {
+  if (name === 'node run' && argv.every((arg) => arg === '--json'))
+    return [
+      `Start a single-node cluster: ${suggest('node run', [{ id: 1, 'data-dir': './node1', listen: '127.0.0.1:7600' }])}`,
+    ];
+  if (name !== 'cluster up' || !/^\d+$/.test(unexpected) || argv.some((arg) => /^(-n|--nodes)/.test(arg))) return [];
+  const corrected = argv.toSpliced(argv.indexOf(unexpected), 0, '-n');
+  return [`Did you mean: ${formatCorrectedCommand(corrected, { name, replacedWordCount: 0 })}`];
 }
 
 /** Formats the required flags and the arguments for a usage line, as in ` KEY VALUE` or ` --data-dir DIR [NODE]`. */

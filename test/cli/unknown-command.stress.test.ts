@@ -31,6 +31,11 @@ describe('an unknown command', () => {
     [['node', 'stop'], 'Unknown command: "node stop".', 'Did you mean: raft cluster stop NODE'],
     [['node', 'start', 'node2'], 'Unknown command: "node start".', 'Did you mean: raft cluster start node2'],
     [['node', 'start'], 'Unknown command: "node start".', 'Did you mean: raft node run'],
+    [['cluster', 'help'], 'Unknown command: "cluster help".', 'raft cluster --help   # lists the commands'],
+    [['kv', 'help', 'put'], 'Unknown command: "kv help".', 'Did you mean: raft kv put --help'],
+    [['kv', 'export', 'keys.json'], 'Unknown command: "kv export".', 'Did you mean: raft kv list --json'],
+    [['completion', 'bash'], 'Unknown command: "completion".', 'Did you mean: raft autocomplete bash'],
+    [['cluster', 'up', '5', '-d'], 'Unexpected argument: 5.', 'Did you mean: raft cluster up -n 5 -d'],
     [['stop'], 'Unknown command: "stop".', 'Did you mean: raft cluster --help'],
     [['kill', 'node2'], 'Unknown command: "kill".', 'Did you mean: raft cluster kill node2'],
   ])('gets a suggestion: %j', async (words, message, meant) => {

@@ -4,6 +4,7 @@ import { findClientRejection } from '../../client/survey.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { describeInvalidJson } from '../../lib/text/error-place.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import { parseCommandInput } from '../../raft/kv/normalize-command.ts';
 
@@ -17,6 +18,15 @@ export function hasSeveralCommands(bytes: Uint8Array): boolean {
   const text = decodeTextFile(bytes)?.trim() ?? '';
   const [firstLine = ''] = text.split('\n', 1);
   return LATER_COMMAND_PATTERN.test(text) && (!text.startsWith('{') || firstLine.trimEnd().endsWith('}'));
+}
+
+function suggestForFreeText(): readonly string[] {
+  const dir = 'echo-data';
+  const start = suggest('cluster up', [{ machine: 'echo', dir, 'base-port': 0, detach: true }]);
+  return [
+    `This cluster is a key-value store: ${suggest('command', ['put greeting hello'])}`,
+    `An echo cluster accepts any text: ${start} && ${suggest('command', ['hello', { dir }])}`,
+  ];
 }
 
 /** Corrects or rejects user-typed commands before they are sent, if the cluster runs the key-value store. */
@@ -43,7 +53,9 @@ export class CommandValidator {
     if ((await this.getMachineName()) !== 'kv') return bytes;
     if (parsed.type === 'blank') return undefined;
     if (parsed.type === 'problem') {
-      const { message, suggestions } = parsed;
+      const { message } = parsed;
+      const isFreeText = messagePrefix === '' && /^(?!(put|get|delete)\b)\p{L}/iu.test(decodeTextFile(bytes) ?? '');
+      const suggestions = isFreeText ? suggestForFreeText() : parsed.suggestions;
       const isDocument = /not (valid JSON|UTF-8)$/.test(message) && bytes.includes(LINE_FEED);
       const problem = isDocument ? `${message} (${describeInvalidJson(bytes)})` : message;
       throw new RaftError('machine-error', `${messagePrefix}The command was not applied: ${problem}.`, { suggestions });

@@ -1,0 +1,30 @@
+import { dirname } from 'node:path';
+import { RaftError } from '../../lib/errors.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
+import { MissingClusterError, peekCluster } from '../../operate/local/cluster-file.ts';
+import { appendClusterFlags } from '../render-suggestions.ts';
+
+/** If the user seems to have a cluster already, suggests their command line for that one, instead of a new cluster. */
+export async function explainMissingCluster(error: RaftError, id: string, argv: readonly string[]): Promise<RaftError> {
+  const missing = [error, error.cause].find((each) => each instanceof MissingClusterError);
+  if (missing === undefined) return error;
+  const otherAdvice = error.suggestions.filter((each) => !missing.suggestions.includes(each));
+  const line = ['raft', ...id.split(':'), ...argv.map(quoteShellArg)].join(' ');
+  const advise = (...advice: string[]) =>
+    new RaftError(error.code, error.message, { suggestions: [...advice, ...otherAdvice] });
+  const dir = await findEnclosingCluster(process.cwd());
+  if (dir !== undefined) return advise(`Use the cluster that you are in: ${appendClusterFlags(line, { dir })}`);
+  const addresses = argv.join(' ').match(/[^\s,=]+:\d+/g);
+  if (!id.startsWith('config:') || addresses === null) return error;
+  // The nodes to add are not members yet.
+  const server = id === 'config:add' ? ['URL'] : addresses;
+  return advise(
+    `Give the address of a current member: ${appendClusterFlags(line, { server })}`,
+    'Start each new member with --join. Without it, a node forms a cluster of its own.',
+  );
+}
+
+async function findEnclosingCluster(dir: string): Promise<string | undefined> {
+  if ((await peekCluster(dir)) !== undefined) return dir;
+  return dirname(dir) === dir ? undefined : await findEnclosingCluster(dirname(dir));
+}
