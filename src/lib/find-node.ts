@@ -1,4 +1,8 @@
-import { createUsageError } from './errors.ts';
+import { createUsageError, RaftError } from './errors.ts';
+import { suggest } from './text/suggestion.ts';
+
+/** Names the current leader, unless a node has this name. */
+export const LEADER_ALIAS = 'leader';
 
 /** What is known about a node from a local cluster's directory or from an earlier response. */
 export interface KnownNode {
@@ -8,12 +12,17 @@ export interface KnownNode {
   readonly url: string;
 }
 
-/** Finds the node whose id, name or address (scheme optional) is `text`. Throws `usage` if several match. */
-export function findNode<T extends KnownNode>(nodes: readonly T[], text: string): T | undefined {
+/** Finds the node by its id, name or address (scheme optional), or as `leader`. Throws `usage` if several match. */
+export function findNode<T extends KnownNode>(
+  nodes: readonly T[],
+  text: string,
+  leaderId?: string | null,
+): T | undefined {
   const matchersByPriority: readonly ((node: T) => boolean)[] = [
     ({ id }) => id === text,
     ({ name, url }) => name === text || matchesAddress(url, text, (a, b) => a === b),
     ({ url }) => matchesAddress(url, text, areLocalhostAliases),
+    ({ id }) => text === LEADER_ALIAS && id === leaderId,
   ];
   const matchingNodes =
     matchersByPriority.map((matches) => nodes.filter(matches)).find(({ length }) => length > 0) ?? [];
@@ -21,6 +30,21 @@ export function findNode<T extends KnownNode>(nodes: readonly T[], text: string)
   const candidates = matchingNodes.map(({ id, url }) => (url === '' ? id : `${id} at ${url}`));
   throw createUsageError(`"${text}" could be ${candidates.join(' or ')}. Nothing was done.`, [
     'Use the id of the node that you mean.',
+  ]);
+}
+
+/** Like `findNode`, but throws `usage` for an unknown node, and `no-leader` for an unknown leader. */
+export function requireNode<T extends KnownNode>(nodes: readonly T[], text: string, leaderId?: string | null): T {
+  const node = findNode(nodes, text, leaderId);
+  if (node !== undefined) return node;
+  const names = nodes.map(({ id, name }) => name ?? id).join(', ');
+  if (text === LEADER_ALIAS)
+    throw new RaftError('no-leader', `No leader found among ${names}. Name the node instead.`, {
+      suggestions: [suggest('status', [], 'shows what is wrong')],
+    });
+  throw createUsageError(`The cluster has no node "${text}". Its nodes are ${names}.`, [
+    ...(nodes.some(({ name }) => name === null) ? ['If the node is down, use its ID or address.'] : []),
+    suggest('config get', [], 'lists the members'),
   ]);
 }
 

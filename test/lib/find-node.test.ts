@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { findNode } from '../../src/lib/find-node.ts';
+import { findNode, requireNode } from '../../src/lib/find-node.ts';
 
 const node = (id: string, name: string | null, url: string) => ({ id, name, url });
 const NODES = [
@@ -53,4 +53,11 @@ describe('a node', () => {
   ])('is not guessed if %s could be several', (text, candidates) => {
     expect(() => findNode(NODES, text)).toThrow(candidates);
   });
+});
+
+it('"leader" is the current leader, unless a node has that name', () => {
+  const nodes = ['a', 'b', 'leader'].map((name, i) => ({ id: String(i + 1), name, url: '' }));
+  expect(requireNode(nodes, 'leader', '2').id).toBe('3');
+  expect(requireNode(nodes.slice(0, 2), 'leader', '2').id).toBe('2');
+  expect(() => requireNode(nodes.slice(0, 2), 'leader', null)).toThrow(expect.objectContaining({ code: 'no-leader' }));
 });

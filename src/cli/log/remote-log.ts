@@ -3,12 +3,12 @@
 import { NodeProbe } from '../../client/node-probe.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { readFirstCommand } from '../../inspect/log/log-machine.ts';
+import { requireNode } from '../../lib/find-node.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 import { FETCH_SILENCE_MS_MAX, LogMirror, type MirrorOptions } from '../../operate/staging/log-mirror.ts';
 import { MirroredMember, SILENT_MEMBER_ERROR } from '../../operate/staging/mirrored-member.ts';
-import { requireMember } from '../../operate/staging/require-member.ts';
 import { StagedLog } from '../../operate/staging/staged-log.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import { describeDownload, ProgressBar } from '../io/progress-bar.ts';
@@ -101,10 +101,10 @@ async function fetchAcknowledged(
 }
 
 async function findMember(connection: LogConnection, text: string): Promise<NodeStatus> {
-  const { members } = connection.status;
+  const { members, leaderId } = connection.status;
   const statuses = await Promise.all(members.map(({ id }) => fetchMemberStatus(connection, id)));
   const known = members.map(({ id, url }, i) => ({ id, url: url ?? '', name: statuses[i]?.name ?? null }));
-  const status = statuses[known.indexOf(requireMember(known, text))];
+  const status = statuses[known.indexOf(requireNode(known, text, leaderId))];
   if (status === undefined) throw SILENT_MEMBER_ERROR;
   return status;
 }

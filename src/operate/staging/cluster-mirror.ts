@@ -1,6 +1,7 @@
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import type { StoredLogClient } from '../../client/stored-log.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
+import { requireNode } from '../../lib/find-node.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { compareNaturally } from '../../lib/text/format.ts';
 import type { ClusterOverview } from '../health/overview.ts';
@@ -8,7 +9,6 @@ import { watchCluster } from '../monitor/watch-cluster.ts';
 import type { TargetCluster } from '../target-cluster.ts';
 import { LogMirror } from './log-mirror.ts';
 import { MirroredMember } from './mirrored-member.ts';
-import { requireMember } from './require-member.ts';
 import { StagedLog } from './staged-log.ts';
 
 /** How often the members are listed. */
@@ -46,13 +46,13 @@ export class ClusterMirror implements Disposable {
     return this.#status.clusterId;
   }
 
-  /** Keeps only the members with these names, IDs or addresses. Errors: `usage`. */
+  /** Keeps only the named members. Errors: those of `requireNode`. */
   async select(names: readonly string[]): Promise<void> {
     await this.#firstOverview;
     // The overview may list a member at the address of a tunnel.
     const urls = new Map(this.#status.members.map(({ id, url }) => [id, url]));
     const known = this.members.map((copy) => ({ id: copy.id, name: copy.name, url: urls.get(copy.id) ?? '', copy }));
-    this.members = names.map((name) => requireMember(known, name).copy);
+    this.members = names.map((name) => requireNode(known, name, this.#status.leaderId).copy);
     if (new Set(this.members).size < names.length) throw createUsageError('The same member was given twice.');
     this.#hasSelection = true;
   }
