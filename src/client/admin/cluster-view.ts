@@ -3,7 +3,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { RaftError } from '../../lib/errors.ts';
-import { findNode, type KnownNode } from '../../lib/find-node.ts';
+import { findNode, type KnownNode, requireNode } from '../../lib/find-node.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
@@ -174,13 +174,10 @@ export function buildClusterView(
   return { answers: responses, leader, unresponsiveLeaderId, membersSource, responseSummary, known, remembered: [] };
 }
 
-/** Returns the node that the user named. Throws `usage` if there is no such node. */
-export function requireKnownNode(view: ClusterView, nameOrId: string): KnownNode {
-  const node = findNode(view.known, nameOrId) ?? findNode(view.remembered, nameOrId);
-  if (node !== undefined) return node;
-  throw new RaftError('usage', `The cluster has no node "${nameOrId}". Its nodes are ${formatKnownNames(view)}.`, {
-    suggestions: [suggest('config get', [], 'lists the members')],
-  });
+/** Returns the node that the user named. Errors: those of `requireNode`. */
+export function requireKnownNode(view: ClusterView, text: string): KnownNode {
+  const named = view.known.map((node) => ({ ...node, name: findNodeName(view, node.id) }));
+  return findNode(view.known, text) ?? requireNode(named, text, view.leader?.id ?? view.unresponsiveLeaderId);
 }
 
 export function formatKnownNames(view: ClusterView): string {
