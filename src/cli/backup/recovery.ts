@@ -43,7 +43,7 @@ export async function loadRecoveryPlan(
     ]);
   const directories =
     namesOrPaths.length > 0
-      ? resolveDirectories(namesOrPaths, cluster)
+      ? await resolveDirectories(namesOrPaths, cluster)
       : (cluster?.nodes ?? [])
           .filter(({ dataDir }) => existsSync(join(dataDir, 'node.json')))
           .map(({ name, dataDir }) => ({ name, directory: dataDir }));
@@ -63,7 +63,7 @@ export async function resumeRecovery(
   clusterDir: string | undefined,
 ): Promise<{ readonly recovery: Recovery; readonly isLocal: boolean } | undefined> {
   const cluster = await readCluster(clusterDir ?? DEFAULT_CLUSTER_DIR).catch(() => undefined);
-  const named = resolveDirectories(namesOrPaths, cluster);
+  const named = await resolveDirectories(namesOrPaths, cluster);
   const isNamed = (dataDir: string) =>
     named.length === 0 || named.some(({ directory }) => isSameDirectory(directory, dataDir));
   const local = cluster && (await finishClusterRecovery(cluster, isNamed));
@@ -76,9 +76,10 @@ export async function resumeRecovery(
 }
 
 function resolveDirectories(namesOrPaths: readonly string[], cluster: Cluster | undefined) {
-  return namesOrPaths
-    .map(parseDirectory)
-    .map((name) => ({ name, directory: (cluster && findNodeDirectory(cluster, name)) ?? name }));
+  const findDirectory = async (name: string) => (cluster && (await findNodeDirectory(cluster, name))) ?? name;
+  return Promise.all(
+    namesOrPaths.map(parseDirectory).map(async (name) => ({ name, directory: await findDirectory(name) })),
+  );
 }
 
 /** A copy of a node's directory has the same cluster id, but recovering it must not reset the local cluster. */

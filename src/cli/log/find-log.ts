@@ -11,7 +11,7 @@ import { isClearlyNative, locateAnyLog } from '../../inspect/open/locate-any.ts'
 import { suggestReadingKeys } from '../../inspect/open/require-log.ts';
 import { type UnpackedFile, unpackFile } from '../../inspect/open/unpack.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { findNode } from '../../lib/find-node.ts';
+import { findNode, LEADER_ALIAS } from '../../lib/find-node.ts';
 import { isPipe } from '../../lib/sys/platform/descriptors.ts';
 import { copyToTempFile } from '../../lib/sys/temp-copy.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -27,7 +27,7 @@ import { requireRedirectedInput } from '../io/binary-streams.ts';
 /** Defines the LOG argument. `otherInputs` names what a command reads besides logs, as the subject of a sentence. */
 export function defineLogArgument(otherInputs?: string, { readsBackups = true } = {}) {
   const sentences = [
-    `A log file (optionally gzipped or zipped; - for standard input), a raft, etcd, Consul, Nomad or Vault data directory, a cluster directory, ${readsBackups ? 'a backup directory, ' : ''}or a local node name.`,
+    `A log file (optionally gzipped or zipped; - for standard input), a raft, etcd, Consul, Nomad or Vault data directory, a cluster directory, ${readsBackups ? 'a backup directory, ' : ''}or a node (name, ID, address or "leader").`,
     ...(otherInputs === undefined ? [] : [`${otherInputs} also works.`]),
     'Default: the local cluster or, in a terminal, the server installed on this host.',
   ];
@@ -182,14 +182,21 @@ function isCertainlyAbsent(path: string): boolean {
 export async function resolveLogPath(name: string, clusterDir: string | undefined): Promise<string> {
   if (existsSync(name)) return name;
   const cluster = await findLocalCluster(clusterDir);
-  return (cluster && findNodeDirectory(cluster, name.replace(/\.log$/, ''))) ?? name;
+  return (cluster && (await findNodeDirectory(cluster, name, name.replace(/\.log$/, '')))) ?? name;
 }
 
-/** Finds the data directory of a node. A removed node counts if it was not purged and no path has its name. */
-export function findNodeDirectory(cluster: Cluster, name: string): string | undefined {
+/**
+ * Finds the data directory of the node that `text` names. `name` is `text` without a file extension. A removed node
+ * that was not purged, and then the leader, count only if no path has that name.
+ */
+export async function findNodeDirectory(cluster: Cluster, text: string, name = text): Promise<string | undefined> {
+  const node = findNode(cluster.nodes, name);
+  if (node !== undefined || existsSync(name)) return node?.dataDir;
   const { dataDir } = getNodePaths(cluster.dir, name);
-  const isRemoved = cluster.removed.some((node) => node.name === name) && existsSync(dataDir) && !existsSync(name);
-  return findNode(cluster.nodes, name)?.dataDir ?? (isRemoved ? dataDir : undefined);
+  if (cluster.removed.some((each) => each.name === name) && existsSync(dataDir)) return dataDir;
+  if (text !== LEADER_ALIAS) return undefined;
+  const { selectNodes } = await import('../../operate/local/cluster-file.ts');
+  return (await selectNodes(cluster, [text]))[0]?.dataDir;
 }
 
 /** Reads the cluster in `dir`. Without `dir`, tries the default cluster directory, then the working directory. */

@@ -12,7 +12,7 @@ import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { fetchNodeIdentity } from '../../client/node-identity.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
-import { findNode } from '../../lib/find-node.ts';
+import { findNode, LEADER_ALIAS } from '../../lib/find-node.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { isValidNewName } from '../../operate/local/node-list.ts';
@@ -23,6 +23,10 @@ import { splitNodeNames } from '../node/arguments.ts';
 /** Resolves node arguments to ids, without duplicates. Throws `usage` for an unknown node. */
 export function resolveMemberIds(view: ClusterView, argv: readonly unknown[]): readonly NodeId[] {
   return [...new Set(splitMemberArguments(view, argv).map((text) => nodeId(requireKnownNode(view, text).id)))];
+}
+
+function isKnownNode({ known, remembered }: ClusterView, text: string): boolean {
+  return text === LEADER_ALIAS || [known, remembered].some((nodes) => findNode(nodes, text));
 }
 
 /** Splits the arguments at commas, into one string for each member. The name of a known node is never split. */
@@ -43,8 +47,7 @@ export function rejectDuplicateMembers(view: ClusterView, { voters, learners }: 
 /** Throws `usage` for a setting, as in `election-timeout 500`, which is what `config set` takes in other programs. */
 export function rejectSetting(view: ClusterView, argv: readonly unknown[]): void {
   const words = argv.flatMap((each) => String(each).split('='));
-  const isNode = (word: string) =>
-    /[:,]/.test(word) || findNode([...view.known, ...view.remembered], word) !== undefined;
+  const isNode = (word: string) => /[:,]/.test(word) || isKnownNode(view, word);
   const [name = '', value = ''] = [words[0], words.at(-1)];
   if (!/^[a-z]/i.test(name) || words.some(isNode)) return;
   const hasValue = words.length > 1 && /^(\d[\d.]*[a-z]{0,3}|true|false|on|off)$/i.test(value);
@@ -63,7 +66,7 @@ export function rejectSetting(view: ClusterView, argv: readonly unknown[]): void
 /** Throws `usage` if the arguments name nodes that a local cluster lacks, with the command that creates them. */
 export function rejectMissingLocalNodes(view: ClusterView, argv: readonly unknown[], areLearners: boolean): void {
   if (!view.isLocal) return;
-  const isKnown = (text: string) => findNode([...view.known, ...view.remembered], text) !== undefined;
+  const isKnown = (text: string) => isKnownNode(view, text);
   const isMissing = (text: string) => isValidNewName(text) && !isKnown(text) && !isKnown(text.toLowerCase());
   const names = [...new Set(splitMemberArguments(view, argv).filter(isMissing))];
   if (names.length === 0) return;
@@ -77,7 +80,7 @@ export function rejectMissingLocalNodes(view: ClusterView, argv: readonly unknow
   );
 }
 
-/** Resolves `NODE=URL`, `URL` or `NODE` (a name or an id). Errors: `usage`, and those of `fetchNodeIdentity`. */
+/** Resolves `NODE=URL`, `URL` or `NODE`. Errors: `usage`, and those of `fetchNodeIdentity`. */
 export async function resolveMemberAddress(view: ClusterView, text: string): Promise<PeerAddress> {
   const scheme = getDefaultScheme(view.credentials);
   if (/^https?:\/\//i.test(text) || (/^[^=]+:\d+\/?$/.test(text) && findNode(view.known, text) === undefined)) {
@@ -87,7 +90,7 @@ export async function resolveMemberAddress(view: ClusterView, text: string): Pro
   const separatorIndex = text.indexOf('=');
   const nameOrId = separatorIndex === -1 ? text : text.slice(0, separatorIndex);
   if (separatorIndex === -1) {
-    const knownNode = findNode(view.known, nameOrId) ?? findNode(view.remembered, nameOrId);
+    const knownNode = isKnownNode(view, text) ? requireKnownNode(view, text) : undefined;
     if (knownNode !== undefined && knownNode.url !== '') return { id: nodeId(knownNode.id), url: knownNode.url };
     throw createUsageError(
       `The address of "${nameOrId}" is not known. The cluster's nodes are ${formatKnownNames(view)}.`,

@@ -2,12 +2,12 @@ import { optionalArgument, requiredArgument } from '../flags/arguments.ts';
 
 /** One or more nodes. The command must turn off oclif's `strict` to accept several. */
 export const requiredNodesArgument = {
-  node: requiredArgument('One or more nodes, by name, ID or address.'),
+  node: requiredArgument('One or more nodes (name, ID, address or "leader").'),
 };
 
 /** Any number of nodes; none means all. The command must turn off oclif's `strict` to accept several. */
 export const optionalNodesArgument = {
-  node: optionalArgument('One or more nodes, by name, ID or address. Default: all nodes.'),
+  node: optionalArgument('One or more nodes (name, ID, address or "leader"). Default: all nodes.'),
 };
 
 /** Splits each argument at commas, unless `isKnown` accepts all of it: a node's name may contain commas. */

@@ -41,7 +41,7 @@ export class ClusterLogs extends BaseCommand {
     const cluster = await requireCluster(flags.dir);
     const nodeNames = new NodeNameResolver(cluster.dir);
     const readersByNode = new Map<string, OutputTailer>();
-    const nodes = selectNodes(cluster, splitNodeNames(argv));
+    const nodes = await selectNodes(cluster, splitNodeNames(argv));
     const nameWidth = Math.max(...nodes.map(({ name }) => name.length));
     const printLine = async (outputLine: OutputLine) => {
       const text = await nodeNames.replaceIds(outputLine.line);

@@ -25,7 +25,7 @@ earlier one, and lasts until raft cluster heal or the next raft cluster up.`;
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterPartition);
     const cluster = await requireCluster(flags.dir);
-    const isolatedNodes = selectNodes(cluster, splitNodeNames(argv));
+    const isolatedNodes = await selectNodes(cluster, splitNodeNames(argv));
     if (isolatedNodes.length === cluster.nodes.length)
       throw createUsageError('You named every node in the cluster. Name only those on one side of the partition.');
     const blockedLinks = selectBlockedLinks(

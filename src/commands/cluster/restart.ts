@@ -40,7 +40,7 @@ leader restarts last. The nodes come back on this version of raft, so this is al
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterRestart);
     const cluster = await requireCluster(flags.dir);
-    const nodes = selectNodes(cluster, splitNodeNames(argv));
+    const nodes = await selectNodes(cluster, splitNodeNames(argv));
     await saveMachineFile(cluster, (await requireLoadableMachine(cluster, flags.machine)).machineFile);
     this.continueWithoutOutput();
     const interruptSignal = this.#createInterruptSignal();

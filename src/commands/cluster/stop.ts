@@ -22,7 +22,7 @@ No acknowledged write is lost.`;
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ClusterStop);
     const cluster = await requireCluster(flags.dir);
-    const nodes = selectNodes(cluster, splitNodeNames(argv));
+    const nodes = await selectNodes(cluster, splitNodeNames(argv));
     await requireNoDisplacedNodes(cluster, nodes);
     await stopNodes(nodes, { command: 'raft cluster stop' });
     const status = await readLocalClusterStatus(cluster, nodes);

@@ -26,7 +26,9 @@ was removed.`;
   static override strict = false;
 
   static override args = {
-    member: requiredArgument('One or more nodes, each as URL, NAME=URL, ID=URL or the name of a local node.'),
+    member: requiredArgument(
+      'One or more nodes, each as URL, NAME=URL, ID=URL or a known node (name, ID, address or "leader").',
+    ),
   };
 
   static override flags = {

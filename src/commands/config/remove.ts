@@ -3,6 +3,7 @@ import { resolveMemberIds } from '../../cli/members/arguments.ts';
 import { MembershipCommand, membershipChangeFlags } from '../../cli/members/membership-command.ts';
 import { requiredNodesArgument } from '../../cli/node/arguments.ts';
 import { getStableMembership, planRemoval } from '../../client/protocol/membership-plan.ts';
+import type { NodeId } from '../../raft/model/brands.ts';
 
 export class ConfigRemove extends MembershipCommand {
   static override summary = 'Remove members from a cluster.';
@@ -22,8 +23,11 @@ and members that are down.`;
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ConfigRemove);
-    await this.changeMembers(flags, async (clusterView, leader) =>
-      resolveMemberIds(clusterView, argv).reduce(planRemoval, getStableMembership(leader)),
-    );
+    let ids: readonly NodeId[] | undefined;
+    await this.changeMembers(flags, async (clusterView, leader) => {
+      // Resolved once: after a concurrent change, "leader" may be another node.
+      ids ??= resolveMemberIds(clusterView, argv);
+      return ids.reduce(planRemoval, getStableMembership(leader));
+    });
   }
 }

@@ -29,7 +29,9 @@ that you list is started again.`;
   static override strict = false;
 
   static override args = {
-    member: requiredArgument('One or more voters, each as the name or ID of a known node, a URL, or NODE=URL.'),
+    member: requiredArgument(
+      'One or more voters, each a known node (name, ID, address or "leader"), a URL, or NODE=URL.',
+    ),
   };
 
   static override flags = {

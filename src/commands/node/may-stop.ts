@@ -26,7 +26,7 @@ store.`;
     '<%= config.bin %> <%= command.id %> node2 --reserve 10m --wait 5m',
   ];
 
-  static override args = { node: requiredArgument('The name, ID or address of the node.') };
+  static override args = { node: requiredArgument('The node (name, ID, address or "leader").') };
 
   static override flags = {
     reserve: leaseTtlFlag({

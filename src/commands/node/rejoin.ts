@@ -44,7 +44,7 @@ runs in the foreground.`;
     '<%= config.bin %> <%= command.id %> --data-dir /var/lib/raft --server http://10.0.0.2:7600',
   ];
 
-  static override args = { node: optionalArgument('Name of a node in the local cluster.') };
+  static override args = { node: optionalArgument('A node of the local cluster (name, ID, address or "leader").') };
 
   static override flags = {
     'data-dir': directoryFlag({ description: "The node's data directory." }),
@@ -71,7 +71,7 @@ runs in the foreground.`;
 
   async #rejoinLocalClusterNode(name: string, { dir, server }: ServerFlags): Promise<void> {
     const cluster = await requireCluster(dir);
-    const [node] = selectNodes(cluster, [name]);
+    const [node] = await selectNodes(cluster, [name]);
     if (node === undefined) return;
     if (server !== undefined)
       this.note(`--server is ignored: ${node.name} rejoins the local cluster in ${cluster.dir}.`);

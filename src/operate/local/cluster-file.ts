@@ -6,8 +6,9 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { RaftError } from '../../lib/errors.ts';
-import { findNode } from '../../lib/find-node.ts';
+import { findNode, LEADER_ALIAS, requireNode } from '../../lib/find-node.ts';
 import { describeSystemError, getSystemErrorCode, isPermissionError } from '../../lib/fs-errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import { makeDirectories } from '../../lib/sys/owner.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -16,6 +17,7 @@ import { LOST_AND_FOUND } from '../../lib/volume.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { NODE_FILE } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
+import { toTargetCluster } from '../target-cluster.ts';
 import {
   type Cluster,
   type ClusterNode,
@@ -119,17 +121,18 @@ export function markEstablished(cluster: Pick<Cluster, 'dir'>): Promise<Cluster>
   });
 }
 
-/** Returns the named nodes without duplicates, or all nodes if `names` is empty. Throws `usage` for an unknown name. */
-export function selectNodes(cluster: Cluster, names: readonly string[]): readonly ClusterNode[] {
+/** Returns the named nodes without duplicates, or all nodes if `names` is empty. Errors: those of `requireNode`. */
+export async function selectNodes(cluster: Cluster, names: readonly string[]): Promise<readonly ClusterNode[]> {
   if (names.length === 0) return cluster.nodes;
-  const selected = names.map((name) => {
-    const node = findNode(cluster.nodes, name);
-    if (node !== undefined) return node;
-    throw new RaftError('usage', `The cluster in ${cluster.dir} has no node "${name}".`, {
-      suggestions: [`Its nodes are ${cluster.nodes.map((each) => each.name).join(', ')}.`],
-    });
-  });
-  return [...new Set(selected)];
+  const needsLeader = names.includes(LEADER_ALIAS) && findNode(cluster.nodes, LEADER_ALIAS) === undefined;
+  const leaderId = needsLeader ? await fetchLeaderId(cluster) : undefined;
+  return [...new Set(names.map((name) => requireNode(cluster.nodes, name, leaderId)))];
+}
+
+async function fetchLeaderId(cluster: Cluster): Promise<string> {
+  // Imported lazily: a command that reads a local log must not load the network code.
+  const { fetchClusterView, requireKnownNode } = await import('../../client/admin/cluster-view.ts');
+  return requireKnownNode(await fetchClusterView(toTargetCluster(cluster), CLIENT_TIMEOUT_MS), LEADER_ALIAS).id;
 }
 
 export function generateNodeId(): string {

@@ -37,7 +37,7 @@ export async function startStoppedNodes(
 ): Promise<LocalClusterStatus> {
   // Record which nodes have data, so that a node that later finds its directory empty knows that it lost data.
   const cluster = await markEstablished(await requireCluster(dir));
-  const nodes = selectNodes(cluster, names);
+  const nodes = await selectNodes(cluster, names);
   const rows = (await readLocalClusterStatus(cluster, nodes)).nodes;
   const removedNames = rows.filter((row) => row.removed).map(({ name }) => name);
   if (names.length > 0 && removedNames.length > 0) {
@@ -70,7 +70,7 @@ export async function signalNodes(
 ): Promise<LocalClusterStatus> {
   if (signal !== 'SIGKILL') requireSignals('Pausing or resuming a node');
   const cluster = await requireCluster(dir);
-  const nodes = selectNodes(cluster, names);
+  const nodes = await selectNodes(cluster, names);
   for (const node of nodes) {
     if ((await findNodeProcess(node)).state !== 'stopped') continue;
     throw new RaftError('unreachable', `${node.name} is not running.`, {
@@ -111,13 +111,13 @@ export function createRemoteActions(targetCluster: TargetCluster): Pick<TopNodeA
 export function createTopActions({ dir }: Cluster): TopNodeActions {
   // A stop and a kill can overlap, so both report the recorded cause.
   const describeExit = async (name: string) => {
-    const [cause] = await Promise.all(selectNodes(await requireCluster(dir), [name]).map(readStopCause));
+    const [cause] = await Promise.all((await selectNodes(await requireCluster(dir), [name])).map(readStopCause));
     return `${name} ${cause ?? 'is down'}.`;
   };
   // Each action rereads `cluster.json`, because nodes may have been added.
   return {
     async stop(name) {
-      await stopNodes(selectNodes(await requireCluster(dir), [name]), { command: 'raft top' });
+      await stopNodes(await selectNodes(await requireCluster(dir), [name]), { command: 'raft top' });
       return await describeExit(name);
     },
     async start(name) {

@@ -199,15 +199,18 @@ describe('a node of a cluster', () => {
     const cluster = await createCluster(dir, PLAN);
     const node = requirePresent(cluster.nodes[1], 'node2');
 
-    expect(selectNodes(cluster, ['node2', node.id, '127.0.0.1:7601'])).toEqual([node]);
+    expect(await selectNodes(cluster, ['node2', node.id, '127.0.0.1:7601'])).toEqual([node]);
   });
 
   it('is selected once if it is named twice; without names, all are selected', async () => {
     const cluster = await createCluster(dir, PLAN);
 
-    expect(selectNodes(cluster, ['node3', 'node1', 'node3']).map((node) => node.name)).toEqual(['node3', 'node1']);
-    expect(selectNodes(cluster, [])).toBe(cluster.nodes);
-    expect(() => selectNodes(cluster, ['node9'])).toThrow(/no node "node9"/);
+    expect((await selectNodes(cluster, ['node3', 'node1', 'node3'])).map((node) => node.name)).toEqual([
+      'node3',
+      'node1',
+    ]);
+    expect(await selectNodes(cluster, [])).toBe(cluster.nodes);
+    await expect(selectNodes(cluster, ['node9'])).rejects.toThrow(/no node "node9"/);
   });
 });
 
