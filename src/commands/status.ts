@@ -1,4 +1,5 @@
 import { BaseCommand, prose } from '../cli/base-command.ts';
+import type { ServerFlags } from '../cli/cluster/cluster-flags.ts';
 import { renderNetworkFaults } from '../cli/cluster/cluster-rows.ts';
 import { etcdFlags, findAnyCluster, findInstalledEtcd } from '../cli/cluster/find-etcd.ts';
 import { renderClusterStatus, rewriteSuggestions } from '../cli/cluster/status-report.ts';
@@ -38,13 +39,15 @@ If all members are down, pass their data directories, or copies of them, to see 
 
   static override strict = false;
 
-  static override args = { directories: optionalArgument('Data directories to compare.') };
+  static override args = {
+    directories: optionalArgument('Data directories or local nodes. Checks or compares only their files.'),
+  };
 
   static override flags = { ...serverFlags, ...etcdFlags };
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(Status);
-    if (argv.length > 0) return this.#inspectOffline(argv.map(String));
+    if (argv.length > 0) return this.#inspectOffline(argv.map(String), flags);
     const targetCluster = await findAnyCluster(flags).catch((error: unknown) => {
       if (!(error instanceof RaftError) || error.code !== 'no-such-file') throw error;
       return findInstalledEtcd(flags, error, this.jsonEnabled(), this.note);
@@ -55,12 +58,21 @@ If all members are down, pass their data directories, or copies of them, to see 
     this.exit(overview.leader === null ? getExitCode('no-leader') : 0);
   }
 
-  async #inspectOffline(directories: readonly string[]): Promise<void> {
+  async #inspectOffline(directories: readonly string[], flags: ServerFlags): Promise<void> {
     const url = directories.find((each) => /^https?:/.test(each));
     if (url !== undefined) throw createUsageError(`${url} is not a directory.`, [suggest('status', [{ server: url }])]);
-    const argv = [...directories, ...(this.jsonEnabled() ? ['--json'] : [])];
-    if (directories.length === 1) await (await import('./log/verify.ts')).LogVerify.run(argv, this.config);
-    else await (await import('./log/diff.ts')).LogDiff.run(argv, this.config);
+    const notes = await (await import('../cli/cluster/file-check-notes.ts')).describeFileCheck(directories, flags);
+    const argv = [
+      ...directories,
+      ...(flags.dir ? [`--dir=${flags.dir}`] : []),
+      ...(this.jsonEnabled() ? ['--json'] : []),
+    ];
+    try {
+      if (directories.length === 1) await (await import('./log/verify.ts')).LogVerify.run(argv, this.config);
+      else await (await import('./log/diff.ts')).LogDiff.run(argv, this.config);
+    } finally {
+      this.note(notes);
+    }
   }
 }
 
