@@ -35,6 +35,7 @@ import { findCluster } from '../cluster/find-cluster.ts';
 import { integerFlag, secondsFlag, serverFlags } from '../flags/flags.ts';
 import { LiveArea } from '../io/live-area.ts';
 import { PHASE_DESCRIPTIONS } from './config-report.ts';
+import { describeFaultTolerance, describeVoterChange, suggestUndo } from './fault-tolerance.ts';
 
 /** The flags of the `raft config` commands that change members. */
 export const membershipChangeFlags = {
@@ -130,6 +131,13 @@ export abstract class MembershipCommand extends BaseCommand {
     }
     const json = { index, changed: isChanged, ...toMembersJson(members, view) };
     this.printResult(json, () => [describeResult({ ...change, view }), ...changes].join('\n'));
+    this.note(describeVoterChange(change, suggestUndo(change, targetCluster.localCluster?.nodes)));
+  }
+
+  /** Says how many nodes can fail after a voter has joined. Never rejects, because the join has succeeded. */
+  protected async noteFaultTolerance(cluster: TargetCluster): Promise<void> {
+    const view = await fetchClusterView(cluster, LEADER_TIMEOUT_MS).catch(() => undefined);
+    this.note(view?.leader && describeFaultTolerance(view));
   }
 }
 

@@ -11,6 +11,7 @@ import { markEstablished, requireCluster } from '../../operate/local/cluster-fil
 import type { ClusterNode } from '../../operate/local/cluster-format.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { joinNode } from '../../operate/local/join-node.ts';
+import { toTargetCluster } from '../../operate/target-cluster.ts';
 
 export class ClusterAdd extends MembershipCommand {
   static override summary = 'Add nodes to a running local cluster.';
@@ -59,5 +60,6 @@ in another terminal, it shows their output and stops them with the others.`;
     this.printResult(status, () =>
       renderClusterTable(status, new Map(addedNodes.map(({ id }) => [id, memberKind])), 'membership'),
     );
+    if (!flags.learner) await this.noteFaultTolerance(toTargetCluster(cluster));
   }
 }

@@ -1,6 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
+import { describeVoterChange } from '../../cli/members/fault-tolerance.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { requiredNodesArgument, splitNodeNames } from '../../cli/node/arguments.ts';
 import { changeMembers, type MembershipPlanner } from '../../client/admin/change-members.ts';
@@ -45,7 +46,7 @@ stays on disk unless you pass --purge, but the cluster cannot reuse it.`;
     const { argv, flags } = await this.parse(ClusterRemove);
     const cluster = await requireCluster(flags.dir);
     const nodes = await selectNodes(cluster, splitNodeNames(argv));
-    const configurationIndex = await this.#removeMembers(cluster, nodes, flags.force);
+    const change = await this.#removeMembers(cluster, nodes, flags.force);
     await Promise.all(nodes.map((node) => waitForProcessState(node, 'stopped', SELF_STOP_TIMEOUT_MS)));
     // A node that cannot reach the others never learns of its removal, so stop it explicitly.
     await stopNodes(nodes);
@@ -53,15 +54,19 @@ stays on disk unless you pass --purge, but the cluster cannot reuse it.`;
     await removeFromClusterFile(cluster, ids);
     if (flags.purge) for (const node of nodes) await removeNodeFiles(node);
     const removed = nodes.map(({ id, name, dataDir }) => ({ id, name, dataDir: flags.purge ? null : dataDir }));
-    this.printResult({ dir: cluster.dir, index: configurationIndex, removed }, () => {
+    this.printResult({ dir: cluster.dir, index: change.index, removed }, () => {
       const removedLine = `Removed from the cluster: ${nodes.map(({ name }) => name).join(', ')}.`;
       if (flags.purge) return removedLine;
       return `${removedLine}\nThe data remains in ${nodes.map(({ dataDir }) => dataDir).join(', ')}`;
     });
+    const additions = nodes.flatMap(({ id, name }) => {
+      const member = change.view.leader?.members.find((each) => each.id === id);
+      return member === undefined ? [] : suggest('cluster add', [name, { learner: member.part === 'learner' }]);
+    });
+    this.note(describeVoterChange(change, `To undo this: ${additions.join(' && ')}`));
   }
 
-  /** Removes `nodes` from the membership and returns the log index of the new configuration. */
-  async #removeMembers(cluster: Cluster, nodes: readonly ClusterNode[], isForced: boolean): Promise<number> {
+  async #removeMembers(cluster: Cluster, nodes: readonly ClusterNode[], isForced: boolean) {
     const planMembers: MembershipPlanner = async (_view, leader) => {
       const memberIds = nodes.map(({ id }) => id).filter((id) => leader.members.some((member) => member.id === id));
       const members = memberIds.map(nodeId).reduce(planRemoval, getStableMembership(leader));
@@ -75,6 +80,6 @@ stays on disk unless you pass --purge, but the cluster cannot reuse it.`;
       isForced,
       timeoutMs: MEMBERSHIP_CHANGE_TIMEOUT_MS,
     };
-    return (await changeMembers(request, this.withProgress)).index;
+    return await changeMembers(request, this.withProgress);
   }
 }

@@ -104,6 +104,7 @@ runs in the foreground.`;
     });
     const status = await readLocalClusterStatus(updatedCluster, [resetNode]);
     this.printResult(status, () => renderClusterTable(status, new Map([[node.id, memberKind]]), 'membership'));
+    if (memberKind === 'voter') await this.noteFaultTolerance(targetCluster);
   }
 
   async #rejoinByDataDir(
