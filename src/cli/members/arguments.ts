@@ -4,13 +4,14 @@
 import { parseMemberUrl } from '../../client/addresses.ts';
 import {
   type ClusterView,
+  findNodeName,
   formatKnownNames,
   getNodeNameOrId,
   requireKnownNode,
 } from '../../client/admin/cluster-view.ts';
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { fetchNodeIdentity } from '../../client/node-identity.ts';
-import type { Membership } from '../../client/protocol/membership-plan.ts';
+import { createNotMemberError, type Membership } from '../../client/protocol/membership-plan.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { findNode, LEADER_ALIAS } from '../../lib/find-node.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
@@ -20,9 +21,26 @@ import { type NodeId, nodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { splitNodeNames } from '../node/arguments.ts';
 
-/** Resolves node arguments to ids, without duplicates. Throws `usage` for an unknown node. */
+/** Resolves node arguments to ids, without duplicates. Throws `usage` for a node that is not a member. */
 export function resolveMemberIds(view: ClusterView, argv: readonly unknown[]): readonly NodeId[] {
-  return [...new Set(splitMemberArguments(view, argv).map((text) => nodeId(requireKnownNode(view, text).id)))];
+  const ids = splitMemberArguments(view, argv).map((text) => nodeId(requireKnownNode(view, text).id));
+  const outsider = ids.find((id) => view.leader?.members.every((member) => member.id !== id));
+  if (outsider !== undefined) throw createNotMemberError(getNodeNameOrId(view, outsider));
+  return [...new Set(ids)];
+}
+
+/** Whether `text` certainly names no member. Throws `usage` for `leader`, whose removal is never complete. */
+export function isAlreadyRemoved(view: ClusterView, text: string): boolean {
+  const members = view.leader?.members ?? [];
+  const node = findNode(view.known, text) ?? findNode(view.remembered, text);
+  if (node !== undefined) return members.every(({ id }) => id !== node.id);
+  if (text === LEADER_ALIAS)
+    throw createUsageError('--if-needed cannot take "leader": each run would remove another node.', [
+      suggest('leader show', [], 'shows its name'),
+    ]);
+  if (parseNodeId(text) !== undefined || /:\d+\/?$/.test(text)) return true;
+  // The name may belong to a member that is down, if its peers do not remember it.
+  return text !== '' && members.every(({ id }) => findNodeName(view, id) !== null);
 }
 
 function isKnownNode({ known, remembered }: ClusterView, text: string): boolean {

@@ -51,12 +51,12 @@ export function planPromotion(membership: Membership, id: NodeId): Membership {
   const learner = membership.learners.find((member) => member.id === id);
   if (learner !== undefined) return planSetMember(membership, learner, 'voter');
   if (membership.voters.some((member) => member.id === id)) return membership;
-  throw createNotMemberError(id);
+  throw createNotMemberError(`Node ${id}`);
 }
 
 export function planRemoval(membership: Membership, id: NodeId): Membership {
   if (![...membership.voters, ...membership.learners].some((member) => member.id === id))
-    throw createNotMemberError(id);
+    throw createNotMemberError(`Node ${id}`);
   return omitMember(membership, id);
 }
 
@@ -83,8 +83,8 @@ function listMemberAddresses({ members }: MembershipView, suffrage: MemberStatus
     .map(({ id, url }) => ({ id: nodeId(id), url: url ?? undefined }));
 }
 
-function createNotMemberError(id: NodeId): RaftError {
-  return new RaftError('usage', `Node ${id} is not a member of this cluster.`, {
+export function createNotMemberError(name: string): RaftError {
+  return new RaftError('usage', `${name} is not a member of this cluster.`, {
     suggestions: [suggest('config get', [], 'lists the members')],
   });
 }

@@ -1,5 +1,6 @@
+import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
-import { resolveMemberIds } from '../../cli/members/arguments.ts';
+import { isAlreadyRemoved, resolveMemberIds, splitMemberArguments } from '../../cli/members/arguments.ts';
 import { MembershipCommand, membershipChangeFlags } from '../../cli/members/membership-command.ts';
 import { requiredNodesArgument } from '../../cli/node/arguments.ts';
 import { getStableMembership, planRemoval } from '../../client/protocol/membership-plan.ts';
@@ -19,14 +20,23 @@ and members that are down.`;
 
   static override strict = false;
   static override args = requiredNodesArgument;
-  static override flags = membershipChangeFlags;
+  static override flags = {
+    'if-needed': Flags.boolean({ description: 'Skip nodes that are not members, instead of failing.' }),
+    ...membershipChangeFlags,
+  };
 
   async run(): Promise<void> {
     const { argv, flags } = await this.parse(ConfigRemove);
     let ids: readonly NodeId[] | undefined;
     await this.changeMembers(flags, async (clusterView, leader) => {
-      // Resolved once: after a concurrent change, "leader" may be another node.
-      ids ??= resolveMemberIds(clusterView, argv);
+      // A retry keeps the ids: after a concurrent change, "leader" may be another node.
+      const names: readonly string[] = ids ?? splitMemberArguments(clusterView, argv);
+      const skipped = names.filter((name) => flags['if-needed'] && isAlreadyRemoved(clusterView, name));
+      for (const name of skipped) this.noteText(`${name} is not a member.`);
+      ids = resolveMemberIds(
+        clusterView,
+        names.filter((name) => !skipped.includes(name)),
+      );
       return ids.reduce(planRemoval, getStableMembership(leader));
     });
   }

@@ -1,8 +1,14 @@
 import { expect, it } from 'vitest';
-import { rejectDuplicateMembers, resolveMemberIds, splitMemberArguments } from '../../../src/cli/members/arguments.ts';
+import {
+  isAlreadyRemoved,
+  rejectDuplicateMembers,
+  resolveMemberIds,
+  splitMemberArguments,
+} from '../../../src/cli/members/arguments.ts';
 import { splitNodeNames } from '../../../src/cli/node/arguments.ts';
 import type { ClusterView } from '../../../src/client/admin/cluster-view.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
+import { member, statusOf } from '../statuses.ts';
 
 const view: ClusterView = {
   answers: [],
@@ -39,4 +45,18 @@ it('a complete list of members has each of them once', () => {
     'node1 is listed twice.',
   );
   expect(() => rejectDuplicateMembers(view, { voters: [one, two], learners: [two] })).toThrow('node2 is listed twice.');
+});
+
+it('a node counts as removed only if it cannot be a member', () => {
+  const withMembers = (...ids: string[]) => ({
+    ...view,
+    leader: statusOf('1', { members: ids.map((id) => member(id)) }),
+  });
+  const listRemoved = (...ids: string[]) =>
+    ['node1', 'node2', 'node4', '5', 'e:5', ''].filter((text) => isAlreadyRemoved(withMembers(...ids), text));
+  expect(listRemoved('1')).toEqual(['node2', 'node4', '5', 'e:5']);
+  // The name of member 4 is unknown.
+  expect(listRemoved('1', '4')).toEqual(['node2', '5', 'e:5']);
+  expect(() => isAlreadyRemoved(withMembers('1'), 'leader')).toThrow('each run would remove another node');
+  expect(() => resolveMemberIds(withMembers('1'), ['2'])).toThrow('node2 is not a member');
 });

@@ -150,3 +150,14 @@ it('a foreground cluster reports a removal even if no leader answers', async () 
 
   expect(await up.line(/^node2 (was|exited)/)).toBe('node2 was removed from the cluster, and has stopped.');
 });
+
+it.each(['config', 'cluster'])('%s remove prints a command that undoes it', async (topic) => {
+  await using cluster = await TestCluster.up(3, STEADY_LEADER);
+  const { stderr } = await cluster.run(topic, 'remove', 'node3');
+  const [, undo = stderr] = /No node can fail now.*\nTo undo this:\n {2}raft (.*) --dir /.exec(stderr) ?? [];
+  const repeated = await cluster.run('config', 'remove', 'node3', '--if-needed', '--json');
+  expect([repeated.code, JSON.parse(repeated.stdout).changed]).toEqual([0, false]);
+
+  expect((await cluster.run(...undo.split(' '))).stderr).toContain('can fail now: a majority is 2 of 3 voters');
+  expect(await listMembers(cluster)).toBe('node1 node2 node3');
+});
