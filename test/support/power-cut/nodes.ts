@@ -16,7 +16,7 @@ const START_MS_MAX = 120_000;
 /** The exit codes with which raft explains that it cannot use a directory. A crash exits with 1. */
 const REFUSALS = [65, 66, 73, 78];
 
-export const formatAddress = (id: number) => `127.0.0.1:${FIRST_PORT + id - 1}`;
+const formatAddress = (id: number) => `127.0.0.1:${FIRST_PORT + id - 1}`;
 export const formatUrl = (id: number) => `http://${formatAddress(id)}`;
 export const formatPeers = (ids: readonly number[]) => `--peers ${ids.map((id) => `${id}=${formatUrl(id)}`).join()}`;
 
