@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { repeatUntil } from '../../lib/sys/repeat-until.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { logIndex } from '../../raft/model/brands.ts';
 import type { MembershipRequest, MembershipResult } from '../../raft/service.ts';
@@ -61,7 +62,6 @@ const CONFLICT_RETRY_DELAY_MS = 500;
 
 /** How long to wait to learn whether a change with an unknown outcome took effect. */
 const OUTCOME_WAIT_MS = 5_000;
-const OUTCOME_POLL_MS = 100;
 
 /** Changes the members and waits for the result. Errors: those of `RaftService.changeConfiguration` and `plan`. */
 export async function changeMembers(
@@ -157,18 +157,10 @@ async function addNodeNamesToError(
  * After an unknown outcome, waits for a stable configuration and returns its index if it consists of `members`. A new
  * leader may have finished the change that the old one started.
  */
-async function findCompletedChangeIndex(
-  targetCluster: ClusterEndpoints,
-  members: Membership,
-): Promise<number | undefined> {
-  const deadlineMs = performance.now() + OUTCOME_WAIT_MS;
-  while (performance.now() < deadlineMs) {
-    const { leader } = await fetchClusterView(targetCluster, OUTCOME_WAIT_MS);
-    if (leader?.configuration.phase === 'stable')
-      return hasExactMembers(leader, members) ? leader.configuration.index : undefined;
-    await delay(OUTCOME_POLL_MS);
-  }
-  return undefined;
+async function findCompletedChangeIndex(cluster: ClusterEndpoints, members: Membership): Promise<number | undefined> {
+  const isStable = ({ leader }: ClusterView) => leader?.configuration.phase === 'stable';
+  const { leader } = await repeatUntil(() => fetchClusterView(cluster, OUTCOME_WAIT_MS), isStable, OUTCOME_WAIT_MS);
+  return leader && hasExactMembers(leader, members) ? leader.configuration.index : undefined;
 }
 
 /** Whether exactly these voters and learners are in effect, with the same addresses, and no change is in progress. */

@@ -1,11 +1,11 @@
-import { ClusterChoice } from '../../client/cluster-choice.ts';
+import { findCandidate } from '../../client/cluster-vote.ts';
 import type { ClusterAccess } from '../../client/fetch-statuses.ts';
 import { createLightClient } from '../../client/http-client.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
-import { collectStatuses } from '../../client/survey.ts';
+import { collectStatuses, type ServerReport } from '../../client/survey.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
-import { sleep } from '../../lib/sys/sleep.ts';
+import { repeatUntil } from '../../lib/sys/repeat-until.ts';
 import { canMachinesMix, describeMachine, suggestMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
 
 const RETRY_DELAY_MS = 500;
@@ -19,32 +19,20 @@ export async function fetchClusterStatus(
   machine: string,
   access: ClusterAccess,
 ): Promise<NodeStatus> {
-  const client = createLightClient({ ...access, servers, serverTimeoutMs: CLIENT_TIMEOUT_MS });
-  const deadlineAtMs = performance.now() + CLIENT_TIMEOUT_MS;
-  try {
-    for (;;) {
-      const reports = await client.statusAll();
-      const isLastAttempt = performance.now() > deadlineAtMs;
-      // In the end one answer is enough, because the list may also name future and former members.
-      const [status] = collectStatuses(
-        isLastAttempt ? reports : await new ClusterChoice({ ...access, servers }).survey(async () => reports),
-      );
-      if (status !== undefined) return requireJoinableCluster(status, machine);
-      // A starting member responds, but does not report its cluster yet.
-      const startingMember = reports.find((report) => report.type === 'no-status');
-      // Retry until the deadline: the members may have been started at the same time as this node.
-      if (isLastAttempt)
-        throw (
-          startingMember?.error ??
-          new RaftError('unreachable', 'None of the nodes in --join answered.', {
-            suggestions: ['Check the addresses, and that the nodes are running.'],
-          })
-        );
-      await sleep(RETRY_DELAY_MS);
-    }
-  } finally {
-    client.close();
-  }
+  using client = createLightClient({ ...access, servers, serverTimeoutMs: CLIENT_TIMEOUT_MS });
+  const isConfirmed = (reports: readonly ServerReport[]) => {
+    const candidate = findCandidate(servers, reports);
+    return candidate !== undefined && (candidate.isListed || access.clusterId !== undefined);
+  };
+  // The members may have been started at the same time as this node.
+  const reports = await repeatUntil(() => client.statusAll(), isConfirmed, CLIENT_TIMEOUT_MS, RETRY_DELAY_MS);
+  // In the end one answer is enough, because the list may also name future and former members.
+  const [status] = collectStatuses(reports);
+  if (status !== undefined) return requireJoinableCluster(status, machine);
+  // A starting member responds, but does not report its cluster yet.
+  const startingMember = reports.find((report) => report.type === 'no-status');
+  const suggestions = ['Check the addresses, and that the nodes are running.'];
+  throw startingMember?.error ?? new RaftError('unreachable', 'None of the nodes in --join answered.', { suggestions });
 }
 
 function requireJoinableCluster(status: NodeStatus, machine: string): NodeStatus {

@@ -16,6 +16,7 @@ import {
   PEER_RESPONSE_BYTES_MAX,
   PEER_TIMEOUT_MS,
 } from '../../lib/limits.ts';
+import { repeatUntil } from '../../lib/sys/repeat-until.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { IDENTITY_FORMAT_VERSION } from '../../logfmt/identity.ts';
@@ -161,12 +162,8 @@ function checkQuorumWithout({ members }: NodeStatus, id: string) {
  * The wait is needed because a new leader hears from a follower only once that follower's disk has synced.
  */
 async function requireQuorumWithout(targetCluster: ClusterEndpoints, id: string): Promise<NodeStatus> {
-  let leader = await fetchLeaderStatus(targetCluster);
-  const deadlineAtMs = performance.now() + CLIENT_TIMEOUT_MS;
-  while (!checkQuorumWithout(leader, id).hasQuorum && performance.now() < deadlineAtMs) {
-    await delay(LEADER_POLL_MS);
-    leader = await fetchLeaderStatus(targetCluster);
-  }
+  const isEnough = (status: NodeStatus) => checkQuorumWithout(status, id).hasQuorum;
+  const leader = await repeatUntil(() => fetchLeaderStatus(targetCluster), isEnough, CLIENT_TIMEOUT_MS);
   if (leader.configuration.phase !== 'stable')
     throw new RaftError('change-in-progress', 'A membership change is in progress. Nothing was changed.', {
       suggestions: [suggest('config get', [], 'shows the progress')],
