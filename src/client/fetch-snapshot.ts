@@ -1,21 +1,13 @@
 import { RaftError, toRaftError } from '../lib/errors.ts';
-import { WATCH_IDLE_TIMEOUT_MS } from '../lib/limits.ts';
+import { STATUS_TIMEOUT_MS, WATCH_IDLE_TIMEOUT_MS } from '../lib/limits.ts';
 import { suggest } from '../lib/text/suggestion.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import { PATHS } from '../net/http/paths.ts';
 import { ClusterChoice } from './cluster-choice.ts';
 import { Deadline, retryUntilDone } from './deadline.ts';
 import type { ClusterAccess } from './fetch-statuses.ts';
-import {
-  chooseWriteServer,
-  computeResponseCounts,
-  dropStrayReports,
-  fetchServerReport,
-  findReportedMemberUrls,
-  getFirstContactGraceMs,
-  surveyServers,
-  throwIfNotRetryable,
-} from './survey.ts';
+import { Router } from './router.ts';
+import { fetchServerReport } from './survey.ts';
 import { openStream } from './transport/http-stream.ts';
 import {
   classifyReadError,
@@ -23,9 +15,6 @@ import {
   isFromOutsider,
   StrangerError,
 } from './transport/response-outcome.ts';
-
-/** Timeout of a status request. A hung node delays the choice of a server by at most this much. */
-const STATUS_TIMEOUT_MS = 1_000;
 
 /**
  * Streams a snapshot file that includes every command acknowledged before the call. Like a write, it waits for a
@@ -38,28 +27,24 @@ export async function* fetchClusterSnapshot(
   timeoutMs: number,
 ): AsyncGenerator<Uint8Array, void> {
   const cluster = choice ?? new ClusterChoice({ servers, clusterId });
-  const agents = new HttpAgents({}, credentials, cluster);
+  const agents = new HttpAgents({ keepAlive: true }, credentials, cluster);
   const deadline = new Deadline(timeoutMs, undefined);
-  const fetchReport = (server: string) =>
-    fetchServerReport(agents, server, Math.min(STATUS_TIMEOUT_MS, deadline.getRemainingMs()));
-  let memberUrls: readonly string[] = [];
+  const router = new Router({
+    servers,
+    cluster,
+    hasClusterId: cluster.id !== undefined,
+    statusTimeoutMs: STATUS_TIMEOUT_MS,
+    fetchReport: (...request) => fetchServerReport(agents, ...request),
+    closeIdleConnections: () => agents.closeIdleConnections(),
+  });
   try {
     yield* await retryUntilDone<AsyncIterable<Uint8Array>>('read', deadline, async () => {
-      const isFirstContact = cluster.id === undefined;
-      const graceMs = isFirstContact ? getFirstContactGraceMs(timeoutMs) : 0;
-      const urls = [...new Set([...servers, ...memberUrls])];
-      const allReports = await cluster.survey(() => surveyServers(urls, fetchReport, graceMs));
-      const reports = dropStrayReports(allReports, servers);
-      const counts = computeResponseCounts(allReports, { servers, members: memberUrls });
-      deadline.recordResponseCounts(counts);
-      memberUrls = findReportedMemberUrls(reports) ?? memberUrls;
-      throwIfNotRetryable(reports, { nodeCount: counts.asked, isFirstContact });
-      const server = chooseWriteServer(reports, memberUrls.length > 0);
+      const server = await router.surveyForWriteServer(deadline);
       if (server === undefined) return undefined;
       // Allow at most half of the timeout: if this node hangs, there must be time left for another one.
       const result = await requestSnapshot(agents, server, Math.min(timeoutMs / 2, deadline.getRemainingMs()));
       if (!(result instanceof RaftError)) return { type: 'done', value: result };
-      return isFromOutsider(result) && memberUrls.length > 0
+      return isFromOutsider(result) && cluster.id !== undefined
         ? { type: 'again', error: result }
         : classifyReadError(result);
     });
