@@ -1,9 +1,9 @@
 // A cluster view is one poll of the status of all nodes: who leads, and which nodes exist. Operations use it to
 // resolve node names and to reach the leader.
 
-import { setTimeout as delay } from 'node:timers/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { findNode, type KnownNode, requireNode } from '../../lib/find-node.ts';
+import { repeatUntil } from '../../lib/sys/repeat-until.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
@@ -11,6 +11,7 @@ import { parseNodeId } from '../../raft/model/brands.ts';
 import type { ClientOptions } from '../client-types.ts';
 import { ClusterChoice } from '../cluster-choice.ts';
 import { fetchServerReports } from '../fetch-statuses.ts';
+import { Link } from '../link.ts';
 import { NodeProbe } from '../node-probe.ts';
 import { compareNodes } from '../protocol/compare-nodes.ts';
 import { findLeaderNamedByQuorum, findLeaderWithQuorum, findNewestConfigStatus } from '../protocol/leadership.ts';
@@ -70,48 +71,47 @@ export interface ClusterView {
   readonly isLocal?: boolean;
   /** The credentials for further requests; undefined without TLS. */
   readonly credentials?: Credentials | undefined;
+  readonly link: Link;
 }
 
 const LEADER_POLL_MS = 100;
 const CONTACTS_TIMEOUT_MS = 1_000;
 const RELAY_TIMEOUT_MS = 1_500;
 
-/** Fetches the status of all nodes, and repeats for up to `waitMs` until there is a leader. */
-export async function fetchClusterView(targetCluster: ClusterEndpoints, waitMs: number): Promise<ClusterView> {
-  const deadlineMs = performance.now() + waitMs;
-  for (;;) {
-    const reports = await fetchAllReports(targetCluster);
+/** Fetches the status of all nodes. Waits up to `waitMs` for a leader, and up to `contactMs` for any answer. */
+export async function fetchClusterView(
+  cluster: ClusterEndpoints,
+  waitMs: number,
+  contactMs = waitMs,
+): Promise<ClusterView> {
+  const { credentials, localCluster, allowsRelay } = cluster;
+  const [link, contactAtMs] = [cluster.choice?.link ?? new Link(), performance.now() + contactMs];
+  const poll = async (usesRelays = allowsRelay) => {
+    const reports = await fetchAllReports(cluster, link, contactAtMs - performance.now());
     const rejection = findClientRejection(reports);
-    const relayed = targetCluster.allowsRelay ? await fetchRelayedResponses(reports, targetCluster) : [];
-    const view: ClusterView = {
-      ...buildClusterView([...reports.map(toStatusResponse), ...relayed], targetCluster.localCluster?.nodes ?? []),
-      rejectionError: rejection?.error,
-      isLocal: targetCluster.localCluster !== undefined,
-      credentials: targetCluster.credentials,
-    };
-    const isFinal = view.leader !== undefined || rejection?.isFinal === true;
-    if (isFinal || performance.now() + LEADER_POLL_MS > deadlineMs) {
-      if (waitMs === 0) return view;
-      // The others may have elected a successor while a relay was waiting for a hung leader.
-      const mayBeOutdated = targetCluster.allowsRelay && view.unresponsiveLeaderId !== undefined;
-      const latest = mayBeOutdated ? await fetchClusterView({ ...targetCluster, allowsRelay: false }, 0) : view;
-      const result = latest.leader === undefined ? view : latest;
-      return { ...result, remembered: await fetchRememberedNodes(result) };
-    }
-    await delay(LEADER_POLL_MS);
-  }
+    const relayed = usesRelays ? await fetchRelayedResponses(reports, { credentials, link }) : [];
+    const found = buildClusterView([...reports.map(toStatusResponse), ...relayed], localCluster?.nodes ?? [], link);
+    const view = { ...found, rejectionError: rejection?.error, isLocal: localCluster !== undefined, credentials };
+    return { view, isFinal: view.leader !== undefined || rejection?.isFinal === true };
+  };
+  const { view } = await repeatUntil(poll, ({ isFinal }) => isFinal, waitMs - LEADER_POLL_MS, LEADER_POLL_MS);
+  if (waitMs === 0) return view;
+  // The others may have elected a successor while a relay was waiting for a hung leader.
+  const latest = allowsRelay && view.unresponsiveLeaderId !== undefined ? (await poll(false)).view : view;
+  const result = latest.leader === undefined ? view : latest;
+  return { ...result, remembered: await fetchRememberedNodes(result) };
 }
 
 /** Asks the nodes that responded for the status of the other members, unless `reports` already prove a leader. */
 async function fetchRelayedResponses(
   reports: readonly ServerReport[],
-  { credentials }: ClusterEndpoints,
+  { credentials, link }: Pick<ClusterView, 'credentials' | 'link'>,
 ): Promise<readonly StatusResponse[]> {
   const statuses = collectStatuses(reports);
   const source = findNewestConfigStatus(statuses);
   if (source === undefined || findLeaderWithQuorum(statuses) !== undefined) return [];
   const relays = listAnsweringServers(reports);
-  const options = { credentials, clusterId: source.clusterId, timeoutMs: RELAY_TIMEOUT_MS };
+  const options = { credentials, clusterId: source.clusterId, timeoutMs: link.stretch(RELAY_TIMEOUT_MS) };
   const missing = source.members.filter(({ id }) => statuses.every((status) => status.id !== id));
   const relayed = await Promise.all(missing.map(({ id }) => fetchRelayedStatus(relays, id, options)));
   return relayed.flatMap((report) => (report ? { ...toStatusResponse(report), isRelayed: true } : []));
@@ -119,10 +119,10 @@ async function fetchRelayedResponses(
 
 /** Marks a member as not heard unless it answers now: the leader takes an election timeout to miss one that crashed. */
 export async function recheckMembers(view: ClusterView): Promise<ClusterView> {
-  const { leader, answers, credentials } = view;
+  const { leader, answers, credentials, link } = view;
   if (leader === undefined) return view;
   const relays = answers.filter(({ status }) => status?.id === leader.id).map(({ url }) => url);
-  const options = { credentials, clusterId: leader.clusterId, timeoutMs: RELAY_TIMEOUT_MS };
+  const options = { credentials, clusterId: leader.clusterId, timeoutMs: link.stretch(RELAY_TIMEOUT_MS) };
   const members = leader.members.map(async (member) => {
     const isSettled = member.isHeard === false || answers.some(({ status }) => status?.id === member.id);
     return isSettled || (await fetchRelayedStatus(relays, member.id, options)) ? member : { ...member, isHeard: false };
@@ -135,7 +135,7 @@ async function fetchRememberedNodes(view: ClusterView): Promise<readonly KnownNo
   const unnamed = view.known.filter(({ name }) => name === null);
   if (unnamed.length === 0) return [];
   const probe = new NodeProbe(view.credentials);
-  const options = { timeoutMs: CONTACTS_TIMEOUT_MS };
+  const options = { timeoutMs: view.link.stretch(CONTACTS_TIMEOUT_MS) };
   const results = await Promise.all(
     view.answers.map(
       ({ url, status, isRelayed }) =>
@@ -156,6 +156,7 @@ async function fetchRememberedNodes(view: ClusterView): Promise<readonly KnownNo
 export function buildClusterView(
   responses: readonly StatusResponse[],
   directoryNodes: readonly KnownNode[],
+  link = new Link(),
 ): ClusterView {
   const statuses = responses.flatMap(({ status }) => (status === undefined ? [] : [status]));
   const leader = findLeaderWithQuorum(statuses);
@@ -171,7 +172,16 @@ export function buildClusterView(
   const responseSummary = `${respondingCount} of ${pluralize(nodesById.size || responses.length, 'node')} answered`;
   const unresponsiveLeaderId = leader === undefined ? findLeaderNamedByQuorum(statuses) : undefined;
   const known = [...nodesById.values()].sort(compareNodes);
-  return { answers: responses, leader, unresponsiveLeaderId, membersSource, responseSummary, known, remembered: [] };
+  return {
+    answers: responses,
+    leader,
+    unresponsiveLeaderId,
+    membersSource,
+    responseSummary,
+    known,
+    remembered: [],
+    link,
+  };
 }
 
 /** Returns the node that the user named. Errors: those of `requireNode`. */
@@ -221,19 +231,15 @@ export function toClientOptions({ answers: responses, membersSource, credentials
 }
 
 /** Fetches the status of the configured servers, and then of the other members that they report. */
-async function fetchAllReports({
-  servers: urls,
-  choice,
-  ...connectionOptions
-}: ClusterEndpoints): Promise<readonly ServerReport[]> {
-  const cluster = choice ?? new ClusterChoice({ servers: urls, clusterId: connectionOptions.clusterId });
-  const configuredReports = await cluster.survey(() => fetchServerReports(urls, connectionOptions));
-  if (connectionOptions.clusterId === undefined) assertOneCluster(configuredReports);
+async function fetchAllReports(endpoints: ClusterEndpoints, link: Link, contactMs: number) {
+  const { servers: urls, clusterId, choice = new ClusterChoice(endpoints) } = endpoints;
+  const access = { ...endpoints, link };
+  const configuredReports = await choice.survey(() => fetchServerReports(urls, access, contactMs));
+  if (clusterId === undefined) assertOneCluster(configuredReports);
   const statuses = collectStatuses(configuredReports);
   const memberUrls = statuses.flatMap((status) => status.members).flatMap(({ url }) => url ?? []);
   const otherUrls = new Set(memberUrls.filter((url) => !urls.includes(url)));
-  const clusterId = cluster.id;
-  return [...configuredReports, ...(await fetchServerReports([...otherUrls], { ...connectionOptions, clusterId }))];
+  return [...configuredReports, ...(await fetchServerReports([...otherUrls], { ...access, clusterId: choice.id }))];
 }
 
 function toStatusResponse(report: ServerReport): StatusResponse {

@@ -4,6 +4,7 @@ import { serverFlags } from '../../cli/flags/flags.ts';
 import { buildConfigReport, renderConfigReport } from '../../cli/members/config-report.ts';
 import { fetchClusterView } from '../../client/admin/cluster-view.ts';
 import { getExitCode, RaftError } from '../../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 
 const LEADER_WAIT_MS = 1_000;
@@ -27,7 +28,7 @@ code is 69.`;
   async run(): Promise<void> {
     const { flags } = await this.parse(ConfigGet);
     const cluster = await findCluster(flags);
-    let clusterView = await fetchClusterView(cluster, LEADER_WAIT_MS);
+    let clusterView = await fetchClusterView(cluster, LEADER_WAIT_MS, CLIENT_TIMEOUT_MS);
     while (cluster.choice?.isWaiting === true) clusterView = await fetchClusterView(cluster, LEADER_WAIT_MS);
     // `membersSource` is the status that lists the members: the leader's, or else the most up-to-date one.
     if (clusterView.membersSource === undefined) {

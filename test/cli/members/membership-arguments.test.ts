@@ -7,6 +7,7 @@ import {
 } from '../../../src/cli/members/arguments.ts';
 import { splitNodeNames } from '../../../src/cli/node/arguments.ts';
 import type { ClusterView } from '../../../src/client/admin/cluster-view.ts';
+import { Link } from '../../../src/client/link.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { member, statusOf } from '../statuses.ts';
 
@@ -15,6 +16,7 @@ const view: ClusterView = {
   leader: undefined,
   unresponsiveLeaderId: undefined,
   membersSource: undefined,
+  link: new Link(),
   responseSummary: '0 of 3 nodes answered',
   remembered: [],
   known: [
