@@ -14,6 +14,7 @@ import { fetchNodeIdentity } from '../../client/node-identity.ts';
 import { createNotMemberError, type Membership } from '../../client/protocol/membership-plan.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { findNode, LEADER_ALIAS } from '../../lib/find-node.ts';
+import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { isValidNewName } from '../../operate/local/node-list.ts';
@@ -119,7 +120,7 @@ export async function resolveMemberAddress(view: ClusterView, text: string): Pro
   // Ignore remembered names here: the node at `url` may be a replacement with the name of a member that is down.
   const id = findNode(view.known, nameOrId)?.id ?? parseNodeId(nameOrId);
   if (id !== undefined) return { id: nodeId(id), url };
-  const [status] = await fetchNodeStatuses([url], { credentials: view.credentials });
+  const [status] = await fetchNodeStatuses([url], view);
   if (status?.name === nameOrId) return { id: nodeId(status.id), url };
   const member = view.remembered.find((node) => node.name === nameOrId && node.url === url);
   if (member !== undefined && status === undefined) return { id: nodeId(member.id), url };
@@ -135,7 +136,7 @@ async function fetchNodeId(view: ClusterView, url: string): Promise<PeerAddress[
   );
   if (reached !== undefined) return nodeId(reached.id);
   try {
-    return (await fetchNodeIdentity(url, view.credentials)).id;
+    return (await fetchNodeIdentity(url, view.credentials, view.link.stretch(PEER_TIMEOUT_MS))).id;
   } catch (error) {
     const member = [...(view.membersSource?.members ?? []), ...view.known].find((each) => each.url === url);
     const isDown = error instanceof RaftError && error.code === 'unreachable';

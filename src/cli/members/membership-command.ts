@@ -20,7 +20,7 @@ import type { Membership } from '../../client/protocol/membership-plan.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { fetchRelayedStatus } from '../../client/relayed-status.ts';
 import { requirePresent } from '../../lib/assert.ts';
-import { INDEX_MAX, MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
+import { INDEX_MAX, MEMBERSHIP_CHANGE_TIMEOUT_MS, STATUS_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { compareNaturally } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
@@ -54,7 +54,6 @@ export const membershipChangeFlags = {
 };
 
 const POLL_MS = 150;
-const STATUS_TIMEOUT_MS = 500;
 /** Leaves time for a relay after the leader's own address has timed out. */
 const LEADER_TIMEOUT_MS = 2_000;
 const SUCCESSOR_WAIT_MS = 30_000;
@@ -229,12 +228,12 @@ async function showChangeProgress(
   liveArea: LiveArea,
   signal: AbortSignal,
 ): Promise<void> {
-  const options = { ...toClientOptions(view), signal, timeoutMs: STATUS_TIMEOUT_MS };
+  const options = { ...toClientOptions(view), signal, timeoutMs: view.link.stretch(STATUS_TIMEOUT_MS) };
   const fetchRelayed = async (id: string) =>
     requirePresent(await fetchRelayedStatus(options.servers, id, options), "the leader's status").status;
   for (await sleep(POLL_MS, signal); !signal.aborted; await sleep(POLL_MS, signal)) {
     const lines = await client
-      .leader({ signal, timeoutMs: LEADER_TIMEOUT_MS })
+      .leader({ signal, timeoutMs: Math.max(LEADER_TIMEOUT_MS, 2 * options.timeoutMs) })
       .then(({ id, url }) => client.status(url, options).catch(() => fetchRelayed(id)))
       .then((status) => renderChangeProgress(status, view))
       .catch(() => ['No leader. The next leader will finish or roll back the change.']);
