@@ -1,5 +1,6 @@
 // Import this lazily: a command that reads a local log must not load the network code.
 
+import { type FetchReport, Link } from '../../client/link.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { StoredLogClient } from '../../client/stored-log.ts';
 import {
@@ -8,9 +9,10 @@ import {
   findClientRejection,
   getFirstContactGraceMs,
   rejectOtherCluster,
+  type ServerReport,
 } from '../../client/survey.ts';
-import { linkSignals } from '../../lib/abort.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { repeatUntil } from '../../lib/sys/repeat-until.ts';
 import { HttpAgents } from '../../net/http/agents.ts';
 import type { TargetCluster } from '../../operate/target-cluster.ts';
 import type { ServerFlags } from '../cluster/cluster-flags.ts';
@@ -32,18 +34,22 @@ export interface LogConnection {
 export async function connectToLogs(flags: ServerFlags, signal?: AbortSignal): Promise<LogConnection> {
   const target = await findCluster(flags);
   const agents = new HttpAgents({}, target.credentials);
-  const grace = new AbortController();
-  const unlink = linkSignals(grace, signal);
-  const reports = await Promise.all(
-    target.servers.map(async (server) => {
-      const report = await retryQuickFailure(
-        () => fetchServerReport(agents, server, CLIENT_TIMEOUT_MS, grace.signal),
-        (result) => result.type !== 'status' && result.error.code === 'unreachable' && !grace.signal.aborted,
-      );
-      if (report.type === 'status') setTimeout(() => grace.abort(), getFirstContactGraceMs(CLIENT_TIMEOUT_MS)).unref();
-      return report;
-    }),
-  ).finally(unlink);
+  const done = new AbortController();
+  const isAnswer = ({ type }: ServerReport) => type === 'status';
+  // A load balancer may still send some connections to a dead node, so one failure says little about its address.
+  const fetchReport: FetchReport = (server, timeoutMs, cutoff) => {
+    const stop = AbortSignal.any([done.signal, cutoff, signal].filter((each) => each !== undefined));
+    let attemptCount = 0;
+    const isFinal = (report: ServerReport) =>
+      report.type === 'status' ||
+      report.error.code !== 'unreachable' ||
+      stop.aborted ||
+      ++attemptCount === ATTEMPTS_MAX;
+    return repeatUntil(() => fetchServerReport(agents, server, timeoutMs, stop), isFinal, RETRY_WINDOW_MS, 0);
+  };
+  const limits = { timeoutMs: getFirstContactGraceMs(CLIENT_TIMEOUT_MS), contactMs: CLIENT_TIMEOUT_MS, isAnswer };
+  const reports = await new Link().survey(fetchReport, (ask) => Promise.all(target.servers.map(ask)), limits);
+  done.abort();
   signal?.throwIfAborted();
   const answers = reports.filter((report) => report.type === 'status');
   const answer = answers.find(({ status }) => status.leaderId !== null) ?? answers[0];
@@ -53,13 +59,4 @@ export async function connectToLogs(flags: ServerFlags, signal?: AbortSignal): P
   assertOneCluster(reports.map((report) => rejectOtherCluster(report, status.clusterId)));
   const cluster = { ...target, clusterId: status.clusterId, choice: undefined };
   return { cluster, status, server, client: new StoredLogClient(cluster) };
-}
-
-/** A load balancer may still send some connections to a dead node, so one failure says little about its address. */
-async function retryQuickFailure<T>(request: () => Promise<T>, hasFailed: (result: T) => boolean): Promise<T> {
-  const deadlineMs = performance.now() + RETRY_WINDOW_MS;
-  for (let attempt = 1; ; attempt++) {
-    const result = await request();
-    if (!hasFailed(result) || attempt === ATTEMPTS_MAX || performance.now() > deadlineMs) return result;
-  }
 }
