@@ -1,7 +1,7 @@
 import { onAbort } from '../lib/abort.ts';
 import { RaftError } from '../lib/errors.ts';
 import { suggest } from '../lib/text/suggestion.ts';
-import type { ResponseCounts } from './response-counts.ts';
+import { formatResponseCounts, type ResponseCounts } from './response-counts.ts';
 import { OtherClusterError, UnconfirmedClusterError } from './transport/other-cluster-error.ts';
 import { type AttemptOutcome, isFromOutsider } from './transport/response-outcome.ts';
 
@@ -120,15 +120,13 @@ export function createDeadlineError(
     const message = `The timeout of ${timeoutMs / 1000} s has expired.${rejection ? ` ${rejection.message}` : ''}${NO_EFFECT_SUFFIXES[callKind]}`;
     return new RaftError(code, message, { suggestions: ['Use a longer timeout.'], cause: lastError });
   }
-  const quorumSize =
-    responseCounts === undefined ? 0 : Math.floor((responseCounts.asked - (responseCounts.learners ?? 0)) / 2) + 1;
-  const summary = [
-    `${isStaleRead ? 'No node answered' : 'No leader'} within ${timeoutMs / 1000} s`,
-    ...(responseCounts === undefined ? [] : [`${responseCounts.answered} of ${responseCounts.asked} nodes answered`]),
-  ].join(': ');
+  const voters = responseCounts?.voters;
+  const quorumSize = Math.floor((voters?.asked ?? 0) / 2) + 1;
+  const turnout = responseCounts === undefined ? '' : `: ${formatResponseCounts(responseCounts)}`;
+  const summary = `${isStaleRead ? 'No node answered' : 'No leader'} within ${timeoutMs / 1000} s${turnout}`;
   const wasTurnedAway = lastError !== undefined && (isFromOutsider(lastError) || lastError.code === 'not-permitted');
   const obstacle = rejection ?? (wasTurnedAway ? lastError : undefined);
-  const isMajorityMissing = !isStaleRead && responseCounts !== undefined && responseCounts.answered < quorumSize;
+  const isMajorityMissing = !isStaleRead && voters !== undefined && voters.answered < quorumSize;
   const shortfall = isMajorityMissing ? `, ${quorumSize} ${quorumSize === 1 ? 'is' : 'are'} needed` : '';
   return new RaftError(
     code,

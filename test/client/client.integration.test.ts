@@ -385,7 +385,7 @@ describe.concurrent('without a leader that answers', () => {
     await expect(clientOf([hanging, follower], 200).command(COMMAND)).rejects.toMatchObject({
       // On a busy machine nobody may have answered in so short a time.
       code: expect.stringMatching(/^(no-leader|unreachable)$/),
-      message: expect.stringMatching(/of 2 nodes answered.*Nothing was written\.$/),
+      message: expect.stringMatching(/of 2 addresses answered.*Nothing was written\.$/),
     });
     expect(follower.commands).toEqual([]);
   });
@@ -394,7 +394,7 @@ describe.concurrent('without a leader that answers', () => {
     const nodes = await cluster();
     await expect(clientOf([...nodes, await deadAddress()], ANSWERS_MS).command(COMMAND)).rejects.toMatchObject({
       code: 'no-leader',
-      message: expect.stringMatching(/^No leader within 2 s: \d of 4 nodes answered.* Nothing was written\.$/),
+      message: expect.stringMatching(/^No leader within 2 s: \d of 4 addresses answered.* Nothing was written\.$/),
     });
     expect(nodes.flatMap((node) => node.commands)).toEqual([]);
   });
@@ -403,14 +403,14 @@ describe.concurrent('without a leader that answers', () => {
     const nodes = await cluster();
     await expect(clientOf(nodes, ANSWERS_MS).query(encodeUtf8('get a'))).rejects.toMatchObject({
       code: 'no-leader',
-      message: expect.stringMatching(/^No leader within 2 s: \d of 3 nodes answered[^.]*\.$/),
+      message: expect.stringMatching(/^No leader within 2 s: \d of 3 addresses answered[^.]*\.$/),
     });
     const hanging = await startServer(() => {});
     const stale = clientOf([hanging], 200).query(encodeUtf8('get a'), { consistency: 'stale' });
     // No leader is needed for that, so that none is missing.
     await expect(stale).rejects.toMatchObject({
       code: 'unreachable',
-      message: 'No node answered within 0.2 s: 0 of 1 nodes answered.',
+      message: 'No node answered within 0.2 s: 0 of 1 address answered.',
     });
   });
 
@@ -428,12 +428,12 @@ describe.concurrent('without a leader that answers', () => {
     const nodes = await cluster();
     await expect(clientOf(nodes, ANSWERS_MS).leader()).rejects.toMatchObject({
       code: 'no-leader',
-      message: expect.stringMatching(/^No leader within 2 s: \d of 3 nodes answered[^.]*\.$/),
+      message: expect.stringMatching(/^No leader within 2 s: \d of 3 addresses answered[^.]*\.$/),
     });
     // Who was asked counts, also beyond the servers that were given.
     nodes[0].memberUrls = nodes.map(({ url }) => url);
     await expect(clientOf([nodes[0]], ANSWERS_MS).leader()).rejects.toMatchObject({
-      message: expect.stringMatching(/: \d of 3 nodes answered/),
+      message: expect.stringMatching(/: \d of 3 voters answered/),
     });
     const leader = clientOf(nodes).leader();
     const asked = nodes[0].statuses;

@@ -136,7 +136,7 @@ describe('beside two silent addresses', () => {
         vi.advanceTimersByTime(500);
         return answers;
       });
-      deadline.recordResponseCounts(computeResponseCounts(seen, { servers: listServers(answers), members: [] }));
+      deadline.recordResponseCounts(computeResponseCounts(seen, listServers(answers).length));
     }
 
     expect(createDeadlineError(kind, deadline, undefined)).toMatchObject({

@@ -12,12 +12,13 @@ import {
 import { OtherClusterError } from '../../src/client/transport/other-cluster-error.ts';
 import { createUnexpectedStatusError } from '../../src/client/transport/response-outcome.ts';
 import { RaftError } from '../../src/lib/errors.ts';
-import { statusOf } from '../cli/statuses.ts';
+import { member, statusOf } from '../cli/statuses.ts';
 
+const members = [member('1'), member('2'), member('3'), member('4', { part: 'learner' })];
 const answered = (server: string, id: string): ServerReport => ({
   server,
   type: 'status',
-  status: statusOf(id),
+  status: statusOf(id, { members }),
 });
 const silent = (server: string): ServerReport => ({
   server,
@@ -26,29 +27,15 @@ const silent = (server: string): ServerReport => ({
   error: new RaftError('unreachable', 'Nobody listens there.'),
 });
 
-describe('the turnout', () => {
-  const members = ['http://127.0.0.1:1', 'http://127.0.0.1:2', 'http://127.0.0.1:3'];
-  const named = members.map((url) => url.replace('127.0.0.1', 'localhost'));
-  const [first = '', ...others] = named;
-
-  it('counts who answered, and who was asked', () => {
-    const reports = [answered(first, '1'), ...others.map(silent)];
-
-    expect(computeResponseCounts(reports, { servers: named, members })).toEqual({ answered: 1, asked: 3 });
-  });
-
-  it('counts a node once that answers at two addresses', () => {
-    const reports = [answered(first, '1'), ...others.map(silent), answered(members[0] ?? '', '1')];
-    const servers = [...named, members[0] ?? ''];
-
-    expect(computeResponseCounts(reports, { servers, members })).toEqual({ answered: 1, asked: 3 });
-  });
-
-  it('counts members that the user did not name', () => {
-    const reports = [answered(first, '1'), ...members.slice(1).map(silent)];
-
-    expect(computeResponseCounts(reports, { servers: [first], members })).toEqual({ answered: 1, asked: 3 });
-  });
+it.each([
+  ['voters that the user did not name', [answered('a', '1')], '1 of 3 voters answered, 2 are needed'],
+  ['a voter at two addresses once', [answered('a', '1'), answered('b', '1')], '1 of 3 voters answered, 2 are needed'],
+  ['no learner', [answered('a', '1'), answered('b', '4')], '1 of 3 voters answered, 2 are needed'],
+  ['no stray address', [answered('a', '1'), answered('b', '2'), silent('c'), silent('d')], '2 of 3 voters answered'],
+  ['addresses, and no majority, if the voters are unknown', [silent('a')], '0 of 1 address answered'],
+])('a timeout error counts %s', (_, reports, text) => {
+  const deadline = { timeoutMs: 1_000, responseCounts: computeResponseCounts(reports, reports.length) };
+  expect(createDeadlineError('read', deadline, undefined).message).toBe(`No leader within 1 s: ${text}.`);
 });
 
 describe('a survey in which the leader and a majority respond at once', () => {
@@ -99,36 +86,34 @@ describe('servers that refuse this client', () => {
     ['another program', stranger, 'The server at http://b is not a Raft node (HTTP status 404).'],
     ['a proxy', proxy, 'http://b appears to be a proxy that cannot reach its node (HTTP status 502).'],
   ])('%s', (_, rejecting, cause) => {
-    const status = statusOf('1', { role: 'follower', leaderId: null });
+    const status = statusOf('1', { role: 'follower', leaderId: null, members });
     const electing: ServerReport = { server: 'http://a', type: 'status', status };
     const paused = { ...silent('http://a'), isRefused: false };
     const down = silent('http://c');
     const atC = (report: ServerReport) => ({ ...report, server: 'http://c' });
 
     it('is not counted as an answer, and the timeout error names it', () => {
-      const addresses = { servers: ['http://a', 'http://b', 'http://c'], members: [] };
       const deadline = new Deadline(1_000, undefined);
-      deadline.recordResponseCounts(computeResponseCounts([electing, rejecting, down], addresses));
+      deadline.recordResponseCounts(computeResponseCounts([electing, rejecting, down], 3));
       // The deadline cuts the last survey short.
-      deadline.recordResponseCounts(computeResponseCounts([electing], addresses));
+      deadline.recordResponseCounts(computeResponseCounts([electing], 3));
 
       expect(createDeadlineError('command', deadline, undefined).message).toBe(
-        `No leader within 1 s: 1 of 3 nodes answered, 2 are needed. ${cause} Nothing was written.`,
+        `No leader within 1 s: 1 of 3 voters answered, 2 are needed. ${cause} Nothing was written.`,
       );
     });
 
     it('is named whichever survey finds it, unless all nodes have answered since', () => {
-      const addresses = { servers: ['http://a', 'http://b', 'http://c'], members: [] };
       const [second, third] = [answered('http://b', '2'), answered('http://c', '3')];
       const deadline = new Deadline(1_000, undefined);
       const record = (...reports: ServerReport[]) => {
-        deadline.recordResponseCounts(computeResponseCounts(reports, addresses));
+        deadline.recordResponseCounts(computeResponseCounts(reports, 3));
         return createDeadlineError('read', deadline, undefined).message;
       };
 
       record(electing, third);
-      expect(record(electing, rejecting)).toBe(`No leader within 1 s: 2 of 3 nodes answered. ${cause}`);
-      expect(record(electing, second, third)).toBe('No leader within 1 s: 3 of 3 nodes answered.');
+      expect(record(electing, rejecting)).toBe(`No leader within 1 s: 2 of 3 voters answered. ${cause}`);
+      expect(record(electing, second, third)).toBe('No leader within 1 s: 3 of 3 voters answered.');
     });
 
     it('gets no request while the others may elect a leader', () => {

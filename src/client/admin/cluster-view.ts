@@ -4,7 +4,6 @@
 import { RaftError } from '../../lib/errors.ts';
 import { findNode, type KnownNode, requireNode } from '../../lib/find-node.ts';
 import { repeatUntil } from '../../lib/sys/repeat-until.ts';
-import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
@@ -17,6 +16,7 @@ import { compareNodes } from '../protocol/compare-nodes.ts';
 import { findLeaderNamedByQuorum, findLeaderWithQuorum, findNewestConfigStatus } from '../protocol/leadership.ts';
 import type { NodeStatus } from '../protocol/schema.ts';
 import { fetchRelayedStatus } from '../relayed-status.ts';
+import { countVoters, formatResponseCounts } from '../response-counts.ts';
 import {
   assertOneCluster,
   collectStatuses,
@@ -61,7 +61,7 @@ export interface ClusterView {
   readonly unresponsiveLeaderId: string | undefined;
   /** The status that supplies the members: the leader's, or else the one with the newest configuration. */
   readonly membersSource: NodeStatus | undefined;
-  /** How many nodes responded, as text for messages, such as `2 of 5 nodes answered`. */
+  /** How many nodes responded, as text for messages, such as `2 of 5 voters answered`. */
   readonly responseSummary: string;
   /** All known nodes, once per id: the members, the nodes in the cluster directory, and those that responded. */
   readonly known: readonly KnownNode[];
@@ -168,8 +168,8 @@ export function buildClusterView(
   const nodesById = new Map<string, KnownNode>();
   for (const { id, name, url } of [...members, ...respondingNodes, ...directoryNodes])
     nodesById.set(id, { id, name: name ?? nodesById.get(id)?.name ?? null, url: nodesById.get(id)?.url || url });
-  const respondingCount = new Set(respondingNodes.map(({ id }) => id)).size;
-  const responseSummary = `${respondingCount} of ${pluralize(nodesById.size || responses.length, 'node')} answered`;
+  const counts = { answered: statuses.length, asked: responses.length, voters: countVoters(statuses) };
+  const responseSummary = formatResponseCounts(counts);
   const unresponsiveLeaderId = leader === undefined ? findLeaderNamedByQuorum(statuses) : undefined;
   const known = [...nodesById.values()].sort(compareNodes);
   return {

@@ -53,7 +53,7 @@ describe('a view of a cluster', () => {
 });
 
 describe('a view without a leader', () => {
-  it('counts nodes, not addresses', () => {
+  it('counts voters, not addresses', () => {
     const alone = { ...leader, leaderId: null, role: 'candidate' as const };
     const answers = [
       answer(alone),
@@ -65,7 +65,7 @@ describe('a view without a leader', () => {
     ];
     const view = buildClusterView(answers, [{ id: '2', name: 'node2', url: 'http://old-2' }]);
 
-    expect(() => requireLeader(view)).toThrow('No leader: 1 of 3 nodes answered. Nothing was changed.');
+    expect(() => requireLeader(view)).toThrow('No leader: 1 of 3 voters answered. Nothing was changed.');
   });
 });
 
