@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 export async function openSlowLink(
   url: string,
   hiddenUrls: readonly string[],
-  { bytesPerMs = 2_000, roundTripMs = 50 } = {},
+  { bytesPerMs = 2_000, roundTripMs = 50, connectMs = 0 } = {},
 ) {
   const clients = new Set<Socket>();
   let state: 'up' | 'reset' | 'silent' = 'up';
@@ -15,7 +15,9 @@ export async function openSlowLink(
     const node = connect({ host: '127.0.0.1', port: Number(new URL(url).port), noDelay: true });
     let isLost = false;
     clients.add(client);
-    client.on('error', () => {}).pipe(node);
+    client.on('error', () => {});
+    // Opening a TCP connection takes a round trip too.
+    setTimeout(() => client.pipe(node), connectMs);
     client.once('close', () => clients.delete(client) && node.destroy());
     node
       .on('error', () => {})
@@ -43,7 +45,7 @@ export async function openSlowLink(
     if (state === 'reset') for (const client of clients) client.destroy();
   };
   return {
-    flag: `--server=http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    flag: `--server=${new URL(url).protocol}//127.0.0.1:${(server.address() as AddressInfo).port}`,
     env: {
       NODE_OPTIONS: `--import=${new URL('laptop.mjs', import.meta.url)}`,
       LAPTOP_DETOURS: JSON.stringify(
