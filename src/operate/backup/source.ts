@@ -38,7 +38,7 @@ export class BackupSource {
   readonly #targetCluster: TargetCluster;
   readonly #agents: HttpAgents;
   #servers: string[];
-  #readTimeoutMs: number = READ_TIMEOUT_MS.min;
+  #readTimeoutMs: number;
   /** The highest commit index that any node has reported. `refreshMembers` lowers it after a rollback. */
   #highestCommitIndex = 0;
   /** When reads began to fail with `compacted` while some node was unreachable. */
@@ -52,6 +52,7 @@ export class BackupSource {
       targetCluster.credentials,
       new ExpectedCluster(targetCluster.clusterId),
     );
+    this.#readTimeoutMs = view.link.stretch(READ_TIMEOUT_MS.min);
     this.#servers = rankServers(view);
   }
 
