@@ -22,14 +22,14 @@ const ATTEMPTS_MAX = 4;
 type ProbeOptions = Pick<ExchangeRequest, 'timeoutMs' | 'signal'>;
 
 /**
- * Fetches the reports (status and statistics) of nodes. Each request opens a new connection: a kept-alive one would
+ * Fetches the reports (status and statistics) of nodes. By default, each request connects anew: a kept connection would
  * hide that new connections fail, for example after a certificate has expired.
  */
 export class NodeProbe {
   readonly #agents: HttpAgents;
 
-  constructor(credentials: Credentials | undefined) {
-    this.#agents = new HttpAgents({}, credentials);
+  constructor(credentials: Credentials | undefined, agents = new HttpAgents({}, credentials)) {
+    this.#agents = agents;
   }
 
   /** Returns the report of the node at `url`, or the reason why there is none. Never rejects. */

@@ -1,3 +1,4 @@
+import type { HttpAgents } from '../net/http/agents.ts';
 import type { ClientOptions } from './client-types.ts';
 import { NodeProbe } from './node-probe.ts';
 import type { ServerReport } from './survey.ts';
@@ -13,15 +14,17 @@ export async function fetchRelayedStatus(
   relays: readonly string[],
   id: string,
   { credentials, clusterId, timeoutMs, signal }: RelayOptions,
+  openConnections?: HttpAgents,
 ): Promise<Extract<ServerReport, { type: 'status' }> | undefined> {
   const deadlineMs = performance.now() + timeoutMs;
   const probe = new NodeProbe(credentials);
   try {
     // Ask twice, because a load balancer may pick a node that is down or cut off.
-    for (const server of [...relays, ...relays]) {
+    for (const [position, server] of [...relays, ...relays].entries()) {
       const remainingMs = deadlineMs - performance.now();
       if (remainingMs <= 0) break;
-      const result = await probe.fetchReportVia(server, id, { timeoutMs: remainingMs, signal });
+      const via = openConnections && position < relays.length ? new NodeProbe(credentials, openConnections) : probe;
+      const result = await via.fetchReportVia(server, id, { timeoutMs: remainingMs, signal });
       const status = result?.type === 'report' ? result.report.status : undefined;
       // A relay returns the report of whichever node has the member's address.
       if (status?.id === id && status.clusterId === clusterId) return { server, type: 'status', status };
