@@ -24,8 +24,12 @@ export interface Recovery {
  * Makes a stopped node the only member of a new cluster, and moves its old data into a subdirectory. Throws the errors
  * of `readStartupSettings`, `lockDataDirectory` and `bootstrapFromSurvivor`.
  */
-export async function recoverNode(survivor: Survivor, clusterId: string, safeThrough: string): Promise<Recovery> {
-  const url = getSurvivorUrl(survivor);
+export async function recoverNode(
+  survivor: Survivor,
+  clusterId: string,
+  safeThrough: string,
+  url = getSurvivorUrl(survivor),
+): Promise<Recovery> {
   const settings = (await readStartupSettings(survivor.directory)) ?? rebuildLostSettings(survivor, url);
   const { disk, lock } = await lockDataDirectory(survivor.directory, survivor.identity.id);
   try {

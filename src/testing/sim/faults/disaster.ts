@@ -172,7 +172,7 @@ class RecoveryTrial {
     log(`${bestSurvivor.name} bootstraps a new cluster, which keeps everything up to entry ${safeThrough}`);
     if (safeThrough < bestSurvivor.committedThrough)
       fail(CHECKED_PROPERTY, `the plan discards committed entries of ${bestSurvivor.name}`);
-    await recoverNode(bestSurvivor, NEW_CLUSTER_ID, String(safeThrough));
+    await recoverNode(bestSurvivor, NEW_CLUSTER_ID, String(safeThrough), bootstrapNode.address);
     cluster.id = NEW_CLUSTER_ID;
     cluster.replaceDiskFiles(bootstrapNode, directories.read(bestSurvivor.name));
     cluster.start(bootstrapNode);
