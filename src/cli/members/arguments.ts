@@ -13,7 +13,7 @@ import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { fetchNodeIdentity } from '../../client/node-identity.ts';
 import { createNotMemberError, type Membership } from '../../client/protocol/membership-plan.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
-import { findNode, LEADER_ALIAS } from '../../lib/find-node.ts';
+import { findNode, type KnownNode, LEADER_ALIAS } from '../../lib/find-node.ts';
 import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
@@ -24,10 +24,21 @@ import { splitNodeNames } from '../node/arguments.ts';
 
 /** Resolves node arguments to ids, without duplicates. Throws `usage` for a node that is not a member. */
 export function resolveMemberIds(view: ClusterView, argv: readonly unknown[]): readonly NodeId[] {
-  const ids = splitMemberArguments(view, argv).map((text) => nodeId(requireKnownNode(view, text).id));
+  const ids = splitMemberArguments(view, argv).map((text) => nodeId(requireCertainNode(view, text).id));
   const outsider = ids.find((id) => view.leader?.members.every((member) => member.id !== id));
   if (outsider !== undefined) throw createNotMemberError(getNodeNameOrId(view, outsider));
   return [...new Set(ids)];
+}
+
+/** Refuses the alias `leader` if it could also be the name of a member that is down: a change would hit another node. */
+function requireCertainNode(view: ClusterView, text: string): KnownNode {
+  const node = requireKnownNode(view, text);
+  const unnamed = view.known.find(({ id }) => findNodeName(view, id) === null);
+  if (text !== LEADER_ALIAS || node.name === text || unnamed === undefined) return node;
+  throw createUsageError(
+    `"leader" could also be the name of node ${unnamed.id}, which does not answer. Nothing was changed.`,
+    [`For the current leader, use its ID: ${node.id}`],
+  );
 }
 
 /** Whether `text` certainly names no member. Throws `usage` for `leader`, whose removal is never complete. */
@@ -109,7 +120,7 @@ export async function resolveMemberAddress(view: ClusterView, text: string): Pro
   const separatorIndex = text.indexOf('=');
   const nameOrId = separatorIndex === -1 ? text : text.slice(0, separatorIndex);
   if (separatorIndex === -1) {
-    const knownNode = isKnownNode(view, text) ? requireKnownNode(view, text) : undefined;
+    const knownNode = isKnownNode(view, text) ? requireCertainNode(view, text) : undefined;
     if (knownNode !== undefined && knownNode.url !== '') return { id: nodeId(knownNode.id), url: knownNode.url };
     throw createUsageError(
       `The address of "${nameOrId}" is not known. The cluster's nodes are ${formatKnownNames(view)}.`,

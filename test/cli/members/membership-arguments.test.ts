@@ -62,3 +62,10 @@ it('a node counts as removed only if it cannot be a member', () => {
   expect(() => isAlreadyRemoved(withMembers('1'), 'leader')).toThrow('each run would remove another node');
   expect(() => resolveMemberIds(withMembers('1'), ['2'])).toThrow('node2 is not a member');
 });
+
+it('a change takes "leader" for the leader only if no member could have that name', () => {
+  const led = { ...view, leader: statusOf('1', { members: [member('1')] }) };
+  expect(resolveMemberIds(led, ['leader'])).toEqual(['1']);
+  const known = [...view.known, { id: '4', name: null, url: '' }];
+  expect(() => resolveMemberIds({ ...led, known }, ['leader'])).toThrow('could also be the name of node 4');
+});
