@@ -28,7 +28,8 @@ code is 69.`;
   async run(): Promise<void> {
     const { flags } = await this.parse(ConfigGet);
     const cluster = await findCluster(flags);
-    let clusterView = await fetchClusterView(cluster, LEADER_WAIT_MS, CLIENT_TIMEOUT_MS);
+    const contactMs = cluster.localCluster === undefined ? CLIENT_TIMEOUT_MS : LEADER_WAIT_MS;
+    let clusterView = await fetchClusterView(cluster, LEADER_WAIT_MS, contactMs);
     while (cluster.choice?.isWaiting === true) clusterView = await fetchClusterView(cluster, LEADER_WAIT_MS);
     // `membersSource` is the status that lists the members: the leader's, or else the most up-to-date one.
     if (clusterView.membersSource === undefined) {
