@@ -26,9 +26,14 @@ function takesNextWord(flag: string, following: readonly string[], commands: Com
     among
       .flatMap(({ flags }) => Object.values(flags))
       .filter(({ name, char, aliases = [] }) => [name, char, ...aliases].includes(flag.replace(/^--?/, '')));
-  const named = commands.filter(({ id }) => `${expandAlias(following).join(':')}:`.startsWith(`${id}:`));
+  const listNamed = (words: readonly string[]) =>
+    commands.filter(({ id }) => `${expandAlias(words).join(':')}:`.startsWith(`${id}:`));
+  const named = listNamed(following);
   // A command that follows directly decides: `--tls` is a switch only in `cluster up`.
   const definitions = [named, commands].map(listDefinitions).find(({ length }) => length > 0);
+  const [later] = named.length === 0 && !looksLikeFlag(following[0] ?? '') ? listNamed(following.slice(1)) : [];
+  // A flag that the command lacks, such as `--token SECRET`, must not have its value reported as a command.
+  if (later !== undefined && listDefinitions([later]).length === 0) return true;
   return (
     definitions?.some(({ type }) => type === 'option') ?? (named.length === 0 && !looksLikeFlag(following[0] ?? ''))
   );

@@ -19,6 +19,7 @@ it.each([
   ['--put a=1 kv txn --put b=2', 'kv txn --put a=1 --put b=2'],
   ['--json clustr status', 'clustr status --json'],
   ['--sever a:1 kv get k', 'kv get k --sever a:1'],
+  ['--token secret kv get k', 'kv get k --token secret'],
   ['--jsn status', 'status --jsn'],
   ['-h kv', 'kv -h'],
   ['--version status', '--version'],

@@ -3,6 +3,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { MissingClusterError, peekCluster } from '../../operate/local/cluster-file.ts';
 import { appendClusterFlags } from '../render-suggestions.ts';
+import { maskArguments } from '../secret-arguments.ts';
 
 /** If the user seems to have a cluster already, suggests their command line for that one, instead of a new cluster. */
 export async function explainMissingCluster(error: RaftError, id: string, argv: readonly string[]): Promise<RaftError> {
@@ -13,8 +14,13 @@ export async function explainMissingCluster(error: RaftError, id: string, argv: 
   const advise = (...advice: string[]) =>
     new RaftError(error.code, error.message, { suggestions: [...advice, ...otherAdvice] });
   const dir = await findEnclosingCluster(process.cwd());
+  // The arguments of these commands can be secrets, and the errors of a script often go to a log.
+  if (dir !== undefined && /^(kv:(put|cas|txn)|command|query|lock)$/.test(id))
+    return advise(`To use the cluster that you are in, add --dir ${quoteShellArg(dir)}`);
   if (dir !== undefined) return advise(`Use the cluster that you are in: ${appendClusterFlags(line, { dir })}`);
-  const addresses = argv.join(' ').match(/[^\s,=]+:\d+/g);
+  const addresses = maskArguments(argv)
+    .join(' ')
+    .match(/[^\s,=]+:\d+/g);
   if (!id.startsWith('config:') || addresses === null) return error;
   // The nodes to add are not members yet.
   const server = id === 'config:add' ? ['URL'] : addresses;
