@@ -73,10 +73,12 @@ export class SignalRelay {
   }
 
   #receive(signal: NodeJS.Signals): void {
+    // On a busy host, the scan below can take longer than `SAME_SIGNAL_MS`.
+    const receivedAtMs = performance.now();
     // Scan for descendants first: some cannot be found once the signal has killed their parents.
     const pids = this.#job.scanPids();
     const isFromKeyboard = (signal === 'SIGINT' || signal === 'SIGQUIT') && isInForeground();
-    const [receivedAtMs, witnessDelay] = [performance.now(), sleep(SAME_SIGNAL_MS)];
+    const witnessDelay = sleep(SAME_SIGNAL_MS);
     const targets = this.#isStoppingRemainder ? pids : pids.filter((pid) => pid === this.#commandPid);
     this.#relaying = this.#relaying.then(async () => {
       await witnessDelay;
