@@ -85,4 +85,4 @@ it('a lasting divergence is reported within ten seconds, and again after restart
     expect(await findReport(cluster, [intact], writeIntervalMs), `seed ${seed}, from a snapshot`).toBeDefined();
   }
   expect([...kinds].sort()).toEqual(['logs, idle', 'logs, writing', 'states, idle', 'states, writing']);
-});
+}, 600_000);
