@@ -7,7 +7,7 @@ import type { NodeStatus } from './protocol/schema.ts';
 export interface ResponseCounts {
   readonly answered: number;
   readonly asked: number;
-  /** The same for the voters. Undefined if no node has listed them. */
+  /** How many voters there are, and how many answered. Undefined if no node has listed them. */
   readonly voters?: { readonly answered: number; readonly asked: number } | undefined;
   /** Why a server rejected this client, if one did. Such a server is not counted in `answered`. */
   readonly rejection?: RaftError;
