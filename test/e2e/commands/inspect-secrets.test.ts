@@ -28,9 +28,11 @@ describe.each([
   });
 
   it('side by side', async () => {
-    const copy = join(temporaryDirectory(), 'raft.db');
-    copyFileSync(LOG, copy);
-    const terminal = inspect(LOG, [copy, ...flags], { columns: 250, rows: 120 });
+    // A column is as wide as the part of its path that differs, which must leave room for the entry.
+    const directory = temporaryDirectory();
+    const [left, right] = [join(directory, 'a.db'), join(directory, 'b.db')];
+    for (const copy of [left, right]) copyFileSync(LOG, copy);
+    const terminal = inspect(left, [right, ...flags], { columns: 250, rows: 120 });
     await terminal.shows(new RegExp(` 19 .*${MASKED_OR_NOT.source}`));
     expect(terminal.raw.includes(SECRET)).toBe(isShown);
   });
