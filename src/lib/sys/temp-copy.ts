@@ -5,6 +5,7 @@ import { pipeline } from 'node:stream/promises';
 import { RaftError } from '../errors.ts';
 import { createWriteError } from '../fs-errors.ts';
 import { formatBytes } from '../text/format.ts';
+import { countFreeBytes } from './free-space.ts';
 import { findDescriptorPath } from './platform/descriptors.ts';
 
 /** A copy leaves this much space to other programs, or a quarter of what was free if that is less. */
@@ -85,9 +86,7 @@ export function createSpaceCheck(name: string): (bytes: number) => void {
 }
 
 function readFreeBytes(): number {
-  const { blocks, bavail, bsize } = statfsSync(tmpdir());
-  // A file system without a size limit, such as ramfs, reports no blocks at all.
-  return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
+  return countFreeBytes(statfsSync(tmpdir()));
 }
 
 function removeAtExit(directory: string, name: string): void {
