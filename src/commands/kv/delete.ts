@@ -57,8 +57,12 @@ under ${RESERVED_PREFIX} are kept, unless the prefix begins with ${RESERVED_PREF
     const didExist = getField(response, 'found') === true;
     const outcome = didExist ? 'was deleted' : 'did not exist';
     this.printResult({ key, found: didExist, index }, () => `${escapeLineIfTty(key)} ${outcome} at index ${index}`);
-    if (!didExist && (await isPrefixOfOtherKeys(client, key)))
-      this.note(`This key is a prefix of other keys.\n  ${suggest('kv delete', [{ prefix: key, 'dry-run': true }])}`);
+    // A folder's key can lack its slash, but `user1` is no folder of `user10`.
+    const prefix = didExist && !key.endsWith('/') ? `${key}/` : key;
+    if (await isPrefixOfOtherKeys(client, prefix))
+      this.note(
+        `This key is a prefix of other keys. They remain.\n  ${suggest('kv delete', [{ prefix, 'dry-run': true }])}`,
+      );
   }
 
   async #deletePrefix(client: RaftClient, prefix: string, isDryRun: boolean): Promise<void> {

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { COMMAND_BYTES_MAX, LIST_ITEMS_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import {
@@ -39,6 +40,8 @@ const NOT_MODIFIED = 304;
 const CONDITION_PARAMETER_PATTERN =
   /^(cas|acquire|release|prev(exist|value|index)|conditions|value|index|exists|lock|if(-(index|exists|absent|lock))?)$/;
 const EXPIRY_PARAMETER_PATTERN = /^(ttl|ttlms|lease|ignore_lease)$/;
+/** These ask Consul or etcd to delete the keys under a key too. */
+const RECURSION_PARAMETER_PATTERN = /^(recurse|recursive|prefix)$/i;
 
 /** Creates the REST routes: `/kv/` lists items, and `/kv/KEY` is one item. The ETag is the index of its last write. */
 export function createItemRoutes(store: ItemStore): readonly FastPathRoute[] {
@@ -111,6 +114,7 @@ async function handleWrite(store: ItemStore, request: FastPathRequest, value: st
   const condition = parseWritePrecondition(request.headers);
   if (condition.type === 'never') return buildPreconditionFailed(key, undefined, explainChangedEtag(request.headers));
   const command = buildWriteCommand(key, value, condition);
+  if (value === null) await throwIfKeysWouldRemain(store, request, key);
   const { index, storeResponse } = await store.sendCommand(request, command);
   const rejection = findRejectionResponse(key, command.op, storeResponse);
   if (rejection !== undefined) return rejection;
@@ -147,6 +151,23 @@ function throwIfUnsupportedParameter(query: URLSearchParams): void {
       suggestions: [advice],
     });
   }
+}
+
+/** A recursive delete of a key with nothing under it does what was asked, so it is accepted. */
+async function throwIfKeysWouldRemain(store: ItemStore, request: FastPathRequest, key: string): Promise<void> {
+  const [name] =
+    [...request.query].find(([name, value]) => RECURSION_PARAMETER_PATTERN.test(name) && !/^(false|0)$/i.test(value)) ??
+    [];
+  if (name === undefined) return;
+  const { items = [] } = await store.list(request, { op: 'list', prefix: key, limit: 1, after: key });
+  if (items.length === 0) return;
+  const message = `The parameter "${name}" is not supported, and other keys begin with "${key}". Nothing was changed.`;
+  throw new RaftError('bad-request', message, {
+    suggestions: [
+      suggest('kv delete', [{ prefix: key }]),
+      `Or list them at ${PATHS.items}?${new URLSearchParams({ prefix: key })}, and delete them in a transaction.`,
+    ],
+  });
 }
 
 /** A null `value` means a delete. */

@@ -29,11 +29,16 @@ it('checks a whole file first, and deletes ten pages of keys in one entry', asyn
 
 it('deletes a prefix, all keys or internal keys only if asked to', async () => {
   const { importKeys, kv } = await startStore();
-  await importKeys(['a/1', 'b', 'raft/last-run/job']);
+  await importKeys(['a/', 'a/1', 'b', 'raft/last-run/job']);
 
   for (const args of [[], ['--prefix', ''], ['b', '--dry-run'], ['b', '--prefix', 'a/']])
     expect((await kv('delete', ...args)).code).toBe(2);
-  expect(await kv('delete', 'a/')).toMatchObject({ code: 0, stderr: expect.stringContaining('--prefix a/') });
+  for (const outcome of ['was deleted', 'did not exist'])
+    expect(await kv('delete', 'a/')).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining(outcome),
+      stderr: expect.stringContaining('--prefix a/'),
+    });
   expect(await kv('delete', 'c')).toMatchObject({ code: 0, stderr: '' });
   expect((await kv('delete', '--prefix', 'a/', '--dry-run')).stdout).toMatch(/^a\/1\n.* 1 key\.\n$/);
   expect((await kv('delete', '--prefix', '', '--yes')).stdout).toMatch(/^Skipped 1 .*\nDeleted 2 keys/);
