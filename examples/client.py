@@ -2,12 +2,13 @@
 
 Usage: RAFT_TOKEN=... SSL_CERT_FILE=ca.crt python3 client.py URL PREFIX NAME
 """
-import http.client, itertools, json, os, secrets, sys, threading, time, traceback
-from urllib.error import HTTPError
+import http.client, itertools, json, os, secrets, ssl, sys, threading, time, traceback
+from urllib.error import HTTPError, URLError
 from urllib.parse import urlencode
 from urllib.request import Request, urlopen
 
 TTL_MS = 10_000
+TIMEOUT_SECONDS = 1.5  # If a node hangs, several attempts must fit in what remains of the TTL.
 RETRY_SECONDS = 120
 NETWORK_ERRORS = (OSError, http.client.HTTPException)
 
@@ -26,23 +27,31 @@ class Raft:
     def __init__(self, url, token):
         self.url, self.session = url.rstrip("/"), None
         self.headers = {"Authorization": f"Bearer {token}"} if token else {}
+        self.tls = ssl.create_default_context()
+        self.tls.verify_flags |= 0x80000  # Trusts an intermediate CA. Python 3.10 names it VERIFY_X509_PARTIAL_CHAIN.
 
     def open(self, path, body=None, headers={}, timeout=10):
-        request = Request(self.url + path, body and json.dumps(body).encode(), {**self.headers, **headers})
+        data = body and json.dumps(body, ensure_ascii=False).encode(errors="backslashreplace")
+        request = Request(self.url + path, data, {**self.headers, **headers})
         try:
-            return urlopen(request, timeout=timeout)
+            return urlopen(request, timeout=timeout, context=self.tls)
         except HTTPError as error:
             if error.code in (421, 500, 502, 503, 504):
                 raise
             if error.headers.get_content_type() == "application/json":
                 raise Refused(json.load(error)["error"]) from None
             raise Refused({"code": "proxy", "message": str(error)}) from None
+        except URLError as error:
+            if isinstance(error.reason, ssl.SSLCertVerificationError):
+                raise Refused({"code": "certificate", "message": str(error.reason)}) from None
+            raise
 
     def call(self, path, body=None, headers={}):
         deadline = time.monotonic() + RETRY_SECONDS
         for attempt in itertools.count():
+            timeout = TIMEOUT_SECONDS + attempt / 4  # It grows, in case the cluster or the link is only slow.
             try:
-                with self.open(path, body, headers) as response:
+                with self.open(path, body, headers, timeout) as response:
                     return json.load(response)
             except Refused as error:
                 if attempt > 0 and "raft-session" in headers:  # An earlier attempt may have been applied.

@@ -69,8 +69,8 @@ async function startNginx({ nginx, directory, url, send }: Site, upstreams: read
   });
 }
 
-function startExample({ python, directory, url, token }: Site, name: string) {
-  const env = { RAFT_TOKEN: token, SSL_CERT_FILE: join(directory, 'ca.crt'), no_proxy: '127.0.0.1' };
+function startExample({ python, directory, url, token }: Site, name: string, ca = 'ca.crt') {
+  const env = { RAFT_TOKEN: token, SSL_CERT_FILE: join(directory, ca), no_proxy: '127.0.0.1' };
   const program = startProgram(python, [join(ROOT, 'examples/client.py'), url, PREFIX, name], env);
   const caches: Record<string, string>[] = [];
   const counts: number[] = [];
@@ -112,11 +112,16 @@ async function expectExact({ cluster }: Site, examples: readonly ReturnType<type
 }
 
 /** Starts a relay that loses the first response to each write, like a node that dies before it answers. */
-async function startLossyRelay({ pem, cluster }: Site): Promise<string> {
+async function startLossyRelay(
+  { pem, cluster }: Site,
+  isHung = (_body: string) => false,
+  ownPem = pem,
+): Promise<string> {
   const seen = new Set<string>();
-  const server = createServer({ key: pem, cert: pem }, async (request, response) => {
+  const server = createServer({ key: ownPem, cert: ownPem }, async (request, response) => {
     const { method, url, headers } = request;
     const body = await buffer(request).catch(() => '');
+    if (isHung(String(body))) return;
     const write = method === 'PUT' || body.includes('counter", "value"') ? `${url} ${body}` : undefined;
     const relayed = sendRequest(
       `${cluster.nodes[0]?.url}${url}`,
@@ -181,4 +186,41 @@ it('neither nginx nor the example writes twice if a response is lost', async (co
   await expectExact(site, [example]);
   // The example prints its cache after each write, so a repeated write would print the same one again.
   expect(example.caches.filter((cache, i) => isDeepStrictEqual(cache, example.caches[i - 1]))).toEqual([]);
+});
+
+it('the example keeps its lease if two renewals in a row reach a hung node', async (context) => {
+  const site = await startSite(1, context);
+  const renewals: string[] = [];
+  const url = await startLossyRelay(site, (body) => body.includes('renew') && renewals.push(body) <= 2);
+  await startExample({ ...site, url }, 'a').waitUntil('it has renewed', () => renewals.length >= 4);
+  expect(new Set(renewals).size).toBe(1);
+});
+
+it('the example and nginx trust an intermediate CA without its root', async (context) => {
+  const site = await startSite(1, context);
+  requireProgram('openssl', context);
+  const run = (line: string) => execa(line, { shell: true, cwd: site.directory });
+  const create = 'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes';
+  const authority = '-addext keyUsage=keyCertSign';
+  for (const [name, options] of [
+    ['root', authority],
+    ['intermediate', `${authority} -CA root.crt -CAkey root.key`],
+    [
+      'node',
+      '-addext subjectAltName=DNS:localhost,IP:127.0.0.1 -addext basicConstraints=CA:FALSE -CA intermediate.crt -CAkey intermediate.key',
+    ],
+  ])
+    await run(`${create} -subj /CN=${name} -keyout ${name}.key -out ${name}.crt ${options}`);
+  const chain = ['node.key', 'node.crt', 'intermediate.crt'].map((name) => readFileSync(join(site.directory, name)));
+  const url = await startLossyRelay(site, undefined, Buffer.concat(chain));
+
+  await expect(startExample({ ...site, url }, 'a').increment()).rejects.toThrow("'code': 'certificate'");
+  const example = startExample({ ...site, url }, 'b', 'intermediate.crt');
+  await example.increment();
+  await expectExact(site, [example]);
+
+  await run(
+    exampleIn(readDocument('docs/guides/any-language.md'), 'nginx-intermediate').replace('/etc/nginx/raft/', ''),
+  );
+  await startNginx(site, [url, url, url]);
 });
