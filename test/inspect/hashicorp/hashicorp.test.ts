@@ -228,6 +228,18 @@ describe('whether a server would start', () => {
     });
   });
 
+  it('names the missing segments of a WAL, and a Nomad that writes no version', async () => {
+    await using dir = await TempDir.make();
+    await cp(join(FIXTURES, 'nomad-server'), dir.path, { recursive: true });
+    for (const name of ['raft.db', 'version']) await rm(join(dir.path, 'server/raft', name));
+    await dir.write('server/raft/wal/wal-meta.db', new Uint8Array());
+    await expect(locateAnyLog(dir.path)).rejects.toMatchObject({
+      suggestions: expect.arrayContaining(
+        [/^The segments in raft\/wal are missing/, /nomad operator/].map((pattern) => expect.stringMatching(pattern)),
+      ),
+    });
+  });
+
   it('is said of the only server of Consul without raft.db, which goes on with a backup of its newest snapshot', async () => {
     await using dir = await TempDir.make();
     await cp(join(FIXTURES, 'consul'), dir.path, { recursive: true });

@@ -1,7 +1,7 @@
 // Builds the recovery instructions for a damaged Consul, Nomad or Vault server, using each program's own commands.
 
 import { quoteShellArg, requireVariable } from '../../../lib/text/quote.ts';
-import { findUnusedName, formatRefuseRepeat } from '../../model/log-format.ts';
+import { findUnusedName, formatRefuseRepeat, type ServerFiles } from '../../model/log-format.ts';
 import type { Peer, Program, StateMetadata } from '../../model/metadata.ts';
 import type { StartupState } from '../snapshots.ts';
 import { COMMANDS_BY_PROGRAM, suggestRestore } from './operator-commands.ts';
@@ -205,6 +205,12 @@ function indent(lines: readonly string[]): readonly string[] {
 export function findQuotedDataDirectory(logDirectory: string): string | undefined {
   if (!RAFT_DIRECTORY_PATTERN.test(logDirectory)) return undefined;
   return quoteShellArg(logDirectory.replace(RAFT_DIRECTORY_PATTERN, '') || '.');
+}
+
+/** Only Nomad writes `raft/version`. Its old releases do not, but they too name Serf's file `snapshot`. */
+export async function inferConsulOrNomad(raftDirectory: string, files: ServerFiles): Promise<'Consul' | 'Nomad'> {
+  if ((await files.list(raftDirectory)).includes('version')) return 'Nomad';
+  return (await files.list(`${raftDirectory}/../serf`)).includes('snapshot') ? 'Nomad' : 'Consul';
 }
 
 export function suggestBackupRestore(

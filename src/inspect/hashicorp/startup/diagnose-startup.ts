@@ -5,7 +5,7 @@ import type { CheckedLog, ServerFiles, StartupDiagnosis } from '../../model/log-
 import type { LogMetadata, Peer, Program } from '../../model/metadata.ts';
 import { checkSnapshots, type StartupState } from '../snapshots.ts';
 import { readVaultState, VAULT_DATABASE_FILE } from '../vault/database.ts';
-import { findQuotedDataDirectory, type ServerDetails, suggestServerReplacement } from './advice.ts';
+import { findQuotedDataDirectory, inferConsulOrNomad, type ServerDetails, suggestServerReplacement } from './advice.ts';
 import { checkMemberFiles, readNodeId } from './member-files.ts';
 import { COMMANDS_BY_PROGRAM } from './operator-commands.ts';
 import { checkPendingEntries } from './pending-entries.ts';
@@ -34,7 +34,7 @@ export async function diagnoseHashicorpStartup(
   if (!log.hasAllFiles && log.ok) return { stateReports: new Map(), advice: [] };
   const { raftDirectory } = store;
   const existingFileNames = await files.list(`${raftDirectory}/..`);
-  const program = log.metadata.program ?? inferProgramFromFiles(existingFileNames, await files.list(raftDirectory));
+  const program = log.metadata.program ?? (await inferProgramFromFiles(existingFileNames, raftDirectory, files));
   const state =
     program === 'Vault'
       ? await readVaultState(`${raftDirectory}/..`, files)
@@ -246,13 +246,14 @@ function describeMissingFiles(
 }
 
 /** Infers the program from the names in the data directory and in `raft`, for a log whose entries do not show it. */
-function inferProgramFromFiles(
+async function inferProgramFromFiles(
   dataFileNames: readonly string[],
-  raftFileNames: readonly string[],
-): Program | undefined {
+  raftDirectory: string,
+  files: ServerFiles,
+): Promise<Program | undefined> {
   if (dataFileNames.includes(VAULT_DATABASE_FILE)) return 'Vault';
   if (!dataFileNames.includes('serf')) return undefined;
-  return raftFileNames.includes('version') ? 'Nomad' : 'Consul';
+  return inferConsulOrNomad(raftDirectory, files);
 }
 
 /** `isListReliable` is false if servers may have joined in entries that are damaged. */

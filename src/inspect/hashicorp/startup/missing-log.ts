@@ -1,6 +1,11 @@
 import type { MissingLogCase, ServerFiles } from '../../model/log-format.ts';
 import { checkSnapshots } from '../snapshots.ts';
-import { findQuotedDataDirectory, suggestLocalStateRecovery, suggestServerReplacement } from './advice.ts';
+import {
+  findQuotedDataDirectory,
+  inferConsulOrNomad,
+  suggestLocalStateRecovery,
+  suggestServerReplacement,
+} from './advice.ts';
 
 /** Consul and Nomad write `peers.info` into `raft` on their first start. Nomad keeps `raft` under `server`. */
 const PEERS_INFO_PATHS = ['raft/peers.info', 'server/raft/peers.info', 'peers.info'] as const;
@@ -15,18 +20,20 @@ export const MISSING_RAFT_DB_CASES: readonly MissingLogCase[] = PEERS_INFO_PATHS
 /** Paths in `files` are relative to the `raft` directory. */
 async function suggestRecoveryWithoutLog(files: ServerFiles): Promise<readonly string[]> {
   const state = await checkSnapshots('.', files);
-  // Only Nomad writes the file `raft/version`.
-  const program = (await files.list('.')).includes('version') ? 'Nomad' : 'Consul';
+  const program = await inferConsulOrNomad('.', files);
+  const cause = (await files.list('wal')).includes('wal-meta.db')
+    ? 'The segments in raft/wal are missing'
+    : 'raft.db is missing or empty';
   const dataDirectory = findQuotedDataDirectory(files.directory);
   const listsOnlyItself = state.servers?.length === 1;
   const existingFileNames = await files.list('..');
   const server = { dataDirectory, existingFileNames, state, listsOnlyItself, lacksLockFile: true };
   if (state.preventsStart)
     return [
-      `raft.db is missing or empty, and the snapshots are damaged, so ${program} would not start.`,
+      `${cause}, and the snapshots are damaged, so ${program} would not start.`,
       ...suggestServerReplacement(program, server),
     ];
-  const problem = 'raft.db is missing or empty.';
+  const problem = `${cause}.`;
   const restartAdvice = 'If the other servers are running, start this one: they will replicate the data to it.';
   if (state.path === undefined)
     return [`${problem} ${restartAdvice}`, 'If it is the only one, start it and restore the last backup.'];
