@@ -44,7 +44,9 @@ export async function prepareCluster(options: ClusterUpOptions, processLookup?: 
     });
   assertFlagsMatchCluster(existing, options);
   await assertNoNodeRunning(existing, options, processLookup);
-  await assertPortsFree(existing.nodes.map(getNodePort), `Start the other nodes: ${suggest('cluster start')}`);
+  const ignored = compareLayout(existing, options).hasOtherPorts ? '--base-port applies only to a new cluster. ' : '';
+  const suggestion = `${ignored}Start the other nodes: ${suggest('cluster start')}`;
+  await assertPortsFree(existing.nodes.map(getNodePort), suggestion);
   return existing;
 }
 
