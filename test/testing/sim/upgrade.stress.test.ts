@@ -189,6 +189,65 @@ describe('a new cluster', () => {
     expect((await nextLeader(cluster)).id).toBe('3');
     expect((await write(SET)) === 'unsupported').toBe(firstRelease === OLD_RELEASE);
   });
+
+  describe('of mixed releases', () => {
+    const PREVIOUS_RELEASE = NEXT_RELEASE - 1;
+
+    /** Starts two of three nodes with the newest release, so that one of them is the first leader. */
+    async function startMajority() {
+      const cluster = createCluster();
+      const [first, second, late] = cluster.nodes as [SimNode, SimNode, SimNode];
+      start(cluster, [first, second], NEXT_RELEASE);
+      const leader = await nextLeader(cluster);
+      const settleLevel = async () => {
+        await cluster.clock.run(cluster.clock.nowMs() + 6_000);
+        expect(cluster.nodes.flatMap(({ failure }) => failure ?? [])).toEqual([]);
+        return getNodeStatus(await nextLeader(cluster))?.level;
+      };
+      const restart = (node: SimNode, release: number) => {
+        cluster.kill(node);
+        start(cluster, [node], release);
+        return settleLevel();
+      };
+      expect(await settleLevel()).toBe(0);
+      return { cluster, leader, follower: leader === first ? second : first, late, restart };
+    }
+
+    it.each([OLD_RELEASE, 2, PREVIOUS_RELEASE])(
+      'stays at its lowest level, %i, until told to finish',
+      async (level) => {
+        const { cluster, leader, late, restart } = await startMajority();
+        expect(await restart(late, level)).toBe(level);
+        expect(await restart(late, NEXT_RELEASE)).toBe(level);
+        expect(getNodeStatus(leader)?.lastIndex).toBe(level === 0 ? 1 : 2);
+        expect(await outcomeOf(cluster, serverOf(leader).finishUpgrade())).toMatchObject({ level: NEXT_RELEASE });
+      },
+    );
+
+    it('takes the lowest level that a member has ever reported', async () => {
+      const { follower, late, restart } = await startMajority();
+      expect(await restart(follower, 2)).toBe(0);
+      expect(await restart(follower, NEXT_RELEASE)).toBe(0);
+      expect(await restart(late, PREVIOUS_RELEASE)).toBe(2);
+    });
+
+    it('is not raised again by a later leader that never saw the older release', async () => {
+      const { cluster, leader, follower, late, restart } = await startMajority();
+      await restart(follower, PREVIOUS_RELEASE);
+      expect(await restart(late, NEXT_RELEASE)).toBe(PREVIOUS_RELEASE);
+      for (const node of cluster.nodes) cluster.kill(node);
+      start(cluster, [follower, late], NEXT_RELEASE);
+      expect(await restart(leader, NEXT_RELEASE)).toBe(PREVIOUS_RELEASE);
+    });
+
+    it('is not raised by a later leader, which cannot tell it from an upgrade', async () => {
+      const { cluster, leader, follower, late, restart } = await startMajority();
+      await restart(follower, PREVIOUS_RELEASE);
+      await restart(leader, NEXT_RELEASE);
+      await outcomeOf(cluster, serverOf(await nextLeader(cluster)).transferLeadership(leader.id));
+      expect(await restart(late, NEXT_RELEASE)).toBe(0);
+    });
+  });
 });
 
 describe('the check of what nodes apply', () => {
