@@ -3,7 +3,7 @@ import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { requestFlags } from '../../cli/flags/flags.ts';
 
 export class UpgradeFinish extends BaseCommand {
-  static override summary = 'Enable the features of a new version, once all nodes are upgraded.';
+  static override summary = 'Enable new features. Upgrade all nodes, backups and log tools first.';
 
   static override description =
     prose`Until you run this, you can roll back to the old version. Once new features are enabled, older versions cannot
@@ -26,5 +26,9 @@ also migrates your own state machine to its newest version; if that fails, the s
       : 'Nothing to finish: all features of this version are enabled.';
     const versionText = machineVersion === undefined ? '' : ` The state machine is at version ${machineVersion}.`;
     this.printResult(result, () => text + versionText);
+    if (isRaised)
+      this.note(
+        'If you did not upgrade backups and log tools first, do so now: an older backup can stop, and older log tools can show a wrong state.',
+      );
   }
 }

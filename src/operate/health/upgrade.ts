@@ -3,7 +3,7 @@
 
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
-import { suggest } from '../../lib/text/suggestion.ts';
+import { suggestFinishUpgrade } from '../../lib/text/upgrade-advice.ts';
 import { findCommands, getNewestVersion, toMachineCode } from '../../raft/model/machine-versions.ts';
 import { getNodeLabel } from './describe-overview.ts';
 import type { Observation, ObservedNode } from './observation.ts';
@@ -81,7 +81,7 @@ function describeMachineVersion({ upgrade, leader }: UpgradeOverview): readonly 
   const unfinished = `${current} The upgrade to version ${versionMax} is not finished`;
   if (heldBackBy.length > 0) return [`${unfinished}: it waits for ${heldBackBy.join(', ')}.`];
   if (leader === null) return [`${unfinished}.`];
-  return [`${unfinished}:`, `  ${suggest('upgrade finish', [], 'migrates the state; cannot be undone')}`];
+  return [`${unfinished}:`, `  ${suggestFinishUpgrade('migrates the state')}`];
 }
 
 function describeVersions(overview: UpgradeOverview): readonly string[] {
@@ -115,7 +115,7 @@ function describeVersions(overview: UpgradeOverview): readonly string[] {
   return [
     // All members support a higher level: after an upgrade, or if the first leader failed before it raised the level.
     `${versionText}. Its new features are still off:`,
-    `  ${suggest('upgrade finish', [], 'turns them on; cannot be undone')}`,
+    `  ${suggestFinishUpgrade('turns them on')}`,
   ];
 }
 

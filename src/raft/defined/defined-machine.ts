@@ -3,7 +3,7 @@ import { areBytesEqual, decodeUtf8, encodeUtf8, isBytes, tryDecodeUtf8 } from '.
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { findOwnValue, isRecord } from '../../lib/json.ts';
 import { runSteps, type Steps } from '../../lib/steps.ts';
-import { suggest } from '../../lib/text/suggestion.ts';
+import { suggestFinishUpgrade } from '../../lib/text/upgrade-advice.ts';
 import {
   ATTACH,
   type BuiltInMachine,
@@ -356,7 +356,7 @@ export class DefinedMachine implements BuiltInMachine, ServedMachine {
     return new RaftError(
       'unsupported',
       `The cluster still runs version ${this.version} of ${describeMachine(this.#definition.name)}, which has no ${kind} "${name}". Nothing was done.`,
-      { suggestions: [suggest('upgrade finish', [], 'once all nodes have the new version; cannot be undone')] },
+      { suggestions: [suggestFinishUpgrade('once all nodes have the new version')] },
     );
   }
 

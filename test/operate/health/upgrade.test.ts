@@ -30,7 +30,7 @@ it('does not suggest finishing the upgrade while a member is cut off from the le
   };
 
   expect(describeWithCuts([1, 3], [3, 1])).toBe('Version 2.0.0. New features stay off until node3 reaches the leader.');
-  expect(describeWithCuts([1, 3])).toContain('raft upgrade finish');
+  expect(describeWithCuts([1, 3])).toMatch(/raft upgrade finish .*upgrade backups and log tools first/);
   expect(describeWithCuts([2, 3], [3, 2])).toContain('raft upgrade finish');
 });
 

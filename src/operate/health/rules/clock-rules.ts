@@ -1,5 +1,6 @@
 import { formatDuration } from '../../../lib/text/format.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
+import { suggestFinishUpgrade } from '../../../lib/text/upgrade-advice.ts';
 import { DAY_MS, MINUTE_MS } from '../../../lib/time.ts';
 import { formatNowReset } from '../../../raft/defined/protocol.ts';
 import { MACHINE_VERSION_LEVEL } from '../../../raft/model/level.ts';
@@ -61,7 +62,7 @@ export function findStuckNow(observation: Observation): readonly Finding[] {
   const { machine, level = 0 } = newest.status;
   const message = `The "now" of commands is ${formatDuration(aheadMs)} ahead of every node's clock. It stands still until the clocks catch up, so nothing expires.`;
   const suggestions = [
-    ...(level < MACHINE_VERSION_LEVEL ? [suggest('upgrade finish', [], 'needed first, and cannot be undone')] : []),
+    ...(level < MACHINE_VERSION_LEVEL ? [suggestFinishUpgrade('enables the reset')] : []),
     suggest('command', [formatNowReset(machine)], 'sets it back to the clock of the leader'),
   ];
   return [{ code: 'now-ahead', nodes: [], message, suggestions }];
