@@ -188,7 +188,7 @@ export function describeLaggingNodes(oldNodes: readonly string[], unresponsiveNo
  */
 export function createOtherVersionError(problem: string): RaftError {
   return new RaftError('unsupported', `${problem}: another version of raft wrote it. Nothing was changed.`, {
-    suggestions: ['Start the node with the version that wrote its data, or with a newer one.'],
+    suggestions: ['Use the version that wrote the data, or a newer one.'],
   });
 }
 
