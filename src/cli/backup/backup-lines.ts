@@ -46,7 +46,7 @@ export function describeBackupEvent(event: BackupEvent): string {
     case 'snapshot-failed':
       return `Could not save a snapshot (will retry): ${escapeControlCharacters(event.reason)}`;
     case 'not-replayed':
-      return `The entries are saved, but not verified by replay. ${escapeControlCharacters(event.reason)}`;
+      return `The entries are saved, but not verified by replay. ${escapeControlCharacters(event.reason)}${event.isKeepSuspended === true ? ' Until then, --keep is suspended, so the directory grows.' : ''}`;
     case 'waiting':
       return `Waiting for the cluster: ${escapeControlCharacters(event.reason)}`;
     default:

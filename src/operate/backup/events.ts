@@ -4,8 +4,8 @@ export type BackupEvent =
   | { readonly type: 'snapshot' | 'following' | 'stopped'; readonly index: number }
   /** Entries were missed, so the state cannot be restored at any index in the range `from` to `to`. */
   | { readonly type: 'gap'; readonly from: number; readonly to: number }
-  /** Entries were saved, but a test restore could not replay them: the state machine's code is missing or too old. */
-  | { readonly type: 'not-replayed'; readonly reason: string }
+  /** Entries were saved, but cannot be replayed: the state machine's code is missing, or it or raft is too old. */
+  | { readonly type: 'not-replayed'; readonly reason: string; readonly isKeepSuspended?: boolean }
   // `waiting`: the cluster is unavailable. `damaged`: the latest state cannot be restored from the files.
   | { readonly type: 'waiting' | 'snapshot-failed' | 'damaged'; readonly reason: string }
   // Announces the retention period when the backup starts.

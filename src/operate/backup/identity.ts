@@ -12,6 +12,7 @@ import {
   WrongMachineError,
 } from '../../raft/machine/machine-name.ts';
 import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
+import { LEVEL_MAX } from '../../raft/model/level.ts';
 import { getIncarnationMarkerPath, listBackup } from './directory.ts';
 import { type ClusterLogPosition, readBackupSnapshot, returnIfDamagedOrMissing, writeMarker } from './files.ts';
 
@@ -55,11 +56,13 @@ export function requireClusterMachine(clusterMachine: string, machine: MachineTy
   ]);
 }
 
-/** Throws `configuration` if the newest intact snapshot in `dir` is of another machine than the cluster runs. */
+/** Throws `configuration` if the newest readable snapshot in `dir` is of another machine than the cluster runs. */
 export async function requireBackupMachine(clusterMachine: string, dir: string): Promise<void> {
   for (const file of (await listBackup(dir)).snapshots.toReversed()) {
-    const owner = await readBackupSnapshot(file).then(getSnapshotMachineName, returnIfDamagedOrMissing);
-    if (owner instanceof RaftError) continue;
+    const snapshot = await readBackupSnapshot(file).catch(returnIfDamagedOrMissing);
+    // A newer level may encode the state differently.
+    if (snapshot instanceof RaftError || (snapshot.info.level ?? 0) > LEVEL_MAX) continue;
+    const owner = getSnapshotMachineName(snapshot);
     if (canOwnSnapshot(clusterMachine, owner)) return;
     throw new WrongMachineError(
       `${dir} is a backup of ${describeMachine(owner)}, but the cluster runs ${describeMachine(clusterMachine)}.`,

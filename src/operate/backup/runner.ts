@@ -8,6 +8,7 @@ import { formatDuration } from '../../lib/text/format.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import { WrongMachineError } from '../../raft/machine/machine-name.ts';
+import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { TargetCluster } from '../target-cluster.ts';
 import {
   type BackupListing,
@@ -54,8 +55,8 @@ export interface BackupOptions {
 /**
  * Saves a snapshot of a cluster and then every committed entry, until `stopSignal` is aborted. Retries during
  * outages. Before it returns, checks that the latest state can be restored. Throws `no-leader` if no node responds at
- * the start, `unreachable` after `outageMsMax`, `damaged`, `configuration` for a wrong machine, and the errors of
- * `BackupWriter`.
+ * the start, `unreachable` after `outageMsMax`, `damaged`, `configuration` for a wrong machine, `unsupported` at the
+ * end if the log needs a newer release, and the errors of `BackupWriter`.
  */
 export async function runBackup(targetCluster: TargetCluster, options: BackupOptions): Promise<void> {
   const { dir, keepMs, isOnce, outageMsMax, machine, report } = options;
@@ -93,6 +94,8 @@ class BackupRunner {
   #hasPruned = false;
   /** Set if `options.machine` cannot replay the log. The backup keeps saving entries, and `finish` throws it. */
   #outdatedMachineError: WrongMachineError | undefined;
+  /** Likewise if this release cannot. Nothing is pruned then, because no later state can be verified. */
+  #outdatedReleaseError: RaftError | undefined;
   /** -Infinity before the first fetch and after a failed one, so that the next fetch checks the cluster again. */
   #lastFetchStartedAtMs = Number.NEGATIVE_INFINITY;
   #lastSuccessAtMs = performance.now();
@@ -125,7 +128,8 @@ class BackupRunner {
   async finish(): Promise<void> {
     await this.#ensureRestorable({ withTestRestore: true });
     this.#options.report({ type: 'stopped', index: this.#writer.lastSavedIndex });
-    if (this.#outdatedMachineError !== undefined) throw this.#outdatedMachineError;
+    const error = this.#outdatedReleaseError ?? this.#outdatedMachineError;
+    if (error !== undefined) throw error;
   }
 
   async #runFetchLoop(stopSignal: AbortSignal): Promise<void> {
@@ -205,10 +209,12 @@ class BackupRunner {
   }
 
   async #runMaintenance({ withTestRestore }: { readonly withTestRestore: boolean }): Promise<void> {
-    const { dir, keepMs, isOnce, report } = this.#options;
+    const { dir, isOnce, report } = this.#options;
     await this.#prune();
     try {
       await this.#ensureRestorable({ withTestRestore });
+      // A short retention period needs frequent snapshots, which would fill the disk while nothing is pruned.
+      const keepMs = this.#outdatedReleaseError === undefined ? this.#options.keepMs : undefined;
       if (await isSnapshotDue(dir, Date.now(), keepMs)) await this.#addSnapshot();
     } catch (error) {
       const outage = returnIfOutage(error);
@@ -220,9 +226,16 @@ class BackupRunner {
 
   async #prune(): Promise<void> {
     this.#hasPruned = true;
-    await this.#retention
+    // A test restore would notice a new level up to an hour later, and at startup only after pruning.
+    const { level } = this.#source;
+    if (level > LEVEL_MAX)
+      this.#recordOutdatedRelease(
+        `The cluster is at feature level ${level}, and this version supports up to ${LEVEL_MAX}.`,
+      );
+    const retention = this.#outdatedReleaseError === undefined ? this.#retention : undefined;
+    await retention
       ?.prune({ clusterNowMs: await this.#source.readEarliestClockMs(), localNowMs: Date.now() }, this.#options.machine)
-      .catch((error: unknown) => this.#recordOutdatedMachine(error));
+      .catch((error: unknown) => this.#recordOutdatedCode(error));
     await deleteLeftovers(this.#options.dir, Date.now());
   }
 
@@ -269,14 +282,24 @@ class BackupRunner {
           type: 'not-replayed',
           reason: `${missingMachineError.message} The latest one is at index ${snapshot.index}.`,
         });
-    }).catch((error: unknown) => this.#recordOutdatedMachine(error));
+    }).catch((error: unknown) => this.#recordOutdatedCode(error));
     return problem?.message;
   }
 
-  /** Keeps the backup running if upgraded nodes log a command that `options.machine` lacks. Rethrows other errors. */
-  #recordOutdatedMachine(error: unknown): undefined {
+  /** Keeps the backup running if upgraded nodes log what this release or its machine lacks. Rethrows other errors. */
+  #recordOutdatedCode(error: unknown): undefined {
+    if (error instanceof RaftError && error.code === 'unsupported') return this.#recordOutdatedRelease(error.message);
     if (!(error instanceof WrongMachineError)) throw error;
     if (this.#outdatedMachineError === undefined) this.#options.report({ type: 'not-replayed', reason: error.message });
     this.#outdatedMachineError = error;
+  }
+
+  #recordOutdatedRelease(problem: string): undefined {
+    if (this.#outdatedReleaseError !== undefined) return;
+    const { keepMs, report } = this.#options;
+    const advice = 'Upgrade raft on this host, and restart the backup with the same directory.';
+    report({ type: 'not-replayed', reason: `${problem} ${advice}`, isKeepSuspended: keepMs !== undefined });
+    const message = `The entries are saved, but not verified. ${problem}`;
+    this.#outdatedReleaseError = new RaftError('unsupported', message, { suggestions: [advice] });
   }
 }

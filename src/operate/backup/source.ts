@@ -43,6 +43,7 @@ export class BackupSource {
   #highestCommitIndex = 0;
   /** When reads began to fail with `compacted` while some node was unreachable. */
   #compactedSinceMs: number | undefined;
+  #level = 0;
 
   constructor(targetCluster: TargetCluster, view: ClusterView) {
     this.clusterId = targetCluster.clusterId;
@@ -142,6 +143,11 @@ export class BackupSource {
     return failures;
   }
 
+  /** The cluster's feature level, as of the last `refreshMembers`. */
+  get level(): number {
+    return this.#level;
+  }
+
   downloadSnapshot(): AsyncIterable<Uint8Array> {
     return fetchSnapshotFromServers([...this.#servers], this.#targetCluster, CLIENT_TIMEOUT_MS);
   }
@@ -150,6 +156,7 @@ export class BackupSource {
   async refreshMembers(): Promise<ClusterView> {
     const servers = [...new Set([...this.#targetCluster.servers, ...this.#servers])];
     const view = await fetchClusterView({ ...this.#targetCluster, servers }, 0);
+    this.#level = Math.max(this.#level, view.membersSource?.level ?? 0);
     if (view.leader === undefined) return view;
     this.#servers = rankServers(view);
     // The cluster may have been rolled back, so do not require entries that the leader no longer has.
