@@ -8,6 +8,8 @@ interface ConnectionState {
   idleOrder: number;
   /** Whether the connection is from another node of the cluster. */
   isPeer: boolean;
+  /** Node cannot reset a TLS socket, only the one that it wraps. */
+  readonly tcpSocket: Socket;
 }
 
 /**
@@ -25,15 +27,24 @@ export class ConnectionLimiter {
     this.#connectionsMax = connectionsMax;
   }
 
+  get sockets(): Iterable<Socket> {
+    return this.#openConnections.keys();
+  }
+
   /** Returns false if the limit forced a connection to close: the longest idle one, or this one if all are busy. */
   add(socket: Socket): boolean {
     socket.once('close', () => this.#remove(socket));
-    this.#openConnections.set(socket, { idleOrder: this.#idleCounter++, isPeer: false });
+    this.#openConnections.set(socket, { idleOrder: this.#idleCounter++, isPeer: false, tcpSocket: socket });
     if (this.#openConnections.size <= this.#connectionsMax) return true;
-    const longestIdle = this.#findLongestIdle();
-    this.#remove(longestIdle);
-    longestIdle.destroy();
+    this.drop(this.#findLongestIdle());
     return false;
+  }
+
+  /** Closes a connection. If a write is blocked, resets it: the kernel would keep megabytes after an ordinary close. */
+  drop(socket: Socket): void {
+    if (socket.writableLength > 0) this.#openConnections.get(socket)?.tcpSocket.resetAndDestroy();
+    this.#remove(socket);
+    socket.destroy();
   }
 
   /** Tracks a TLS socket in place of the raw socket that it wraps. */

@@ -17,10 +17,6 @@ export interface FastPathServerOptions
   readonly firstRequestTimeoutMs: number;
   /** The interval of the check for idle connections. A connection is closed once it was idle for a whole interval. */
   readonly idleTimeoutMs: number;
-  /** The longest that a client may pause while reading a response. */
-  readonly slowClientTimeoutMs: number;
-  /** Disconnects a client that has exceeded `slowClientTimeoutMs`. */
-  disconnectSlowClient(socket: Socket): void;
   onResponseSent(socket: Socket): void;
 }
 
@@ -52,11 +48,8 @@ export class FastPath {
         acceptBurst.runAfterBurst(serve);
       },
       onIdle: (socket) => this.#markIdle(socket),
-      onBackpressure: (socket) => {
-        // Let the connection limiter close this socket, so that slow readers cannot occupy all connections.
-        connections.markIdle(socket);
-        socket.setTimeout(options.slowClientTimeoutMs);
-      },
+      // Let the connection limiter close this socket, so that slow readers cannot occupy all connections.
+      onBackpressure: (socket) => connections.markIdle(socket),
       fallBackToNodeHttp: (socket, bytes) => {
         socket.setTimeout(0).removeAllListeners('timeout');
         this.#openConnections.delete(socket);
@@ -107,10 +100,9 @@ export class FastPath {
     }
   }
 
-  /** Handles a client that has not sent its first request in time, or does not read its response. */
+  /** Handles a client that has not sent its first request in time. */
   #handleTimeout(socket: Socket): void {
-    if (socket.writableNeedDrain) this.#options.disconnectSlowClient(socket);
-    else if (this.#openConnections.get(socket)?.isBusy === false) respondToRequestTimeout(socket);
+    if (this.#openConnections.get(socket)?.isBusy === false) respondToRequestTimeout(socket);
   }
 }
 

@@ -42,6 +42,7 @@ import {
   type StreamRequest,
 } from './route.ts';
 import { createSender, type Sender } from './sender.ts';
+import { startDroppingStalledReaders } from './stalled-readers.ts';
 import { TlsAcceptor, type TlsOptions } from './tls-acceptor.ts';
 
 /** The access rule for the CONNECT request that opens a stream between nodes. */
@@ -110,7 +111,7 @@ export class HttpServer {
   readonly #fastPath: FastPath;
   #isClosing = false;
   readonly #logger: Logger | undefined;
-  readonly #bodyTimeoutMs: number;
+  readonly #stallTimer: NodeJS.Timeout;
   readonly #requestBodies: RequestBodyReader;
   readonly #connectionLimiter: ConnectionLimiter;
   readonly #largeResponses: LargeResponses;
@@ -125,18 +126,25 @@ export class HttpServer {
     this.#routes = options.routes;
     this.#headers = options.headers;
     this.#logger = options.logger;
-    this.#bodyTimeoutMs = options.bodyTimeoutMs ?? BODY_TIMEOUT_MS;
+    const bodyTimeoutMs = options.bodyTimeoutMs ?? BODY_TIMEOUT_MS;
     const connectionsMax = options.connectionsMax ?? computeConnectionLimit();
     this.#connectionLimiter = new ConnectionLimiter(connectionsMax);
     this.#requestBodies = new RequestBodyReader(
       options.bodiesBytesMax ?? PENDING_BODIES_BYTES_MAX,
-      this.#bodyTimeoutMs,
+      bodyTimeoutMs,
       new LargeWrites(this.#connectionLimiter),
     );
     this.#observer = options;
     this.#limitWarnings = new RateLimitedLogger(options.logger);
     const budget = new ResponseBudget((message) => this.#limitWarnings.warn(message), options.unsentBytesMax);
     this.#largeResponses = new LargeResponses(budget, this.#connectionLimiter);
+    this.#stallTimer = startDroppingStalledReaders({
+      connections: this.#connectionLimiter,
+      budget,
+      peerSockets: this.#peerSockets,
+      timeoutMs: bodyTimeoutMs,
+      logger: options.logger,
+    });
     const headersTimeout = options.headersTimeoutMs ?? HEADERS_TIMEOUT_MS;
     const idleTimeoutMs = options.idleTimeoutMs ?? IDLE_CONNECTION_TIMEOUT_MS;
     this.#server = createServer({
@@ -156,8 +164,6 @@ export class HttpServer {
       isEnabled: options.isFastPathEnabled ?? true,
       firstRequestTimeoutMs: headersTimeout,
       idleTimeoutMs,
-      slowClientTimeoutMs: this.#bodyTimeoutMs,
-      disconnectSlowClient: (socket) => this.#disconnectSlowClient(socket),
       onResponseSent: (socket) => options.tls?.denyList?.releaseToken(socket),
       // Only routes that are marked `isFrequent` take the fast path.
       findRoute: (method, path) =>
@@ -241,6 +247,7 @@ export class HttpServer {
 
   /** Closes idle connections now, and the others after their response or `graceMs`. Resolves when all are closed. */
   async close(graceMs: number): Promise<void> {
+    clearInterval(this.#stallTimer);
     if (!this.#server.listening) return;
     this.#isClosing = true;
     await new Promise<void>((resolve) => {
@@ -386,9 +393,6 @@ export class HttpServer {
       response.write(body);
       void discardUnreadBody(request).then(() => response.end());
     }
-    // The kernel usually accepts the entire response at once, and no timeout is needed.
-    if (request.socket.writableLength > 0)
-      response.setTimeout(this.#bodyTimeoutMs, () => this.#disconnectSlowClient(request.socket));
   }
 
   /**
@@ -401,7 +405,6 @@ export class HttpServer {
     response: ServerResponse,
     { status, contentType, chunks }: StreamedRouteResponse,
   ): Promise<void> {
-    const disconnect = () => this.#disconnectSlowClient(request.socket);
     this.#authorizer.registerStream(request.socket, request.headers);
     response.writeHead(status, {
       'content-type': contentType,
@@ -415,24 +418,14 @@ export class HttpServer {
     for await (const chunk of chunks) {
       if (response.destroyed) break;
       const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
-      const written = this.#largeResponses.writeChunk(request.socket, response, bytes);
+      const written = this.#largeResponses.writeChunk(response, bytes);
       if (!response.writableNeedDrain) continue;
-      // The timeout applies only while the client has unread data. The stream itself may pause indefinitely.
-      response.setTimeout(this.#bodyTimeoutMs, disconnect);
       await written;
-      response.setTimeout(0);
-      response.off('timeout', disconnect);
       // If the client keeps up, `drain` fires without a turn of the event loop. A long response would stop all timers.
       await setImmediate();
     }
     await discardUnreadBody(request);
     response.end();
-  }
-
-  /** Disconnects a client that does not read its response. It would otherwise hold memory and a connection forever. */
-  #disconnectSlowClient(socket: Socket): void {
-    this.#logger?.info(`A client did not read its response for ${this.#bodyTimeoutMs} ms and was disconnected.`);
-    socket.destroy();
   }
 
   /** Sends an error response, or closes the connection if that fails too. Never throws. */

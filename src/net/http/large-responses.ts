@@ -44,21 +44,20 @@ export class LargeResponses {
   /** Writes a body and releases its claim. Resolves when `output` can take more, or has closed. */
   async writeBody(socket: Socket, output: Writable, body: Uint8Array): Promise<void> {
     for (let offset = 0; offset < body.length && !output.destroyed; offset += SLICE_BYTES) {
-      if (!output.write(body.subarray(offset, offset + SLICE_BYTES)))
-        await this.#budget.waitForReader(socket, waitForDrain(output));
+      if (!output.write(body.subarray(offset, offset + SLICE_BYTES))) await waitForDrain(output);
     }
     this.#budget.release(socket);
   }
 
   /** Writes a part of a stream. Resolves when `output` can take more, or has closed. */
-  async writeChunk(socket: Socket, output: Writable, bytes: Uint8Array): Promise<void> {
+  async writeChunk(output: Writable, bytes: Uint8Array): Promise<void> {
     for (let offset = 0; offset < bytes.length && !output.destroyed; ) {
       const sliceBytes = this.#waitingCount < FULL_SLICES_MAX ? SLICE_BYTES : SMALL_RESPONSE_BYTES_MAX;
       const slice = bytes.subarray(offset, offset + sliceBytes);
       offset += sliceBytes;
       if (output.write(slice)) continue;
       this.#waitingCount++;
-      await this.#budget.waitForReader(socket, waitForDrain(output));
+      await waitForDrain(output);
       // Thousands of watchers can become writable in one turn of the event loop.
       await this.#writeQueue.run(
         () => slice,

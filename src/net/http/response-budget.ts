@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { READER_STALL_MS, UNSENT_BYTES_MAX } from '../../lib/limits.ts';
 
-/** How often a full budget looks for stalled readers, and admits its newest request. */
+/** How often a full budget admits its newest request. */
 const CHECK_INTERVAL_MS = 250;
 
 // These are multiples of the budget. Without such headroom, others would wait until all stalled readers are dropped.
@@ -18,15 +18,13 @@ export interface Claim {
   readonly bytes: number;
 }
 
-/** Limits the memory of unsent responses: decides which may be built, and drops readers that have stalled. */
+/** Limits the memory of unsent responses: decides which may be built. */
 export class ResponseBudget {
   readonly #bytesMax: number;
   readonly #warn: (message: string) => void;
   readonly #claims = new Map<Socket, Claim>();
   readonly #bytesByGroup = new Map<string, number>();
   readonly #waiting = new Map<Socket, Claim & { resume(): void }>();
-  /** How long each write has been blocked. It grows with each check, so a pause of this process does not count. */
-  readonly #blockedMs = new Map<Socket, number>();
   readonly #watched = new WeakSet<Socket>();
   #bytes = 0;
   #timer: NodeJS.Timeout | undefined;
@@ -64,11 +62,9 @@ export class ResponseBudget {
     if (claim !== undefined) this.#free(claim);
   }
 
-  /** Waits for `drained`. Meanwhile, a connection with a claim can be dropped as stalled. */
-  async waitForReader(connection: Socket, drained: Promise<void>): Promise<void> {
-    if (this.#claims.has(connection)) this.#blockedMs.set(connection, 0);
-    await drained;
-    this.#blockedMs.delete(connection);
+  /** Whether the budget is full, and this connection holds a part of it. */
+  isExhaustedBy(connection: Socket): boolean {
+    return this.#bytes >= this.#bytesMax && this.#claims.has(connection);
   }
 
   /** Cleans up when the connection closes. Returns false if it already has. */
@@ -113,17 +109,7 @@ export class ResponseBudget {
     this.#warn(
       `limit reached: unsent responses hold ${this.#bytesMax / 2 ** 20} MiB; large reads wait, and clients that read nothing for ${READER_STALL_MS / 1000} s are disconnected.`,
     );
-    for (const [connection, blockedMs] of this.#blockedMs) {
-      if (blockedMs >= READER_STALL_MS) dropConnection(connection);
-      else this.#blockedMs.set(connection, blockedMs + CHECK_INTERVAL_MS);
-    }
     const newest = [...this.#waiting.keys()].at(-1);
     if (newest !== undefined && this.#bytes < this.#bytesMax * NEWEST_CEILING) this.#admit(newest);
   }
-}
-
-/** After an ordinary close, the kernel would keep megabytes of unsent data. Node cannot reset a TLS socket. */
-function dropConnection(socket: Socket): void {
-  if ('encrypted' in socket) socket.destroy();
-  else socket.resetAndDestroy();
 }

@@ -1,4 +1,3 @@
-import { Socket } from 'node:net';
 import { Writable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
@@ -15,7 +14,7 @@ it('many streams get small slices, and only some of them continue in each turn',
     written += length;
     process.nextTick(done);
   };
-  const streams = Array.from({ length: 256 }, () => responses.writeChunk(new Socket(), new Writable({ write }), line));
+  const streams = Array.from({ length: 256 }, () => responses.writeChunk(new Writable({ write }), line));
   await setImmediate();
   expect(written).toBeLessThan(32 * MIB);
   await Promise.all(streams);
