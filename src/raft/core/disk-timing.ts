@@ -1,8 +1,9 @@
 // Tells a slow disk from a hung one (docs/internals/decisions/0029-slow-hosts.md). These rules only decide how long a
 // node waits. What counts as a vote or as durable never depends on them.
 
+import { WATCH_IDLE_TIMEOUT_MS } from '../../lib/limits.ts';
 import type { NodeId } from '../model/brands.ts';
-import { deriveTimeouts } from '../model/timing.ts';
+import { deriveTimeouts, type Timing } from '../model/timing.ts';
 import { computeQuorumValue } from './quorum.ts';
 import type { CoreState } from './state.ts';
 
@@ -12,9 +13,20 @@ const WRITE_TIME_RATIO_MAX = 4;
 /** By how many election timeouts a leader's write may exceed that. */
 const LEADER_WRITE_GRACE_TIMEOUTS = 2;
 
+export type DiskState = Pick<CoreState, 'role' | 'pendingPersists' | 'nowMs'> & { readonly options: Timing };
+
 /** Whether this node has a disk write in progress that is not hung. */
 export function isWaitingForDisk({ pendingPersists: [oldestWrite], nowMs, options }: CoreState): boolean {
   return oldestWrite !== undefined && nowMs - oldestWrite.sinceMs <= deriveTimeouts(options).diskMs;
+}
+
+/**
+ * Whether a follower's write has taken so long that its watchers should try another node. It applies nothing meanwhile,
+ * but keeps its leader for far longer. Moving a watch is cheap, so this need not wait for `Timeouts.diskMs`.
+ */
+export function isFollowerDiskStalled({ role, pendingPersists, nowMs, options }: DiskState): boolean {
+  const writingForMs = nowMs - (pendingPersists[0]?.sinceMs ?? nowMs);
+  return role !== 'leader' && writingForMs > Math.max(WATCH_IDLE_TIMEOUT_MS, options.electionTimeoutMsMax);
 }
 
 /**

@@ -2,7 +2,7 @@ import { getErrorMessage, type LeaderHint, RaftError } from '../../lib/errors.ts
 import { WATCH_HEARTBEAT_MS, WATCHES_MAX } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { TurnQueue } from '../../lib/turn-queue.ts';
-import type { CoreState } from '../core/state.ts';
+import { type DiskState, isFollowerDiskStalled } from '../core/disk-timing.ts';
 import { type LogIndex, logIndex } from '../model/brands.ts';
 import type { Clock } from '../ports.ts';
 import type { OpenWatchOptions, Watch, WatchNews } from '../service.ts';
@@ -17,7 +17,7 @@ const HEARTBEAT_STEP_MS = 250;
 export interface WatchesDeps {
   readonly machine: StateMachine;
   readonly clock: Clock;
-  readonly core: Pick<CoreState, 'role'>;
+  readonly core: DiskState;
   readonly applier: Pick<Applier, 'lastApplied' | 'waitUntilApplied'>;
   getLeader(): LeaderHint | undefined;
   /** Returns a log index at or above that of every command acknowledged before the call (dissertation 6.4). */
@@ -206,9 +206,10 @@ class OpenWatch implements Watch {
   }
 
   #buildUpdate(changes: readonly Change[]): WatchNews {
-    const { applier, getLeader } = this.#deps;
+    const { applier, core, getLeader } = this.#deps;
     const index = logIndex(Math.min(this.#nextIndex - 1, applier.lastApplied));
-    return { changes, index, leader: getLeader() };
+    // Clients of every release leave a node that names no leader.
+    return { changes, index, leader: isFollowerDiskStalled(core) ? undefined : getLeader() };
   }
 
   /** Waits until `wake` is called, or for `timeoutMs`. With 0, only yields to the event loop. */
