@@ -1,6 +1,11 @@
 import { requirePresent } from '../lib/assert.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
-import { CALL_BATCH_CALLS_MAX, FORWARD_CONNECTIONS_MAX, SMALL_BODY_BYTES_MAX } from '../lib/limits.ts';
+import {
+  CALL_BATCH_CALLS_MAX,
+  FORWARD_CONNECTIONS_MAX,
+  FORWARD_RESPONSE_BYTES_MAX,
+  SMALL_BODY_BYTES_MAX,
+} from '../lib/limits.ts';
 import type { Clock } from '../raft/ports.ts';
 import { Waiters, type WaitLimits } from '../raft/runtime/waiting.ts';
 import type { ClientCommand, CommandResult } from '../raft/service.ts';
@@ -21,13 +26,15 @@ export interface WriteLink {
 interface Write {
   id: number;
   readonly command: ClientCommand;
+  readonly responseBytes: number;
   readonly deadlineMs: number;
   readonly signal: AbortSignal | undefined;
 }
 
 /**
  * A follower's commands for one leader. Those that arrive in one turn of the event loop, or while all connections are
- * busy, share a request, whatever their callers and sessions. They leave in order of arrival, and wait for no timer.
+ * busy, share a request, whatever their callers and sessions. They wait for no timer. Their order holds only within
+ * one request, because requests can overtake each other.
  */
 export class ForwardedWrites {
   readonly #link: WriteLink;
@@ -35,6 +42,7 @@ export class ForwardedWrites {
   readonly #results: Waiters<CommandResult>;
   readonly #unsent = new Set<Write>();
   #requestsInFlight = 0;
+  #responseBytesInFlight = 0;
   #isFlushScheduled = false;
   #batchSupport: 'unknown' | 'probing' | 'confirmed' = 'unknown';
   #refusedUntilMs = Number.NEGATIVE_INFINITY;
@@ -45,10 +53,10 @@ export class ForwardedWrites {
     this.#results = new Waiters(clock);
   }
 
-  send(command: ClientCommand, limits: WaitLimits): Promise<CommandResult> {
+  send(command: ClientCommand, limits: WaitLimits, responseBytes: number): Promise<CommandResult> {
     const nowMs = this.#clock.nowMs();
     if (nowMs < this.#refusedUntilMs || limits.signal?.aborted === true) return this.#link.sendAlone(command, limits);
-    const write: Write = { id: 0, command, deadlineMs: nowMs + limits.timeoutMs, signal: limits.signal };
+    const write: Write = { id: 0, command, responseBytes, deadlineMs: nowMs + limits.timeoutMs, signal: limits.signal };
     const giveUp = (timeoutPhrase: string) =>
       this.#unsent.delete(write)
         ? new RaftError('unreachable', `The command was not forwarded ${timeoutPhrase}: the leader does not answer.`)
@@ -77,7 +85,11 @@ export class ForwardedWrites {
   #flush(): void {
     if (this.#batchSupport === 'unknown' && this.#unsent.size > 1) void this.#probe();
     if (this.#batchSupport === 'probing') return;
-    while (this.#unsent.size > 0 && this.#requestsInFlight < FORWARD_CONNECTIONS_MAX) void this.#sendNext();
+    while (this.#unsent.size > 0 && this.#hasRoom) void this.#sendNext();
+  }
+
+  get #hasRoom(): boolean {
+    return this.#requestsInFlight < FORWARD_CONNECTIONS_MAX && this.#responseBytesInFlight < FORWARD_RESPONSE_BYTES_MAX;
   }
 
   /** Tries an empty batch first. A proxy's refusal of a real one would leave its commands in doubt. */
@@ -110,11 +122,14 @@ export class ForwardedWrites {
       if (writes.length === CALL_BATCH_CALLS_MAX || (writes.length > 0 && bytes > SMALL_BODY_BYTES_MAX)) break;
       this.#unsent.delete(write);
       writes.push(write);
+      this.#responseBytesInFlight += write.responseBytes;
+      if (!this.#hasRoom) break;
     }
     const [first] = writes;
     this.#requestsInFlight++;
     await (first !== undefined && writes.length === 1 ? this.#sendAlone(first) : this.#sendBatch(writes));
     this.#requestsInFlight--;
+    for (const { responseBytes } of writes) this.#responseBytesInFlight -= responseBytes;
     this.#scheduleFlush();
   }
 

@@ -186,4 +186,6 @@ export interface MachineService {
   listReservedIds(): readonly string[];
   getStats(): Pick<ServiceStats, 'leases' | 'locks' | 'machineNowMs' | 'timers'>;
   stop(): void;
+  /** Estimates, from this node's state, how much stored data the response to a command may carry. */
+  estimateResponseBytes?(command: Uint8Array): number;
 }

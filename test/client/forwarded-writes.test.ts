@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { HttpForwarder } from '../../src/client/forward.ts';
 import { BATCH_CALLS, BATCH_OUTCOMES } from '../../src/client/protocol/call-batch.ts';
 import {
@@ -6,9 +6,10 @@ import {
   decodeForwardedCommand,
   encodeForwardedBatch,
 } from '../../src/client/protocol/forwarded-batch.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
 import { EMPTY_BYTES, encodeUtf8, toBytes } from '../../src/lib/bytes.ts';
 import { RaftError } from '../../src/lib/errors.ts';
-import { CALLER_NAME_BYTES_MAX, FORWARD_CONNECTIONS_MAX } from '../../src/lib/limits.ts';
+import { CALLER_NAME_BYTES_MAX, FORWARD_CONNECTIONS_MAX, FORWARD_RESPONSE_BYTES_MAX } from '../../src/lib/limits.ts';
 import type { ExchangeResult } from '../../src/net/http/exchange.ts';
 import { PATHS } from '../../src/net/http/paths.ts';
 import { buildErrorResponse } from '../../src/net/http/route.ts';
@@ -17,6 +18,7 @@ import { encodePayload } from '../../src/raft/model/entry.ts';
 import { DEFAULT_TIMING, deriveTimeouts } from '../../src/raft/model/timing.ts';
 import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { sessionId } from '../raft/machine/sessions.ts';
+import { calmCluster, outcomeOf, serverOf } from '../support/sim-scenario.ts';
 
 const NOT_FOUND = { type: 'answered', status: 404, headers: {} } as const;
 const OLD_NODE = { ...NOT_FOUND, body: toBytes(buildErrorResponse(new RaftError('not-found', 'Unknown path.')).body) };
@@ -45,11 +47,19 @@ function connect() {
     },
   });
   const idle = (ms: number) => clock.run(clock.nowMs() + ms);
-  const send = (bytes = 1, timeoutMs = 5_000, to = '1') =>
-    forwarder.batchCommand(nodeId(to), { command: new Uint8Array(bytes), place: undefined }, timeoutMs, undefined).then(
-      () => 'done',
-      ({ code }) => code,
-    );
+  const send = (bytes = 1, timeoutMs = 5_000, to = '1', responseBytes = 0) =>
+    forwarder
+      .batchCommand(
+        nodeId(to),
+        { command: new Uint8Array(bytes), place: undefined },
+        timeoutMs,
+        undefined,
+        responseBytes,
+      )
+      .then(
+        () => 'done',
+        ({ code }) => code,
+      );
   const sendTogether = async (...sizes: number[]) => {
     const outcomes = Promise.all(sizes.map((bytes) => send(bytes)));
     await idle(2_000);
@@ -77,6 +87,17 @@ it('collects commands while all connections are busy, and never sends one that h
 
   expect(await impatient).toBe('unreachable');
   expect(requests.slice(FORWARD_CONNECTIONS_MAX)).toEqual([10]);
+});
+
+it.each([undefined, BROKEN])('holds commands back until large responses have arrived or failed', async (answer) => {
+  const { leader, requests, idle, send, sendTogether } = connect();
+  await sendTogether(1, 1);
+  leader.answerToBatches = answer;
+  const outcomes = Array.from({ length: 5 }, () => send(1, 5_000, '1', FORWARD_RESPONSE_BYTES_MAX / 4));
+  await idle(400);
+  expect(requests).toEqual([4]);
+  await idle(2_000);
+  expect(await outcomes[4]).toBe('done');
 });
 
 it.each([
@@ -130,4 +151,28 @@ it('fails the commands behind an empty batch at once if that cannot connect, or 
   await idle(100);
   void send(1, 5_000, '2');
   expect(await held).toEqual(['not-leader', 'not-leader']);
+});
+
+it('a follower expects a large response only to a command that can return a large value', async () => {
+  const { cluster, leader } = await calmCluster(3);
+  const follower = requirePresent(
+    cluster.nodes.find((node) => node !== leader),
+    'follower',
+  );
+  await outcomeOf(cluster, serverOf(leader).command(encodeUtf8(`put k ${'x'.repeat(10_000)}`)));
+  await cluster.clock.run(cluster.clock.nowMs() + 1_000);
+  const forward = vi.spyOn(HttpForwarder.prototype, 'batchCommand');
+  onTestFinished(() => forward.mockRestore());
+  for (const [command, isLarge] of [
+    ['{"op":"cas","key":"k","expect":null,"value":"v"}', true],
+    ['{"op":"replace","key":"k","index":1,"value":"v"}', true],
+    ['{"op":"list","prefix":""}', true],
+    ['get k', true],
+    ['{"op":"cas","key":"other","expect":null,"value":"v"}', false],
+    ['put k v', false],
+  ] as const) {
+    forward.mockClear();
+    await outcomeOf(cluster, serverOf(follower).command(encodeUtf8(command)));
+    expect(Number(forward.mock.lastCall?.[4]) >= 10_000, command).toBe(isLarge);
+  }
 });

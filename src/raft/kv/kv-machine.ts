@@ -17,7 +17,7 @@ import type { Condition } from '../model/transaction.ts';
 import type { ChangeHistory } from '../state-machine.ts';
 import { toRejectionResponse } from './command-fields.ts';
 import { parseKvCommandAtLevel } from './format-1-command.ts';
-import { getRequiredLevel, parseKvCommand } from './kv-command.ts';
+import { getRequiredLevel, parseKvCommand, startsLikePut } from './kv-command.ts';
 import { KvHistory } from './kv-history.ts';
 import { correctKvCommand, type KvQuery, parseKvQuery } from './kv-input.ts';
 import { createKvService } from './kv-service.ts';
@@ -125,7 +125,18 @@ export class KvMachine implements BuiltInMachine {
       ...createKvService(this, host),
       mayFollowersAnswer: this.query === KvMachine.prototype.query,
       supportsScopes: this.constructor === KvMachine,
+      estimateResponseBytes: (command) => this.#estimateResponseBytes(command),
     };
+  }
+
+  /** A conditional write that fails returns the current value, and a read can be sent as a command. */
+  #estimateResponseBytes(bytes: Uint8Array): number {
+    const parsed = startsLikePut(bytes) ? undefined : parseKvCommand(bytes);
+    if (!parsed?.ok) return 0;
+    const { command } = parsed;
+    if (command.op === 'list') return Math.min(LIST_BYTES_MAX, this.#itemBytes);
+    const mayReturnValue = command.op === 'get' || command.op === 'cas' || command.op === 'replace';
+    return mayReturnValue ? (this.#items.get(command.key)?.bytes ?? 0) : 0;
   }
 
   /** Normalizes a command before it is logged. If it was a line of text (`isLine`), a trailing CR is dropped. */
