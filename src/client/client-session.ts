@@ -28,6 +28,8 @@ export interface SequenceReservation {
  * parallel, up to the number of responses that the cluster stores per session.
  */
 export class ClientSession {
+  /** The name of a scoped caller. For any other caller, the same id means another session. */
+  readonly owner: string | undefined;
   readonly #id: SessionId = generateSessionId();
   readonly #openedAtIndex: number;
   /** The first sequence number of each unreleased reservation, in ascending order. */
@@ -37,7 +39,8 @@ export class ClientSession {
   #nextSequence = 1;
 
   /** `openedAtIndex` is the highest applied index that a node has reported. The session's commands get higher ones. */
-  constructor(openedAtIndex: number) {
+  constructor(openedAtIndex: number, owner?: string) {
+    this.owner = owner;
     this.#openedAtIndex = openedAtIndex;
   }
 
@@ -146,6 +149,16 @@ export class CommandAttempts {
   /** The session in which the sequence numbers are reserved; undefined without a reservation. */
   get session(): ClientSession | undefined {
     return this.#reservation === undefined ? undefined : this.#session;
+  }
+
+  /** Gives up a reservation that `owner` cannot use. Throws if another session could apply the command again. */
+  leaveForeignSession(owner: string | undefined): void {
+    if (this.session === undefined || this.session.owner === owner) return;
+    if (this.mayHaveBeenApplied) {
+      const reason = "The command was not retried, because the client's identity has changed.";
+      throw new RaftError('outcome-unknown', reason, { suggestions: [reason] });
+    }
+    this.release();
   }
 
   /** Counts a new attempt and returns its timeout, which doubles each time so that a slow response can arrive. */

@@ -19,5 +19,5 @@ import { UndiciConnections } from './transport/undici-connections.ts';
  */
 export function createClient(options: ClientOptions): RaftClient {
   if (options?.credentials !== undefined) warnOfPlaintext(parseBaseUrls(options.servers, 'https'));
-  return new HttpClient(options, (agents) => new UndiciConnections(agents, options.credentials));
+  return new HttpClient(options, (agents, credentials) => new UndiciConnections(agents, credentials));
 }

@@ -8,7 +8,7 @@ import {
 import type { HttpAgents } from '../../net/http/agents.ts';
 import { type ExchangeResult, sendExchange } from '../../net/http/exchange.ts';
 import { forgetIdlePools, openPool } from '../../net/http/open-pool.ts';
-import type { Credentials } from '../../net/tls/credentials.ts';
+import type { ClientCredentials } from '../../net/tls/credentials.ts';
 import { type PostRequest, postToServer } from './http-request.ts';
 import { verifyResponse } from './verify-response.ts';
 
@@ -20,10 +20,10 @@ const POOL_TIMEOUTS = { connectMs: CLIENT_TIMEOUT_MS, idleMs: IDLE_CONNECTION_TI
  */
 export class UndiciConnections {
   readonly #agents: HttpAgents;
-  readonly #credentials: Credentials | undefined;
+  readonly #credentials: ClientCredentials | undefined;
   readonly #pools = new Map<string, Pool>();
 
-  constructor(agents: HttpAgents, credentials: Credentials | undefined) {
+  constructor(agents: HttpAgents, credentials: ClientCredentials | undefined) {
     this.#agents = agents;
     this.#credentials = credentials;
   }

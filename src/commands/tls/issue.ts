@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
@@ -8,7 +7,7 @@ import { readLeafCertificates, renderCertificateTable, resolveCaDirectory } from
 import { requireNodeId } from '../../client/addresses.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { CertificateAuthority } from '../../net/tls/authority.ts';
-import { type Caller, CLIENT_ROLES, describeScope, findScopeProblem } from '../../net/tls/roles.ts';
+import { type Caller, CLIENT_ROLES, describeScope, findScopeProblem, isSameCaller } from '../../net/tls/roles.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 
 const DEFAULT_VALIDITY_DAYS = 365;
@@ -104,16 +103,6 @@ client commands also read its path from RAFT_TLS. The log records the client's n
       );
     this.printResult(rows[0], () => renderCertificateTable(rows));
   }
-}
-
-function isSameCaller(first: Caller, second: Caller): boolean {
-  const normalize = ({ name, role, scope }: Caller) => [
-    name,
-    role,
-    scope?.prefixes.toSorted(),
-    scope?.readPrefixes.toSorted(),
-  ];
-  return isDeepStrictEqual(normalize(first), normalize(second));
 }
 
 function addScope(caller: Caller, prefixes: string[] | undefined, readPrefixes: string[] | undefined): Caller {

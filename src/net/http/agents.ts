@@ -1,6 +1,6 @@
 import { Agent, type AgentOptions } from 'node:http';
 import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
-import type { Credentials } from '../tls/credentials.ts';
+import type { ClientCredentials } from '../tls/credentials.ts';
 import { lookUpHost } from './dns-lookup.ts';
 import { HEADERS } from './paths.ts';
 
@@ -11,7 +11,11 @@ export class HttpAgents {
   /** The cluster that responses must come from; undefined to accept any response, as a probe does. */
   readonly expectedCluster: ExpectedCluster | undefined;
 
-  constructor(agentOptions: AgentOptions, credentials: Credentials | undefined, expectedCluster?: ExpectedCluster) {
+  constructor(
+    agentOptions: AgentOptions,
+    credentials: ClientCredentials | undefined,
+    expectedCluster?: ExpectedCluster,
+  ) {
     const options = { ...agentOptions, lookup: lookUpHost };
     this.expectedCluster = expectedCluster;
     this.#httpAgent = new Agent(options);

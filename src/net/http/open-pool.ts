@@ -1,5 +1,5 @@
 import { buildConnector, Pool } from 'undici';
-import type { Credentials } from '../tls/credentials.ts';
+import type { ClientCredentials } from '../tls/credentials.ts';
 import { lookUpHost } from './dns-lookup.ts';
 
 /** undici's default. */
@@ -9,7 +9,7 @@ const IDLE_TIMEOUT_MS = 4_000;
 export function openPool(
   url: string,
   connectionsMax: number,
-  credentials: Credentials | undefined,
+  credentials: ClientCredentials | undefined,
   { connectMs, idleMs = IDLE_TIMEOUT_MS }: { readonly connectMs: number; readonly idleMs?: number },
 ): Pool {
   const connectOptions = { timeout: connectMs, lookup: lookUpHost };

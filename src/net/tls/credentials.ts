@@ -147,17 +147,20 @@ export class Credentials {
     this.#options.warn?.(`The certificate${owner} in ${this.files.join(', ')} ${verb} on ${date}.`);
   }
 
-  /** Creates an HTTPS agent that uses these credentials. */
-  agent(options: AgentOptions): Agent {
-    return new ReloadingAgent(options, this);
+  /** Creates an HTTPS agent that uses these credentials, or the version of them that `view` selects. */
+  agent(options: AgentOptions, view: Pick<Credentials, 'identity' | 'client'> = this): Agent {
+    return new ReloadingAgent(options, view);
   }
 }
 
+/** What a connection pool needs of credentials. */
+export type ClientCredentials = Pick<Credentials, 'identity' | 'client' | 'agent'>;
+
 /** An HTTPS agent that uses the current certificate for each new connection. */
 class ReloadingAgent extends Agent {
-  readonly #credentials: Credentials;
+  readonly #credentials: Omit<ClientCredentials, 'agent'>;
 
-  constructor(options: AgentOptions, credentials: Credentials) {
+  constructor(options: AgentOptions, credentials: Omit<ClientCredentials, 'agent'>) {
     super(options);
     this.#credentials = credentials;
   }

@@ -31,6 +31,13 @@ export interface Caller {
   readonly scope?: Scope | undefined;
 }
 
+/** Whether both have the same name, role and prefixes, in any order. */
+export function isSameCaller(first: Caller | undefined, second: Caller | undefined): boolean {
+  const normalize = ({ name, role, scope }: Partial<Caller> = {}) =>
+    JSON.stringify([name, role, scope?.prefixes.toSorted(), scope?.readPrefixes.toSorted()]);
+  return first === second || normalize(first) === normalize(second);
+}
+
 /** Lists the prefixes, to follow "is limited to": `"billing/", "shared/" (read only)`. */
 export function describeScope({ prefixes, readPrefixes }: Scope): string {
   const descriptions = [
