@@ -7,7 +7,14 @@ import { readLeafCertificates, renderCertificateTable, resolveCaDirectory } from
 import { requireNodeId } from '../../client/addresses.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { CertificateAuthority } from '../../net/tls/authority.ts';
-import { type Caller, CLIENT_ROLES, describeScope, findScopeProblem, isSameCaller } from '../../net/tls/roles.ts';
+import {
+  type Caller,
+  CLIENT_ROLES,
+  describeScope,
+  findScopeProblem,
+  isSameCaller,
+  listScopeWarnings,
+} from '../../net/tls/roles.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 
 const DEFAULT_VALIDITY_DAYS = 365;
@@ -81,6 +88,7 @@ client commands also read its path from RAFT_TLS. The log records the client's n
     const { node: nodeId, days = DEFAULT_VALIDITY_DAYS, host: hosts } = flags;
     const identity = addScope(resolveIdentity(args.name, nodeId, flags.role), flags.prefix, flags['read-prefix']);
     const authority = CertificateAuthority.open(resolveCaDirectory(flags.ca));
+    for (const warning of listScopeWarnings(identity)) this.note(`Warning: ${warning}`);
     if (flags.token) {
       const token = authority.issueToken(identity, days);
       return this.printResult({ ...identity, token }, () => token);

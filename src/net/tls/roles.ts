@@ -18,7 +18,7 @@ export const RESERVED_PREFIX = 'raft/';
 export interface Scope {
   /** The caller has the rights of its role under these. */
   readonly prefixes: readonly string[];
-  /** The caller may only read under these. */
+  /** The caller may also read under these. They take no right away. */
   readonly readPrefixes: readonly string[];
 }
 
@@ -39,12 +39,34 @@ export function isSameCaller(first: Caller | undefined, second: Caller | undefin
 }
 
 /** Lists the prefixes, to follow "is limited to": `"billing/", "shared/" (read only)`. */
-export function describeScope({ prefixes, readPrefixes }: Scope): string {
-  const descriptions = [
-    ...prefixes.map((prefix) => JSON.stringify(prefix)),
-    ...readPrefixes.map((prefix) => `${JSON.stringify(prefix)} (read only)`),
-  ];
+export function describeScope(scope: Scope): string {
+  const descriptions = listPrefixes(scope).map(
+    (prefix) => `${JSON.stringify(prefix)}${findCoveringPrefix(scope, prefix) === undefined ? ' (read only)' : ''}`,
+  );
   return descriptions.join(', ') || 'no keys';
+}
+
+/** Returns a sentence for each prefix that probably does not mean what its author intended. */
+export function listScopeWarnings({ role, scope }: Caller): readonly string[] {
+  if (scope === undefined) return [];
+  const overlaps = scope.readPrefixes.flatMap((prefix) => {
+    const outer = role === 'write' ? findCoveringPrefix(scope, prefix) : undefined;
+    return outer ? `${JSON.stringify(prefix)} stays writable, because it is inside ${JSON.stringify(outer)}.` : [];
+  });
+  const patterns = listPrefixes(scope)
+    .filter((prefix) => /[*,]/.test(prefix))
+    .map(
+      (prefix) => `${JSON.stringify(prefix)} matches literally: * is not a wildcard, and a comma is not a separator.`,
+    );
+  return [...overlaps, ...patterns];
+}
+
+function listPrefixes({ prefixes, readPrefixes }: Scope): readonly string[] {
+  return [...new Set([...prefixes, ...readPrefixes])];
+}
+
+function findCoveringPrefix({ prefixes }: Scope, inner: string): string | undefined {
+  return prefixes.find((prefix) => inner.startsWith(prefix));
 }
 
 /** With these limits, a token stays near 3 KiB. Proxies accept such a header, and so does the HTTP fast path. */
