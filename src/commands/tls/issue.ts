@@ -99,7 +99,13 @@ client commands also read its path from RAFT_TLS. The log records the client's n
       throw new RaftError(
         'cannot-create',
         `${fileName}.pem already holds a different certificate: ${existing.name}, ${existing.role}${existing.scope ? ` for ${describeScope(existing.scope)}` : ''}.`,
-        { suggestions: ['Choose another name, or delete the file.'] },
+        {
+          suggestions: [
+            existing.scope
+              ? 'To keep its scope, repeat its role and prefixes. To change it, delete the file.'
+              : 'Choose another name, or delete the file.',
+          ],
+        },
       );
     const oldHosts = existing?.hosts ?? [];
     const file = await authority.issueFile(fileName, { ...identity, hosts: hosts ?? oldHosts, days });
