@@ -120,9 +120,14 @@ export function toOrganizationalUnits(caller: Caller): readonly string[] {
   const { prefixes = [], readPrefixes = [] } = caller.scope ?? {};
   return [
     UNIT_LABELS.role + formatRole(caller),
-    ...prefixes.map((prefix) => UNIT_LABELS.prefix + encodeURI(prefix)),
-    ...readPrefixes.map((prefix) => UNIT_LABELS.readPrefix + encodeURI(prefix)),
+    ...prefixes.map((prefix) => UNIT_LABELS.prefix + encodePrefix(prefix)),
+    ...readPrefixes.map((prefix) => UNIT_LABELS.readPrefix + encodePrefix(prefix)),
   ];
+}
+
+/** Keeps the letters of all scripts, because X.509 allows an OU only 64 characters. */
+function encodePrefix(prefix: string): string {
+  return prefix.replace(/[^\p{L}\p{M}\p{N}]+/gu, encodeURI);
 }
 
 /** Returns the caller in a certificate's subject, or undefined if the name, role or scope is missing or invalid. */
