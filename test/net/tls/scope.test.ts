@@ -4,7 +4,12 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { parsePemCertificates } from '../../../src/net/tls/pem.ts';
-import { parseCertificateSubject } from '../../../src/net/tls/roles.ts';
+import {
+  describeScope,
+  listScopeWarnings,
+  parseCertificateSubject,
+  toOrganizationalUnits,
+} from '../../../src/net/tls/roles.ts';
 import { verifyBearerToken } from '../../../src/net/tls/token.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
@@ -50,4 +55,24 @@ it('a token needs a scoped role and valid prefixes, or neither', async () => {
     for (const value of [null, 'a/', [1], [''], ['raft/x'], ['\ud83d']])
       expect(verify({ role: 'scoped-write', [claim]: value })).toBeUndefined();
   }
+});
+
+it.each([
+  ['write', 'a/', 'b/a/', '"a/", "b/a/" (read only)', []],
+  ['write', 'a/b/', 'a/', '"a/b/", "a/" (read only)', []],
+  ['write', 'a/', 'a/b/', '"a/", "a/b/"', ['"a/b/" stays writable']],
+  ['write', 'a/', 'a/', '"a/"', ['"a/" stays writable']],
+  ['read', 'a/', 'a/b/', '"a/", "a/b/"', []],
+  ['write', 'a/*', 'b,c', '"a/*", "b,c" (read only)', ['"a/*" matches literally', '"b,c" matches literally']],
+] as const)('%s for %s, with reads of %s, is shown as %s', (role, prefix, readPrefix, description, warnings) => {
+  const scope = { prefixes: [prefix], readPrefixes: [readPrefix] };
+  expect(describeScope(scope)).toBe(description);
+  expect(listScopeWarnings({ name: 'ann', role, scope })).toEqual(
+    warnings.map((each) => expect.stringContaining(each)),
+  );
+});
+
+it('a letter takes one character of an OU', () => {
+  const scope = { prefixes: ['请求/%\n'], readPrefixes: [] };
+  expect(toOrganizationalUnits({ name: 'ann', role: 'write', scope })).toContain('raft-prefix:请求/%25%0A');
 });
