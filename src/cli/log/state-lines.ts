@@ -1,12 +1,13 @@
 // Formats the output of `raft log state`.
 
+import { formatEtcdId } from '../../inspect/etcd/format/describe-entry.ts';
 import { toKeyBytes } from '../../inspect/etcd/format/request.ts';
 import { UNDECODABLE_MARK } from '../../inspect/etcd/kubernetes/decodability.ts';
 import type { EtcdItem } from '../../inspect/etcd/store/effects.ts';
 import { formatCommandPreview } from '../../inspect/log/entry/preview.ts';
 import { qualifyKey } from '../../inspect/model/foreign-entry.ts';
 import { checkItem, type KeyState, type KeyStateItem, type StateObject } from '../../inspect/model/key-state.ts';
-import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
+import { areBytesEqual, toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 
 export function renderObjects(objects: readonly StateObject[]): string {
@@ -27,7 +28,8 @@ function findBinaryKey({ key, etcd }: EtcdItem): Uint8Array | undefined {
 export function toJsonItem(item: KeyStateItem, value: Uint8Array) {
   const { key, namespace, index, revision, properties } = item;
   const binaryKey = findBinaryKey(item);
-  const text = tryDecodeUtf8(value);
+  // A native value is never masked, and UTF-8 would lose its unpaired surrogates.
+  const text = typeof item.value === 'string' ? item.value : tryDecodeUtf8(value);
   return {
     key,
     keyBase64: binaryKey && Buffer.from(binaryKey).toString('base64'),
@@ -38,6 +40,14 @@ export function toJsonItem(item: KeyStateItem, value: Uint8Array) {
     ...properties,
     undecodable: checkItem(item) === 'undecodable' || undefined,
   };
+}
+
+/** Adds what `raft kv import` needs to know. `value` is the item's value after masking. */
+export function toStateJsonItem(item: EtcdItem, value: Uint8Array) {
+  const etcdLease = item.etcd?.stored.lease;
+  const lease = etcdLease ? formatEtcdId(etcdLease) : item.lease;
+  const isMasked = !areBytesEqual(value, toBytes(item.value));
+  return { type: 'item', ...toJsonItem(item, value), lease, masked: isMasked || undefined };
 }
 
 export function formatItemLine(item: KeyStateItem, value: Uint8Array): string {

@@ -16,7 +16,7 @@ import {
 } from '../../cli/log/replay-machine.ts';
 import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
 import { logServerFlags } from '../../cli/log/server-flags.ts';
-import { formatItemLine, formatStateHeading, renderObjects, toJsonItem } from '../../cli/log/state-lines.ts';
+import { formatItemLine, formatStateHeading, renderObjects, toStateJsonItem } from '../../cli/log/state-lines.ts';
 import {
   createUncheckedError,
   findUndecodable,
@@ -131,6 +131,7 @@ defineMachine.`;
       term,
       revision: state.revision,
       keys: allItems.length,
+      items: selectedItems.length,
       unchecked: check?.unchecked,
       ...commitFields,
     };
@@ -142,7 +143,7 @@ defineMachine.`;
     for (const stored of selectedItems) {
       const item = keyring?.decryptItem(stored) ?? stored;
       const value = masker.maskValue(item);
-      await this.writeResult({ type: 'item', ...toJsonItem(item, value) }, () => formatItemLine(item, value));
+      await this.writeResult(toStateJsonItem(item, value), () => formatItemLine(item, value));
     }
     if (!this.jsonEnabled()) await this.write(renderObjects(selectedObjects));
     if (allItems.length + objects.length === 0 && state.rows?.size)

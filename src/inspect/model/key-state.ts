@@ -24,6 +24,8 @@ export interface KeyStateItem extends NamespacedKey {
   readonly value: Uint8Array | string;
   /** The index of the entry that wrote the value. Only for native logs (this project's). */
   readonly index?: LogIndex;
+  /** The ID of the key's lease. Only for native logs. */
+  readonly lease?: number | undefined;
   /** The revision or index that wrote the value, if known. Only for foreign logs (etcd, Consul, Nomad, Vault). */
   readonly revision?: number | undefined;
   /** A one-line description, shown in place of a binary value. */

@@ -217,7 +217,7 @@ describe('the key-value state of a log', () => {
     expect([plain.code, json.code, beyond.code]).toEqual([0, 0, 2]);
     expect(plain.stdout).toBe('2 keys as of index 2 (term 1):\na = 1  (index 1)\nb = 2  (index 2)\n');
     expect(jsonLines(json.stdout)).toEqual([
-      { type: 'state', index: '4', term: '1', keys: 1, committedThrough: '0' },
+      { type: 'state', index: '4', term: '1', keys: 1, items: 1, committedThrough: '0' },
       { type: 'item', key: 'a', value: '3', index: 3 },
     ]);
     expect([found.code, none.code]).toEqual([0, 3]);
