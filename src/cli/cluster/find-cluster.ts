@@ -81,10 +81,10 @@ export async function buildClusterEnvironment(flags: ServerFlags): Promise<NodeJ
 
 export async function withClient<T>(
   flags: ServerFlags & { readonly timeout?: number | undefined },
-  use: (client: RaftClient, credentials: Credentials | undefined) => Promise<T>,
+  use: (client: RaftClient, credentials: Credentials | undefined, servers: readonly string[]) => Promise<T>,
 ): Promise<T> {
   const { servers, credentials, clusterId, choice } = await findCluster(flags);
   const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
   using client = createLightClient({ servers, credentials, clusterId, timeoutMs }, choice);
-  return await use(client, credentials).finally(() => choice?.close());
+  return await use(client, credentials, servers).finally(() => choice?.close());
 }

@@ -1,96 +1,132 @@
-// Turns exports of raft, etcd and Consul into puts that the store accepts.
+// Turns exported items into puts that the store accepts.
 
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
-import { createUsageError, RaftError } from '../../lib/errors.ts';
-import { isRecord, type JsonObject } from '../../lib/json.ts';
+import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
-import { getField } from '../../net/http/json.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import { checkKeyLength } from '../../raft/kv/command-fields.ts';
-import type { Write } from '../../raft/model/transaction.ts';
-import { countChangeBytes } from './bulk-write.ts';
-
-type Format = 'raft' | 'etcd' | 'consul';
+import { countChangeBytes, type Put } from './bulk-write.ts';
+import {
+  createImportError,
+  type ExportedItem,
+  FORMATS,
+  type Format,
+  listItems,
+  type ReadOptions,
+  STATE_COMMAND,
+} from './import-items.ts';
 
 const SHOWN_KEY_LENGTH_MAX = 200;
 
-/** Also counts the items that have a lease (`skipped`) or Consul's flags (`flagged`). Errors: `usage`, `too-large`. */
-export function planImport(documents: Iterable<unknown>, isForced = false) {
-  const plan = { puts: new Map<string, Write>(), skipped: 0, duplicates: 0, flagged: 0 };
-  for (const [item, implied] of listItems(documents, isForced)) {
-    const format = isRecord(item) ? (detectFormat(item) ?? implied) : undefined;
-    if (!isRecord(item) || typeof item.key !== 'string' || format === undefined)
-      throw createUsageError(
-        `Item ${plan.puts.size + plan.skipped + plan.duplicates + 1} is not an exported key. Nothing was imported.`,
-        ['Pass the complete output of "raft kv list --json", "etcdctl get -w json" or "consul kv export".'],
-      );
-    // A 64-bit ID is rounded or quoted, but is never zero.
-    if (Number(item.lease ?? 0) !== 0) {
-      plan.skipped++;
+/** `skipped` counts the items that have a lease. Errors: `usage`, `too-large`. */
+export function planImport(documents: Iterable<unknown>, options: ReadOptions & { readonly ifAbsent?: boolean } = {}) {
+  const puts = new Map<string, Put>();
+  const formats = new Set<Format>();
+  const warnings = new Set<string>();
+  const namespaces = new Map<string, string>();
+  let [skipped, duplicates, flagged] = [0, 0, 0];
+  for (const item of listItems(documents, options, warnings)) {
+    formats.add(item.format);
+    if (hasLease(item)) {
+      skipped++;
       continue;
     }
-    const put = buildPut(item.key, item.value, format);
-    if (plan.puts.has(put.key)) plan.duplicates++;
-    if (item.flags) plan.flagged++;
-    plan.puts.set(put.key, put);
+    const put = buildPut(item, options.ifAbsent);
+    if (item.format === 'consul') recordNamespace(item, namespaces);
+    const doubt = item.isGuessed ? findDoubt(item) : undefined;
+    if (doubt !== undefined) warnings.add(doubt);
+    if (puts.has(put.key)) duplicates++;
+    if (item.fields.flags) flagged++;
+    puts.set(put.key, put);
   }
-  return plan;
+  if (formats.size === 0) warnings.add('The input has no keys. Check that the export succeeded.');
+  if (duplicates > 0) warnings.add(`The file has ${pluralize(duplicates, 'duplicate key')}. The last value wins.`);
+  if (flagged > 0) warnings.add(`The Consul flags of ${pluralize(flagged, 'key')} are not imported.`);
+  if (new Set(namespaces.values()).size > 1)
+    warnings.add('The keys of several Consul namespaces or partitions are merged.');
+  return { puts, skipped, duplicates, formats, warnings };
 }
 
-/** Yields each item with the format that its place implies. An array implies none: its values may be base64 or text. */
-function* listItems(documents: Iterable<unknown>, isForced: boolean): Generator<readonly [unknown, Format?]> {
-  for (const document of documents) {
-    if (Array.isArray(document)) for (const item of document) yield [item];
-    else if (isRecord(document) && ('header' in document || 'kvs' in document))
-      for (const item of listEtcdItems(document, isForced)) yield [item, 'etcd'];
-    else yield [document, 'raft'];
-  }
+function hasLease({ fields: { lease, session }, isFromState }: ExportedItem): boolean {
+  // A 64-bit ID is rounded, quoted or hexadecimal, but is never zero.
+  return /[^0]/.test(String(lease || 0)) || (isFromState && Boolean(session));
 }
 
-function listEtcdItems({ kvs, more, count }: JsonObject, isForced: boolean): readonly unknown[] {
-  const items = [kvs ?? []].flat();
-  if (isForced) return items;
-  const createError = (problem: string, flag: string) =>
-    createUsageError(`The etcd export ${problem}. Nothing was imported.`, [
-      `Export again without ${flag}, or add --force to import it as it is.`,
-    ]);
-  if (more === true) throw createError('is incomplete ("more": true)', '--limit');
-  if (items.length === 0 && Number(count) > 0) throw createError('has a count but no keys', '--count-only');
-  // etcd omits empty values, so these look the same as values that were left out.
-  if (items.length > 0 && items.every((item) => getField(item, 'value') === undefined))
-    throw createError('has no values', '--keys-only');
-  return items;
+function recordNamespace({ key, fields }: ExportedItem, namespaces: Map<string, string>): void {
+  const namespace = JSON.stringify(`${fields.partition || 'default'}/${fields.namespace || 'default'}`);
+  const earlier = namespaces.get(key) ?? namespace;
+  if (earlier !== namespace)
+    throw createImportError(
+      `The key ${quoteKey(key)} is in the Consul namespaces ${earlier} and ${namespace}`,
+      'Export one of them: consul kv export -partition PARTITION -namespace NAMESPACE',
+    );
+  namespaces.set(key, namespace);
 }
 
-/** Goes by the item's own fields, which survive when jq or PowerShell regroups the items. */
-function detectFormat(item: JsonObject): Format | undefined {
-  if ('mod_revision' in item) return 'etcd';
-  if ('flags' in item) return 'consul';
-  return 'index' in item ? 'raft' : undefined;
+function findDoubt({ key, fields: { value }, format }: ExportedItem): string | undefined {
+  if (value === undefined) return 'Some items have no "value", and get an empty one.';
+  if (tryDecodeBase64(value ?? '') === undefined) return undefined;
+  if (isEncodedText(key))
+    return 'Some keys look like base64, but are read as text. To decode keys and values, add --format etcd.';
+  if (format === 'raft' && isEncodedText(value))
+    return 'Some values look like base64, but are read as text. To decode them, add --format consul.';
+  return undefined;
 }
 
-function buildPut(exportedKey: string, exportedValue: unknown, format: Format): Write {
-  const key = format === 'etcd' ? tryDecodeBase64Text(exportedKey) : exportedKey;
-  if (key === undefined) throw createKeyError(exportedKey, 'it is not the base64 of UTF-8 text');
+function isEncodedText(encoded: unknown): boolean {
+  const bytes = tryDecodeBase64(encoded);
+  const text = bytes && tryDecodeUtf8(bytes);
+  return !!text && !/[^\P{C}\s]/u.test(text);
+}
+
+function buildPut({ key: exportedKey, fields, format, isFromState }: ExportedItem, ifAbsent = false): Put {
+  let key = exportedKey;
+  const createError = (problem: string, suggestion?: string, code: 'usage' | 'too-large' = 'usage') => {
+    const command = isFromState ? STATE_COMMAND : FORMATS[format].command;
+    return new RaftError(code, `Cannot import the key ${quoteKey(key)}: ${problem}. Nothing was imported.`, {
+      suggestions: [suggestion ?? `Run "${command}" with a prefix that leaves out this key.`],
+    });
+  };
+  const decode = (encoded: unknown, subject: string) => {
+    const bytes = tryDecodeBase64(encoded);
+    if (bytes === undefined)
+      throw createError(
+        `${subject} is not base64, as the ${format} format requires`,
+        'If keys and values are text, add --format raft.',
+      );
+    const text = tryDecodeUtf8(bytes);
+    if (text !== undefined) return text;
+    throw createError(`${subject} is not text once it is decoded from base64 (--format ${format})`);
+  };
+  if (isFromState && fields.masked)
+    throw createError('its value is masked', `Run "${STATE_COMMAND}" with --secrets, and without --mask.`);
+  if (isFromState && fields.keyBase64) throw createError('it is binary');
+  if (isFromState && fields.base64) throw createError('its value is binary');
+  if (format === 'etcd') key = decode(key, 'it');
   const rejection = checkKeyLength(key);
-  if (rejection?.ok === false) throw createKeyError(key, rejection.problem.message);
-  const value = format === 'raft' ? exportedValue : tryDecodeBase64Text(exportedValue ?? '');
+  if (rejection?.ok === false) throw createError(rejection.problem.message);
+  const value = format === 'raft' ? fields.value : decode(fields.value ?? '', 'its value');
+  if (value === undefined || value === null)
+    throw createError(
+      'it has no "value"',
+      'If the items come from etcd or Consul, add --format etcd or --format consul.',
+    );
   if (typeof value !== 'string')
-    throw createKeyError(key, `its value is not text (${format === 'raft' ? 'a JSON string' : 'UTF-8, in base64'})`);
+    throw createError('its value is not text (a JSON string)', `To convert the values: jq '.value |= tostring' FILE`);
   const put = { op: 'put', key, value } as const;
-  const bytes = countChangeBytes(put);
+  const bytes = countChangeBytes(put, ifAbsent);
   if (bytes <= COMMAND_BYTES_MAX) return put;
   const sizes = `${bytes} bytes as a JSON command, and the limit is ${COMMAND_BYTES_MAX}`;
-  throw createKeyError(key, `its value is too large (${sizes})`, 'too-large');
+  throw createError(`its value is too large (${sizes})`, undefined, 'too-large');
 }
 
-function tryDecodeBase64Text(encoded: unknown): string | undefined {
+/** Ignores line breaks, as Go does. `Buffer` alone would silently drop anything that is not base64. */
+function tryDecodeBase64(encoded: unknown): Uint8Array | undefined {
   if (typeof encoded !== 'string') return undefined;
-  const bytes = Buffer.from(encoded, 'base64');
-  // `Buffer` silently drops what is not base64.
-  return bytes.toString('base64') === encoded ? tryDecodeUtf8(bytes) : undefined;
+  const text = encoded.replaceAll(/[\r\n]/g, '');
+  return text.length % 4 === 0 && /^[A-Za-z\d+/]*={0,2}$/.test(text) ? Buffer.from(text, 'base64') : undefined;
 }
 
-function createKeyError(key: string, problem: string, code: 'usage' | 'too-large' = 'usage'): RaftError {
-  const shown = key.length > SHOWN_KEY_LENGTH_MAX ? `${key.slice(0, SHOWN_KEY_LENGTH_MAX)}…` : key;
-  return new RaftError(code, `Cannot import the key ${JSON.stringify(shown)}: ${problem}. Nothing was imported.`);
+function quoteKey(key: string): string {
+  return JSON.stringify(key.length > SHOWN_KEY_LENGTH_MAX ? `${key.slice(0, SHOWN_KEY_LENGTH_MAX)}…` : key);
 }

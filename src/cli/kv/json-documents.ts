@@ -9,6 +9,7 @@ import { tryParseJson } from '../../lib/json.ts';
 import { describeInvalidJson } from '../../lib/text/error-place.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
+import { EXPORT_SUGGESTION } from './import-items.ts';
 
 /** Reads standard input for `-`. Documents are parsed on demand, so iterating can throw `usage`. */
 export async function readJsonDocuments(path: string): Promise<Iterable<unknown>> {
@@ -19,7 +20,7 @@ export async function readJsonDocuments(path: string): Promise<Iterable<unknown>
     for await (const chunk of path === STDIO_PATH ? process.stdin : createReadStream(path)) {
       length += chunk.length;
       if (length > constants.MAX_STRING_LENGTH)
-        throw new RaftError('too-large', `${name} is larger than 512 MiB. Split it into several files.`);
+        throw new RaftError('too-large', `${name} is larger than 512 MiB. Export one prefix at a time.`);
       chunks.push(chunk);
     }
   } catch (cause) {
@@ -30,7 +31,11 @@ export async function readJsonDocuments(path: string): Promise<Iterable<unknown>
 
 export function* parseJsonDocuments(bytes: Uint8Array, name: string): Generator<unknown> {
   const createError = (invalid: Uint8Array) =>
-    createUsageError(`${name} is not JSON: ${describeInvalidJson(invalid)}.`);
+    createUsageError(`${name} is not JSON: ${describeInvalidJson(invalid)}.`, [EXPORT_SUGGESTION]);
+  if (bytes[0] === 0x1f && bytes[1] === 0x8b)
+    throw createUsageError(`${name} is compressed with gzip.`, [
+      'Pass the output of "gunzip -c FILE" or, for a Consul snapshot, of "raft log state FILE --json".',
+    ]);
   const text = decodeTextFile(bytes)?.trimEnd();
   if (text === undefined) throw createError(bytes);
   for (let start = 0; start < text.length; ) {

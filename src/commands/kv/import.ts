@@ -4,6 +4,8 @@ import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { requestFlags } from '../../cli/flags/flags.ts';
 import { BulkWrite } from '../../cli/kv/bulk-write.ts';
+import { fetchCapacity, fitIntoStore } from '../../cli/kv/import-capacity.ts';
+import { FORMATS } from '../../cli/kv/import-items.ts';
 import { planImport } from '../../cli/kv/import-plan.ts';
 import { readJsonDocuments } from '../../cli/kv/json-documents.ts';
 import { TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
@@ -15,44 +17,58 @@ export class KvImport extends BaseCommand {
   static override summary = 'Import keys that were exported from raft, etcd or Consul.';
 
   static override description =
-    prose`Checks the whole file before it writes. Overwrites existing keys, and skips keys that were exported with a
+    prose`Checks the whole file and the store's capacity before it writes. Skips keys that were exported with a
 lease. Up to ${TRANSACTION_ITEMS_MAX} keys are written atomically, if their transaction fits in 1 MiB.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> keys.json --dry-run',
-    '<%= config.bin %> <%= command.id %> - < keys.json',
+    '<%= config.bin %> <%= command.id %> - --if-absent < keys.json',
   ];
 
   static override args = {
     file: requiredArgument(
-      'The output of "raft kv list --json", "etcdctl get -w json" or "consul kv export", or - for standard input.',
+      'The output of "raft kv list --json", "raft log state --json", "etcdctl get -w json" or "consul kv export", or - for standard input.',
     ),
   };
 
   static override flags = {
     'dry-run': Flags.boolean({ description: 'Check the file and count its keys, without contacting the cluster.' }),
+    'if-absent': Flags.boolean({ description: 'Keep existing keys instead of overwriting them.' }),
+    format: Flags.option({
+      description: 'Override the detected format: raft is text, consul has base64 values, and etcd also base64 keys.',
+      options: ['raft', 'etcd', 'consul'] as const,
+    })(),
     force: Flags.boolean({ description: 'Import an etcd export even if it is incomplete or has only empty values.' }),
     ...requestFlags,
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(KvImport);
-    const { 'dry-run': isDryRun = false } = flags;
-    const { puts, skipped, duplicates, flagged } = planImport(await readJsonDocuments(args.file), flags.force);
-    if (duplicates > 0)
-      this.note(`Warning: The file has ${pluralize(duplicates, 'duplicate key')}. The last value wins.`);
-    if (flagged > 0) this.note(`Warning: The Consul flags of ${pluralize(flagged, 'key')} are not imported.`);
-    const write = new BulkWrite('Imported');
+    const { 'dry-run': isDryRun = false, 'if-absent': ifAbsent = false } = flags;
+    const options = { format: flags.format, isForced: flags.force, ifAbsent };
+    const { puts, skipped, duplicates, formats, warnings } = planImport(await readJsonDocuments(args.file), options);
+    for (const format of formats) this.noteText(`Format: ${format} (${FORMATS[format].encoding}).`);
+    for (const warning of warnings) this.noteText(`Warning: ${warning}`);
+    const write = new BulkWrite('Imported', { ifAbsent });
     const send = () =>
-      withClient(flags, (client, credentials) => {
+      withClient(flags, async (client, credentials, servers) => {
+        if (puts.size === 0) return;
         requireKeysInScope(credentials?.identity.caller, puts.keys());
-        return write.send(client, puts.values(), puts.size);
+        const capacity = await fetchCapacity(client, servers, credentials);
+        if (capacity === undefined)
+          this.noteText("Warning: Cannot read the store's capacity, so the import may fill it.");
+        const ordered = capacity ? await fitIntoStore(client, puts, { ...capacity, ifAbsent }) : puts.values();
+        await write.send(client, ordered, puts.size);
       });
     if (!isDryRun) await this.sendWithInterruptNotice(send, write.describeInterruption);
     if (skipped > 0) this.print(`Skipped ${pluralize(skipped, 'key')} with a lease.`);
+    const existing = ifAbsent && !isDryRun ? write.existingCount : undefined;
+    if (existing) this.print(`Kept ${pluralize(existing, 'existing key')}.`);
+    const keys = puts.size - write.existingCount;
+    const verb = isDryRun ? `Without --dry-run, this imports${ifAbsent ? ' up to' : ''}` : 'Imported';
     this.printResult(
-      { keys: puts.size, skipped, duplicates, dryRun: isDryRun, index: write.index },
-      () => `${isDryRun ? 'Without --dry-run, this imports' : 'Imported'} ${pluralize(puts.size, 'key')}.`,
+      { keys, skipped, duplicates, existing, dryRun: isDryRun, index: write.index },
+      () => `${verb} ${pluralize(keys, 'key')}.`,
     );
   }
 }

@@ -111,7 +111,12 @@ export function buildRestoreTransaction(differences: readonly KeyDifference[]): 
   throw new RaftError(
     'too-large',
     `The changes to ${pluralize(differences.length, 'key')} exceed the transaction limit: ${COMMAND_BYTES_MAX / 2 ** 20} MiB, or ${TRANSACTION_ITEMS_MAX} keys. Nothing was written.`,
-    { suggestions: ['Choose a longer --prefix, or restore a new cluster.'] },
+    {
+      suggestions: [
+        'Choose a longer --prefix, or restore a new cluster.',
+        'To bring back deleted keys from a log or a backup directory, pipe "raft log state --json" into "raft kv import - --if-absent".',
+      ],
+    },
   );
 }
 

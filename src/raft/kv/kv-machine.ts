@@ -37,6 +37,10 @@ import type {
 /** The estimated memory of an item, excluding its key and value, as measured with a million items. */
 const ITEM_OVERHEAD_BYTES = 146;
 
+export function estimateItemBytes(key: string, value: string): number {
+  return ITEM_OVERHEAD_BYTES + estimateTextBytes(key) + estimateTextBytes(value);
+}
+
 /**
  * An item that stores its size and hash. Recomputing them when the item is replaced would be slow, because its strings
  * have left the CPU cache by then. The two fields are private, because watches receive this object as their event.
@@ -54,7 +58,7 @@ class StoredItem implements KvItem {
     this.index = index;
     this.key = key;
     this.value = value;
-    this.#bytes = ITEM_OVERHEAD_BYTES + estimateTextBytes(key) + estimateTextBytes(value);
+    this.#bytes = estimateItemBytes(key, value);
     this.#hash = hashText(hashText(index, key), value) | 0;
   }
 

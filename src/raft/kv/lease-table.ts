@@ -334,6 +334,11 @@ function removeWaiter({ waiterByLease, queue }: LockRecord, id: number): void {
 }
 
 /** Estimates a lease's memory. The lock name counts for every lease, because each has its own copy. */
+/** What is freed if a key loses its lease, and was the last key of that lease. */
+export function estimateAttachmentBytes(key: string): number {
+  return LEASE_OVERHEAD_BYTES + KEY_OVERHEAD_BYTES + estimateTextBytes(key);
+}
+
 function estimateLeaseBytes({ claim, scopedCaller }: LeaseRecord): number {
   const claimBytes = claim ? estimateTextBytes(claim.lock) + estimateTextBytes(claim.owner) : 0;
   return LEASE_OVERHEAD_BYTES + claimBytes + (scopedCaller ? estimateTextBytes(scopedCaller) : 0);

@@ -33,7 +33,7 @@ it.each([
 });
 
 it.each([
-  ['state-full', 'Imported 1000 keys, through "k999". '],
+  ['state-full', 'Imported 1000 keys, through "k999". The store is now full'],
   ['outcome-unknown', 'Imported 1000 keys, through "k999", and possibly 1000 more. '],
 ] as const)('reports how far it got before %s', async (code, text) => {
   const { client } = createClient(() => {

@@ -1,14 +1,23 @@
+import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { planImport } from '../../../src/cli/kv/import-plan.ts';
 import { parseJsonDocuments } from '../../../src/cli/kv/json-documents.ts';
+import { toStateJsonItem } from '../../../src/cli/log/state-lines.ts';
+import { toBinaryKey } from '../../../src/inspect/etcd/format/request.ts';
+import { SecretMasker } from '../../../src/inspect/log/entry/secrets.ts';
 
-const plan = (file: string | Uint8Array) => planImport(parseJsonDocuments(Buffer.from(file), 'FILE'));
+const plan = (file: string | Uint8Array, options?: Parameters<typeof planImport>[1]) =>
+  planImport(parseJsonDocuments(Buffer.from(file), 'FILE'), options);
 const encode = (text: string) => Buffer.from(text).toString('base64');
 
 const PAIRS = Object.entries({ 'é}': '"]\r\n😀\\', 'folder/': '', base64: 'YQ==' });
 const RAFT = PAIRS.map(([key, value]) => ({ key, value, index: 3 }));
 const ETCD = PAIRS.map(([key, value]) => ({ key: encode(key), mod_revision: 2, value: encode(value) || undefined }));
 const CONSUL = PAIRS.map(([key, value]) => ({ key, flags: 0, value: encode(value) || null }));
+const STATE = [
+  { type: 'state', items: 3 },
+  ...PAIRS.map(([key, value]) => ({ type: 'item', key, value, flags: '42' })),
+];
 
 it.each<[string, readonly unknown[]]>([
   ['raft', RAFT],
@@ -17,6 +26,13 @@ it.each<[string, readonly unknown[]]>([
   ['etcd, item by item', ETCD],
   ['Consul', [CONSUL]],
   ['Consul, item by item', CONSUL],
+  ['Consul, without flags', [CONSUL.map(({ key, value }) => ({ key, value }))]],
+  ['Consul, over HTTP', [CONSUL.map(({ key, value }) => ({ Key: key, Flags: 0, Value: value, Session: 'a' }))]],
+  ['Consul, in mixed case', [CONSUL.map(({ value, ...item }) => ({ ...item, VALUE: value }))]],
+  ['Consul, with line breaks', [CONSUL.map((item) => ({ ...item, value: item.value?.replace(/.../g, '$&\r\n') }))]],
+  ['log state', STATE],
+  ['log state, as an array', [STATE]],
+  ['log state, without its header', STATE.slice(1)],
 ])('reads an export of %s, however it was saved', (_, documents) => {
   for (const indent of [0, 2]) {
     const text = documents.map((each) => `${JSON.stringify(each, null, indent)}\n`).join('');
@@ -26,8 +42,9 @@ it.each<[string, readonly unknown[]]>([
   }
 });
 
-it.each(['', '[]', '{"header":{}}'])('reads the empty export %j', (file) => {
+it.each(['', '[]', 'null', '{"header":{}}'])('reads the empty export %j', (file) => {
   expect(plan(file).puts.size).toBe(0);
+  expect([...plan(file).warnings]).toEqual([expect.stringContaining('no keys')]);
 });
 
 it('skips a key with a lease even if its value is binary, and keeps the last of two values', () => {
@@ -40,18 +57,76 @@ it('skips a key with a lease even if its value is binary, and keeps the last of 
 
 it.each([
   ['"b": its value is not text', '[{"key":"b","flags":0,"value":"/w=="}]'],
-  ['"c": its value is not text', '[{"key":"c","flags":0,"value":"Y!Q=="}]'],
+  ['"c": its value is not base64', '[{"key":"c","flags":0,"value":"Y!Q=="}]'],
   ['"d": its value is not text', '{"key":"d","value":1}'],
   ['"e": its value is too large', JSON.stringify({ key: 'e', value: '"'.repeat(600_000) })],
-  ['"/w==": it is not the base64', '{"kvs":[{"key":"/w==","value":""}]}'],
+  ['"/w==": it is not text', '{"kvs":[{"key":"/w==","value":""}]}'],
   ['bytes, not 0', '{"key":"","value":""}'],
   ['bytes, not 4098', JSON.stringify({ key: 'é'.repeat(2_049), value: '' })],
   ['is incomplete', '{"kvs":[{"key":"YQ==","value":""}],"more":true}'],
   ['has no values', '{"kvs":[{"key":"YQ=="}]}'],
   ['has a count but no keys', '{"header":{},"count":2}'],
-  ['Item 2 is not', '{"error":{"code":"no-leader"}}'],
-  ['not an exported key', '[{"key":"ambiguous","value":"YQ=="}]'],
+  ['Item 2 is not an exported key: the export failed', '{"error":{"code":"no-leader"}}'],
+  ['no string named "key"', '{"a":"1"}'],
+  ['no count', '{"type":"state","keys":0}'],
+  ['counts 1 item, but the input has 0', '{"type":"state","items":1}'],
+  ['counts 2 items, but the input has 0', '{"type":"state","items":2} {"type":"state","items":0}'],
+  ['counts 0 items, but the input has 1', '{"type":"state","items":0} {"type":"item","key":"b","value":""}'],
+  ['not known to be committed', '{"type":"state","items":0,"knownCommitted":false}'],
+  ['value is binary', '{"type":"item","key":"b","value":null,"base64":"/w=="}'],
+  ['it is binary', '{"type":"item","key":"b","value":"","keyBase64":"/w=="}'],
+  ['"default/x" and "default/y"', '[{"key":"b","namespace":"x"},{"key":"b","namespace":"y"}]'],
   ['ends too early at line 2', '{"key":"b","val'],
 ])('refuses a file: %s', (message, line) => {
   expect(() => plan(`{"key":"a","value":"1"}\n${line}`)).toThrow(message);
+});
+
+it.each([
+  ['raft', 'YQ==', 'Yg=='],
+  ['consul', 'YQ==', 'b'],
+  ['etcd', 'a', 'b'],
+] as const)('obeys --format %s without a warning', (format, key, value) => {
+  for (const file of ['{"key":"YQ==","value":"Yg=="}', '[{"key":"YQ==","value":"Yg==","flags":0}]'])
+    expect(plan(file, { format })).toMatchObject({
+      puts: new Map([[key, { op: 'put', key, value }]]),
+      formats: new Set([format]),
+      warnings: new Set(),
+    });
+});
+
+it.each([
+  ['{"key":"YQ==","value":"Yg=="}', 'Yg==', /--format etcd/],
+  ['[{"key":"YQ==","value":"Yg=="}]', 'b', /--format etcd/],
+  ['{"key":"a","value":"Yg=="}', 'Yg==', /--format consul/],
+  ['{"key":"a","value":"Yg==","index":1}', 'Yg==', /^$/],
+  ['{"key":"port","value":"true","session":"a"}', 'true', /^$/],
+  ['[{"key":"a","val":"b"}]', '', /no "value"/],
+  ['{"type":"item","key":"a","value":"b"}', 'b', /no header/],
+  ['[{"key":"a","flags":0,"namespace":"x"},{"key":"b","flags":0}]', '', /are merged/],
+])('reads %s as %j, with the warnings %s', (file, value, pattern) => {
+  const { puts, warnings } = plan(file);
+
+  expect([...puts.values()][0]?.value).toBe(value);
+  expect([...warnings].join()).toMatch(pattern);
+});
+
+it('names compression as the cause', () => {
+  expect(() => plan(gzipSync('[]'))).toThrow('gzip');
+});
+
+it('learns of leases, sessions and masks from the items of log state', () => {
+  const value = Buffer.from('v');
+  const planItem = (fields: Partial<Parameters<typeof toStateJsonItem>[0]>) => {
+    const item = { key: 'k', value, ...fields };
+    return plan(JSON.stringify(toStateJsonItem(item, new SecretMasker(true).maskValue(item))));
+  };
+  const withLease = (lease: bigint) => ({
+    etcd: { key: toBinaryKey(value), stored: { value, lease, createRevision: 1, modRevision: 1, version: 1 } },
+  });
+  const items = [withLease(0n), withLease(0xe12n), { lease: 7 }, { properties: { session: 'a' } }];
+
+  expect(items.map((item) => planItem(item).skipped)).toEqual([0, 1, 1, 1]);
+  expect(() => planItem({ isSecret: true })).toThrow('masked');
+  expect(() => planItem({ maskParts: () => Buffer.from('*') })).toThrow('masked');
+  expect(planItem({ value: '\ud800' }).puts.get('k')?.value).toBe('\ud800');
 });

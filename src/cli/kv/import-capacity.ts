@@ -1,0 +1,73 @@
+// Keeps an import from filling the store, which would stop the writes of every client.
+
+import type { RaftClient } from '../../client/client-types.ts';
+import { listKvItems } from '../../client/kv-list.ts';
+import { NodeProbe } from '../../client/node-probe.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { formatBytes } from '../../lib/text/format.ts';
+import type { Credentials } from '../../net/tls/credentials.ts';
+import { estimateItemBytes } from '../../raft/kv/kv-machine.ts';
+import { estimateAttachmentBytes } from '../../raft/kv/lease-table.ts';
+import { createStateFullError } from '../../raft/runtime/validation.ts';
+import type { ServiceStats } from '../../raft/stats.ts';
+import { addSuggestions } from '../failure.ts';
+import type { Put } from './bulk-write.ts';
+import { queryKv } from './kv.ts';
+
+type Capacity = NonNullable<ServiceStats['state']>;
+
+/** Asks the leader, because only its limit counts. Scoped callers may not read statistics. */
+export async function fetchCapacity(
+  client: RaftClient,
+  servers: readonly string[],
+  credentials?: Credentials,
+): Promise<Capacity | undefined> {
+  if (credentials?.identity.caller?.scope !== undefined) return undefined;
+  // The read waits until there is a leader, and it has applied its log.
+  await queryKv(client, { op: 'get', key: 'raft/' }, 'linearizable');
+  const probe = new NodeProbe(credentials);
+  const controller = new AbortController();
+  const options = { timeoutMs: CLIENT_TIMEOUT_MS, signal: controller.signal };
+  const fetchVia = async (server: string) => {
+    const { leaderId } = await client.status(server, options);
+    const result = leaderId === null ? undefined : await probe.fetchReportVia(server, leaderId, options);
+    if (result?.type !== 'report') throw new RaftError('no-leader', `${server} has no report of the leader.`);
+    return result.report.stats.state;
+  };
+  // The first answer wins, so that a hung node costs no time.
+  const capacity = await Promise.any(servers.map(fetchVia)).catch(() => undefined);
+  controller.abort();
+  probe.close();
+  return capacity;
+}
+
+/** Returns the puts in an order that stays within the capacity. Throws `state-full` if their net growth exceeds it. */
+export async function fitIntoStore(
+  client: Pick<RaftClient, 'query'>,
+  puts: ReadonlyMap<string, Put>,
+  { bytes, bytesMax, ifAbsent }: Capacity & { readonly ifAbsent: boolean },
+): Promise<Iterable<Put>> {
+  const freeBytes = Math.max(0, bytesMax - bytes);
+  let growth = 0;
+  for (const { key, value } of puts.values()) growth += estimateItemBytes(key, value);
+  if (growth <= freeBytes) return puts.values();
+  const shrinking: Put[] = [];
+  for await (const { key, value, lease } of listKvItems(client, { prefix: findCommonPrefix(puts.keys()) })) {
+    const put = puts.get(key);
+    if (put === undefined) continue;
+    const newBytes = estimateItemBytes(key, put.value);
+    const oldBytes = estimateItemBytes(key, value) + (lease === undefined ? 0 : estimateAttachmentBytes(key));
+    growth -= ifAbsent ? newBytes : oldBytes;
+    if (oldBytes > newBytes) shrinking.push(put);
+  }
+  if (growth <= freeBytes) return new Set([...shrinking, ...puts.values()]);
+  const sizes = `it adds ${formatBytes(growth)}, and the store has ${formatBytes(freeBytes)} free of ${formatBytes(bytesMax)}`;
+  throw addSuggestions(createStateFullError(bytesMax), [], `The import does not fit: ${sizes}. Nothing was imported.`);
+}
+
+function findCommonPrefix([first = '', ...others]: Iterable<string>): string {
+  let prefix = first;
+  for (const key of others) while (!key.startsWith(prefix)) prefix = prefix.replace(/.$/su, '');
+  return prefix;
+}

@@ -1,0 +1,57 @@
+import { expect, it } from 'vitest';
+import { BulkWrite, type Put } from '../../../src/cli/kv/bulk-write.ts';
+import { fitIntoStore } from '../../../src/cli/kv/import-capacity.ts';
+import type { RaftClient } from '../../../src/client/client-types.ts';
+import { COMMAND_BYTES_MAX } from '../../../src/lib/limits.ts';
+import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { logIndex } from '../../../src/raft/model/brands.ts';
+import { LEVEL_MAX } from '../../../src/raft/model/level.ts';
+
+const put = (key: string, length = 1): Put => ({ op: 'put', key, value: '€'.repeat(length) });
+
+function createStore(...commands: readonly object[]) {
+  const machine = new KvMachine();
+  let index = 0;
+  const command = (bytes: Uint8Array) => {
+    expect(bytes.length).toBeLessThanOrEqual(COMMAND_BYTES_MAX);
+    return { response: machine.apply(logIndex(++index), bytes, LEVEL_MAX), index };
+  };
+  for (const each of commands) command(Buffer.from(JSON.stringify(each)));
+  const client = { command, query: (text: string) => machine.query(Buffer.from(text)) } as unknown as RaftClient;
+  const arrange = (puts: readonly Put[], bytesMax: number, ifAbsent = false) =>
+    fitIntoStore(client, new Map(puts.map((each) => [each.key, each])), {
+      bytes: machine.stateBytes,
+      bytesMax,
+      ifAbsent,
+    });
+  return { machine, client, arrange };
+}
+
+it.each([1, 2, 1_000])('keeps and counts an existing key among %i, also when repeated', async (length) => {
+  const { machine, client } = createStore(put('0'));
+  const puts = Array.from({ length }, (_, at) => put(String(at), 400));
+  for (const existingCount of [1, length]) {
+    const write = new BulkWrite('Imported', { ifAbsent: true });
+    await write.send(client, puts);
+
+    expect(write).toMatchObject({ existingCount, count: length - existingCount });
+    expect([machine.items.size, machine.items.get('0')?.value]).toEqual([length, '€']);
+  }
+});
+
+it.each([false, true])('accepts an import that fits exactly, and no more (if absent: %s)', async (ifAbsent) => {
+  const existing = [put('😀', 90), put('😁', 5), put('other'), { op: 'txn', changes: [put('😂')], ttlMs: 9_000 }];
+  const puts = [put('😀', 10), put('😁', 50), put('😂'), put('😃', 900)];
+  const { machine, client } = createStore(...existing);
+  await new BulkWrite('Imported', { ifAbsent }).send(client, puts);
+  const { arrange } = createStore(...existing);
+
+  expect(new Set(await arrange(puts, machine.stateBytes, ifAbsent))).toEqual(new Set(puts));
+  await expect(arrange(puts, machine.stateBytes - 1, ifAbsent)).rejects.toMatchObject({ code: 'state-full' });
+});
+
+it('frees space before it uses it', async () => {
+  const { machine, arrange } = createStore(put('a'), put('b', 90));
+
+  expect([...(await arrange([put('a', 90), put('b')], machine.stateBytes))]).toEqual([put('b'), put('a', 90)]);
+});
