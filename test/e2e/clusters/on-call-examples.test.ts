@@ -22,7 +22,7 @@ const OUTPUTS: readonly (readonly [command: RegExp, output: RegExp])[] = [
   [/log blame/, /"250" -> \(none\) by deploy-bot/],
   [/log stats/, /jobs\//],
   [/log inspect.*(--where|--since)/, /config\/limit/],
-  [/--at.*--prefix/, /config\/limit.*250/],
+  [/--at.*--prefix[^|]*$/, /config\/limit.*250/],
   [/may-stop node-3/, /node-2 is reserved/],
 ];
 
@@ -145,7 +145,7 @@ it('the on-call examples run through one address of a deployed cluster', async (
     const codes = isEndless ? [0, 130] : [shown?.startsWith('Error:') ? 3 : 0];
     expect.soft(codes, `${command}\n${all}`).toContain(exitCode);
     for (const [pattern, output] of OUTPUTS) if (pattern.test(command)) expect.soft(all, command).toMatch(output);
-    if (command.includes('kv put')) {
+    if (/kv (put|import)/.test(command)) {
       expect(await bot.get('config/limit')).toBe('250');
       // The next example is another way to undo the same delete.
       await bot.delete('config/limit');
