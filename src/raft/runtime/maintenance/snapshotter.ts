@@ -289,7 +289,9 @@ export class Snapshotter {
       const mayFreeSpace = applier.position.index === newestIndex && newestIndex > this.#onlyIndex;
       return mayFreeSpace && this.spareBytes < 0 && !this.#isSending() ? 'only' : undefined;
     }
-    const intervalBytes = computeSnapshotIntervalBytes(machine.stateBytes ?? this.#lastSnapshotBytes, logBytesMin);
+    // If the interval shrank with the state, a bulk delete would compact away the state from before it.
+    const stateBytes = Math.max(machine.stateBytes ?? 0, this.#lastSnapshotBytes);
+    const intervalBytes = computeSnapshotIntervalBytes(stateBytes, logBytesMin);
     // On a tight disk, take the snapshot early: once the new log reaches half of the spare space.
     const halfSpareBytes = this.spareBytes / 2;
     // Stop keeping the log for a peer while there is still room for the writes that arrive during the snapshot.

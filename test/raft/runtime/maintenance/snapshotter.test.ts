@@ -70,6 +70,19 @@ it('replaces a damaged snapshot even while a peer is receiving it, and retries u
   expect(save).toHaveBeenCalledTimes(2);
 });
 
+it('keeps the interval of the last snapshot after the state has shrunk', async () => {
+  const save = vi.fn(async () => ({ bytes: 1, coveredThrough: INDEX_ZERO }));
+  const core = restoredCore({ size: 3, entries: 10 });
+  const { snapshotter, applier } = createSnapshotter(core, { save }, true, { lastSnapshotBytes: 100 });
+
+  applier.appliedBytes = 99;
+  await snapshotter.checkSpace();
+  expect(save).not.toHaveBeenCalled();
+  applier.appliedBytes = 100;
+  await snapshotter.checkSpace();
+  expect(save).toHaveBeenCalledOnce();
+});
+
 it('replaces a missing snapshot once, even before the core knows of the new one', async () => {
   const core = setSnapshot(restoredCore({ size: 3, entries: 10 }), 7);
   const save = vi.fn(async () => ({ bytes: 1, coveredThrough: INDEX_ZERO }));
