@@ -27,6 +27,7 @@ export class BulkWrite {
   existingCount = 0;
   /** The index of the last confirmed transaction. */
   index: number | null = null;
+  firstIndex: number | undefined;
   #lastKey: string | undefined;
   #inFlightCount = 0;
   readonly #verb: string;
@@ -68,6 +69,7 @@ export class BulkWrite {
     this.existingCount += existing.size;
     if (existing.size > 0) return batch.filter((_, position) => !existing.has(position));
     this.index = index;
+    this.firstIndex ??= index;
     this.count += batch.length;
     return [];
   }

@@ -86,5 +86,9 @@ under ${RESERVED_PREFIX} are kept, unless the prefix begins with ${RESERVED_PREF
       { prefix, ...counts, dryRun: isDryRun, index: write.index },
       () => `${isDryRun ? 'Without --dry-run, this deletes' : 'Deleted'} ${pluralize(counts.keys, 'key')}.`,
     );
+    if (write.firstIndex !== undefined)
+      this.note(
+        `To undo this, import the state at index ${write.firstIndex - 1}: see docs/guides/operate.md#undo-the-change`,
+      );
   }
 }

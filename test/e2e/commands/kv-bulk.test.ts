@@ -22,7 +22,9 @@ it('checks a whole file first, and deletes ten pages of keys in one entry', asyn
   expect((await kv('list')).stdout).toBe('');
   const imported = JSON.parse((await importKeys(keys, '--json')).stdout);
   expect(imported).toEqual({ keys: 10_001, skipped: 0, duplicates: 0, dryRun: false, index: expect.any(Number) });
-  const deleted = JSON.parse((await kv('delete', '--prefix', 'app/', '--json')).stdout);
+  const { stdout, stderr } = await kv('delete', '--prefix', 'app/', '--json');
+  const deleted = JSON.parse(stdout);
+  expect(stderr).toContain(`the state at index ${imported.index}:`);
   expect(deleted).toEqual({ prefix: 'app/', keys: 10_000, skipped: 0, dryRun: false, index: imported.index + 1 });
   expect((await kv('list')).stdout).toBe('apple\tv\n');
 });
