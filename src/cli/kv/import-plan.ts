@@ -17,6 +17,7 @@ import {
 } from './import-items.ts';
 
 const SHOWN_KEY_LENGTH_MAX = 200;
+const AS_TEXT_SUGGESTION = 'If keys and values are text, add --format raft.';
 
 /** `skipped` counts the items that have a lease. Errors: `usage`, `too-large`. */
 export function planImport(documents: Iterable<unknown>, options: ReadOptions & { readonly ifAbsent?: boolean } = {}) {
@@ -49,7 +50,7 @@ export function planImport(documents: Iterable<unknown>, options: ReadOptions & 
 
 function hasLease({ fields: { lease, session }, isFromState }: ExportedItem): boolean {
   // A 64-bit ID is rounded, quoted or hexadecimal, but is never zero.
-  return /[^0]/.test(String(lease || 0)) || (isFromState && Boolean(session));
+  return /[^0x]/.test(String(lease || 0)) || (isFromState && Boolean(session));
 }
 
 function recordNamespace({ key, fields }: ExportedItem, namespaces: Map<string, string>): void {
@@ -70,6 +71,8 @@ function findDoubt({ key, fields: { value }, format }: ExportedItem): string | u
     return 'Some keys look like base64, but are read as text. To decode keys and values, add --format etcd.';
   if (format === 'raft' && isEncodedText(value))
     return 'Some values look like base64, but are read as text. To decode them, add --format consul.';
+  if (format === 'consul' && value && !isEncodedText(value))
+    return `Some values have control characters once they are decoded from base64. ${AS_TEXT_SUGGESTION}`;
   return undefined;
 }
 
@@ -79,7 +82,7 @@ function isEncodedText(encoded: unknown): boolean {
   return !!text && !/[^\P{C}\s]/u.test(text);
 }
 
-function buildPut({ key: exportedKey, fields, format, isFromState }: ExportedItem, ifAbsent = false): Put {
+function buildPut({ key: exportedKey, fields, format, isGuessed, isFromState }: ExportedItem, ifAbsent = false): Put {
   let key = exportedKey;
   const createError = (problem: string, suggestion?: string, code: 'usage' | 'too-large' = 'usage') => {
     const command = isFromState ? STATE_COMMAND : FORMATS[format].command;
@@ -90,13 +93,13 @@ function buildPut({ key: exportedKey, fields, format, isFromState }: ExportedIte
   const decode = (encoded: unknown, subject: string) => {
     const bytes = tryDecodeBase64(encoded);
     if (bytes === undefined)
-      throw createError(
-        `${subject} is not base64, as the ${format} format requires`,
-        'If keys and values are text, add --format raft.',
-      );
+      throw createError(`${subject} is not base64, as the ${format} format requires`, AS_TEXT_SUGGESTION);
     const text = tryDecodeUtf8(bytes);
     if (text !== undefined) return text;
-    throw createError(`${subject} is not text once it is decoded from base64 (--format ${format})`);
+    throw createError(
+      `${subject} is not text once it is decoded from base64 (--format ${format})`,
+      isGuessed ? AS_TEXT_SUGGESTION : undefined,
+    );
   };
   if (isFromState && fields.masked)
     throw createError('its value is masked', `Run "${STATE_COMMAND}" with --secrets, and without --mask.`);

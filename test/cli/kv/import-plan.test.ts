@@ -100,6 +100,8 @@ it.each([
   ['{"key":"a","value":"Yg=="}', 'Yg==', /--format consul/],
   ['{"key":"a","value":"Yg==","index":1}', 'Yg==', /^$/],
   ['{"key":"port","value":"true","session":"a"}', 'true', /^$/],
+  ['[{"key":"a","value":"Mike"}]', '2)\x1e', /--format raft/],
+  ['{"key":"a","value":"b","lease":"0x0"}', 'b', /^$/],
   ['[{"key":"a","val":"b"}]', '', /no "value"/],
   ['{"type":"item","key":"a","value":"b"}', 'b', /no header/],
   ['[{"key":"a","flags":0,"namespace":"x"},{"key":"b","flags":0}]', '', /are merged/],
