@@ -138,6 +138,8 @@ function createNotAnItemError(record: unknown, position: number): RaftError {
   if (!isRecord(record)) return createError('it is not a JSON object');
   if (isRecord(record.error))
     return createError(`the export failed with ${JSON.stringify(record.error.message ?? record.error)}`);
+  if ('Key' in record)
+    return createError('its fields are capitalized', 'If it comes from Consul, add --format consul.');
   if (Array.isArray(record.items)) return createError('it is one page of an HTTP listing');
   return createError(
     'it has no string named "key"',

@@ -26,6 +26,7 @@ export function planImport(documents: Iterable<unknown>, options: ReadOptions & 
   const warnings = new Set<string>();
   const namespaces = new Map<string, string>();
   let [skipped, duplicates, flagged] = [0, 0, 0];
+  let hasValues = false;
   for (const item of listItems(documents, options, warnings)) {
     formats.add(item.format);
     if (hasLease(item)) {
@@ -38,8 +39,10 @@ export function planImport(documents: Iterable<unknown>, options: ReadOptions & 
     if (doubt !== undefined) warnings.add(doubt);
     if (puts.has(put.key)) duplicates++;
     if (item.fields.flags) flagged++;
+    hasValues ||= item.fields.value !== undefined;
     puts.set(put.key, put);
   }
+  if (puts.size > 0 && !hasValues) warnings.add('No item has a value, so all keys get an empty one.');
   if (formats.size === 0) warnings.add('The input has no keys. Check that the export succeeded.');
   if (duplicates > 0) warnings.add(`The file has ${pluralize(duplicates, 'duplicate key')}. The last value wins.`);
   if (flagged > 0) warnings.add(`The Consul flags of ${pluralize(flagged, 'key')} are not imported.`);
@@ -115,7 +118,10 @@ function buildPut({ key: exportedKey, fields, format, isGuessed, isFromState }: 
       'If the items come from etcd or Consul, add --format etcd or --format consul.',
     );
   if (typeof value !== 'string')
-    throw createError('its value is not text (a JSON string)', `To convert the values: jq '.value |= tostring' FILE`);
+    throw createError(
+      'its value is not text (a JSON string)',
+      `To convert the values: jq '[.] | flatten[] | .value |= tostring' FILE`,
+    );
   const put = { op: 'put', key, value } as const;
   const bytes = countChangeBytes(put, ifAbsent);
   if (bytes <= COMMAND_BYTES_MAX) return put;

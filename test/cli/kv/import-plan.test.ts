@@ -102,6 +102,7 @@ it.each([
   ['{"key":"port","value":"true","session":"a"}', 'true', /^$/],
   ['[{"key":"a","value":"Mike"}]', '2)\x1e', /--format raft/],
   ['{"key":"a","value":"b","lease":"0x0"}', 'b', /^$/],
+  ['{"key":"YQ==","mod_revision":1}', '', /No item has a value/],
   ['[{"key":"a","val":"b"}]', '', /no "value"/],
   ['{"type":"item","key":"a","value":"b"}', 'b', /no header/],
   ['[{"key":"a","flags":0,"namespace":"x"},{"key":"b","flags":0}]', '', /are merged/],
