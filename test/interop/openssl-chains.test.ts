@@ -1,7 +1,7 @@
 // A company's root signs one intermediate CA per cluster. OpenSSL makes every certificate.
 
 import { execFile, execFileSync } from 'node:child_process';
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, get } from 'node:https';
@@ -15,7 +15,6 @@ import { DAY_MS } from '../../src/lib/time.ts';
 import { openPool } from '../../src/net/http/open-pool.ts';
 import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
-import { signToken } from '../../src/net/tls/token.ts';
 import { startNode } from '../../src/node/start-node.ts';
 import { createSocketDialer } from '../../src/raft/transport/socket-stream.ts';
 import { eventually } from '../support/eventually.ts';
@@ -199,8 +198,9 @@ describe('a node', () => {
     ['prod policy root', 'root', /^200/],
   ])('with the CAs "%s" answers a cached token of %s with %s once a CA has expired', async (cas, signer, status) => {
     const { url } = await start(`prod-node ${cas}`);
-    const key = createPrivateKey(read(`${signer}.key`));
-    const token = signToken({ name: 'ann', role: 'read' }, Date.now() + 2_000 * DAY_MS, key);
+    const caDirectory = temporaryDirectory();
+    writeFileSync(join(caDirectory, 'ca.key'), read(`${signer}.key`));
+    const token = CertificateAuthority.openForTokens(caDirectory).issueToken({ name: 'ann', role: 'read' }, 2_000);
     const send = () => request(url, 'staging-admin', '/raft/status', { authorization: `Bearer ${token}` });
     expect(await send()).toMatch(/^200/);
     advanceClock(signer === 'root' ? 1_000 : 3);

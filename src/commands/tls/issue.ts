@@ -87,12 +87,13 @@ client commands also read its path from RAFT_TLS. The log records the client's n
     const { args, flags } = await this.parse(TlsIssue);
     const { node: nodeId, days = DEFAULT_VALIDITY_DAYS, host: hosts } = flags;
     const identity = addScope(resolveIdentity(args.name, nodeId, flags.role), flags.prefix, flags['read-prefix']);
-    const authority = CertificateAuthority.open(resolveCaDirectory(flags.ca));
+    const directory = resolveCaDirectory(flags.ca);
     for (const warning of listScopeWarnings(identity)) this.note(`Warning: ${warning}`);
     if (flags.token) {
-      const token = authority.issueToken(identity, days);
+      const token = CertificateAuthority.openForTokens(directory).issueToken(identity, days);
       return this.printResult({ ...identity, token }, () => token);
     }
+    const authority = CertificateAuthority.open(directory);
     const fileName = nodeId === undefined ? identity.name : `node-${nodeId}`;
     const existing = authority.readIssuedSubject(fileName);
     if (existing !== undefined && !isSameCaller(existing, identity))

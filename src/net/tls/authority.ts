@@ -78,13 +78,22 @@ export class CertificateAuthority {
 
   /** Throws `no-such-file` if `directory` contains no CA, or `configuration` if the CA is unusable. */
   static open(directory: string): CertificateAuthority {
+    return CertificateAuthority.#read(directory, { needsRoot: true });
+  }
+
+  /** A token needs only the key, so the user's own CA can sign one, even an intermediate. */
+  static openForTokens(directory: string): Pick<CertificateAuthority, 'issueToken'> {
+    return CertificateAuthority.#read(directory, { needsRoot: false });
+  }
+
+  static #read(directory: string, { needsRoot }: { readonly needsRoot: boolean }): CertificateAuthority {
     try {
       const { path, text } = toPemFile(join(directory, KEY_FILE), readFileSync(join(directory, KEY_FILE)));
       const key = findPemPrivateKey(text);
       if (key === undefined && hasEncryptedKey(text))
         throw createPassphraseError(path, join(directory, CERTIFICATE_FILE));
       const certificates = parsePemCertificates(text);
-      assert(certificates.some(isRootCertificate), 'It has a certificate');
+      assert(!needsRoot || certificates.some(isRootCertificate), 'It has a certificate');
       return new CertificateAuthority(directory, certificates.join(''), createPrivateKey(key ?? ''));
     } catch (cause) {
       if (cause instanceof RaftError) throw cause;
@@ -129,6 +138,8 @@ export class CertificateAuthority {
 
   /** Issues a bearer token, for clients without a certificate. */
   issueToken(caller: Caller, days: number): string {
+    if (this.#key.asymmetricKeyType !== 'ec')
+      throw new RaftError('configuration', 'Tokens need a CA with an elliptic-curve key. Use a client certificate.');
     return signToken(caller, Date.now() + days * DAY_MS, this.#key);
   }
 
