@@ -75,6 +75,10 @@ export class CoreDriver {
     this.#rounds = new Rounds(deps.core, deps.clock, () => this.#schedulePass());
   }
 
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
   start(): void {
     this.#lastPassAtMs = this.#clock.nowMs();
     this.#tickDueAtMs = Number.POSITIVE_INFINITY;

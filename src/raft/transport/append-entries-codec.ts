@@ -58,14 +58,24 @@ export function isPlainSuccess(response: Response | null): response is AppendEnt
 }
 
 export function encodeAppendSuccess(response: AppendEntriesResponse): Uint8Array {
-  const bytes = allocateUnsafe(UINT64_BYTES);
-  setUint64(bytes, 0, response.term);
-  return bytes;
+  return encodeInteger(response.term);
 }
 
 /** Returns undefined if the bytes are malformed. */
 export function decodeAppendSuccess(bytes: Uint8Array): AppendEntriesResponse | undefined {
-  const responseTerm = getUint64(bytes, 0);
-  if (bytes.length !== UINT64_BYTES || responseTerm > Number.MAX_SAFE_INTEGER) return undefined;
+  const responseTerm = decodeInteger(bytes);
+  if (responseTerm === undefined) return undefined;
   return { type: 'appendEntriesResponse', term: term(responseTerm), success: true };
+}
+
+export function encodeInteger(value: number): Uint8Array {
+  const bytes = allocateUnsafe(UINT64_BYTES);
+  setUint64(bytes, 0, value);
+  return bytes;
+}
+
+/** Returns undefined if the bytes are not one safe integer. */
+export function decodeInteger(bytes: Uint8Array): number | undefined {
+  const value = bytes.length === UINT64_BYTES ? getUint64(bytes, 0) : undefined;
+  return Number.isSafeInteger(value) ? value : undefined;
 }

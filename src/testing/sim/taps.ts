@@ -35,6 +35,7 @@ export function tapTransport(transport: Required<Transport>, getTaps: () => read
   return {
     links: () => transport.links(),
     findDispute: (node) => transport.findDispute(node),
+    requestReadIndex: (leader, term) => transport.requestReadIndex(leader, term),
     stop: () => transport.stop(),
     send(to, envelope) {
       for (const tap of getTaps()) tap.onRequestSent?.(to, envelope);
@@ -57,6 +58,7 @@ export function tapTransport(transport: Required<Transport>, getTaps: () => read
           for (const tap of getTaps()) tap.onResponseReceived?.(from, requestId, response);
           handlers.response(from, requestId, response);
         },
+        readIndex: async (from, term) => await handlers.readIndex?.(from, term),
         lost: handlers.lost.bind(handlers),
         progressed: handlers.progressed.bind(handlers),
         compared: handlers.compared.bind(handlers),

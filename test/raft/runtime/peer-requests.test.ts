@@ -29,7 +29,8 @@ function afterMismatch(kind: 'foreign' | 'outnumbered' | 'twin', entries: number
       driver: { enqueue: unused },
     }),
     recorder: new StatsRecorder(new SimClock(), () => null),
-    driver: { enqueue: unused },
+    driver: { enqueue: unused, isStopped: false },
+    readIndex: unused,
     transport: { start: unused, send: unused, stop: unused },
     onFailure: ({ code }) => happened.push(`stops: ${code}`),
   });
