@@ -89,6 +89,7 @@ export class StatsRecorder {
   #leaderSinceMs: number | null = null;
   #writingSinceMs: number | null = null;
   #lastWriteEndedAtMs = Number.NEGATIVE_INFINITY;
+  #lastWriteMs = 0;
 
   constructor(clock: Clock, usage: () => ProcessUsage | null) {
     this.#clock = clock;
@@ -121,6 +122,11 @@ export class StatsRecorder {
     return this.#writingSinceMs === null ? this.#clock.nowMs() - this.#lastWriteEndedAtMs : 0;
   }
 
+  /** How long the last disk write took, or the current one so far, if that is longer. */
+  get latestWriteMs(): number {
+    return Math.max(this.#lastWriteMs, this.#getCurrentWriteDurationMs());
+  }
+
   recordWriteStart(): void {
     this.#writingSinceMs = this.#clock.nowMs();
   }
@@ -129,7 +135,8 @@ export class StatsRecorder {
     const tookMs = this.#getCurrentWriteDurationMs();
     this.#writingSinceMs = null;
     this.#lastWriteEndedAtMs = this.#clock.nowMs();
-    this.#latencies.disk.record(hardState === undefined ? tookMs : tookMs / HARD_STATE_SYNCS);
+    this.#lastWriteMs = hardState === undefined ? tookMs : tookMs / HARD_STATE_SYNCS;
+    this.#latencies.disk.record(this.#lastWriteMs);
     if (entries.length > 0) {
       this.#writeTotals.count++;
       this.#writeTotals.entries += entries.length;
