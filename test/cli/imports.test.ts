@@ -36,10 +36,16 @@ describe('a command', () => {
       // `raft chaos` always runs the library's client, which it tests along with the cluster.
       const expected = name === 'chaos.ts' ? ['undici'] : [];
       expect(
-        SLOW.filter((slow) => imports.has(slow)),
+        SLOW.filter((slow) => [...imports].some((path) => path === slow || path.startsWith(`${slow}/`))),
         name,
       ).toEqual(expected);
     }
+  });
+
+  it("that runs a node does not load undici's index", async () => {
+    const imports = await listLoaded(join(COMMANDS, '../index.ts'));
+    expect(imports).toContain('undici/lib/dispatcher/pool.js');
+    expect(imports).not.toContain('undici');
   });
 
   it('that checks a log does not load what it rarely needs', async () => {

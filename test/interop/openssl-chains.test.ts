@@ -12,6 +12,7 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import { DAY_MS } from '../../src/lib/time.ts';
+import { sendExchange } from '../../src/net/http/exchange.ts';
 import { openPool } from '../../src/net/http/open-pool.ts';
 import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
@@ -250,9 +251,8 @@ describe('a client without a root', () => {
       );
 
     expect(await connects(client.command('put color blue', { timeoutMs: 60_000 }))).toBe(isTrusted);
-    expect(await connects(pool.request({ method: 'GET', path: '/livez' }).then(({ body }) => body.dump()))).toBe(
-      isTrusted,
-    );
+    const probe = { method: 'GET', path: '/livez', headers: {}, timeoutMs: 60_000, responseBytesMax: 1024 } as const;
+    expect((await sendExchange(pool, probe)).type).toBe(isTrusted ? 'answered' : 'failed');
     const onClose = vi.fn();
     const stream = createSocketDialer({ credentials, acceptsPlain: false }, 60_000)(url, { onData: () => {}, onClose });
     await eventually('the stream opens or closes', () => stream.certifiedId ?? onClose.mock.calls[0]);

@@ -1,4 +1,7 @@
-import { buildConnector, Pool } from 'undici';
+// undici's index also loads its fetch and WebSocket, and through them Node's own copy of undici: 5 MiB in all. Without
+// the index, a pool has `dispatch`, but not `request` or `stream`.
+import buildConnector from 'undici/lib/core/connect.js';
+import Pool from 'undici/lib/dispatcher/pool.js';
 import type { ClientCredentials } from '../tls/credentials.ts';
 import { lookUpHost } from './dns-lookup.ts';
 
