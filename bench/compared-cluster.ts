@@ -138,7 +138,10 @@ export class Cluster implements AsyncDisposable {
 
   /** Waits like `waitForLeader`, and returns what a client needs. */
   async findTarget(): Promise<Target> {
-    const leader = await this.waitForLeader();
+    return this.getTarget(await this.waitForLeader());
+  }
+
+  getTarget(leader: Node): Target {
     const urls = [leader, ...this.nodes.filter((node) => node !== leader)].map(({ url }) => url);
     return { system: this.system, urls, tls: this.tls };
   }

@@ -1,9 +1,10 @@
 import type { Target } from './clients.ts';
 import type { Cluster } from './compared-cluster.ts';
-import type { Job } from './library-worker.ts';
+import { readCpuMs } from './cpu-time.ts';
+import type { Job, MixedResult } from './library-worker.ts';
 import { CHECKOUT } from './raft.ts';
 import { Worker } from './worker.ts';
-import type { Load, Throughput } from './workload.ts';
+import type { Load, Measurement, MixedLoad, Throughput } from './workload.ts';
 
 /** A client library in a process of its own, so that it stays warm and shares no heap with the other library. */
 export class LibraryLoad implements AsyncDisposable {
@@ -20,8 +21,10 @@ export class LibraryLoad implements AsyncDisposable {
   }
 
   /** The client can reach only the nodes of `target`. */
-  runAt(target: Target, load: Load): Promise<Throughput> {
-    return this.#worker.run({ target, load });
+  async runAt(target: Target, mixedLoad: MixedLoad): Promise<Measurement> {
+    const startCpuMs = readCpuMs(this.#cluster);
+    const result = await this.#worker.run<MixedResult>({ target, mixedLoad });
+    return { ...result, nodeCpuMs: readCpuMs(this.#cluster) - startCpuMs };
   }
 
   /** Returns the milliseconds from creating a client until it has completed `count` concurrent writes. */

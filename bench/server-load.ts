@@ -1,6 +1,5 @@
 /** Loads from programs in C, which leave most of the CPU to the servers: wrk for raft, h2load (gRPC) for etcd. */
 import { execFile } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -9,21 +8,13 @@ import { promisify } from 'node:util';
 import { killOnExit } from './cleanup.ts';
 import type { Cluster } from './compared-cluster.ts';
 import { computeP99 } from './rounds.ts';
-import { GRPC_CALLS, KEY, KEYS, type Load, type Throughput, VALUE } from './workload.ts';
+import { GRPC_CALLS, KEY, KEYS, type Load, STREAMS_MAX, type Throughput, VALUE } from './workload.ts';
 
 const SCRIPT = join(import.meta.dirname, 'wrk.lua');
-/** gRPC clients share connections. */
-const STREAMS_MAX = 16;
 
 export const SERVER_LOAD_METHOD =
   `wrk sends HTTP/1.1 to raft, with a connection for each request in flight, and writes ${KEYS.toLocaleString('en-US')} keys. ` +
   `h2load sends gRPC to etcd, with up to ${STREAMS_MAX} streams on a connection, and writes one key. Both read one key.`;
-
-interface WrkOptions {
-  readonly token?: string | undefined;
-  /** If given, writes use new sessions that open at this index. */
-  readonly sessionsOpenedAt?: number | undefined;
-}
 
 export async function runServerLoad(cluster: Cluster, load: Load): Promise<Throughput> {
   const { url } = await cluster.waitForLeader();
@@ -46,33 +37,20 @@ export async function timeNewConnections(cluster: Cluster, count: number): Promi
   return elapsedMs;
 }
 
-export async function runWrk(
-  url: string,
-  { kind, inFlight, seconds }: Load,
-  { token, sessionsOpenedAt }: WrkOptions = {},
-): Promise<Throughput> {
-  const headers = token === undefined ? [] : ['-H', `Authorization: Bearer ${token}`];
-  const sessions = sessionsOpenedAt === undefined ? [] : [randomBytes(14).toString('hex'), String(sessionsOpenedAt)];
-  const target =
-    kind === 'write' ? [`${url}/raft/command`, '--', VALUE, String(KEYS), ...sessions] : [`${url}/kv/${KEY}`];
+async function runWrk(url: string, { kind, inFlight, seconds }: Load): Promise<Throughput> {
+  const target = kind === 'write' ? [`${url}/raft/command`, '--', VALUE, String(KEYS)] : [`${url}/kv/${KEY}`];
   // By default, wrk omits responses that take over 2 s from its percentiles.
   const flags = ['-t1', `-c${inFlight}`, `-d${seconds}s`, '--timeout=30s', '-s', SCRIPT];
-  const output = await run('wrk', [...flags, ...headers, ...target]);
+  const output = await run('wrk', [...flags, ...target]);
   const result: Throughput & { readonly errors: number } = JSON.parse(output.slice(output.lastIndexOf('{')));
   if (result.errors > 0 || result.perSecond === 0) throw new Error(`Requests to raft failed:\n${output}`);
   return result;
 }
 
-export async function runH2load(
-  url: string,
-  { kind, inFlight, seconds }: Load,
-  directory: string,
-): Promise<Throughput> {
+async function runH2load(url: string, { kind, inFlight, seconds }: Load, directory: string): Promise<Throughput> {
   const { path, body } = GRPC_CALLS[kind];
-  // Loads on different nodes may run at the same time.
-  const { port } = new URL(url);
-  const bodyFile = join(directory, `request-${port}`);
-  const logFile = join(directory, `latencies-${port}`);
+  const bodyFile = join(directory, 'request');
+  const logFile = join(directory, 'latencies');
   writeFileSync(bodyFile, body);
   rmSync(logFile, { force: true });
   const output = await run('h2load', [

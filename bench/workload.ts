@@ -5,7 +5,10 @@ export const KIND_TITLES = { write: 'durable writes', read: 'linearizable reads'
 
 export const KEY = 'key';
 export const KEYS = 100_000;
+export const MIXED_KEYS = 10_000;
 export const VALUE = 'v'.repeat(128);
+/** The requests in flight on a gRPC connection that they share. */
+export const STREAMS_MAX = 16;
 
 export interface Load {
   readonly kind: Kind;
@@ -18,6 +21,26 @@ export interface Throughput {
   readonly requests: number;
   readonly perSecond: number;
   readonly p99Ms: number;
+}
+
+/** Reads and writes of random keys among `MIXED_KEYS`, which must exist. */
+export interface MixedLoad extends Omit<Load, 'kind'> {
+  readonly writePercent: number;
+}
+
+/** The result of a `MixedLoad`. */
+export interface Measurement {
+  /** Those that succeeded, without the paced reads. */
+  readonly requests: number;
+  readonly pacedReads: number;
+  readonly seconds: number;
+  /** Of all nodes together. */
+  readonly nodeCpuMs: number;
+  readonly clientCpuMs: number;
+  /** Acknowledged writes, including those before and after the measured time. */
+  readonly writes: number;
+  /** Failed requests, including those before and after the measured time. */
+  readonly errors: number;
 }
 
 const RANGE_REQUEST = Buffer.concat([Buffer.of(0x0a, KEY.length), Buffer.from(KEY)]);
