@@ -17,6 +17,7 @@ import { PeerTransport } from '../../raft/transport/peer-transport.ts';
 import { StreamWire, serveStream } from '../../raft/transport/stream-wire.ts';
 import type { Wire, WireMessage, WireReply } from '../../raft/transport/wire.ts';
 import { createSimForwarder } from './clients/forward.ts';
+import { OLD_RELEASE } from './faults/releases.ts';
 import { type AppliedCommand, formatIncarnation, getNodeStatus, SimNode } from './node.ts';
 import { type Tap, tapStore, tapTransport } from './taps.ts';
 import { SimClock } from './world/clock.ts';
@@ -243,6 +244,7 @@ export class SimCluster {
     const clock = this.createNodeClock(node);
     const runId = `${node.id}.${generation}`;
     const filter = new HelloFilter(runId, node.hasOldDataLossRules, getTaps);
+    const knowsReadTerm = node.release !== OLD_RELEASE && !node.hasOldDataLossRules;
     server.connect({
       open: async (networkNode) => {
         // A killed process keeps running, and gets here if it ignores a disk error. It must not take its successor's place.
@@ -260,10 +262,15 @@ export class SimCluster {
           listensAt: () => undefined,
           ...(node.hasMoved ? { moved: new Map([[node.id, address]]) } : {}),
         });
-        const receive = filter.wrapReceive((wireMessage, reply) => transport.receive(wireMessage, reply));
+        const receive = filter.wrapReceive((wireMessage, reply) =>
+          transport.receive(knowsReadTerm ? wireMessage : { ...wireMessage, readTerm: undefined }, reply),
+        );
         this.#streams.listen(address, (accept) => serveStream(accept, receive));
         return {
-          transport: tapTransport(transport, getTaps),
+          transport: {
+            ...tapTransport(transport, getTaps),
+            ...(!knowsReadTerm && { requestReadIndex: async () => undefined }),
+          },
           forward: createSimForwarder({
             clusterId: this.id,
             from: address,
@@ -462,12 +469,14 @@ class HelloFilter {
     return {
       retain: (addresses) => wire.retain(addresses),
       stop: () => wire.stop(),
-      send: (to, wireMessage, onReply) =>
+      send: (to, wireMessage, onReply) => {
+        if (wireMessage.readTerm !== undefined) for (const tap of this.#getTaps()) tap.onReadRequestSent?.();
         wire.send(to, this.#stripNewFields(wireMessage), (reply) => {
           if (reply.type === 'refused' && isDataLoss(reply.problem))
             for (const tap of this.#getTaps()) tap.onDataLossReported?.(reply.hello.id, reply.problem);
           onReply(this.#stripNewFields(reply));
-        }),
+        });
+      },
     };
   }
 

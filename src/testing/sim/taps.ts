@@ -16,6 +16,10 @@ export interface Tap {
   /** Called when a peer reports that this process has lost data. */
   onDataLossReported?(reporterId: NodeId, finding: Finding): void;
   onResponseReceived?(from: NodeId, requestId: number, response: Response): void;
+  /** Called when this process asks for a read index on a peer stream. */
+  onReadRequestSent?(): void;
+  /** `redeliver` passes the peer's request for a read index to the node again. */
+  onReadRequestReceived?(redeliver: () => void): void;
 }
 
 /** Makes a store report its writes to the taps. `getTaps` returns an empty list once the process is dead. */
@@ -58,7 +62,10 @@ export function tapTransport(transport: Required<Transport>, getTaps: () => read
           for (const tap of getTaps()) tap.onResponseReceived?.(from, requestId, response);
           handlers.response(from, requestId, response);
         },
-        readIndex: async (from, term) => await handlers.readIndex?.(from, term),
+        async readIndex(from, term) {
+          for (const tap of getTaps()) tap.onReadRequestReceived?.(() => void handlers.readIndex?.(from, term));
+          return await handlers.readIndex?.(from, term);
+        },
         lost: handlers.lost.bind(handlers),
         progressed: handlers.progressed.bind(handlers),
         compared: handlers.compared.bind(handlers),

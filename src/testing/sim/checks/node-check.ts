@@ -23,6 +23,7 @@ export class NodeCheck implements Tap {
   /** What the node has on disk. Undefined before its first start. */
   durable: DurableState | undefined;
   leaderRequestCount = 0;
+  readRequestCount = 0;
   #dataLossCountAtStart = 0;
   /** Where the node's log ended before it truncated durable entries at startup. */
   #lastPositionBeforeTruncation: LogPosition | undefined;
@@ -108,6 +109,10 @@ export class NodeCheck implements Tap {
     return (response) => {
       if ('success' in response && response.success) this.#checkAcknowledgement(request);
     };
+  }
+
+  onReadRequestSent(): void {
+    this.readRequestCount++;
   }
 
   onResponseReceived(_from: NodeId, _requestId: number, { term }: Response): void {

@@ -62,19 +62,22 @@ export class SafetyChecks {
 
   /**
    * Records the start of a linearizable read. Call the returned function when the read succeeds: it checks that a
-   * majority has received a leader's request in between (dissertation §6.4). The check passes if the membership
-   * changed, because the relevant configuration is then unknown.
+   * majority has received a leader's request in between (dissertation §6.4), or that a node which is a majority
+   * together with the leader has asked for a read index. The check passes if the membership changed, because the
+   * relevant configuration is then unknown.
    */
   beginRead(): () => void {
     const nodesAtStart = [...this.#nodeChecks].map(([{ id }, check]) => ({
       id,
       check,
       requestCountAtStart: check.leaderRequestCount,
+      readCountAtStart: check.readRequestCount,
       configurationIndexAtStart: check.durable?.latestConfiguration.index,
     }));
     return () => {
       const wasReached = (id: string) =>
         nodesAtStart.some((node) => node.id === id && node.check.leaderRequestCount > node.requestCountAtStart);
+      const requesters = nodesAtStart.filter((node) => node.check.readRequestCount > node.readCountAtStart);
       const hasConfirmedLeader = nodesAtStart.some(
         ({ id: leaderId, check: { durable }, configurationIndexAtStart }) => {
           if (durable === undefined) return false;
@@ -83,9 +86,12 @@ export class SafetyChecks {
             durable.latestConfiguration.index !== configurationIndexAtStart ||
             collectLoggedConfigurations(durable.pendingWrite?.entries ?? []).length > 0;
           // Ignore the old voters: the disk may still show a joint configuration that the leader has already left.
+          const isMajority = (isCounted: (id: string) => boolean) =>
+            hasJointMajority({ ...configuration, oldVoters: null }, (id) => id === leaderId || isCounted(id));
           return (
             isMembershipChanging ||
-            hasJointMajority({ ...configuration, oldVoters: null }, (id) => id === leaderId || wasReached(id))
+            isMajority(wasReached) ||
+            requesters.some((node) => isMajority((id) => id === node.id))
           );
         },
       );

@@ -145,12 +145,17 @@ export class FaultInjector {
    * connection preserves order, but a message on an old connection can arrive after those on a newer one.
    */
   createDuplicatingTap(node: SimNode): Tap {
+    const duplicate = (redeliver: () => void): void => {
+      const delayMs = this.duplicateDelaysMs.get(node);
+      if (delayMs === undefined) return;
+      this.cluster.createNodeClock(node).after(delayMs, () => node.server?.isRunning === true && redeliver());
+    };
     return {
+      onReadRequestReceived: duplicate,
       onRequestReceived: (request, redeliver) => {
-        const delayMs = this.duplicateDelaysMs.get(node);
-        if (delayMs === undefined || this.#duplicatedRequests.has(request)) return undefined;
+        if (!this.duplicateDelaysMs.has(node) || this.#duplicatedRequests.has(request)) return undefined;
         this.#duplicatedRequests.add(request);
-        this.cluster.createNodeClock(node).after(delayMs, () => node.server?.isRunning === true && redeliver());
+        duplicate(redeliver);
         return undefined;
       },
     };
