@@ -1,5 +1,6 @@
 import type { Effects } from '../../../src/raft/core/effects.ts';
 import { isRequest } from '../../../src/raft/core/messages.ts';
+import { isConfirmedByRequest } from '../../../src/raft/core/reads.ts';
 import { logIndex, type NodeId } from '../../../src/raft/model/brands.ts';
 import {
   describeCore,
@@ -34,6 +35,7 @@ import {
  *   propose ID TEXT…                  commands, appended as one batch
  *   propose-marked ID TEXT…           the same, but that they begin with the mark of our own entries
  *   read ID                           a linearizable read
+ *   ask FROM->TO…                     FROM asks for a read index, in its current term; whether that confirms the read
  *   change ID voters=ID,… [learners=ID,…] [expect=INDEX] [forced=yes]
  *                                     somebody asks for other members
  *   transfer ID [TARGET]              somebody asks the leader to hand over
@@ -76,6 +78,7 @@ export class Interpreter {
       return [];
     }
     if (word === 'nodes') this.#sandbox = this.#create(args);
+    else if (word === 'ask') this.#lines.note(...args.map((link) => askForReadIndex(this.#sandbox, link)));
     else this.#dispatch(word, args);
     return this.#lines.take();
   }
@@ -258,6 +261,14 @@ function drop(box: Sandbox, args: readonly string[]): void {
   const match = onLink(args[0]);
   const kept = box.wire.filter((message) => !match(message));
   box.wire.splice(0, box.wire.length, ...kept);
+}
+
+function askForReadIndex(box: Sandbox, link: string): string {
+  const { from, to } = linkOf(link);
+  const { currentTerm } = box.node(from).core;
+  const { core } = box.node(to);
+  const verdict = isConfirmedByRequest(core, from, currentTerm) ? `read index ${core.commitIndex}` : 'not confirmed';
+  return `${from} asks ${to} in term ${currentTerm}: ${verdict}`;
 }
 
 function lose(box: Sandbox, from: NodeId, to: NodeId): void {

@@ -2,10 +2,9 @@ import { describe, expect, it, vi } from 'vitest';
 import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
-import { logIndex } from '../../../src/raft/model/brands.ts';
 import { type CommandOptions, type QueryOptions, SENDER } from '../../../src/raft/service.ts';
 import type { SimClusterOptions } from '../../../src/testing/sim/cluster.ts';
-import { calmCluster, nextLeader, outcomeOf, runUntil, serverOf } from '../../support/sim-scenario.ts';
+import { calmCluster, nextLeader, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
 import { sessionId } from '../machine/sessions.ts';
 
 class OwnQueries extends KvMachine {
@@ -16,7 +15,9 @@ class OwnQueries extends KvMachine {
 
 async function start(roundTripMs = 2, options: Partial<SimClusterOptions> = {}) {
   const network = { delayMsMin: roundTripMs / 2, delayMsMax: roundTripMs / 2, lossProbability: 0 };
-  const { cluster, leader } = await calmCluster(3, { network, ...options });
+  const readIndex = vi.fn();
+  const createTaps = () => [{ onReadRequestReceived: readIndex }];
+  const { cluster, leader } = await calmCluster(3, { network, createTaps, ...options });
   const follower = cluster.nodes.find((node) => node !== leader) ?? expect.unreachable();
   const settle = <T>(promise: Promise<T>) => outcomeOf(cluster, promise);
   const idle = (ms: number) => cluster.clock.run(cluster.clock.nowMs() + ms);
@@ -43,7 +44,6 @@ async function start(roundTripMs = 2, options: Partial<SimClusterOptions> = {}) 
   await put('a first');
   await idle(500);
   const forwarded = vi.spyOn(serverOf(leader), 'query');
-  const readIndex = vi.spyOn(serverOf(leader), 'readIndex');
   return { cluster, leader, follower, settle, idle, put, query, read, send, measureMs, forwarded, readIndex };
 }
 
@@ -123,19 +123,6 @@ describe('a follower forwards', () => {
     expect(forwarded).toHaveBeenCalledTimes(2);
   });
 
-  it('reads once it knows that its state differs', async () => {
-    const machines = new Map<string, KvMachine>();
-    const { cluster, follower, settle, put, read } = await start(2, {
-      createMachine: (_, { id }) => machines.set(id, new KvMachine()).get(id) ?? expect.unreachable(),
-    });
-    const machine = machines.get(follower.id) ?? expect.unreachable();
-    vi.spyOn(machine, 'apply').mockReturnValueOnce(encodeUtf8('{}'));
-    await put('a second');
-    await runUntil(cluster, 10_000, () => serverOf(follower).stats().differences.length > 0);
-
-    expect(await settle(read())).toBe('second');
-  });
-
   it('the reads that are in progress when it stops', async () => {
     const { follower, settle, idle, read } = await start(80);
     const value = read();
@@ -144,11 +131,36 @@ describe('a follower forwards', () => {
     expect(await settle(value)).toBe('first');
   });
 
-  it('a read whose read index is below its own commit index', async () => {
-    const { settle, read, forwarded, readIndex } = await start();
-    readIndex.mockResolvedValueOnce(logIndex(1));
+  it.each([
+    { syncMs: 0, count: 0 },
+    { syncMs: 50, count: 5 },
+  ])('$count of 5 reads that follow a write, if a sync takes $syncMs ms more', async ({ syncMs, count }) => {
+    const { follower, settle, idle, put, read, measureMs, forwarded } = await start();
+    follower.syncMs = syncMs;
+    // The follower first measures its disk and the way to the leader.
+    for (let round = 0; round < 5; round++) await put('b warm').then(() => idle(200));
     await settle(read());
-    expect(forwarded).toHaveBeenCalledTimes(1);
+
+    for (let round = 0; round < 5; round++) {
+      await put(`a ${round}`);
+      const value = read();
+      expect(await measureMs(value)).toBeLessThan(15);
+      expect(await value).toBe(`${round}`);
+      await idle(200);
+      // With nothing left to write, the disk does not matter.
+      expect(await settle(read())).toBe(`${round}`);
+    }
+    expect(forwarded).toHaveBeenCalledTimes(count);
+  });
+
+  it('no read for a write that is on its disk sooner than the leader would answer', async () => {
+    const { follower, settle, put, read, forwarded } = await start(20);
+    follower.syncMs = 35;
+    await settle(read());
+    await put('a second');
+
+    expect(await settle(read())).toBe('second');
+    expect(forwarded).not.toHaveBeenCalled();
   });
 
   it.each(['get large', 'nonsense'])("a batch of a user's queries in two steps: %s", async (text) => {

@@ -14,7 +14,9 @@ const toValue = (response: Uint8Array | undefined) => response && JSON.parse(dec
 
 async function startCluster() {
   const queriedNodes: string[] = [];
+  const readIndex = vi.fn();
   const cluster = new SimCluster({
+    createTaps: () => [{ onReadRequestReceived: readIndex }],
     seed: 1,
     size: 3,
     network: { delayMsMin: 1, delayMsMax: 1, lossProbability: 0 },
@@ -58,13 +60,26 @@ async function startCluster() {
   };
   await idle(500);
   await put('a first');
-  return { cluster, leader, follower, followers, queriedNodes, settle, idle, put, read, send, isolate, watch };
+  return {
+    cluster,
+    leader,
+    follower,
+    followers,
+    queriedNodes,
+    readIndex,
+    settle,
+    idle,
+    put,
+    read,
+    send,
+    isolate,
+    watch,
+  };
 }
 
 describe('the queries of a follower', () => {
   it('run there, and share a read index only if they precede its request', async () => {
-    const { leader, follower, queriedNodes, settle, idle, read } = await startCluster();
-    const readIndex = vi.spyOn(serverOf(leader), 'readIndex');
+    const { follower, queriedNodes, readIndex, settle, idle, read } = await startCluster();
     const early = [read(), read()];
     await idle(1);
     expect(await settle(Promise.all([...early, read()]))).toEqual(['first', 'first', 'first']);

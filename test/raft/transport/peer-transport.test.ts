@@ -62,6 +62,10 @@ class World {
         heard.push(`${message.type} of ${from}${isReachable ? '' : ', unreachable'}`);
         reply(GRANTED);
       },
+      readIndex: async (from, readTerm) => {
+        heard.push(`read of ${from} in term ${readTerm}`);
+        return logIndex(7);
+      },
       response: (from) => heard.push(`answer of ${from}`),
       lost: (to) => heard.push(`lost to ${to}`),
       progressed: () => {},
@@ -136,6 +140,29 @@ it('a node that was started on an older copy is told so, and its messages and an
   expect(one.heard).not.toContain('preVote of 2');
   expect(one.heard).toContain('lost to 2');
   expect(one.heard).toContainEqual(expect.stringContaining('node 2 was started with older data'));
+});
+
+describe.each<readonly [string, Partial<Hello>, boolean]>([
+  ['its own data', {}, true],
+  ['an older copy', { lastIndex: logIndex(7) }, false],
+  ['data that it knows to be outdated', { isOutdated: true }, false],
+  ['a replaced directory', { incarnation: 'other' }, false],
+  ['a directory that has rejoined unnoticed', { incarnation: 'other', memberAt: logIndex(11) }, false],
+])('a node that was restarted on %s', (_, change, isCounted) => {
+  it(`${isCounted ? 'confirms' : 'does not confirm'} a read, as follower or as leader`, async () => {
+    const world = new World();
+    const one = world.start(helloOf('1'), memoryOf(helloOf('2')));
+    const two = world.start(helloOf('2', { startCount: 2, run: 'again', ...change }));
+    await world.pass(2);
+    const answers = [
+      two.transport.requestReadIndex(nodeId('1'), term(3)),
+      one.transport.requestReadIndex(nodeId('2'), term(3)),
+    ];
+    await world.pass(1);
+
+    expect(await Promise.all(answers)).toEqual(isCounted ? [7, 7] : [undefined, undefined]);
+    expect(one.heard.includes('read of 2 in term 3')).toBe(isCounted);
+  });
 });
 
 it('a program that is too old is refused, but may answer the leader, which then sends it what stops it', async () => {

@@ -1,0 +1,108 @@
+import { describe, expect, it, vi } from 'vitest';
+import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
+import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { SimCluster } from '../../../src/testing/sim/cluster.ts';
+import { NEXT_RELEASE, OLD_RELEASE } from '../../../src/testing/sim/faults/releases.ts';
+import type { SimNode } from '../../../src/testing/sim/node.ts';
+import { nextLeader, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
+
+const ROUND_TRIP_MS = 20;
+
+async function start(size: number, release: number = NEXT_RELEASE) {
+  const onStream = vi.fn();
+  const cluster = new SimCluster({
+    seed: 1,
+    size,
+    network: { delayMsMin: ROUND_TRIP_MS / 2, delayMsMax: ROUND_TRIP_MS / 2, lossProbability: 0 },
+    diskMsMax: 1,
+    limits: {},
+    createMachine: () => new KvMachine(),
+    createTaps: () => [{ onReadRequestSent: onStream }],
+  });
+  for (const node of cluster.nodes) {
+    node.release = release;
+    cluster.start(node);
+  }
+  const { clock } = cluster;
+  const leader = await nextLeader(cluster);
+  const follower = cluster.nodes.find((node) => node !== leader) ?? expect.unreachable();
+  const settle = <T>(promise: Promise<T>) => outcomeOf(cluster, promise);
+  const idle = (ms: number) => clock.run(clock.nowMs() + ms);
+  const read = async (node = follower) =>
+    JSON.parse(decodeUtf8(await serverOf(node).query(encodeUtf8('get a'), 'linearizable'))).value;
+  /** Reads at the follower, and counts the requests for a read index by their way. */
+  const traceRead = async () => {
+    const onHttp = vi.spyOn(serverOf(leader), 'readIndex').mockClear();
+    onStream.mockClear();
+    const startMs = clock.nowMs();
+    expect(await settle(read())).toBe('first');
+    const roundTrips = Math.round((clock.nowMs() - startMs) / ROUND_TRIP_MS);
+    return { stream: onStream.mock.calls.length, http: onHttp.mock.calls.length, roundTrips };
+  };
+  await idle(1_500);
+  await settle(serverOf(leader).command(encodeUtf8('put a first')));
+  await idle(500);
+  return { cluster, leader, follower, settle, idle, read, traceRead };
+}
+
+describe("a follower's request for a read index", () => {
+  it.each([
+    [3, 1],
+    [5, 2],
+  ])('travels on the stream, and with %i voters takes %i round trips', async (size, roundTrips) => {
+    const { traceRead } = await start(size);
+    expect(await traceRead()).toEqual({ stream: 1, http: 0, roundTrips });
+  });
+
+  it('uses HTTP only while either side runs an earlier release', async () => {
+    const { cluster, leader, follower, settle, idle, traceRead } = await start(3, OLD_RELEASE);
+    const restart = async (node: SimNode, release: number) => {
+      cluster.kill(node);
+      node.release = release;
+      cluster.start(node);
+      await idle(2_000);
+      await settle(serverOf(leader).transferLeadership(leader.id));
+      await idle(500);
+    };
+
+    await restart(follower, NEXT_RELEASE);
+    expect(await traceRead()).toMatchObject({ stream: 1, http: 1 });
+    await idle(2_000);
+    expect(await traceRead()).toMatchObject({ stream: 0, http: 1 });
+    await restart(leader, NEXT_RELEASE);
+    expect(await traceRead()).toMatchObject({ stream: 1, http: 0 });
+    await restart(follower, OLD_RELEASE);
+    expect(await traceRead()).toMatchObject({ stream: 0, http: 1 });
+  });
+
+  it('goes to the next leader without waiting for a silent one', async () => {
+    const { cluster, leader, idle, read } = await start(3);
+    cluster.pause(leader);
+    const onValue = vi.fn();
+    for (const node of cluster.nodes) if (node !== leader) void read(node).then(onValue);
+    await nextLeader(cluster, leader);
+    await idle(10 * ROUND_TRIP_MS);
+
+    expect(onValue.mock.calls).toEqual([['first'], ['first']]);
+  });
+
+  it('is repeated if the leader steps down while it confirms the read', async () => {
+    const { cluster, leader, follower, settle, idle, read } = await start(5);
+    const isInMinority = (node: SimNode) => node === leader || node === follower;
+    cluster.isLinkBlocked = (from, to) => isInMinority(from) !== isInMinority(to);
+    const value = read().catch(({ code }) => code);
+    await cluster.clock.run(cluster.clock.nowMs() + 5_000, () => serverOf(leader).status().role !== 'leader');
+    await idle(3 * ROUND_TRIP_MS);
+    cluster.isLinkBlocked = () => false;
+
+    expect(await settle(value)).toBe('first');
+  });
+
+  it('confirms no later read at the leader', async () => {
+    const { cluster, leader, settle, read, traceRead } = await start(3);
+    await traceRead();
+    cluster.isLinkBlocked = (from, to) => from === leader || to === leader;
+
+    expect(await settle(read(leader))).toBe('no-leader');
+  });
+});
