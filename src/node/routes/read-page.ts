@@ -32,7 +32,7 @@ export async function readPage(
   );
   if (index !== undefined) return decodePage(response, index);
   // The read was forwarded, so this node's own index may be far behind, or from another history. A read index is safe
-  // only for a later read. Reading again in this rare case saves all other lists a round trip.
+  // only for a later read. Reading again in this case saves all other lists a round trip.
   return await readAfter(await service.readIndex(options));
 }
 
