@@ -1,6 +1,7 @@
 import { basename, resolve } from 'node:path';
 import { requirePresent } from '../../lib/assert.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { listOperations } from '../../raft/kv/operations.ts';
 import { OLD_DATA_PREFIX } from '../../raft/storage/layout.ts';
 import type { EntryWrites, KeyWrite, LogEntry, WritesExtractor } from '../model/foreign-entry.ts';
 import { readCommitHint } from './commit-hint.ts';
@@ -19,6 +20,9 @@ import type { LogReplay, ReplayRequest } from './replay/log-replay.ts';
 import { openNativeReplay } from './replay/native-replay.ts';
 import { type SnapshotReport, verifyLoneSnapshot, verifySnapshots } from './snapshot-file.ts';
 import { type VerifyOptions, type VerifyReport, verifyLog } from './verify.ts';
+
+const READS = listOperations(({ kind }) => kind === 'read');
+const LEASE_COMMANDS = listOperations(({ kind }) => kind === 'lease');
 
 /** The `LogSource` for native logs: those that this program writes. */
 export class NativeSource implements LogSource {
@@ -130,20 +134,13 @@ function getRepairPath(location: LogLocation): string {
 function extractNativeWrites(entry: LogEntry): EntryWrites {
   const [first, ...transactionOps] = EntryVariables.listPerChangedKey(entry);
   const entryValues = requirePresent(first, 'the values of an entry');
-  // The statistics skip an empty `op` or `key`. Blanking them makes a transaction one operation with several keys.
-  const changes =
-    transactionOps.length === 0
-      ? toKeyWrites(entryValues)
-      : [
-          { op: entryValues.op, key: '' },
-          ...transactionOps.flatMap(toKeyWrites).map((write) => ({ ...write, op: '' })),
-        ];
+  const keyWrites = (transactionOps.length === 0 ? [entryValues] : transactionOps).map(toKeyWrite);
+  // The statistics skip an empty `op` or `key`, so an entry counts as one operation with any number of keys.
+  const changes = [{ op: entryValues.op, key: '' }, ...keyWrites];
   return { kind: getPayloadKind(entryValues.payload), client: findEntryCaller(entry), changes };
 }
 
-function toKeyWrites({ op, key, writtenValue }: EntryVariables): readonly KeyWrite[] {
-  if (op === '') return [];
-  if (op === 'lock' || op === 'release' || op === 'expire') return [{ op, key: '' }];
-  const valueBytesField = writtenValue === null ? {} : { valueBytes: Buffer.byteLength(writtenValue) };
-  return [{ op, key, isRead: op === 'get' || op === 'list', ...valueBytesField }];
+function toKeyWrite({ op, key, writtenValue }: EntryVariables): KeyWrite {
+  const valueBytes = writtenValue === null ? undefined : Buffer.byteLength(writtenValue);
+  return { op: '', key: LEASE_COMMANDS.includes(op) ? '' : key, isRead: READS.includes(op), valueBytes };
 }

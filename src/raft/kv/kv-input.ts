@@ -6,9 +6,8 @@ import { suggest } from '../../lib/text/suggestion.ts';
 import { explainProblem } from './invalid-field.ts';
 import { parseKvCommand, tryParseLeaseQuery } from './kv-command.ts';
 import { type CommandInputProblem, normalizeCommand } from './normalize-command.ts';
-import type { KvCommand, KvProblem, LeaseQuery } from './protocol.ts';
-
-export type KvQuery = Extract<KvCommand, { op: 'get' | 'list' }>;
+import { isRead, type KvQuery } from './operations.ts';
+import type { KvProblem, LeaseQuery } from './protocol.ts';
 
 /** Implements `BuiltInMachine.correctCommand`. */
 export function correctKvCommand(command: Uint8Array, isLine: boolean): Uint8Array {
@@ -27,13 +26,10 @@ export function parseKvQuery(query: Uint8Array): KvQuery | LeaseQuery {
   if (!isBytes(normalized)) throw createInvalidQueryError(normalized);
   const parsed = parseKvCommand(normalized);
   if (!parsed.ok) throw createInvalidQueryError(explainProblem(parsed.problem, 'query', query));
-  const { command } = parsed;
-  if (command.op !== 'get' && command.op !== 'list') {
-    throw new RaftError('machine-error', `"${command.op}" is not a query.`, {
-      suggestions: [`Send it as a command: ${suggest('command', [{ help: true }])}`],
-    });
-  }
-  return command;
+  if (isRead(parsed.command)) return parsed.command;
+  throw new RaftError('machine-error', `"${parsed.command.op}" is not a query.`, {
+    suggestions: [`Send it as a command: ${suggest('command', [{ help: true }])}`],
+  });
 }
 
 function createInvalidQueryError(problem: KvProblem | CommandInputProblem): RaftError {

@@ -19,10 +19,11 @@ import { toRejectionResponse } from './command-fields.ts';
 import { parseKvCommandAtLevel } from './format-1-command.ts';
 import { getRequiredLevel, parseKvCommand, startsLikePut } from './kv-command.ts';
 import { KvHistory } from './kv-history.ts';
-import { correctKvCommand, type KvQuery, parseKvQuery } from './kv-input.ts';
+import { correctKvCommand, parseKvQuery } from './kv-input.ts';
 import { createKvService } from './kv-service.ts';
 import { decodeKvSnapshot, encodeKvSnapshot, type KvItem } from './kv-snapshot.ts';
 import { type AppliedEntry, findLease, LeaseTable } from './lease-table.ts';
+import { isRead, type KvQuery } from './operations.ts';
 import type {
   KvCommand,
   KvErrorResponse,
@@ -159,9 +160,7 @@ export class KvMachine implements BuiltInMachine {
 
   query(query: Uint8Array): Uint8Array {
     const parsed = parseKvQuery(query);
-    return encodeJson(
-      parsed.op === 'get' || parsed.op === 'list' ? this.#read(parsed) : runLeaseQuery(this.#leaseTable, parsed),
-    );
+    return encodeJson(isRead(parsed) ? this.#read(parsed) : runLeaseQuery(this.#leaseTable, parsed));
   }
 
   neededLevel(command: Uint8Array): number {

@@ -5,6 +5,8 @@ import type { KvCommand, LeaseQuery, TxnCommand } from './protocol.ts';
 
 export type ParsedRequest = KvCommand | LeaseQuery;
 type OperationName = ParsedRequest['op'];
+type ReadName = { [Op in OperationName]: (typeof OPERATIONS)[Op]['kind'] extends 'read' ? Op : never }[OperationName];
+export type KvQuery = Extract<KvCommand, { op: ReadName }>;
 
 /**
  * Something that a request reads or writes. Writing includes reading. A `prefix` stands for all keys or locks under
@@ -26,7 +28,7 @@ interface Operation<Request> {
 const WRITE_LEASES: Access = { mode: 'write', type: 'leases' };
 
 /** Replicated error messages list the operations above level 0 in this order, so add new ones at the end. */
-export const OPERATIONS: { readonly [Name in OperationName]: Operation<ParsedRequest & { readonly op: Name }> } = {
+export const OPERATIONS = {
   put: { level: 0, kind: 'put', listAccesses: listKeyWrite },
   delete: { level: 0, kind: 'delete', listAccesses: listKeyWrite },
   cas: { level: 0, kind: 'update', listAccesses: listKeyWrite },
@@ -41,15 +43,18 @@ export const OPERATIONS: { readonly [Name in OperationName]: Operation<ParsedReq
   renew: { level: 0, kind: 'query', listAccesses: () => [WRITE_LEASES] },
   lease: { level: 0, kind: 'query', listAccesses: () => [{ mode: 'read', type: 'leases' }] },
   locks: { level: 0, kind: 'query', listAccesses: listPrefixRead },
-};
+} satisfies { readonly [Name in OperationName]: Operation<ParsedRequest & { readonly op: Name }> };
 
 export function listAccesses(request: ParsedRequest): readonly Access[] {
-  const operation: Operation<ParsedRequest> = OPERATIONS[request.op];
-  return operation.listAccesses(request);
+  return (OPERATIONS[request.op] as Operation<ParsedRequest>).listAccesses(request);
 }
 
 export function listOperations(isSelected: (operation: Omit<Operation<never>, 'listAccesses'>) => boolean): string[] {
   return Object.entries(OPERATIONS).flatMap(([name, operation]) => (isSelected(operation) ? name : []));
+}
+
+export function isRead(request: ParsedRequest): request is KvQuery {
+  return OPERATIONS[request.op].kind === 'read';
 }
 
 export function canBeQuery(name: OperationName): boolean {

@@ -3,7 +3,7 @@
 import { findResourcePrefix, RootFinder } from '../../../inspect/etcd/kubernetes/key-roots.ts';
 import { createLogSource } from '../../../inspect/log/create-source.ts';
 import { parseKvPayload } from '../../../inspect/log/entry/expression/entry-values.ts';
-import { type AnyPayload, decodeEntryPayload, listTransactionChanges } from '../../../inspect/log/entry/payload.ts';
+import { type AnyPayload, decodeEntryPayload } from '../../../inspect/log/entry/payload.ts';
 import type { Indexer } from '../../../inspect/log/index/log-indexer.ts';
 import { decodeRowEntry, type RowBytes, type RowContent } from '../../../inspect/log/index/row-content.ts';
 import type { RowIndex, RowLookup } from '../../../inspect/log/index/row-index.ts';
@@ -14,6 +14,7 @@ import {
   type KeyHistoryResult,
 } from '../../../inspect/tools/history/key-history-loader.ts';
 import type { SuggestedArgs } from '../../../lib/text/suggestion.ts';
+import { listAccesses } from '../../../raft/kv/operations.ts';
 import type { LiveLog } from '../../log/live-log.ts';
 import { formatObject, formatUndeleteCommand } from './etcd-text.ts';
 import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';
@@ -217,7 +218,7 @@ export function listKeyOperations(payload: AnyPayload): readonly KeyOperation[] 
     return [...new Map(writes.map((write) => [qualifyKey(write), { key: qualifyKey(write), op: write.op }])).values()];
   }
   const command = parseKvPayload(payload);
-  return command !== null && 'key' in command && command.op !== 'get'
-    ? [command]
-    : listTransactionChanges(command).map(({ key }) => ({ key, op: 'txn' }));
+  if (command === null) return [];
+  const writes = listAccesses(command).filter(({ mode }) => mode === 'write');
+  return writes.flatMap((write) => (write.type === 'key' ? { key: write.name, op: command.op } : []));
 }
