@@ -4,15 +4,19 @@ import { blocksOf, readDocument } from './markdown.ts';
 const README = readDocument('README.md');
 
 describe('the README', () => {
-  it('opens with the picture of top, the line that starts a cluster, the commands to try and the tests', () => {
-    const firstScreen = README.slice(0, README.indexOf('\n## '));
-    expect(firstScreen.slice(0, firstScreen.indexOf('```'))).toContain('(docs/images/top.png)');
+  it('opens with the lines that install and test it', () => {
+    const firstScreen = README.split('\n').slice(0, 20).join('\n');
     expect(blocksOf(firstScreen).map(({ text }) => text)).toEqual([
       'npm ci && npm install --global . && raft cluster up -n 5 --detach\n',
-      expect.stringMatching(/^raft command.*raft config set.*raft top/s),
-      'raft log inspect node1.log\n',
       'npm ci && npm test\n',
     ]);
+  });
+
+  it('shows the six main commands before it names another system', () => {
+    const blocks = blocksOf(README.slice(0, README.search(/etcd|Consul|Nomad|Vault|Kubernetes/)));
+    expect(blocks.map(({ text }) => text).join('')).toMatch(
+      /raft cluster up.*raft command.*raft config set.*raft top.*raft log inspect.*raft node run/s,
+    );
   });
 
   it("begins with the package's description", () => {
