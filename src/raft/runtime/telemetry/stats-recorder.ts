@@ -122,9 +122,11 @@ export class StatsRecorder {
     return this.#writingSinceMs === null ? this.#clock.nowMs() - this.#lastWriteEndedAtMs : 0;
   }
 
-  /** How long the last disk write took, or the current one so far, if that is longer. */
-  get latestWriteMs(): number {
-    return Math.max(this.#lastWriteMs, this.#getCurrentWriteDurationMs());
+  /** Whether the last write took longer than this, and so did most recent ones. */
+  isDiskSlowerThan(limitMs: number): boolean {
+    return (
+      this.#lastWriteMs > limitMs && (this.#latencies.disk.getRecentLatency().p50Ms ?? this.#lastWriteMs) > limitMs
+    );
   }
 
   recordWriteStart(): void {
