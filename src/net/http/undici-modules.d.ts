@@ -1,7 +1,9 @@
 declare module 'undici/lib/core/connect.js' {
-  export { buildConnector as default } from 'undici';
+  import { buildConnector } from 'undici';
+  export = buildConnector;
 }
 
 declare module 'undici/lib/dispatcher/pool.js' {
-  export { Pool as default } from 'undici';
+  import { Pool } from 'undici';
+  export = Pool;
 }
