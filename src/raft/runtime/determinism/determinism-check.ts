@@ -49,6 +49,11 @@ export class DeterminismCheck {
     return this.#hasDifferedFromPeer || this.replay.mismatch !== undefined;
   }
 
+  /** Whether a peer's responses differ from this node's. That can show long before the states are compared. */
+  get hasResponseDifferences(): boolean {
+    return this.#responseDifferences.size > 0;
+  }
+
   getStats(snapshotIndex: number): Pick<ServiceStats, 'differences' | 'replayMismatch' | 'unsavableState'> {
     const { differences } = this.#deps.stateHashes;
     const { mismatch } = this.replay;
