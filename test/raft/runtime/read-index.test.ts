@@ -1,5 +1,8 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { HttpForwarder } from '../../../src/client/forward.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
+import { RaftError } from '../../../src/lib/errors.ts';
+import { sleepOnClock } from '../../../src/lib/time.ts';
 import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { NEXT_RELEASE, OLD_RELEASE } from '../../../src/testing/sim/faults/releases.ts';
@@ -93,6 +96,22 @@ describe("a follower's request for a read index", () => {
     const value = read().catch(({ code }) => code);
     await cluster.clock.run(cluster.clock.nowMs() + 5_000, () => serverOf(leader).status().role !== 'leader');
     await idle(3 * ROUND_TRIP_MS);
+    cluster.isLinkBlocked = () => false;
+
+    expect(await settle(value)).toBe('first');
+  });
+
+  it('outlasts its stream and a failed connection while the only possible leader is silent', async () => {
+    const { cluster, settle, idle, read } = await start(2);
+    const connect = vi.spyOn(HttpForwarder.prototype, 'readIndex');
+    onTestFinished(() => connect.mockRestore());
+    connect.mockImplementation(async () => {
+      await sleepOnClock(cluster.clock, 1_000);
+      throw new RaftError('unreachable', 'Connect Timeout Error');
+    });
+    cluster.isLinkBlocked = () => true;
+    const value = read().catch(({ code }) => code);
+    await idle(2_800);
     cluster.isLinkBlocked = () => false;
 
     expect(await settle(value)).toBe('first');
