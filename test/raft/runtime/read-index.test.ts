@@ -4,6 +4,7 @@ import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { sleepOnClock } from '../../../src/lib/time.ts';
 import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { PeerRequests } from '../../../src/raft/runtime/peer-requests.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { NEXT_RELEASE, OLD_RELEASE } from '../../../src/testing/sim/faults/releases.ts';
 import type { SimNode } from '../../../src/testing/sim/node.ts';
@@ -115,6 +116,14 @@ describe("a follower's request for a read index", () => {
     cluster.isLinkBlocked = () => false;
 
     expect(await settle(value)).toBe('first');
+  });
+
+  it('fails with no-leader if the leader has stepped down, and has no successor in time', async () => {
+    const { follower, settle } = await start(3);
+    const answer = vi.spyOn(PeerRequests.prototype, 'readIndex').mockResolvedValue('not-leader');
+    onTestFinished(() => answer.mockRestore());
+
+    expect(await settle(serverOf(follower).readIndex({ timeoutMs: 400 }))).toBe('no-leader');
   });
 
   it('confirms no later read at the leader', async () => {
