@@ -217,7 +217,8 @@ describe('with --auto-join,', () => {
     await cluster.remove();
 
     await node.waitForLine(/not ready: it was removed from the cluster/);
-    expect((await cluster.fetchReadiness()).status).toBe(503);
+    // A removed node replaces its HTTP server, which closes the connection that `fetch` has kept.
+    expect((await eventually('it answers', cluster.fetchReadiness)).status).toBe(503);
     expect(await cluster.fetchPart()).toBeUndefined();
     await node.stop();
     await cluster.joinAndStop();
