@@ -78,7 +78,9 @@ describe('a large archive', () => {
 
   function setFreeBytes(getBytes: () => number): void {
     const stats = fs.statfsSync('.');
-    const spy = vi.spyOn(fs, 'statfsSync').mockImplementation(() => ({ ...stats, bsize: 1, bavail: getBytes() }));
+    const spy = vi
+      .spyOn(fs, 'statfsSync')
+      .mockImplementation(() => ({ ...stats, bsize: 1, frsize: 1, bavail: getBytes() }));
     syncBuiltinESMExports();
     onTestFinished(() => {
       spy.mockRestore();
