@@ -144,7 +144,7 @@ it('has the history that the node has dropped, while the backup runs', async () 
   expect((await log('blame', 'limit', dir)).stdout).toBe(history);
 });
 
-it.for(['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0'] as const)(
+it.for(['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'] as const)(
   'reads a backup of %s',
   async (release, context) => {
     requireReleaseHistory(context);

@@ -42,7 +42,7 @@ const SCENARIOS = [
 ]
   .slice(0, scaled(1, 4))
   .flatMap((scenario) =>
-    (['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0'] as const).map((release) => ({
+    (['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'] as const).map((release) => ({
       ...scenario,
       release,
     })),
