@@ -16,7 +16,7 @@ const STEPS_PER_KEY_MAX = 500_000;
 export function checkLinearizability(operations: readonly Operation[]): LinearizabilityVerdict {
   let undecidedKey: string | undefined;
   for (const [key, keyOperations] of groupByKey(operations)) {
-    const verdict = new OrderSearch(dropIrrelevant(keyOperations)).run();
+    const verdict = new OrderSearch(keyOperations).run();
     if (verdict === 'violated') return { type: 'violated', key, operations: findShortestViolation(keyOperations) };
     if (verdict === 'undecided') undecidedKey ??= key;
   }
@@ -51,25 +51,19 @@ function findShortestViolation(operations: readonly Operation[]): readonly Opera
   };
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (new OrderSearch(dropIrrelevant(buildPrefix(middle))).run() === 'violated') high = middle;
+    if (new OrderSearch(buildPrefix(middle)).run() === 'violated') high = middle;
     else low = middle + 1;
   }
   return buildPrefix(low);
 }
 
-/** Removes unanswered writes that no operation needs, and failed `cas` calls, which only show what a value was not. */
-function dropIrrelevant(operations: readonly Operation[]): readonly Operation[] {
-  const answered = operations.filter(({ outcome }) => outcome.type === 'read' || outcome.type === 'done');
-  const unanswered = operations.filter(({ outcome }) => outcome.type === 'unknown');
-  return [...answered, ...findUsefulWrites(answered.map(getRequiredValue), unanswered)];
-}
-
 /** One step of the search, with what is needed to backtrack from it. */
 interface Choice {
-  readonly operationIndex: number;
+  readonly operation: Operation;
   readonly previousValue: string | null;
+  readonly previousFirstUnplacedIndex: number;
   /** The other candidates for this step. */
-  readonly untried: readonly number[];
+  readonly untried: readonly Operation[];
 }
 
 /**
@@ -77,103 +71,107 @@ interface Choice {
  * with the same value and the same remaining operations (Lowe, 2017).
  */
 class OrderSearch {
-  /** Sorted by call time. */
-  readonly #operations: readonly Operation[];
-  readonly #isPlaced: boolean[];
+  /** Sorted by call time. Each of these must be placed in the order. */
+  readonly #answered: readonly Operation[];
+  /** Sorted by call time. These writes are placed only to explain the outcome of another operation. */
+  readonly #unanswered: readonly Operation[];
+  /** Unanswered writes with the same description are interchangeable once they have been called. */
+  readonly #effects: ReadonlyMap<Operation, string>;
+  readonly #placed = new Set<Operation>();
   readonly #visitedStates = new Set<string>();
+  /** An index into `#answered`. */
   #firstUnplacedIndex = 0;
-  /** Operations without a response need not be placed in the order. */
-  #unplacedAnsweredCount: number;
   #currentValue: string | null = null;
 
   constructor(operations: readonly Operation[]) {
-    this.#operations = [...operations].sort((a, b) => a.calledAt - b.calledAt);
-    this.#isPlaced = this.#operations.map(() => false);
-    this.#unplacedAnsweredCount = operations.filter(({ outcome }) => outcome.type !== 'unknown').length;
+    const sorted = operations.toSorted((a, b) => a.calledAt - b.calledAt);
+    this.#answered = sorted.filter(({ outcome }) => outcome.type !== 'unknown');
+    this.#unanswered = sorted.filter(({ outcome }) => outcome.type === 'unknown');
+    const comparedValues = new Set(operations.map(getComparedValue));
+    const describeEffect = (write: Operation): string => {
+      const value = getWrittenValue(write);
+      return JSON.stringify({ expect: getComparedValue(write), value: comparedValues.has(value) ? value : undefined });
+    };
+    this.#effects = new Map(this.#unanswered.map((write) => [write, describeEffect(write)]));
   }
 
   run(): 'linearizable' | 'violated' | 'undecided' {
     const choices: Choice[] = [];
-    let candidates = this.#listCandidates();
+    let candidates = this.#visitState();
     for (let steps = 0; steps < STEPS_PER_KEY_MAX; steps++) {
-      if (this.#unplacedAnsweredCount === 0) return 'linearizable';
-      const [operationIndex, ...untried] = candidates;
-      if (operationIndex !== undefined) {
-        choices.push({ operationIndex, previousValue: this.#currentValue, untried });
-        this.#placeOperation(operationIndex);
-        candidates = this.#markStateVisited() ? this.#listCandidates() : [];
+      if (this.#firstUnplacedIndex === this.#answered.length) return 'linearizable';
+      const [operation, ...untried] = candidates;
+      if (operation !== undefined) {
+        const previousFirstUnplacedIndex = this.#firstUnplacedIndex;
+        choices.push({ operation, previousValue: this.#currentValue, previousFirstUnplacedIndex, untried });
+        this.#placeOperation(operation);
+        candidates = this.#visitState();
         continue;
       }
       const lastChoice = choices.pop();
       if (lastChoice === undefined) return 'violated';
-      this.#undo(lastChoice);
+      this.#placed.delete(lastChoice.operation);
+      this.#currentValue = lastChoice.previousValue;
+      this.#firstUnplacedIndex = lastChoice.previousFirstUnplacedIndex;
       candidates = lastChoice.untried;
     }
     return 'undecided';
   }
 
-  /** Returns the indexes of the operations that can go next. Each was called before any unplaced one returned. */
-  #listCandidates(): readonly number[] {
+  /** Returns the operations to try next, or none if the search has been in this state before. */
+  #visitState(): readonly Operation[] {
+    // An operation can go next if it was called before any unplaced one returned.
     let firstResponseTime = Number.POSITIVE_INFINITY;
-    const calledIndexes: number[] = [];
-    for (let i = this.#firstUnplacedIndex; i < this.#operations.length; i++) {
-      const operation = this.#operations[i];
+    const waiting: Operation[] = [];
+    const placedIndexes: number[] = [];
+    for (let i = this.#firstUnplacedIndex; i < this.#answered.length; i++) {
+      const operation = this.#answered[i];
       if (operation === undefined || operation.calledAt > firstResponseTime) break;
-      if (this.#isPlaced[i] === true) continue;
-      firstResponseTime = Math.min(firstResponseTime, operation.answeredAt);
-      calledIndexes.push(i);
+      if (this.#placed.has(operation)) placedIndexes.push(i);
+      else {
+        firstResponseTime = Math.min(firstResponseTime, operation.answeredAt);
+        waiting.push(operation);
+      }
     }
-    const applicableIndexes: number[] = [];
-    const unansweredIndexes: number[] = [];
-    const neededValues: (string | null | undefined)[] = [];
-    for (const i of calledIndexes) {
-      const operation = this.#operations[i];
-      if (operation === undefined) continue;
-      if (operation.outcome.type === 'unknown') unansweredIndexes.push(i);
-      else if (this.#canApply(operation)) applicableIndexes.push(i);
-      else neededValues.push(getRequiredValue(operation));
+    const unusedWrites: Operation[] = [];
+    const usedWriteIndexes: number[] = [];
+    for (const [i, write] of this.#unanswered.entries()) {
+      if (this.#placed.has(write)) usedWriteIndexes.push(i);
+      else if (write.calledAt <= firstResponseTime) unusedWrites.push(write);
     }
-    // Try a write without a response only if it can produce a value that a waiting operation needs.
-    if (neededValues.length === 0 || unansweredIndexes.length === 0) return applicableIndexes;
-    const unanswered = unansweredIndexes.flatMap((i) => this.#operations[i] ?? []);
-    const usefulWrites = new Set(findUsefulWrites(neededValues, unanswered));
-    const isUsefulAndApplicable = (operation: Operation | undefined): boolean =>
-      operation !== undefined && usefulWrites.has(operation) && this.#canApply(operation);
-    return [...applicableIndexes, ...unansweredIndexes.filter((i) => isUsefulAndApplicable(this.#operations[i]))];
+    const state = JSON.stringify([this.#firstUnplacedIndex, placedIndexes, usedWriteIndexes, this.#currentValue]);
+    if (this.#visitedStates.has(state)) return [];
+    this.#visitedStates.add(state);
+    return this.#listCandidates(waiting, unusedWrites);
+  }
+
+  #listCandidates(waiting: readonly Operation[], unusedWrites: readonly Operation[]): readonly Operation[] {
+    const applicable = waiting.filter((operation) => this.#canApply(operation));
+    // An operation that writes nothing can stand in no other's way, so there is no need to try it later too.
+    const observer = applicable.find((operation) => !isWrite(operation));
+    if (observer !== undefined) return [observer];
+    // Try a write without a response only if a waiting operation needs it. Any other value explains a refusal.
+    const blocked = waiting.filter((operation) => !this.#canApply(operation));
+    const usefulWrites = blocked.some(({ outcome }) => outcome.type === 'refused')
+      ? unusedWrites
+      : findUsefulWrites(blocked.map(getComparedValue), unusedWrites);
+    const writesByEffect = new Map(
+      usefulWrites.filter((write) => this.#canApply(write)).map((write) => [this.#effects.get(write), write]),
+    );
+    return [...applicable, ...writesByEffect.values()];
   }
 
   #canApply(operation: Operation): boolean {
-    const requiredValue = getRequiredValue(operation);
-    return requiredValue === undefined || requiredValue === this.#currentValue;
+    const value = getComparedValue(operation);
+    if (operation.outcome.type === 'refused') return value !== this.#currentValue;
+    return value === undefined || value === this.#currentValue;
   }
 
-  #placeOperation(i: number): void {
-    const operation = this.#operations[i];
-    if (operation === undefined) return;
-    const { action, outcome } = operation;
-    if (action.type !== 'get') this.#currentValue = getWrittenValue(operation);
-    if (outcome.type !== 'unknown') this.#unplacedAnsweredCount--;
-    this.#isPlaced[i] = true;
-    while (this.#isPlaced[this.#firstUnplacedIndex] === true) this.#firstUnplacedIndex++;
-  }
-
-  #undo({ operationIndex, previousValue }: Choice): void {
-    this.#currentValue = previousValue;
-    this.#isPlaced[operationIndex] = false;
-    this.#firstUnplacedIndex = Math.min(this.#firstUnplacedIndex, operationIndex);
-    if (this.#operations[operationIndex]?.outcome.type !== 'unknown') this.#unplacedAnsweredCount++;
-  }
-
-  /** Marks the current state as visited. Returns false if it was visited before. */
-  #markStateVisited(): boolean {
-    let placedOutOfOrder = '';
-    // Few operations are placed out of call order, so this part of the state key stays short.
-    for (let i = this.#firstUnplacedIndex; i < this.#isPlaced.length; i++)
-      if (this.#isPlaced[i] === true) placedOutOfOrder += `,${i}`;
-    const state = `${this.#firstUnplacedIndex}${placedOutOfOrder}=${this.#currentValue}`;
-    if (this.#visitedStates.has(state)) return false;
-    this.#visitedStates.add(state);
-    return true;
+  #placeOperation(operation: Operation): void {
+    if (isWrite(operation)) this.#currentValue = getWrittenValue(operation);
+    this.#placed.add(operation);
+    const isPlaced = (each: Operation | undefined) => each !== undefined && this.#placed.has(each);
+    while (isPlaced(this.#answered[this.#firstUnplacedIndex])) this.#firstUnplacedIndex++;
   }
 }
 
@@ -190,13 +188,17 @@ function findUsefulWrites(
   for (let previousSize = -1; previousSize < neededValues.size; ) {
     previousSize = neededValues.size;
     for (const operation of unanswered)
-      if (neededValues.has(getWrittenValue(operation))) neededValues.add(getRequiredValue(operation));
+      if (neededValues.has(getWrittenValue(operation))) neededValues.add(getComparedValue(operation));
   }
   return unanswered.filter((operation) => neededValues.has(getWrittenValue(operation)));
 }
 
-/** Returns the value that the key must have had for this outcome; undefined if any value would do. */
-function getRequiredValue({ action, outcome }: Operation): string | null | undefined {
+function isWrite({ action, outcome }: Operation): boolean {
+  return action.type !== 'get' && outcome.type !== 'refused';
+}
+
+/** Returns the value that the key had for this outcome or, for a refusal, did not have. Undefined if any would do. */
+function getComparedValue({ action, outcome }: Operation): string | null | undefined {
   if (outcome.type === 'read') return outcome.value;
   return action.type === 'cas' ? action.expect : undefined;
 }

@@ -142,12 +142,14 @@ export class LockWorkload {
     const changes = keys.map((key) => ({ op: 'put' as const, key, value }));
     const recordOutcome = history.recordCall(clientNumber, keys[0], { type: 'cas', expect, value });
     try {
-      const { applied } = await client.transaction({
-        conditions: [...fencingConditions, ...unchangedConditions],
-        changes,
-      });
-      recordOutcome({ type: applied ? 'done' : 'refused' });
-      if (applied) this.counts.transactions++;
+      const result = await client.transaction({ conditions: [...fencingConditions, ...unchangedConditions], changes });
+      if (result.applied) {
+        recordOutcome({ type: 'done' });
+        this.counts.transactions++;
+      } else {
+        // A refusal for a stale lock token alone says nothing about the value.
+        recordOutcome(result.failed.some((condition) => 'key' in condition) ? { type: 'refused' } : undefined);
+      }
     } catch (error) {
       if (['outcome-unknown', 'session-expired'].includes(requireExpectedError(error).code))
         recordOutcome({ type: 'unknown' });

@@ -1,13 +1,16 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createPrng, nextChance, nextInteger } from '../../../src/lib/prng.ts';
-import { type Action, History, type Outcome } from '../../../src/testing/check/history.ts';
+import { type Action, History, type Operation, type Outcome } from '../../../src/testing/check/history.ts';
 import { checkLinearizability } from '../../../src/testing/check/linearizability.ts';
+import { scaled } from '../../support/scale.ts';
 
 const put = (value: string): Action => ({ type: 'put', value });
 const get: Action = { type: 'get' };
 const read = (value: string | null): Outcome => ({ type: 'read', value });
 const done: Outcome = { type: 'done' };
 const unknown: Outcome = { type: 'unknown' };
+const refused: Outcome = { type: 'refused' };
 
 /** Calls and answers in this order: `[client, action]` calls, `[client, outcome]` answers. */
 function verdictOf(...events: readonly (readonly [number, Action | Outcome])[]): string {
@@ -107,4 +110,80 @@ it('finds one wrong read among a thousand operations, and no other', () => {
   expect(run(false).type).toBe('linearizable');
   const wrong = run(true);
   expect(wrong.type).toBe('violated');
+});
+
+describe('a refused cas', () => {
+  const cas = (expect: string | null): Action => ({ type: 'cas', expect, value: 'never' });
+  const putA = [
+    [1, put('a')],
+    [1, done],
+  ] as const;
+
+  it('needs another value than the expected one', () => {
+    expect(verdictOf(...putA, [1, cas('x')], [1, refused], [1, get], [1, read('a')])).toBe('linearizable');
+    expect(verdictOf(...putA, [1, cas('a')], [1, refused], [1, get], [1, read('a')])).toBe('violated');
+  });
+
+  it('can be explained by an unanswered write, which has then taken effect', () => {
+    const events = [...putA, [2, put('b')], [2, unknown], [1, cas('a')], [1, refused]] as const;
+    expect(verdictOf(...events)).toBe('linearizable');
+    expect(verdictOf(...events, [1, get], [1, read('a')])).toBe('violated');
+  });
+
+  it('leaves a long history decidable, although many unanswered writes could explain each refusal', () => {
+    const lostWrites = Array.from({ length: 60 }, (_, i) => [[2, put(`lost${i}`)] as const, [2, unknown] as const]);
+    const refusals = (count: number) =>
+      Array.from({ length: count }, () => [...putA, [1, cas('a')] as const, [1, refused] as const]);
+    expect(verdictOf(...lostWrites.flat(), ...refusals(60).flat())).toBe('linearizable');
+    expect(verdictOf(...lostWrites.flat(), ...refusals(61).flat())).toBe('violated');
+  });
+});
+
+/** The definition of linearizability: tries every order, with every subset of the unanswered writes. */
+function hasValidOrder(remaining: readonly Operation[], value: string | null = null): boolean {
+  if (remaining.every(({ outcome }) => outcome.type === 'unknown')) return true;
+  return remaining.some((next) => {
+    if (remaining.some(({ answeredAt }) => answeredAt < next.calledAt)) return false;
+    const { action, outcome } = next;
+    const others = remaining.filter((each) => each !== next);
+    if (outcome.type === 'read') return outcome.value === value && hasValidOrder(others, value);
+    if (action.type === 'cas' && outcome.type === 'refused')
+      return action.expect !== value && hasValidOrder(others, value);
+    if (action.type === 'cas' && action.expect !== value) return false;
+    return hasValidOrder(others, 'value' in action ? action.value : null);
+  });
+}
+
+it('agrees with a search through all orders, on small histories', () => {
+  const writtenValue = fc.constantFrom('a', 'b', 'c', 'unread', 'also unread');
+  const comparedValue = fc.constantFrom(null, 'a', 'b', 'c');
+  const writeOutcome = fc.constantFrom(done, unknown);
+  const request = fc.oneof(
+    fc.tuple(fc.constant(get), comparedValue.map(read)),
+    fc.tuple(writtenValue.map(put), writeOutcome),
+    fc.tuple(fc.constant<Action>({ type: 'delete' }), writeOutcome),
+    {
+      weight: 3,
+      arbitrary: fc.tuple(
+        fc.record({ type: fc.constant('cas' as const), expect: comparedValue, value: writtenValue }),
+        fc.constantFrom(done, refused, refused, unknown),
+      ),
+    },
+  );
+  const overlap = fc.constantFrom(0, 0, 1, 2, 5);
+  const verdicts = { linearizable: 0, violated: 0, undecided: 0 };
+  const numRuns = scaled(10_000, 500_000);
+  fc.assert(
+    fc.property(fc.array(fc.tuple(request, overlap), { minLength: 2, maxLength: 8, size: 'max' }), (requests) => {
+      const operations = requests.map(([[action, outcome], laterCalls], i): Operation => {
+        const answeredAt = outcome.type === 'unknown' ? Number.POSITIVE_INFINITY : 2 * (i + laterCalls) + 1;
+        return { client: i, key: 'k', action, outcome, calledAt: 2 * i, answeredAt };
+      });
+      const { type } = checkLinearizability(operations);
+      verdicts[type]++;
+      return type === (hasValidOrder(operations) ? 'linearizable' : 'violated');
+    }),
+    { numRuns },
+  );
+  expect(Math.min(verdicts.linearizable, verdicts.violated)).toBeGreaterThan(numRuns / 5);
 });
