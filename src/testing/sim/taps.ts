@@ -18,6 +18,8 @@ export interface Tap {
   onResponseReceived?(from: NodeId, requestId: number, response: Response): void;
   /** Called when this process asks for a read index on a peer stream. */
   onReadRequestSent?(): void;
+  /** The returned function is called with the index that the leader answers. */
+  onReadIndexRequested?(): (index: number) => void;
   /** `redeliver` passes the peer's request for a read index to the node again. */
   onReadRequestReceived?(redeliver: () => void): void;
 }
@@ -39,7 +41,12 @@ export function tapTransport(transport: Required<Transport>, getTaps: () => read
   return {
     links: () => transport.links(),
     findDispute: (node) => transport.findDispute(node),
-    requestReadIndex: (leader, term) => transport.requestReadIndex(leader, term),
+    async requestReadIndex(leader, term) {
+      const answerHooks = getTaps().map((tap) => tap.onReadIndexRequested?.());
+      const answer = await transport.requestReadIndex(leader, term);
+      if (typeof answer === 'number') for (const onAnswer of answerHooks) onAnswer?.(answer);
+      return answer;
+    },
     stop: () => transport.stop(),
     send(to, envelope) {
       for (const tap of getTaps()) tap.onRequestSent?.(to, envelope);

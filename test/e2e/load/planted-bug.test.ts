@@ -2,13 +2,18 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
+import { scaled } from '../../support/scale.ts';
 
 const run = promisify(execFile);
 
-it.each([
+const BUGS = [
   ['11', 'a refused AppendEntries counts as acknowledged'],
   ['67', 'a follower answers a query without a read index'],
-])('the simulator finds bug %s: %s', async (number, what) => {
+  ['16', 'a new leader reads before it has committed anything'],
+  ['73', 'a follower answers a renewal'],
+];
+
+it.each(BUGS.slice(0, scaled(2, BUGS.length)))('the simulator finds bug %s: %s', async (number, what) => {
   const { stdout } = await run(process.execPath, ['--import', 'tsx', 'scripts/plant-bugs.ts', number]);
 
   expect(stdout).toContain(`| ${number} | ${what} |`);

@@ -22,6 +22,19 @@ export class SafetyChecks {
   /** The highest index at which any node has applied a command. */
   lastApplied = 0;
   #highestLevel = 0;
+  /** A read index that is too low shows in the history only if a client reads a key of the entries that it misses. */
+  readonly #readIndexCheck: Tap = {
+    onReadIndexRequested: () => {
+      const appliedIndex = this.lastApplied;
+      return (index) => {
+        if (index < appliedIndex)
+          this.#fail(
+            'reads',
+            `a follower gets the read index ${index}, but entry ${appliedIndex} was applied before it asked`,
+          );
+      };
+    },
+  };
 
   constructor(fail: ReportViolation, isKvStore: boolean) {
     this.#fail = fail;
@@ -42,7 +55,7 @@ export class SafetyChecks {
 
   /** Returns the checks that observe a node's disk writes and messages. */
   getTaps(node: SimNode): readonly Tap[] {
-    return [this.getNodeCheck(node), this.getLostDataCheck(node)];
+    return [this.getNodeCheck(node), this.getLostDataCheck(node), this.#readIndexCheck];
   }
 
   getLostDataCheck(node: SimNode): LostDataCheck {
