@@ -7,11 +7,11 @@
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { createDirectory } from './cleanup.ts';
-import { startTimed } from './cpu-time.ts';
-import { EXISTING_KEY, writeKubernetesBackup } from './kubernetes-backup.ts';
-import { raftArguments } from './raft.ts';
-import { alternate, formatMedians, parseCount, printHeader, printRow } from './rounds.ts';
+import { createDirectory } from './support/cleanup.ts';
+import { startTimed } from './support/cpu-time.ts';
+import { EXISTING_KEY, writeKubernetesBackup } from './support/kubernetes-backup.ts';
+import { raftArguments } from './support/raft.ts';
+import { alternate, formatMedians, parseCount, printHeader, printRow } from './support/rounds.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

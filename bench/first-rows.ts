@@ -16,9 +16,9 @@ import type { Entry } from '../src/raft/model/entry.ts';
 import { Segment } from '../src/raft/storage/segment.ts';
 import { PtyTerminal } from '../test/support/pty-terminal.ts';
 import { openSlowLink } from '../test/support/slow-link.ts';
-import { Cluster } from './compared-cluster.ts';
-import { CHECKOUT, parseCheckout, plainEnvironment, raftArguments } from './raft.ts';
-import { printHeader, printRow } from './rounds.ts';
+import { Cluster } from './support/compared-cluster.ts';
+import { CHECKOUT, parseCheckout, plainEnvironment, raftArguments } from './support/raft.ts';
+import { printHeader, printRow } from './support/rounds.ts';
 
 const ENTRY_BYTES = 10_000;
 const SEGMENT_ENTRIES = 800;

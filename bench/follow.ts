@@ -9,11 +9,11 @@ import { encodeUtf8 } from '../src/lib/bytes.ts';
 import { encodeFrames } from '../src/logfmt/frame.ts';
 import { logIndex, term } from '../src/raft/model/brands.ts';
 import { PtyTerminal } from '../test/support/pty-terminal.ts';
-import { createDirectory, removeDirectory } from './cleanup.ts';
-import { readProcessCpuMs } from './cpu-time.ts';
-import { writeLargeLog } from './large-log.ts';
-import { CHECKOUT } from './raft.ts';
-import { parseCount, printHeader, printRow } from './rounds.ts';
+import { createDirectory, removeDirectory } from './support/cleanup.ts';
+import { readProcessCpuMs } from './support/cpu-time.ts';
+import { writeLargeLog } from './support/large-log.ts';
+import { CHECKOUT } from './support/raft.ts';
+import { parseCount, printHeader, printRow } from './support/rounds.ts';
 
 const WRITES = 1_000;
 const BATCH_WRITES = 50;

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { encodeUtf8 } from '../src/lib/bytes.ts';
 import { PtyTerminal } from '../test/support/pty-terminal.ts';
-import { FRAME_BYTES, writeLargeLog } from './large-log.ts';
+import { FRAME_BYTES, writeLargeLog } from './support/large-log.ts';
 
 const rounds = Number(process.argv[2] ?? 5);
 const entries = Number(process.argv[3] ?? 7_000_000);

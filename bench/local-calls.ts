@@ -8,9 +8,9 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { sum } from '../src/lib/math.ts';
 import { findFreePorts } from '../src/operate/local/free-ports.ts';
-import { createDirectory, killOnExit } from './cleanup.ts';
-import type { Job, Report } from './local-calls-worker.ts';
-import { computeMedian, parseCount, printHeader, printRow } from './rounds.ts';
+import { createDirectory, killOnExit } from './support/cleanup.ts';
+import type { Job, Report } from './support/local-calls-worker.ts';
+import { computeMedian, parseCount, printHeader, printRow } from './support/rounds.ts';
 
 interface Scenario extends Omit<Job, 'seconds'> {
   readonly role: 'leader' | 'follower';
@@ -29,7 +29,7 @@ const WATCHES: readonly Scenario[] = [
 
 async function startCluster(checkout: string): Promise<readonly ChildProcess[]> {
   const peers = (await findFreePorts(3)).map((port) => `127.0.0.1:${port}`);
-  const worker = join(import.meta.dirname, 'local-calls-worker.ts');
+  const worker = join(import.meta.dirname, 'support/local-calls-worker.ts');
   const nodes = peers.map((listen) => killOnExit(fork(worker, [checkout, createDirectory(), listen, peers.join()])));
   for (const node of nodes) node.once('exit', () => process.exit(1));
   await Promise.all(nodes.map((node) => once(node, 'message')));

@@ -13,9 +13,9 @@ import { encodeFrames } from '../src/logfmt/frame.ts';
 import { logIndex, term } from '../src/raft/model/brands.ts';
 import { encodePayload } from '../src/raft/model/entry.ts';
 import { decodeSessionId } from '../src/raft/model/session-command.ts';
-import { startTimed } from './cpu-time.ts';
-import { CHECKOUT, parseCheckout } from './raft.ts';
-import { computeMedian, parseCount, printHeader, printRow } from './rounds.ts';
+import { startTimed } from './support/cpu-time.ts';
+import { CHECKOUT, parseCheckout } from './support/raft.ts';
+import { computeMedian, parseCount, printHeader, printRow } from './support/rounds.ts';
 
 const COMMANDS = ['dump', 'inspect', 'inspect --json', 'dump --grep needle', 'verify', 'inspect | head'];
 

@@ -1,9 +1,9 @@
 /** The memory of raft and etcd after the same puts: `npx tsx bench/memory.ts [--rounds N]`. raft runs on this Node. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster } from './compared-cluster.ts';
-import { fill } from './fill.ts';
-import { alternate, formatMedians, parseSettings, printHeader, printRow } from './rounds.ts';
-import { readUsage } from './size-probe.ts';
+import { Cluster } from './support/compared-cluster.ts';
+import { fill } from './support/fill.ts';
+import { alternate, formatMedians, parseSettings, printHeader, printRow } from './support/rounds.ts';
+import { readUsage } from './support/size-probe.ts';
 
 const SIZE = { keys: 120_000, valueBytes: 64 };
 const SETTLE_MS = 1_000;

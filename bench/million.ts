@@ -9,9 +9,9 @@ import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeReport } from '../src/client/protocol/schema.ts';
-import { drawChart, type Series } from './chart.ts';
-import { withCluster } from './cluster.ts';
-import { raft } from './raft.ts';
+import { drawChart, type Series } from './support/chart.ts';
+import { withCluster } from './support/cluster.ts';
+import { raft } from './support/raft.ts';
 
 const LOAD = join(import.meta.dirname, 'load.ts');
 const PICTURE = join(import.meta.dirname, '../docs/images/million-commands.svg');

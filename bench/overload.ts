@@ -7,11 +7,11 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { Cluster } from './compared-cluster.ts';
-import { SCENARIOS, type Scenario } from './overload-scenarios.ts';
-import type { Job, Observation, Outcome, Setup } from './overload-worker.ts';
-import { computeMedian, parseCount, parseSubject, printHeader, printRow, type Subject } from './rounds.ts';
-import { Worker } from './worker.ts';
+import { Cluster } from './support/compared-cluster.ts';
+import { SCENARIOS, type Scenario } from './support/overload-scenarios.ts';
+import type { Job, Observation, Outcome, Setup } from './support/overload-worker.ts';
+import { computeMedian, parseCount, parseSubject, printHeader, printRow, type Subject } from './support/rounds.ts';
+import { Worker } from './support/worker.ts';
 
 interface Result {
   readonly paced: Outcome;
@@ -26,7 +26,7 @@ interface Result {
 
 const WARM_UP_MS = 1_500;
 const BYSTANDER_TIMEOUT_MS = 5_000;
-const MACHINE = join(import.meta.dirname, 'overload-machine.js');
+const MACHINE = join(import.meta.dirname, 'support/overload-machine.js');
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

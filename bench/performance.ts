@@ -6,15 +6,15 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { drawBars } from './bars.ts';
-import { Cluster, PROBE_INTERVAL_MS } from './compared-cluster.ts';
-import { compareThroughput, type Point, printSetup, warmUp, withClusters } from './comparison.ts';
-import { readCpuMs } from './cpu-time.ts';
-import { LibraryLoad } from './library-load.ts';
-import { importRaft } from './raft.ts';
-import { alternate, computeMedian, formatMedians, parseSettings, printHeader, printRow } from './rounds.ts';
-import { runServerLoad, SERVER_LOAD_METHOD, timeNewConnections } from './server-load.ts';
-import { KIND_TITLES, KINDS } from './workload.ts';
+import { drawBars } from './support/bars.ts';
+import { Cluster, PROBE_INTERVAL_MS } from './support/compared-cluster.ts';
+import { compareThroughput, type Point, printSetup, warmUp, withClusters } from './support/comparison.ts';
+import { readCpuMs } from './support/cpu-time.ts';
+import { LibraryLoad } from './support/library-load.ts';
+import { importRaft } from './support/raft.ts';
+import { alternate, computeMedian, formatMedians, parseSettings, printHeader, printRow } from './support/rounds.ts';
+import { runServerLoad, SERVER_LOAD_METHOD, timeNewConnections } from './support/server-load.ts';
+import { KIND_TITLES, KINDS } from './support/workload.ts';
 
 const PICTURE = join(import.meta.dirname, '../docs/images/performance.svg');
 const LEVELS = [1, 16, 64, 256];

@@ -4,12 +4,12 @@
  *   npx tsx bench/regression.ts CHECKOUT [library|server|failover…] [--rounds N] [--seconds S] [--warm-up S]
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster } from './compared-cluster.ts';
-import { LibraryLoad } from './library-load.ts';
-import { CHECKOUT, importRaft, parseCheckout } from './raft.ts';
-import { computeMedian, parseSettings, printHeader, printRow } from './rounds.ts';
-import { runServerLoad } from './server-load.ts';
-import { KEY, KINDS, type Kind, type Load, type Throughput, VALUE } from './workload.ts';
+import { Cluster } from './support/compared-cluster.ts';
+import { LibraryLoad } from './support/library-load.ts';
+import { CHECKOUT, importRaft, parseCheckout } from './support/raft.ts';
+import { computeMedian, parseSettings, printHeader, printRow } from './support/rounds.ts';
+import { runServerLoad } from './support/server-load.ts';
+import { KEY, KINDS, type Kind, type Load, type Throughput, VALUE } from './support/workload.ts';
 
 interface Build {
   readonly checkout: string;

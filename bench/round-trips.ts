@@ -3,10 +3,10 @@
  *
  *   npx tsx bench/round-trips.ts [round trip ms…] [--rounds N] [--seconds S] [--warm-up S]
  */
-import { compareThroughput, printSetup, withClusters } from './comparison.ts';
-import { Distance } from './distance.ts';
-import { parseCount, parseSettings } from './rounds.ts';
-import { runServerLoad, SERVER_LOAD_METHOD } from './server-load.ts';
+import { compareThroughput, printSetup, withClusters } from './support/comparison.ts';
+import { Distance } from './support/distance.ts';
+import { parseCount, parseSettings } from './support/rounds.ts';
+import { runServerLoad, SERVER_LOAD_METHOD } from './support/server-load.ts';
 
 const { settings, positionals } = parseSettings();
 const roundTripsMs = positionals.length === 0 ? [10, 30] : positionals.map((text) => parseCount('A round trip', text));

@@ -7,9 +7,9 @@
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PtyTerminal } from '../test/support/pty-terminal.ts';
-import { withCluster } from './cluster.ts';
-import { writeLargeLog } from './large-log.ts';
-import { computeMedian, parseCount } from './rounds.ts';
+import { withCluster } from './support/cluster.ts';
+import { writeLargeLog } from './support/large-log.ts';
+import { computeMedian, parseCount } from './support/rounds.ts';
 
 interface Screen {
   readonly name: string;

@@ -10,11 +10,11 @@ import { encodeUtf8 } from '../src/lib/bytes.ts';
 import { encodeFrames } from '../src/logfmt/frame.ts';
 import { logIndex, term } from '../src/raft/model/brands.ts';
 import { PtyTerminal } from '../test/support/pty-terminal.ts';
-import { createDirectory } from './cleanup.ts';
-import { startTimed } from './cpu-time.ts';
-import { writeLargeLog } from './large-log.ts';
-import { raftArguments } from './raft.ts';
-import { computeMedian, parseCount } from './rounds.ts';
+import { createDirectory } from './support/cleanup.ts';
+import { startTimed } from './support/cpu-time.ts';
+import { writeLargeLog } from './support/large-log.ts';
+import { raftArguments } from './support/raft.ts';
+import { computeMedian, parseCount } from './support/rounds.ts';
 
 const MS_PER_CLOCK_TICK = 10;
 

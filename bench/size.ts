@@ -8,13 +8,13 @@ import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
-import { killOnExit } from './cleanup.ts';
-import { openEtcd3 } from './clients.ts';
-import { buildEtcdCommand, Cluster, findFreePorts, Node } from './compared-cluster.ts';
-import { fetchJson, fill, type Size, waitFor } from './fill.ts';
-import { plainEnvironment, raftArguments } from './raft.ts';
-import { printHeader, printRow, type System } from './rounds.ts';
-import { PROBE_PREFIX, readUsage, resetPeak, takeLongestPauseMs } from './size-probe.ts';
+import { killOnExit } from './support/cleanup.ts';
+import { openEtcd3 } from './support/clients.ts';
+import { buildEtcdCommand, Cluster, findFreePorts, Node } from './support/compared-cluster.ts';
+import { fetchJson, fill, type Size, waitFor } from './support/fill.ts';
+import { plainEnvironment, raftArguments } from './support/raft.ts';
+import { printHeader, printRow, type System } from './support/rounds.ts';
+import { PROBE_PREFIX, readUsage, resetPeak, takeLongestPauseMs } from './support/size-probe.ts';
 
 const SIZES: Readonly<Record<string, Size>> = {
   '100MB': { keys: 10_000, valueBytes: 10_000 },

@@ -4,8 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { Cluster } from './compared-cluster.ts';
-import { alternate, computeMedian, parseCount, parseSubject, type Subject } from './rounds.ts';
+import { Cluster } from './support/compared-cluster.ts';
+import { alternate, computeMedian, parseCount, parseSubject, type Subject } from './support/rounds.ts';
 
 const FIGURES = ['start', 'failover', 'restart'] as const;
 type Seconds = Partial<Record<(typeof FIGURES)[number], number>>;

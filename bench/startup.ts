@@ -5,8 +5,8 @@
  *   npm run build && npx tsx bench/startup.ts [rounds]
  */
 import { spawnSync } from 'node:child_process';
-import { withCluster } from './cluster.ts';
-import { raftArguments } from './raft.ts';
+import { withCluster } from './support/cluster.ts';
+import { raftArguments } from './support/raft.ts';
 
 interface Subject {
   readonly name: string;

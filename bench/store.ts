@@ -2,8 +2,8 @@
 import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { computeMedian, parseCount, printHeader, printRow } from './rounds.ts';
-import { OPERATIONS, type Operation, type Store } from './store-operations.ts';
+import { computeMedian, parseCount, printHeader, printRow } from './support/rounds.ts';
+import { OPERATIONS, type Operation, type Store } from './support/store-operations.ts';
 
 const GROWTH_MAX = 20;
 const SLOWDOWN_MAX = 1.5;

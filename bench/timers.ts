@@ -9,9 +9,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { sum } from '../src/lib/math.ts';
 import { findFreePorts } from '../src/operate/local/free-ports.ts';
-import { createDirectory, killOnExit, killProcess } from './cleanup.ts';
-import { computeMedian, computeP99, parseCount, printHeader, printRow } from './rounds.ts';
-import type { Jobs, Options } from './timers-worker.ts';
+import { createDirectory, killOnExit, killProcess } from './support/cleanup.ts';
+import { computeMedian, computeP99, parseCount, printHeader, printRow } from './support/rounds.ts';
+import type { Jobs, Options } from './support/timers-worker.ts';
 
 const EXPIRING = { count: 1_000, firstMs: 1_000, spreadMs: 10_000 };
 const PENDING = { count: 100_000, firstMs: 86_400_000, spreadMs: 86_400_000 };
@@ -20,7 +20,7 @@ const GRACE_MS = 3_000;
 
 async function startCluster(options: Options) {
   const peers = (await findFreePorts(3)).map((port) => `127.0.0.1:${port}`);
-  const worker = join(import.meta.dirname, 'timers-worker.ts');
+  const worker = join(import.meta.dirname, 'support/timers-worker.ts');
   const nodes = peers.map((listen) =>
     killOnExit(fork(worker, [createDirectory(), listen, peers.join(), JSON.stringify(options)])),
   );

@@ -9,9 +9,9 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startTimed } from './cpu-time.ts';
-import { FRAME_BYTES, writeLargeLog } from './large-log.ts';
-import { raftArguments } from './raft.ts';
+import { startTimed } from './support/cpu-time.ts';
+import { FRAME_BYTES, writeLargeLog } from './support/large-log.ts';
+import { raftArguments } from './support/raft.ts';
 
 /** What one run of a program took. */
 interface Run {
@@ -67,7 +67,7 @@ function subject(name: string, command: readonly string[]): Subject {
 function buildReader(dir: string): string | undefined {
   const path = join(dir, 'reader');
   const { status, error, stderr } = spawnSync('go', ['build', '-o', path, '.'], {
-    cwd: join(import.meta.dirname, 'go-reader'),
+    cwd: join(import.meta.dirname, 'support/go-reader'),
     encoding: 'utf8',
     env: { ...process.env, GOCACHE: join(dir, 'go-cache'), GOFLAGS: '-mod=mod' },
   });

@@ -9,11 +9,11 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { requirePresent } from '../src/lib/assert.ts';
-import { killOnExit } from './cleanup.ts';
-import type { Cluster } from './compared-cluster.ts';
-import { printSetup, warmUp, withClusters } from './comparison.ts';
-import { alternate, formatMedians, type Pair, parseSettings, printHeader, printRow } from './rounds.ts';
-import { runServerLoad } from './server-load.ts';
+import { killOnExit } from './support/cleanup.ts';
+import type { Cluster } from './support/compared-cluster.ts';
+import { printSetup, warmUp, withClusters } from './support/comparison.ts';
+import { alternate, formatMedians, type Pair, parseSettings, printHeader, printRow } from './support/rounds.ts';
+import { runServerLoad } from './support/server-load.ts';
 
 const EVENTS = [
   { name: 'context-switches', title: 'context switches', digits: 1 },

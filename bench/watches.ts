@@ -7,12 +7,12 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import type { Readable } from 'node:stream';
-import { openClient } from './clients.ts';
-import type { Cluster } from './compared-cluster.ts';
-import { printSetup, withClusters } from './comparison.ts';
-import { readCpuMs } from './cpu-time.ts';
-import { alternate, formatMedians, parseSettings, printHeader, printRow } from './rounds.ts';
-import { runServerLoad } from './server-load.ts';
+import { openClient } from './support/clients.ts';
+import type { Cluster } from './support/compared-cluster.ts';
+import { printSetup, withClusters } from './support/comparison.ts';
+import { readCpuMs } from './support/cpu-time.ts';
+import { alternate, formatMedians, parseSettings, printHeader, printRow } from './support/rounds.ts';
+import { runServerLoad } from './support/server-load.ts';
 
 const WATCHES = 4_000;
 const OPENED_AT_ONCE = 200;

@@ -9,8 +9,8 @@ import { setTimeout } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { execa } from 'execa';
 import { chromium } from 'playwright-core';
-import { withCluster } from '../bench/cluster.ts';
-import { raft, raftArguments } from '../bench/raft.ts';
+import { withCluster } from '../bench/support/cluster.ts';
+import { raft, raftArguments } from '../bench/support/raft.ts';
 import { createClient } from '../src/index.ts';
 
 const PICTURE = join(import.meta.dirname, '../docs/images/recording.png');

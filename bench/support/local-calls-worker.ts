@@ -17,7 +17,7 @@ export interface Report {
 }
 
 const [checkout = '', dataDir = '', listen, peers] = process.argv.slice(2);
-const library: typeof import('../src/index.ts') = await import(join(checkout, 'dist/index.js'));
+const library: typeof import('../../src/index.ts') = await import(join(checkout, 'dist/index.js'));
 const machine = library.defineMachine({
   name: 'counter',
   state: () => ({ count: 0 }),

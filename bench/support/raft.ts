@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 /** The checkout whose build is measured. */
-export const CHECKOUT = resolve(process.env.RAFT_DIR ?? join(import.meta.dirname, '..'));
+export const CHECKOUT = resolve(process.env.RAFT_DIR ?? join(import.meta.dirname, '../..'));
 const RUN = join(CHECKOUT, 'bin/run.js');
 
 export function parseCheckout(path: string): string {
@@ -13,7 +13,7 @@ export function parseCheckout(path: string): string {
 }
 
 /** Imports the built library, as its users get it. */
-export function importRaft(checkout = CHECKOUT): Promise<typeof import('../src/index.ts')> {
+export function importRaft(checkout = CHECKOUT): Promise<typeof import('../../src/index.ts')> {
   return import(pathToFileURL(join(checkout, 'dist/index.js')).href);
 }
 

@@ -1,7 +1,7 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
-import { encodeUtf8 } from '../src/lib/bytes.ts';
-import { encodeFrames, FRAME_HEADER_BYTES } from '../src/logfmt/frame.ts';
-import { logIndex, term } from '../src/raft/model/brands.ts';
+import { encodeUtf8 } from '../../src/lib/bytes.ts';
+import { encodeFrames, FRAME_HEADER_BYTES } from '../../src/logfmt/frame.ts';
+import { logIndex, term } from '../../src/raft/model/brands.ts';
 
 const COMMAND_BYTES = 128;
 const BATCH_ENTRIES = 10_000;

@@ -202,7 +202,7 @@ export class Cluster implements AsyncDisposable {
 
 /** strace cannot single out raft's writes with O_DSYNC, so raft gets a preload instead. */
 function buildSlowDiskPrefix(system: System, syncMs: number): string[] {
-  const preload = new URL('../test/support/slow-disk.mjs', import.meta.url);
+  const preload = new URL('../../test/support/slow-disk.mjs', import.meta.url);
   if (system === 'raft') return ['env', `SLOW_SYNC_MS=${syncMs}`, `NODE_OPTIONS=--import=${preload}`];
   const delay = ['--trace=fsync,fdatasync', `--inject=fsync,fdatasync:delay_exit=${syncMs}ms`];
   return ['strace', '--daemonize', '--follow-forks', '--seccomp-bpf', '--output=/dev/null', ...delay];

@@ -4,7 +4,7 @@ import { request as requestHttp } from 'node:http';
 import { connect } from 'node:http2';
 import { request as requestHttps } from 'node:https';
 import { text } from 'node:stream/consumers';
-import type { NodeStatus } from '../src/client/protocol/schema.ts';
+import type { NodeStatus } from '../../src/client/protocol/schema.ts';
 import { openEtcd3, type TlsFiles } from './clients.ts';
 import type { System } from './rounds.ts';
 import { GRPC_CALLS, KEY, VALUE } from './workload.ts';

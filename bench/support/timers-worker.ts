@@ -32,7 +32,7 @@ function findEarliest({ deadlines }: State): number {
 
 const [dataDir = '', listen, peers, options = ''] = process.argv.slice(2);
 const { hasTimer, ...timeouts }: Options = JSON.parse(options);
-const library: typeof import('../src/index.ts') = await import(join(import.meta.dirname, '../dist/index.js'));
+const library: typeof import('../../src/index.ts') = await import(join(import.meta.dirname, '../../dist/index.js'));
 const machine = library.defineMachine({
   name: 'deadlines',
   state: (): State => ({ count: 0, deadlines: new Map(), delaysMs: [] }),
