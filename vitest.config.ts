@@ -3,7 +3,7 @@ import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config
 import { ResultsReporter } from './test/support/results-reporter.ts';
 
 /** Tests that listen or start processes. Each file gets a new worker, so that its clients cannot reach the next test. */
-const WITH_SERVERS = { isolate: true, testTimeout: 300_000 } as const;
+const WITH_SERVERS = { isolate: true, testTimeout: 300_000, setupFiles: ['test/support/kill-leftovers.ts'] };
 
 /**
  * Stages run in order, so that tests which saturate the processors cause no elections in other tests. The smoke test

@@ -10,10 +10,9 @@ import type { NodeStatus } from '../../../src/client/protocol/schema.ts';
 import { assert } from '../../../src/lib/assert.ts';
 import { eventually } from '../../support/eventually.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
+import { trackCommand } from '../../support/running-commands.ts';
 
 const RUN = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));
-/** Ends a command that hangs, shortly before the test times out. */
-const TIMEOUT_MS = 110_000;
 
 /** Whether `cluster up` prints these depends on the speed of the host, so `Ended.stderr` omits them. `line` sees them. */
 const START_NOTES = /^Waiting for .* to (start|follow the leader|elect a leader \(term \d+\))\.\n/gm;
@@ -54,7 +53,7 @@ export function raft(args: readonly string[], options: RunOptions = {}): Promise
   return startRaft(args, options).ended;
 }
 
-/** Starts the built `raft`, and kills it after two minutes. */
+/** Starts the built `raft`, which is killed if it outlives the test file. */
 export function startRaft(args: readonly string[], options: RunOptions = {}): RunningCommand {
   assert(
     existsSync(fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url))),
@@ -68,9 +67,8 @@ export function startRaft(args: readonly string[], options: RunOptions = {}): Ru
     env: { ...environment(), ...options.env },
     stdio: [options.input === undefined && options.stdin === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
     detached: options.group === 'own',
-    timeout: TIMEOUT_MS,
-    killSignal: 'SIGKILL',
   });
+  trackCommand(child);
   // A command that fails may not read its input.
   child.stdin?.on('error', () => {});
   if (options.stdin === undefined) child.stdin?.end(options.input);
