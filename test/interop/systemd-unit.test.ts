@@ -6,8 +6,9 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { getExitCode } from '../../src/lib/errors.ts';
-import { raft, temporaryDirectory } from '../e2e/commands/runner.ts';
+import { raft } from '../e2e/commands/runner.ts';
 import { requireProgram } from '../support/programs.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const UNIT = fileURLToPath(new URL('../../deploy/systemd/raft.service', import.meta.url));
 const RUN = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
@@ -30,8 +31,7 @@ function callsIn(set: string): readonly string[] {
 describe('the unit for systemd', () => {
   it('allows every system call of a node with TLS', async (context) => {
     for (const name of ['strace', 'systemd-analyze', 'systemd-notify']) requireProgram(name, context);
-    const { path, remove } = await temporaryDirectory();
-    onTestFinished(remove);
+    const path = temporaryDirectory();
     const tls = join(path, 'tls');
     await raft(['tls', 'init', tls]);
     await raft(['tls', 'issue', '--node', '1', '--ca', tls]);

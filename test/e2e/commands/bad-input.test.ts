@@ -2,7 +2,8 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { COMMAND_BYTES_MAX } from '../../../src/lib/limits.ts';
-import { type Ended, jsonLines, raft, startNode, temporaryDirectory, unusedUrl } from './runner.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { type Ended, jsonLines, raft, startNode, unusedUrl } from './runner.ts';
 
 /** No node answers there. The command line is refused first. */
 const NOBODY = ['--server', await unusedUrl()];
@@ -37,16 +38,13 @@ const COMMAND_LINES: readonly BadCommandLine[] = [
   ['an address of another machine', [...node({ listen: '192.0.2.1:7999' }), '--insecure'], 73],
 ];
 
-let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
+const directory = temporaryDirectory(afterAll);
 
 beforeAll(async () => {
-  directory = await temporaryDirectory();
-  await mkdir(join(directory.path, 'empty'));
-  await writeFile(join(directory.path, 'file'), '');
-  await writeFile(join(directory.path, 'huge'), Buffer.alloc(COMMAND_BYTES_MAX + 1, 'x'));
+  await mkdir(join(directory, 'empty'));
+  await writeFile(join(directory, 'file'), '');
+  await writeFile(join(directory, 'huge'), Buffer.alloc(COMMAND_BYTES_MAX + 1, 'x'));
 });
-
-afterAll(() => directory.remove());
 
 /** Expects one sentence after "Error:", then suggestions, and no internals of the program. */
 function expectOneSentence({ code, stdout, stderr }: Ended, exitCode: number): void {
@@ -57,7 +55,7 @@ function expectOneSentence({ code, stdout, stderr }: Ended, exitCode: number): v
 
 describe('an invalid command line', () => {
   it.each(COMMAND_LINES)('is refused in one sentence: %s', async (_what, args, exitCode) => {
-    expectOneSentence(await raft(args, { cwd: directory.path }), exitCode);
+    expectOneSentence(await raft(args, { cwd: directory }), exitCode);
   });
 });
 
@@ -66,14 +64,14 @@ describe('a misspelled command line', () => {
     [['comand', 'put a b'], `Unknown command: "comand".\n  Did you mean:\n    raft command 'put a b'\n`],
     [['log', 'bisect', 'x'], 'Missing required flag when.\n'],
   ])('gets an error that names the mistake: %j', async (args, said) => {
-    const { code, stderr } = await raft(args, { cwd: directory.path });
+    const { code, stderr } = await raft(args, { cwd: directory });
 
     expect(code).toBe(2);
     expect(stderr).toContain(said);
   });
 
   it('is distinguished from an invalid environment', async () => {
-    const { code, stderr } = await raft(['status'], { cwd: directory.path, env: { RAFT_SERVER: 'a:b' } });
+    const { code, stderr } = await raft(['status'], { cwd: directory, env: { RAFT_SERVER: 'a:b' } });
 
     expect(code).toBe(2);
     expect(stderr).toMatch(/^Error: RAFT_SERVER: Expected the address of a node, .* not "a:b"\.\n/);
@@ -83,7 +81,7 @@ describe('a misspelled command line', () => {
 
 describe('unexpected input', () => {
   it('is refused in one sentence, and does not harm the node', async () => {
-    const node = await startNode(join(directory.path, 'node'));
+    const node = await startNode(join(directory, 'node'));
     onTestFinished(async () => {
       await node.stop('SIGKILL');
     });

@@ -4,21 +4,20 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { patient, raft, startNode, type TestNode, temporaryDirectory } from './runner.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { patient, raft, startNode, type TestNode } from './runner.ts';
 
 const RUN = join(import.meta.dirname, '../../../bin/run.js');
 
-let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
+const directory = temporaryDirectory(afterAll);
 let node: TestNode;
 
 beforeAll(async () => {
-  directory = await temporaryDirectory();
-  node = await startNode(join(directory.path, 'data'));
+  node = await startNode(join(directory, 'data'));
 });
 
 afterAll(async () => {
   await node.stop('SIGKILL');
-  await directory.remove();
 });
 
 const at = (...args: string[]) => patient([...args, '--server', node.url]);

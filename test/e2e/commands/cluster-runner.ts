@@ -10,15 +10,9 @@ import type { Cluster, ClusterNode } from '../../../src/operate/local/cluster-fo
 import { findNodeProcess, type NodeProcess } from '../../../src/operate/local/node-process.ts';
 import { toTargetCluster } from '../../../src/operate/target-cluster.ts';
 import { createSystemProcessTable } from '../../../src/raft/processes.ts';
-import {
-  type Ended,
-  patient,
-  type RunningCommand,
-  type RunOptions,
-  raft,
-  startRaft,
-  temporaryDirectory,
-} from './runner.ts';
+import type { CleanUp } from '../../support/temporary-directory.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { type Ended, patient, type RunningCommand, type RunOptions, raft, startRaft } from './runner.ts';
 
 const POLL_MS = 20;
 /** Ends a test that hangs. */
@@ -30,11 +24,11 @@ export const STEADY_LEADER: RunOptions = { env: { RAFT_NODE_ELECTION_TIMEOUT_MS:
 /** A cluster in a temporary directory. The test changes it with commands, and checks files and nodes. */
 export class TestCluster {
   readonly dir: string;
-  readonly #remove: () => Promise<void>;
+  readonly #remove: CleanUp;
   readonly #started: RunningCommand[] = [];
   readonly #runOptions: RunOptions;
 
-  private constructor(dir: string, remove: () => Promise<void>, runOptions: RunOptions) {
+  private constructor(dir: string, remove: CleanUp, runOptions: RunOptions) {
     this.dir = dir;
     this.#remove = remove;
     this.#runOptions = runOptions;
@@ -42,7 +36,11 @@ export class TestCluster {
 
   /** A directory for a cluster that the test starts itself. `options` apply to each `run`. */
   static async create(name = 'cluster', options: RunOptions = {}): Promise<TestCluster> {
-    const { path, remove } = await temporaryDirectory();
+    // A cluster can outlive a test, so it removes the directory when it is disposed.
+    let remove: CleanUp = () => {};
+    const path = temporaryDirectory((cleanUp) => {
+      remove = cleanUp;
+    });
     return new TestCluster(join(path, name), remove, options);
   }
 

@@ -1,10 +1,11 @@
 import { cp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
-import { type Ended, type RunningCommand, raft, startRaft, temporaryDirectory } from './runner.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { type Ended, type RunningCommand, raft, startRaft } from './runner.ts';
 
 /** What `expected.json` says of a damaged log. */
 interface Expected {
@@ -27,18 +28,15 @@ const SEGMENT = join('log', '00000000000000000001.log');
 /** Two of these are never there: the node waits for them, and has nothing that it may believe alone. */
 let ports: readonly number[];
 /** A data directory that a node has made and left. */
-let template: string;
+const template = join(temporaryDirectory(afterAll), 'node');
 
 beforeAll(async () => {
   ports = await reservePorts(3);
-  const directory = await temporaryDirectory();
-  template = join(directory.path, 'node');
   const node = run(template);
   await node.line(/ listens on /);
   node.child.kill('SIGTERM');
   expect((await node.ended).code).toBe(0);
   await rm(join(template, 'commit'), { force: true });
-  return () => directory.remove();
 });
 
 function run(dataDir: string): RunningCommand {
@@ -61,9 +59,8 @@ async function starts(dataDir: string): Promise<true | Ended> {
 
 /** The data directory of a node whose log is a fixture. */
 async function nodeWith(name: string): Promise<string> {
-  const directory = await temporaryDirectory();
-  onTestFinished(() => directory.remove());
-  const node = join(directory.path, 'node');
+  const directory = temporaryDirectory();
+  const node = join(directory, 'node');
   await cp(template, node, { recursive: true });
   await cp(fixturePath(`damaged-log/${name}.log`), join(node, SEGMENT));
   return node;

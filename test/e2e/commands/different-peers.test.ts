@@ -2,13 +2,14 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { reservePorts } from '../../support/reserve-ports.ts';
-import { patient, raft, startRaft, temporaryDirectory } from './runner.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { patient, raft, startRaft } from './runner.ts';
 
 it('new nodes that agree on --peers form their cluster, and the one with others ends and can be corrected', async () => {
-  const directory = await temporaryDirectory();
+  const directory = temporaryDirectory();
   const ports = await reservePorts(4);
   const [one = '', two = '', three = '', four = ''] = ports.map((port, at) => `${at + 1}=http://127.0.0.1:${port}`);
-  const dirOf = (id: string) => join(directory.path, id);
+  const dirOf = (id: string) => join(directory, id);
   const start = (id: string, ...peers: readonly string[]) =>
     startRaft(['node', 'run', '--id', id, '--data-dir', dirOf(id), '--peers', peers.join()]);
   const right = [start('1', one, two, three)];
@@ -16,7 +17,6 @@ it('new nodes that agree on --peers form their cluster, and the one with others 
   onTestFinished(async () => {
     for (const { child } of [...right, wrong]) child.kill('SIGKILL');
     await Promise.all([...right, wrong].map(({ ended }) => ended));
-    await directory.remove();
   });
 
   await Promise.all([...right, wrong].map(({ line }) => line(/ listens on /)));

@@ -2,21 +2,20 @@ import { spawnSync } from 'node:child_process';
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { patient, raft, startNode, startRaft, type TestNode, temporaryDirectory } from './runner.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { patient, raft, startNode, startRaft, type TestNode } from './runner.ts';
 
 const RUN = join(import.meta.dirname, '../../../bin/run.js');
 
-let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
+const directory = temporaryDirectory(afterAll);
 let node: TestNode;
 
 beforeAll(async () => {
-  directory = await temporaryDirectory();
-  node = await startNode(join(directory.path, 'data'));
+  node = await startNode(join(directory, 'data'));
 });
 
 afterAll(async () => {
   await node.stop('SIGKILL');
-  await directory.remove();
 });
 
 describe('a value on the command line', () => {
@@ -36,7 +35,7 @@ describe('a value on the command line', () => {
   });
 
   it('names the hosts of a certificate, also by their URLs', async () => {
-    const ca = join(directory.path, 'tls');
+    const ca = join(directory, 'tls');
     expect((await raft(['tls', 'init', ca])).code).toBe(0);
     const issue = ['tls', 'issue', '--node', '1', '--host', 'https://host-a:7600, host-b', '--ca', ca, '--json'];
     const { hosts } = JSON.parse((await raft(issue)).stdout);
@@ -59,7 +58,7 @@ describe('a value on the command line', () => {
 });
 
 it('a file of several commands is sent as one, with a warning', async () => {
-  const file = join(directory.path, 'several.txt');
+  const file = join(directory, 'several.txt');
   writeFileSync(file, 'put several 1\nput second 2');
   expect(await node.run('command', '--file', file)).toMatchObject({
     code: 0,
@@ -88,7 +87,7 @@ describe('commands from standard input', () => {
   const send = (input: string | Uint8Array) => raft(patient(['command', '-', '--server', node.url]), { input });
   /** Sends a file as `< FILE` does. */
   const sendFile = (content: string) => {
-    const file = join(directory.path, 'commands.txt');
+    const file = join(directory, 'commands.txt');
     writeFileSync(file, content);
     const stdin = openSync(file, 'r');
     const args = [RUN, 'command', '-', '--server', node.url];
@@ -107,7 +106,7 @@ describe('commands from standard input', () => {
   });
 
   it('are read in UTF-16, for any state machine', async () => {
-    const echo = await startNode(join(directory.path, 'echo'), '--machine', 'echo');
+    const echo = await startNode(join(directory, 'echo'), '--machine', 'echo');
     const bytes = Buffer.from('\uFEFFput a ü\r\nget a\r\n', 'utf16le');
     for (const input of [bytes, Buffer.from(bytes).swap16()]) {
       expect(await send(input)).toMatchObject({ code: 0, stdout: expect.stringContaining('"value":"ü"') });

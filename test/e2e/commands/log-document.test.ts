@@ -9,7 +9,8 @@ import { logIndex, term } from '../../../src/raft/model/brands.ts';
 import { exampleIn, ROOT, readDocument } from '../../docs/markdown.ts';
 import { type Content, entriesOf, NOOP } from '../../inspect/entries.ts';
 import { segmentName } from '../../inspect/temp-dir.ts';
-import { raft, temporaryDirectory } from './runner.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { raft } from './runner.ts';
 
 const DOCUMENT = readDocument('docs/guides/logs.md');
 
@@ -119,14 +120,10 @@ describe('docs/guides/logs.md', () => {
     ['state', writeFileLog],
     ['blame', writeFileLog],
   ])('shows what the commands of example %s print', async (name, write) => {
-    const directory = await temporaryDirectory();
-    try {
-      await write(directory.path);
-      const example = exampleIn(DOCUMENT, name);
-      expect(await typed(example, directory.path)).toBe(example);
-    } finally {
-      await directory.remove();
-    }
+    const directory = temporaryDirectory();
+    await write(directory);
+    const example = exampleIn(DOCUMENT, name);
+    expect(await typed(example, directory)).toBe(example);
   });
 
   it('shows the state as the inspector does', () => {
@@ -167,11 +164,7 @@ largest commands
 `;
 
 it('raft log stats prints each breakdown of the selected entries', async () => {
-  const directory = await temporaryDirectory();
-  try {
-    await writeFileLog(directory.path);
-    expect((await typed(STATS_EXAMPLE, directory.path)).trimEnd()).toBe(STATS_EXAMPLE.trimEnd());
-  } finally {
-    await directory.remove();
-  }
+  const directory = temporaryDirectory();
+  await writeFileLog(directory);
+  expect((await typed(STATS_EXAMPLE, directory)).trimEnd()).toBe(STATS_EXAMPLE.trimEnd());
 });

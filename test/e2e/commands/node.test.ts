@@ -1,20 +1,19 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { jsonLines, raft, startNode, type TestNode, temporaryDirectory, unusedUrl } from './runner.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { jsonLines, raft, startNode, type TestNode, unusedUrl } from './runner.ts';
 
-let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
+const directory = temporaryDirectory(afterAll);
 let node: TestNode;
 
 /** One node for these tests, which depend on their order. */
 beforeAll(async () => {
-  directory = await temporaryDirectory();
-  node = await startNode(join(directory.path, 'data'));
+  node = await startNode(join(directory, 'data'));
 });
 
 afterAll(async () => {
   await node.stop('SIGKILL');
-  await directory.remove();
 });
 
 describe('a cluster of one node', () => {
@@ -72,7 +71,7 @@ describe('a cluster of one node', () => {
 });
 
 it('reports lost data under --established before it asks for an id', async () => {
-  const dataDir = join(directory.path, 'unmounted');
+  const dataDir = join(directory, 'unmounted');
   const result = await raft(['node', 'run', '--established', '--data-dir', dataDir]);
 
   expect(result).toMatchObject({ code: 2, stderr: expect.stringContaining(`${dataDir} is empty or missing`) });
@@ -84,7 +83,7 @@ it.each(['--listen', '--advertise'])(
   async (flag) => {
     const url = await unusedUrl();
     const value = flag === '--listen' ? new URL(url).host : url;
-    const dataDir = join(directory.path, `lost${flag}`);
+    const dataDir = join(directory, `lost${flag}`);
     const result = await raft(['node', 'run', '--established', '--data-dir', dataDir, '--id', '1', flag, value]);
 
     expect(result).toMatchObject({ code: 65, stderr: expect.stringContaining('raft node rejoin') });

@@ -3,8 +3,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { TestCluster } from './cluster-runner.ts';
-import { raft, temporaryDirectory } from './runner.ts';
+import { raft } from './runner.ts';
 
 let before: TestCluster;
 let after: TestCluster;
@@ -48,11 +49,10 @@ describe('a cluster directory whose addresses another cluster uses', () => {
   });
 
   it('saves no backup of the other one', async () => {
-    const { path, remove } = await temporaryDirectory();
+    const path = temporaryDirectory();
     const file = join(path, 'backup');
     expect(await raft(['snapshot', 'save', file, '--dir', before.dir])).toMatchObject({ code: 78 });
     expect(await raft(['snapshot', 'inspect', file])).toMatchObject({ code: 66 });
-    await remove();
   });
 });
 

@@ -5,8 +5,9 @@ import { requirePresent } from '../../../src/lib/assert.ts';
 import { openDataDisk } from '../../../src/node/data-directory.ts';
 import { readStartupSettings, saveStartupSettings } from '../../../src/node/startup-settings.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { eventually, TestCluster } from './cluster-runner.ts';
-import { raft, startRaft, temporaryDirectory } from './runner.ts';
+import { raft, startRaft } from './runner.ts';
 
 it('a node of a local cluster that has lost its data rejoins with one command', async () => {
   await using cluster = await TestCluster.up(3);
@@ -52,8 +53,7 @@ it('a learner of a local cluster rejoins as a learner, unless it was on its way 
 });
 
 it('a removed node prints the command that adds it again', async () => {
-  const { path, remove } = await temporaryDirectory();
-  onTestFinished(remove);
+  const path = temporaryDirectory();
   const [first, second] = (await reservePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   const start = async (id: string) => {
     const place = ['--id', id, '--data-dir', join(path, id), '--peers', `1=${first},2=${second}`];

@@ -1,8 +1,5 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
@@ -97,12 +94,6 @@ export function startInTest(args: readonly string[]): RunningCommand {
 export function patient(args: readonly string[]): readonly string[] {
   const asksNodes = ['kv', 'command', 'leader'].includes(args[0] ?? '');
   return asksNodes && !args.includes('--timeout') ? [...args, '--timeout', '60'] : args;
-}
-
-/** A temporary directory, and its removal. */
-export async function temporaryDirectory(): Promise<{ readonly path: string; remove(): Promise<void> }> {
-  const path = await mkdtemp(join(tmpdir(), 'raft-test-'));
-  return { path, remove: () => rm(path, { recursive: true, force: true }) };
 }
 
 /** A cluster of one node. */

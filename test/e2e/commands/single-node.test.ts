@@ -6,22 +6,21 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { jsonLines, raft, startNode, startRaft, type TestNode, temporaryDirectory, unusedUrl } from './runner.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { jsonLines, raft, startNode, startRaft, type TestNode, unusedUrl } from './runner.ts';
 
 const RUN = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));
 
-let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
+const directory = temporaryDirectory(afterAll);
 let node: TestNode;
 
 /** One node for these tests. Each uses its own keys. */
 beforeAll(async () => {
-  directory = await temporaryDirectory();
-  node = await startNode(join(directory.path, 'data'));
+  node = await startNode(join(directory, 'data'));
 });
 
 afterAll(async () => {
   await node.stop('SIGKILL');
-  await directory.remove();
 });
 
 describe('commands to a cluster of one', () => {
@@ -116,7 +115,7 @@ describe('raft node run', () => {
     const { host } = new URL(node.url);
 
     const held = await run('--id', '1', '--data-dir', node.dataDir, '--listen', free);
-    const taken = await run('--id', '1', '--data-dir', join(directory.path, 'b'), '--listen', host, '--json');
+    const taken = await run('--id', '1', '--data-dir', join(directory, 'b'), '--listen', host, '--json');
 
     expect(held.code).toBe(73);
     expect(held.stderr).toContain(`${node.running.child.pid}`);
@@ -129,9 +128,7 @@ describe('raft node run', () => {
     expect((await node.stop('SIGHUP')).code).toBe(0);
 
     const other = await run('--id', '1', '--data-dir', node.dataDir, '--listen', host);
-    const blank = await run(
-      ...['--id', '1', '--data-dir', join(directory.path, 'c'), '--listen', host, '--established'],
-    );
+    const blank = await run(...['--id', '1', '--data-dir', join(directory, 'c'), '--listen', host, '--established']);
 
     expect([other.code, blank.code]).toEqual([78, 65]);
   });

@@ -6,7 +6,7 @@ import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { plainLog } from '../../logfmt/logs.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { jsonLines, temporaryDirectory as ownDirectory, raft, startNode, type TestNode } from './runner.ts';
+import { jsonLines, raft, startNode, type TestNode } from './runner.ts';
 
 const RUN = join(import.meta.dirname, '../../../bin/run.js');
 
@@ -62,18 +62,16 @@ describe('a log from standard input (-)', () => {
 });
 
 describe('a snapshot on standard output and input (-)', () => {
-  let directory: Awaited<ReturnType<typeof ownDirectory>>;
+  const directory = temporaryDirectory(afterAll);
   let node: TestNode;
 
   beforeAll(async () => {
-    directory = await ownDirectory();
-    node = await startNode(join(directory.path, 'data'));
+    node = await startNode(join(directory, 'data'));
     expect((await node.run('kv', 'put', 'a', '1')).code).toBe(0);
   });
 
   afterAll(async () => {
     await node.stop('SIGKILL');
-    await directory.remove();
   });
 
   it('is saved, checked and restored without a file', async () => {

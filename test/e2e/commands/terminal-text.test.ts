@@ -6,27 +6,26 @@ import { quoteShellArg } from '../../../src/lib/text/quote.ts';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { entriesOf } from '../../inspect/entries.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
-import { raft, startNode, type TestNode, temporaryDirectory } from './runner.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { raft, startNode, type TestNode } from './runner.ts';
 
 const KEY = 'evil\u001b[2J';
 const VALUE = '\u001b[31mred\nx\ty\u009b1A';
 
-let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
+const directory = temporaryDirectory(afterAll);
 let kv: TestNode;
 let echo: TestNode;
 
 /** Two clusters of one node, with a name that would clear the screen. */
 beforeAll(async () => {
-  directory = await temporaryDirectory();
   const start = (machine: string) =>
-    startNode(join(directory.path, machine), '--machine', machine, '--name', 'node\u001b[2J');
+    startNode(join(directory, machine), '--machine', machine, '--name', 'node\u001b[2J');
   [kv, echo] = await Promise.all([start('kv'), start('echo')]);
   expect(await kv.run('kv', 'put', KEY, VALUE)).toMatchObject({ code: 0 });
 });
 
 afterAll(async () => {
   for (const node of [kv, echo]) await node.stop('SIGKILL');
-  await directory.remove();
 });
 
 /** The output of a command on a terminal. */
@@ -63,7 +62,7 @@ describe('keys and values with control characters', () => {
 
 describe('on a terminal', () => {
   it('the response of a state machine has no control characters, and binary data is hexadecimal', async () => {
-    const file = join(directory.path, 'bytes');
+    const file = join(directory, 'bytes');
     writeFileSync(file, Buffer.from('1b5b324aff', 'hex'));
 
     expect(await onTerminal('command', VALUE, '--server', echo.url)).toBe('.[31mred\nx\ty.1A\n');
@@ -72,7 +71,7 @@ describe('on a terminal', () => {
   });
 
   it('an export has dots for control characters, but not in a pipe', async () => {
-    const log = join(directory.path, 'x.log');
+    const log = join(directory, 'x.log');
     writeFileSync(log, encodeFrames(entriesOf([[1, `put k ${VALUE}`]])));
     const args = ['log', 'export', log, '--format', 'csv'];
 
@@ -81,7 +80,7 @@ describe('on a terminal', () => {
   });
 
   it.each(['verify', 'stats', 'repair', 'export'])('log %s shows no control character of a path', async (command) => {
-    const log = join(directory.path, 'a\u0007\u009b\u007f.log');
+    const log = join(directory, 'a\u0007\u009b\u007f.log');
     writeFileSync(
       log,
       encodeFrames(

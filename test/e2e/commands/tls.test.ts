@@ -8,8 +8,9 @@ import { HttpAgents } from '../../../src/net/http/agents.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
 import { eventually } from '../../support/eventually.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { TestCluster } from './cluster-runner.ts';
-import { patient, raft, startRaft, temporaryDirectory, unusedUrl } from './runner.ts';
+import { patient, raft, startRaft, unusedUrl } from './runner.ts';
 
 let cluster: TestCluster;
 
@@ -125,9 +126,8 @@ it('with a certificate, an address without a scheme is https', async () => {
 });
 
 it('a new node with a certificate takes peers without a scheme, also when its cluster began without TLS', async () => {
-  const directory = await temporaryDirectory();
-  onTestFinished(() => directory.remove());
-  const tls = join(directory.path, 'tls');
+  const directory = temporaryDirectory();
+  const tls = join(directory, 'tls');
   expect(await raft(['tls', 'init', tls])).toMatchObject({
     code: 0,
     stdout: expect.stringContaining('Keep ca.key secret.'),
@@ -135,7 +135,7 @@ it('a new node with a certificate takes peers without a scheme, also when its cl
   expect((await raft(['tls', 'issue', '--node', '7', '--ca', tls])).code).toBe(0);
   const { host } = new URL(await unusedUrl());
   const run = async (name: string, ...flags: readonly string[]) => {
-    const node = ['node', 'run', '--id', '7', '--data-dir', join(directory.path, name), '--peers', `7=${host}`];
+    const node = ['node', 'run', '--id', '7', '--data-dir', join(directory, name), '--peers', `7=${host}`];
     const running = startRaft([...node, ...flags]);
     const line = await running.line(/ listens on |^Error/);
     running.child.kill('SIGTERM');
@@ -168,8 +168,7 @@ it('a certificate that expires soon is a problem until the suggested command has
 });
 
 it('issuing a certificate again keeps its hosts, or names those that it drops', async () => {
-  const { path: ca, remove } = await temporaryDirectory();
-  onTestFinished(remove);
+  const ca = temporaryDirectory();
   const authority = await CertificateAuthority.create(ca);
   await authority.issueFile('node-1', { name: '1', role: 'peer', hosts: ['a.example', 'fd00::1'], days: 1 });
   const issue = (...flags: readonly string[]) => raft(['tls', 'issue', '--node', '1', '--ca', ca, ...flags]);

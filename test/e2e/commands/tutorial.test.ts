@@ -6,7 +6,8 @@ import { expect, it, vi } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { blocksOf, ROOT, readDocument } from '../../docs/markdown.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
-import { raft, temporaryDirectory } from './runner.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { raft } from './runner.ts';
 
 const TUTORIAL = readDocument('docs/tutorial.md');
 
@@ -111,14 +112,14 @@ async function checkReplacement(terminal: PtyTerminal, heal: () => Promise<void>
 }
 
 it('docs/tutorial.md works as it is typed', async () => {
-  const directory = await temporaryDirectory();
-  const bin = join(directory.path, 'bin');
-  const cwd = join(directory.path, 'work');
+  const directory = temporaryDirectory();
+  const bin = join(directory, 'bin');
+  const cwd = join(directory, 'work');
   let secondTerminal: PtyTerminal | undefined;
   try {
     await Promise.all([mkdir(bin), mkdir(cwd)]);
     await symlink(join(ROOT, 'bin/run.js'), join(bin, 'raft'));
-    const env = { PATH: [bin, process.env.PATH].join(delimiter), HOME: directory.path };
+    const env = { PATH: [bin, process.env.PATH].join(delimiter), HOME: directory };
     const steps = stepsOf(TUTORIAL);
     expect(steps.length).toBeGreaterThan(10);
     for (const step of steps) {
@@ -136,6 +137,5 @@ it('docs/tutorial.md works as it is typed', async () => {
   } finally {
     secondTerminal?.close();
     await raft(['cluster', 'down'], { cwd });
-    await directory.remove();
   }
 });
