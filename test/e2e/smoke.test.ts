@@ -1,7 +1,8 @@
 import { dirname } from 'node:path';
 import { expect, it } from 'vitest';
 import { blocksOf, readDocument } from '../docs/markdown.ts';
-import { STEADY_LEADER, TestCluster } from './commands/cluster-runner.ts';
+import { STEADY_LEADER } from '../support/real-cluster.ts';
+import { TestCluster } from './commands/cluster-runner.ts';
 import { raft } from './commands/runner.ts';
 
 const README_LINES = blocksOf(readDocument('README.md')).flatMap(({ text }) => text.split(/\n| && /));

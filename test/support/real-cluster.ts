@@ -50,8 +50,16 @@ interface FirstStart {
   readonly atEnd?: AtEnd;
 }
 
-/** For tests that expect no election: with the default timeout, a busy machine causes one now and then. */
-export const STEADY_LEADER: FirstStart = { flags: ['--election-timeout-ms', '3000', '--heartbeat-ms', '50'] };
+/** Options with `flags` for a `RealCluster`, and with `env` for the nodes that `raft cluster` starts. */
+export function withElectionTimeout(timeoutMs: number) {
+  return {
+    flags: ['--election-timeout-ms', String(timeoutMs), '--heartbeat-ms', '50'],
+    env: { RAFT_NODE_ELECTION_TIMEOUT_MS: String(timeoutMs) },
+  };
+}
+
+/** For tests that expect no unplanned election: with the default timeout, a busy machine causes one now and then. */
+export const STEADY_LEADER = withElectionTimeout(1_500);
 
 /** A cluster of real processes with real disks, which ends with the test, whatever becomes of it. */
 export class RealCluster {

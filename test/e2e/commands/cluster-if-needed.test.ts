@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { STEADY_LEADER, TestCluster } from './cluster-runner.ts';
+import { STEADY_LEADER } from '../../support/real-cluster.ts';
+import { TestCluster } from './cluster-runner.ts';
 
 it('cluster up --if-needed starts what is stopped, and says whether it did', async () => {
   await using cluster = await TestCluster.create(undefined, STEADY_LEADER);

@@ -18,9 +18,6 @@ const POLL_MS = 20;
 /** Ends a test that hangs. */
 const WAIT_MS = 60_000;
 
-/** For tests that expect no unplanned election: with the default timeout, a busy machine causes one now and then. */
-export const STEADY_LEADER: RunOptions = { env: { RAFT_NODE_ELECTION_TIMEOUT_MS: '1500' } };
-
 /** A cluster in a temporary directory. The test changes it with commands, and checks files and nodes. */
 export class TestCluster {
   readonly dir: string;

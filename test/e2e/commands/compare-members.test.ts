@@ -5,10 +5,10 @@ import { eventually } from '../../support/eventually.ts';
 import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { openOneAddress } from '../../support/one-address.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
-import { RealCluster } from '../../support/real-cluster.ts';
+import { RealCluster, STEADY_LEADER } from '../../support/real-cluster.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { STEADY_LEADER, TestCluster } from './cluster-runner.ts';
+import { TestCluster } from './cluster-runner.ts';
 import { inspect, RESTORED } from './inspect-terminal.ts';
 import { raft } from './runner.ts';
 

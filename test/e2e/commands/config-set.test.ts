@@ -1,7 +1,8 @@
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { eventually, STEADY_LEADER, TestCluster } from './cluster-runner.ts';
+import { STEADY_LEADER } from '../../support/real-cluster.ts';
+import { eventually, TestCluster } from './cluster-runner.ts';
 import { patient, raft, startNode, startRaft, unusedUrl } from './runner.ts';
 
 let cluster: TestCluster;

@@ -3,8 +3,9 @@ import { expect, it } from 'vitest';
 import { FRAME_HEADER_BYTES } from '../../../src/logfmt/frame.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { writeNode } from '../../support/node-files.ts';
+import { STEADY_LEADER } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { STEADY_LEADER, TestCluster } from './cluster-runner.ts';
+import { TestCluster } from './cluster-runner.ts';
 import { inspect, RESTORED } from './inspect-terminal.ts';
 import { raft } from './runner.ts';
 

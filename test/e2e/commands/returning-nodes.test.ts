@@ -2,8 +2,9 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { setLinkFaults } from '../../../src/operate/local/link-faults.ts';
-import { eventually, pressControlC, STEADY_LEADER, TestCluster } from './cluster-runner.ts';
-import { type Ended, raft } from './runner.ts';
+import { STEADY_LEADER } from '../../support/real-cluster.ts';
+import { eventually, pressControlC, TestCluster } from './cluster-runner.ts';
+import { type Ended, type RunOptions, raft } from './runner.ts';
 
 const FIVE = 'node1 node2 node3 node4 node5';
 
@@ -15,7 +16,7 @@ async function listMembers(cluster: TestCluster, part = 'voter'): Promise<string
 }
 
 /** Repeats a command that an unplanned election has interrupted (75). Any other failure rejects. */
-async function change(cluster: TestCluster, command: string, options = STEADY_LEADER): Promise<void> {
+async function change(cluster: TestCluster, command: string, options: RunOptions = STEADY_LEADER): Promise<void> {
   let ended: Ended | undefined;
   await eventually(`raft ${command} has an outcome`, async () => {
     ended = await raft([...command.split(' '), '--dir', cluster.dir], options);

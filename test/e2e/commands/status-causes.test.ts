@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { selectBlockedLinks, setLinkFaults } from '../../../src/operate/local/link-faults.ts';
 import { requireProgram } from '../../support/programs.ts';
-import { eventually, STEADY_LEADER, TestCluster } from './cluster-runner.ts';
+import { STEADY_LEADER } from '../../support/real-cluster.ts';
+import { eventually, TestCluster } from './cluster-runner.ts';
 import { raft } from './runner.ts';
 
 /** Waits until `raft status` prints a sentence. */

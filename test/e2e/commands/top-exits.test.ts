@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
-import { eventually, STEADY_LEADER, TestCluster } from './cluster-runner.ts';
+import { STEADY_LEADER } from '../../support/real-cluster.ts';
+import { eventually, TestCluster } from './cluster-runner.ts';
 import { RESTORED, SMALL, topOf } from './top-terminal.ts';
 
 let cluster: TestCluster;

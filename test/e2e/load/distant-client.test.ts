@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
-import { RealCluster, STEADY_LEADER, shareCluster } from '../../support/real-cluster.ts';
+import { RealCluster, shareCluster, withElectionTimeout } from '../../support/real-cluster.ts';
 import { openSlowLink } from '../../support/slow-link.ts';
 import { type AtEnd, temporaryDirectory } from '../../support/temporary-directory.ts';
 import { startRaft } from '../commands/runner.ts';
@@ -48,7 +48,7 @@ const REFUSING_SERVER = ['log:verify', 'log:repair'];
 
 async function startCluster(atEnd: AtEnd): Promise<RealCluster> {
   const authority = await CertificateAuthority.create(join(temporaryDirectory(atEnd), 'tls'));
-  const cluster = await RealCluster.start(3, authority, { ...STEADY_LEADER, atEnd });
+  const cluster = await RealCluster.start(3, authority, { ...withElectionTimeout(3_000), atEnd });
   await cluster.client.put('color', 'blue');
   return cluster;
 }

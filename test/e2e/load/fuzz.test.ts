@@ -11,7 +11,7 @@ import type { FuzzRequest, Situation } from '../../support/fuzz-request.ts';
 import { RARE_RPC_MAKERS, RPC_MAKERS } from '../../support/fuzz-rpc.ts';
 import { RARE_USER_MAKERS, USER_MAKERS } from '../../support/fuzz-user.ts';
 import { complaintAbout } from '../../support/fuzz-verdict.ts';
-import { RealCluster, type RealNode, STEADY_LEADER } from '../../support/real-cluster.ts';
+import { RealCluster, type RealNode, withElectionTimeout } from '../../support/real-cluster.ts';
 import { SEED, scaled } from '../../support/scale.ts';
 import { Writers } from '../../support/writers.ts';
 
@@ -95,7 +95,7 @@ class Fuzzer {
 describe('three nodes, as real processes', () => {
   it('answer thousands of bad requests clearly, while valid writes go on and none is lost', async () => {
     onTestFailed(() => void process.stderr.write(`${REPLAY}\n`));
-    const cluster = await RealCluster.start(3, undefined, STEADY_LEADER);
+    const cluster = await RealCluster.start(3, undefined, withElectionTimeout(3_000));
     const pidsAtStart = pids(cluster);
     const writers = Writers.start(cluster, CLIENTS);
     await writers.more(1);

@@ -5,8 +5,9 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
+import { STEADY_LEADER } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { STEADY_LEADER, TestCluster } from '../commands/cluster-runner.ts';
+import { TestCluster } from '../commands/cluster-runner.ts';
 
 /** Wide enough for each line. */
 const SCREEN = { columns: 400, rows: 24 };

@@ -8,7 +8,7 @@ import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
 import { eventually } from '../../support/eventually.ts';
-import { RealCluster, STEADY_LEADER } from '../../support/real-cluster.ts';
+import { RealCluster, withElectionTimeout } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { Writers } from '../../support/writers.ts';
 import { startRaft } from '../commands/runner.ts';
@@ -135,7 +135,7 @@ it('a cluster moves to TLS while it serves', async () => {
 
 it('a leader whose certificate expires hands over before, so that new clients can always write', async () => {
   const authority = await CertificateAuthority.create(temporaryDirectory());
-  const cluster = await RealCluster.start(3, authority, STEADY_LEADER);
+  const cluster = await RealCluster.start(3, authority, withElectionTimeout(3_000));
   const leader = await cluster.leader();
   const seconds = 12;
   const expiresMs = Date.now() + seconds * 1000;
