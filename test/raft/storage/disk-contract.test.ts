@@ -1,6 +1,4 @@
 import fs from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
@@ -9,19 +7,11 @@ import type { Disk, DiskFile } from '../../../src/raft/storage/disk.ts';
 import { NodeDisk } from '../../../src/raft/storage/node-disk.ts';
 import { syncNodeFiles } from '../../../src/raft/storage/sync-files.ts';
 import { FakeDisk } from '../../../src/testing/sim/world/disk.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { createRealDisk } from './directories.ts';
 
-const directories: string[] = [];
-
-async function temporaryDirectory(): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'raft-disk-'));
-  directories.push(directory);
-  return directory;
-}
-
-afterEach(async () => {
+afterEach(() => {
   vi.restoreAllMocks();
-  for (const directory of directories.splice(0)) await rm(directory, { recursive: true });
 });
 
 async function create(disk: Disk, path: string): Promise<DiskFile> {
@@ -145,7 +135,7 @@ describe.each(DISKS)('$name', ({ make }) => {
 
 describe('the real disk', () => {
   it('makes its root, and can be opened again', async () => {
-    const root = join(await temporaryDirectory(), 'cluster', 'node1');
+    const root = join(temporaryDirectory(), 'cluster', 'node1');
     await (await create(await NodeDisk.create(root), 'state')).close();
     expect(await (await NodeDisk.create(root)).list('.')).toEqual(['state']);
   });
@@ -177,7 +167,7 @@ describe('the real disk', () => {
   });
 
   it('syncs the directories above its root, except one that it may not open', async () => {
-    const parent = fs.realpathSync(await temporaryDirectory());
+    const parent = fs.realpathSync(temporaryDirectory());
     const synced: number[] = [];
     vi.spyOn(fs, 'fsync').mockImplementation((fd, done) => {
       synced.push(fs.fstatSync(fd).ino);
@@ -222,7 +212,7 @@ describe('the real disk', () => {
   });
 
   it.runIf(fs.existsSync('/dev/full'))('calls a device without space disk-full', async () => {
-    const root = await temporaryDirectory();
+    const root = temporaryDirectory();
     fs.symlinkSync('/dev/full', join(root, 'data'));
     const file = await create(await NodeDisk.create(root), 'data');
     await expect(file.pwrite(0, encodeUtf8('x'))).rejects.toMatchObject({
@@ -232,7 +222,7 @@ describe('the real disk', () => {
   });
 
   it.runIf(process.platform === 'linux')('calls every other failure disk-failed, and says what to do', async () => {
-    const root = await temporaryDirectory();
+    const root = temporaryDirectory();
     // A device cannot be synced.
     fs.symlinkSync('/dev/null', join(root, 'data'));
     const file = await create(await NodeDisk.create(root), 'data');
