@@ -19,3 +19,8 @@ it.each([
 ])('does not let a right answer hide %s', async (_, first) => {
   await expect(eventually('it answers', answerAfter(first))).rejects.toThrow('wrong');
 });
+
+it('waits while a condition is false, but accepts any other falsy value', async () => {
+  const answers = [false, undefined, 0];
+  expect(await eventually('it answers', () => answers.shift())).toBe(0);
+});

@@ -6,12 +6,13 @@ const POLL_MS = 10;
 const WRONG_CODES: readonly RaftErrorCode[] = ['bad-request', 'machine-error', 'damaged', 'disk-failed', 'unexpected'];
 
 /**
- * Repeats `attempt` until it returns a value. An error means "not yet", unless it shows a wrong answer, such as a failed
- * `expect`: a right answer later must not hide that. `withinMs` only ends a test that hangs.
+ * Repeats `attempt` until it returns something other than `undefined` or `false`. An error also means "not yet", unless
+ * it shows a wrong answer, such as a failed `expect`: a right answer later must not hide that. `withinMs` only ends a
+ * test that hangs.
  */
 export async function eventually<T>(
   what: string,
-  attempt: () => Promise<T | undefined> | T | undefined,
+  attempt: () => Promise<T | false | undefined> | T | false | undefined,
   withinMs = 60_000,
 ): Promise<T> {
   const deadlineMs = performance.now() + withinMs;
@@ -19,7 +20,7 @@ export async function eventually<T>(
   while (performance.now() < deadlineMs) {
     try {
       const value = await attempt();
-      if (value !== undefined) return value;
+      if (value !== undefined && value !== false) return value;
       lastError = undefined;
     } catch (error) {
       if (isWrongAnswer(error)) throw error;

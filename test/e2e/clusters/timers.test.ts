@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { eventually, TestCluster } from '../commands/cluster-runner.ts';
+import { eventually } from '../../support/eventually.ts';
+import { TestCluster } from '../commands/cluster-runner.ts';
 
 const TICKER_FILE = fileURLToPath(new URL('../../fixtures/machines/ticker.js', import.meta.url));
 

@@ -1,9 +1,10 @@
 import { readdirSync, renameSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { eventually } from '../../support/eventually.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { TestCluster } from './cluster-runner.ts';
 import { jsonLines, raft } from './runner.ts';
 
 const json = async (ended: ReturnType<typeof raft>) => JSON.parse((await ended).stdout);

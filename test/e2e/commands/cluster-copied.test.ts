@@ -1,7 +1,8 @@
 import { cp, rename, symlink } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { areGone, eventually, TestCluster } from './cluster-runner.ts';
+import { eventually } from '../../support/eventually.ts';
+import { areGone, TestCluster } from './cluster-runner.ts';
 import { raft } from './runner.ts';
 
 /** Copies a directory that is in use. A socket cannot be copied. */

@@ -1,6 +1,7 @@
 import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { areGone, eventually, TestCluster } from './cluster-runner.ts';
+import { eventually } from '../../support/eventually.ts';
+import { areGone, TestCluster } from './cluster-runner.ts';
 import { type Ended, patient, raft, startRaft } from './runner.ts';
 
 let cluster: TestCluster;

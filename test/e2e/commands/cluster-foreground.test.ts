@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { areGone, eventually, pressControlC, TestCluster } from './cluster-runner.ts';
+import { eventually } from '../../support/eventually.ts';
+import { areGone, pressControlC, TestCluster } from './cluster-runner.ts';
 import { jsonLines, type RunningCommand } from './runner.ts';
 
 /** Starts a cluster in the foreground and waits until it is ready. */

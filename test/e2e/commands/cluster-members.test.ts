@@ -4,8 +4,9 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { getNodePort } from '../../../src/operate/local/prepare.ts';
+import { eventually } from '../../support/eventually.ts';
 import { STEADY_LEADER } from '../../support/real-cluster.ts';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { TestCluster } from './cluster-runner.ts';
 
 it('nodes that were removed while they were down are shown as removed, and stop by themselves if started', async () => {
   await using cluster = await TestCluster.up(3, STEADY_LEADER);

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { eventually } from '../../support/eventually.ts';
+import { TestCluster } from './cluster-runner.ts';
 import { startRaft, unusedUrl } from './runner.ts';
 
 it('a member that was moved by hand starts at its first address again, and tells how to change the address', async () => {

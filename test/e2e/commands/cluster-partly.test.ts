@@ -4,7 +4,8 @@ import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { LEVEL_MAX } from '../../../src/raft/model/level.ts';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { eventually } from '../../support/eventually.ts';
+import { TestCluster } from './cluster-runner.ts';
 import { startRaft } from './runner.ts';
 
 it('a cluster starts without the node whose certificate has expired, and says what helps', async () => {

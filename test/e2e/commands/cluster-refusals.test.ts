@@ -3,7 +3,8 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { eventually } from '../../support/eventually.ts';
+import { TestCluster } from './cluster-runner.ts';
 
 it('the error for a missing cluster names only flags that the command has', async () => {
   await using cluster = await TestCluster.create();

@@ -10,11 +10,11 @@ import type { Cluster, ClusterNode } from '../../../src/operate/local/cluster-fo
 import { findNodeProcess, type NodeProcess } from '../../../src/operate/local/node-process.ts';
 import { toTargetCluster } from '../../../src/operate/target-cluster.ts';
 import { createSystemProcessTable } from '../../../src/raft/processes.ts';
+import { eventually } from '../../support/eventually.ts';
 import type { CleanUp } from '../../support/temporary-directory.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { type Ended, patient, type RunningCommand, type RunOptions, raft, startRaft } from './runner.ts';
 
-const POLL_MS = 20;
 /** Ends a test that hangs. */
 const WAIT_MS = 60_000;
 
@@ -114,18 +114,17 @@ export class TestCluster {
   }
 
   /** Waits for a leader with a majority, and returns its status. */
-  async leader(): Promise<NodeStatus> {
-    let leader: NodeStatus | undefined;
-    await eventually('a node leads', async () => {
-      leader = (await this.#statuses())
-        .filter(({ role, members }) => {
-          const heard = members.filter(({ isHeard }) => isHeard);
-          return role === 'leader' && heard.length * 2 > members.length;
-        })
-        .sort((one, other) => other.term - one.term)[0];
-      return leader !== undefined;
-    });
-    return requirePresent(leader, 'a leader');
+  leader(): Promise<NodeStatus> {
+    return eventually(
+      'a node leads',
+      async () =>
+        (await this.#statuses())
+          .filter(({ role, members }) => {
+            const heard = members.filter(({ isHeard }) => isHeard);
+            return role === 'leader' && heard.length * 2 > members.length;
+          })
+          .sort((one, other) => other.term - one.term)[0],
+    );
   }
 
   /** Sends SIGKILL to a node, and waits until it is gone. */
@@ -170,15 +169,6 @@ export class TestCluster {
 async function end(pids: readonly number[]): Promise<void> {
   for (const pid of pids) if (!areGone([pid])) process.kill(pid, 'SIGKILL');
   await eventually('the processes have ended', async () => areGone(pids));
-}
-
-/** Waits until `condition` holds. Rejects with `what` if it does not within a minute. */
-export async function eventually(what: string, condition: () => Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + WAIT_MS;
-  while (!(await condition())) {
-    if (performance.now() > deadlineMs) throw new Error(`This did not come true: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
 }
 
 /** Whether no process has any of these pids. */

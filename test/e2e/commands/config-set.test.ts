@@ -1,8 +1,9 @@
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { eventually } from '../../support/eventually.ts';
 import { STEADY_LEADER } from '../../support/real-cluster.ts';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { TestCluster } from './cluster-runner.ts';
 import { patient, raft, startNode, startRaft, unusedUrl } from './runner.ts';
 
 let cluster: TestCluster;

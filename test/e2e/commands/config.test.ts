@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { eventually } from '../../support/eventually.ts';
+import { TestCluster } from './cluster-runner.ts';
 
 let cluster: TestCluster;
 

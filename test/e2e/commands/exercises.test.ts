@@ -4,8 +4,9 @@ import { delimiter, dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { expect, it, vi } from 'vitest';
 import { blocksOf, ROOT, readDocument } from '../../docs/markdown.ts';
+import { eventually } from '../../support/eventually.ts';
 import { STEADY_LEADER } from '../../support/real-cluster.ts';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { TestCluster } from './cluster-runner.ts';
 import { patient } from './runner.ts';
 
 const LINES = blocksOf(readDocument('docs/exercises.md')).flatMap(({ language, text }) =>

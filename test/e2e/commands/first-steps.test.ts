@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { eventually } from '../../support/eventually.ts';
+import { TestCluster } from './cluster-runner.ts';
 import { damagedLog, inspect } from './inspect-terminal.ts';
 import { raft } from './runner.ts';
 

@@ -2,8 +2,9 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { eventually } from '../../support/eventually.ts';
 import { THIS_PROGRAM } from '../../support/real-cluster.ts';
-import { areGone, eventually, TestCluster } from './cluster-runner.ts';
+import { areGone, TestCluster } from './cluster-runner.ts';
 import { jsonLines, raft, startRaft } from './runner.ts';
 
 let cluster: TestCluster;

@@ -4,8 +4,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { entriesOf } from '../../inspect/entries.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
+import { eventually } from '../../support/eventually.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { TestCluster } from './cluster-runner.ts';
 import { jsonLines, raft } from './runner.ts';
 
 const DAMAGED = fixturePath('damaged-log/two-bitflips.log');

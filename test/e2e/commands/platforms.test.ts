@@ -6,10 +6,11 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
+import { eventually } from '../../support/eventually.ts';
 import { simulatePlatform } from '../../support/other-platform.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { areGone, eventually, TestCluster } from './cluster-runner.ts';
+import { areGone, TestCluster } from './cluster-runner.ts';
 import { raft, startRaft } from './runner.ts';
 
 /** Starts the only node of a local cluster on a simulated system. */

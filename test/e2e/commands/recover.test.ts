@@ -1,9 +1,10 @@
 import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { eventually } from '../../support/eventually.ts';
 import { createLog } from '../../support/survivor-log.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { TestCluster } from './cluster-runner.ts';
 import { raft } from './runner.ts';
 
 it('a cluster that has lost two of three disks goes on with the third, and without the old nodes', async () => {

@@ -4,9 +4,10 @@ import { expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { openDataDisk } from '../../../src/node/data-directory.ts';
 import { readStartupSettings, saveStartupSettings } from '../../../src/node/startup-settings.ts';
+import { eventually } from '../../support/eventually.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { TestCluster } from './cluster-runner.ts';
 import { raft, startRaft } from './runner.ts';
 
 it('a node of a local cluster that has lost its data rejoins with one command', async () => {

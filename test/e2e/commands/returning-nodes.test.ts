@@ -2,8 +2,9 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { setLinkFaults } from '../../../src/operate/local/link-faults.ts';
+import { eventually } from '../../support/eventually.ts';
 import { STEADY_LEADER } from '../../support/real-cluster.ts';
-import { eventually, pressControlC, TestCluster } from './cluster-runner.ts';
+import { pressControlC, TestCluster } from './cluster-runner.ts';
 import { type Ended, type RunOptions, raft } from './runner.ts';
 
 const FIVE = 'node1 node2 node3 node4 node5';

@@ -5,14 +5,15 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { selectBlockedLinks, setLinkFaults } from '../../../src/operate/local/link-faults.ts';
+import { eventually } from '../../support/eventually.ts';
 import { requireProgram } from '../../support/programs.ts';
 import { STEADY_LEADER } from '../../support/real-cluster.ts';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { TestCluster } from './cluster-runner.ts';
 import { raft } from './runner.ts';
 
 /** Waits until `raft status` prints a sentence. */
-function printed(cluster: TestCluster, sentence: RegExp): Promise<void> {
-  return eventually(String(sentence), async () => sentence.test((await cluster.run('status')).stdout));
+async function printed(cluster: TestCluster, sentence: RegExp): Promise<void> {
+  await eventually(String(sentence), async () => sentence.test((await cluster.run('status')).stdout));
 }
 
 it('raft status names the node whose clock is wrong', async () => {

@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
+import { eventually } from '../../support/eventually.ts';
 import { STEADY_LEADER } from '../../support/real-cluster.ts';
-import { eventually, TestCluster } from './cluster-runner.ts';
+import { TestCluster } from './cluster-runner.ts';
 import { RESTORED, SMALL, topOf } from './top-terminal.ts';
 
 let cluster: TestCluster;

@@ -2,7 +2,8 @@ import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } fro
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CLUSTER_FILE } from '../../../src/operate/local/names.ts';
-import { eventually, TestCluster } from '../commands/cluster-runner.ts';
+import { eventually } from '../../support/eventually.ts';
+import { TestCluster } from '../commands/cluster-runner.ts';
 import { raft } from '../commands/runner.ts';
 
 let cluster: TestCluster;

@@ -114,13 +114,8 @@ it('a node that was found outdated stays so in 0.2.0, and after the next upgrade
     cluster.nodes.find((each) => each !== leader),
     'a follower',
   );
-  const readMark = () =>
-    eventually('its status', () =>
-      cluster.client.status(node.url).then(
-        ({ isOutdated }) => isOutdated,
-        () => undefined,
-      ),
-    );
+  const readMark = async () =>
+    (await eventually('its status', () => cluster.client.status(node.url).catch(() => undefined))).isOutdated;
   await cluster.settle();
   await eventually(
     'a peer remembers it',

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { eventually, type TestCluster } from '../commands/cluster-runner.ts';
+import { eventually } from '../../support/eventually.ts';
+import type { TestCluster } from '../commands/cluster-runner.ts';
 import { answerTo, dataSets, expectedIn, itemsInLog, itemsOf, logsIn, membersOf, unpack } from './stored-data.ts';
 
 it.concurrent.for(dataSets())('opens %s, whole', async (name) => {

@@ -3,7 +3,8 @@ import { readdir, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { createClient } from '../../../src/client/client.ts';
-import { eventually, TestCluster } from '../commands/cluster-runner.ts';
+import { eventually } from '../../support/eventually.ts';
+import { TestCluster } from '../commands/cluster-runner.ts';
 import {
   answerTo,
   dataSets,

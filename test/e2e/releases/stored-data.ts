@@ -4,7 +4,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { eventually, TestCluster } from '../commands/cluster-runner.ts';
+import { eventually } from '../../support/eventually.ts';
+import { TestCluster } from '../commands/cluster-runner.ts';
 import { type Ended, jsonLines } from '../commands/runner.ts';
 
 export const RELEASES = join(import.meta.dirname, '../../fixtures/releases');
