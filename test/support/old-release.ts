@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { onTestFinished, type TestContext } from 'vitest';
 import { RealCluster } from './real-cluster.ts';
+import { IS_LONG } from './scale.ts';
 import { type AtEnd, temporaryDirectory } from './temporary-directory.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -25,6 +26,16 @@ const COMMITS = {
 } as const;
 
 export type Release = keyof typeof COMMITS;
+
+/**
+ * The releases from `oldest` on, for a check that is the same for each. An ordinary run takes only `oldest`, the last
+ * release and those in `alsoAlways`.
+ */
+export function selectReleases(oldest: Release, ...alsoAlways: readonly Release[]): readonly Release[] {
+  const all = Object.keys(COMMITS) as Release[];
+  const always = [oldest, ...alsoAlways, all.at(-1)];
+  return all.slice(all.indexOf(oldest)).filter((release) => IS_LONG || always.includes(release));
+}
 
 /** False in a shallow clone or an unpacked archive, where the tests with earlier releases are skipped. */
 export const hasReleaseHistory = Object.values(COMMITS).every(

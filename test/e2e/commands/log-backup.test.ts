@@ -4,7 +4,7 @@ import { execa } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 import { getBackupSnapshotPath } from '../../../src/operate/backup/directory.ts';
 import { SampleBackup, toSampleTime } from '../../operate/staging/sample-backup.ts';
-import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
+import { loadRelease, requireReleaseHistory, selectReleases } from '../../support/old-release.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { RealCluster } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -144,22 +144,19 @@ it('has the history that the node has dropped, while the backup runs', async () 
   expect((await log('blame', 'limit', dir)).stdout).toBe(history);
 });
 
-it.for(['0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'] as const)(
-  'reads a backup of %s',
-  async (release, context) => {
-    requireReleaseHistory(context);
-    const { program } = await loadRelease(release);
-    const cluster = await RealCluster.start(1, undefined, { program, atEnd: onTestFinished });
-    const runOld = (...args: string[]) =>
-      execa(process.execPath, [program, ...args, '--server', `${cluster.nodes[0]?.url}`]);
-    const dir = temporaryDirectory();
-    for (const value of ['good', 'bad']) {
-      await runOld('kv', 'put', 'limit', value, '--timeout', '60');
-      await runOld('backup', dir, '--once');
-    }
-    expect(await log('blame', 'limit', dir)).toMatchObject({
-      code: 0,
-      stdout: expect.stringContaining('"good" -> "bad"'),
-    });
-  },
-);
+it.for(selectReleases('0.2.0'))('reads a backup of %s', async (release, context) => {
+  requireReleaseHistory(context);
+  const { program } = await loadRelease(release);
+  const cluster = await RealCluster.start(1, undefined, { program, atEnd: onTestFinished });
+  const runOld = (...args: string[]) =>
+    execa(process.execPath, [program, ...args, '--server', `${cluster.nodes[0]?.url}`]);
+  const dir = temporaryDirectory();
+  for (const value of ['good', 'bad']) {
+    await runOld('kv', 'put', 'limit', value, '--timeout', '60');
+    await runOld('backup', dir, '--once');
+  }
+  expect(await log('blame', 'limit', dir)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('"good" -> "bad"'),
+  });
+});

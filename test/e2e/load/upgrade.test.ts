@@ -9,7 +9,13 @@ import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { LEASE_LEVEL } from '../../../src/raft/model/level.ts';
 import { Counters } from '../../support/counters.ts';
 import { eventually } from '../../support/eventually.ts';
-import { loadRelease, type OldRelease, requireReleaseHistory, startedByOld } from '../../support/old-release.ts';
+import {
+  loadRelease,
+  type OldRelease,
+  requireReleaseHistory,
+  selectReleases,
+  startedByOld,
+} from '../../support/old-release.ts';
 import { RealCluster, type RealNode, THIS_PROGRAM } from '../../support/real-cluster.ts';
 import { scaled } from '../../support/scale.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -34,6 +40,9 @@ const WRITE_MS_MAX = 20 * ELECTION_TIMEOUT_MS;
 const BULK_BYTES = 500_000;
 const BULK_COMMANDS = 80;
 
+/** 0.2.0 is the oldest release with locks. */
+const RELEASES = selectReleases('0.1.0', '0.2.0');
+
 const SCENARIOS = [
   { size: 3, isSecure: false },
   { size: 3, isSecure: true },
@@ -41,12 +50,7 @@ const SCENARIOS = [
   { size: 5, isSecure: true },
 ]
   .slice(0, scaled(1, 4))
-  .flatMap((scenario) =>
-    (['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'] as const).map((release) => ({
-      ...scenario,
-      release,
-    })),
-  );
+  .flatMap((scenario) => RELEASES.map((release) => ({ ...scenario, release })));
 
 for (const { size, isSecure, release } of SCENARIOS) {
   const name = `${size} nodes of ${release} ${isSecure ? 'with' : 'without'} TLS`;
