@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, expect, it, type TestContext } from 'vitest';
-import { raft } from '../e2e/commands/runner.ts';
+import { raft } from '../e2e/commands/in-process.ts';
 import { Dice } from '../support/fuzz-dice.ts';
 import { seeds } from '../support/scale.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { expect, it, type TestContext } from 'vitest';
-import { jsonLines, raft } from '../e2e/commands/runner.ts';
+import { raft } from '../e2e/commands/in-process.ts';
+import { jsonLines } from '../e2e/commands/runner.ts';
 import { eventually } from '../support/eventually.ts';
 import { requireProgram } from '../support/programs.ts';
 import { type Etcd, startEtcd } from './etcd.ts';

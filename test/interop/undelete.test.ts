@@ -1,7 +1,7 @@
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { raft } from '../e2e/commands/runner.ts';
+import { raft } from '../e2e/commands/in-process.ts';
 import { eventually } from '../support/eventually.ts';
 import { createEtcd, startEtcd } from './etcd.ts';
 import { put, readKeys } from './etcd-data.ts';

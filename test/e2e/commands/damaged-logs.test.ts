@@ -5,7 +5,8 @@ import { requirePresent } from '../../../src/lib/assert.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { type Ended, type RunningCommand, raft, startRaft } from './runner.ts';
+import { raft } from './in-process.ts';
+import { type Ended, type RunningCommand, startRaft } from './runner.ts';
 
 /** What `expected.json` says of a damaged log. */
 interface Expected {

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { AUDIT_LOG, readAuditText, unpackAuditedLog } from '../../support/audited-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { jsonLines, raft } from './runner.ts';
+import { raft } from './in-process.ts';
+import { jsonLines } from './runner.ts';
 
 const blame = (key: string, ...flags: readonly string[]) => raft(['log', 'blame', ...flags, key, unpackAuditedLog()]);
 

@@ -5,7 +5,8 @@ import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { jsonLines, raft } from './runner.ts';
+import { raft } from './in-process.ts';
+import { jsonLines } from './runner.ts';
 
 const run = (...args: string[]) => raft(['log', ...args]);
 const zero = (bytes: Buffer) => bytes.fill(0);

@@ -5,7 +5,7 @@ import { segmentName } from '../../inspect/temp-dir.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { unpackFixture } from '../../support/unpack-fixture.ts';
-import { raft } from './runner.ts';
+import { raft } from './in-process.ts';
 
 const diff = (...args: string[]) => raft(['log', 'diff', ...args], { cwd: fixturePath('etcd/lagging') });
 

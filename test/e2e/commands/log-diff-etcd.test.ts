@@ -6,7 +6,7 @@ import { fixturePath } from '../../logfmt/logs.ts';
 import { KUBERNETES_MEMBER_ID, WalWriter } from '../../support/etcd-wal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { unpackFixture } from '../../support/unpack-fixture.ts';
-import { raft } from './runner.ts';
+import { raft } from './in-process.ts';
 
 const WAL = 'member/wal/0000000000000000-0000000000000000.wal';
 const PAGE_BYTES = 4096;

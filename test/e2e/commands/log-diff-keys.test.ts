@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { raft } from './runner.ts';
+import { raft } from './in-process.ts';
 
 /** m3 stopped at revision 8 (index 16), and m1 went on to revision 14. */
 const MEMBERS = fixturePath('etcd/lagging');

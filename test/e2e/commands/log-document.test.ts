@@ -10,7 +10,7 @@ import { exampleIn, ROOT, readDocument } from '../../docs/markdown.ts';
 import { type Content, entriesOf, NOOP } from '../../inspect/entries.ts';
 import { segmentName } from '../../inspect/temp-dir.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { raft } from './runner.ts';
+import { raft } from './in-process.ts';
 
 const DOCUMENT = readDocument('docs/guides/logs.md');
 

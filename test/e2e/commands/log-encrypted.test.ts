@@ -4,7 +4,8 @@ import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { jsonLines, raft } from './runner.ts';
+import { raft } from './in-process.ts';
+import { jsonLines } from './runner.ts';
 
 const BACKUP = fixturePath('etcd/encrypted/backup.db.gz');
 const CONFIG = fixturePath('etcd/encrypted/config.yaml');

@@ -8,7 +8,8 @@ import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { fixturePath, plainLog } from '../../logfmt/logs.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { raft, startRaft } from './runner.ts';
+import { raft } from './in-process.ts';
+import { startRaft } from './runner.ts';
 
 const MIXED = fixturePath('seed-log/mixed.log');
 

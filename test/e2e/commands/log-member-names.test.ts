@@ -7,7 +7,7 @@ import { compareNodeIds, nodeId } from '../../../src/raft/model/brands.ts';
 import { entriesOf, NOOP } from '../../inspect/entries.ts';
 import { segmentName } from '../../inspect/temp-dir.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { raft } from './runner.ts';
+import { raft } from './in-process.ts';
 
 it('stats, diff, bisect and repair show members by name and a put as a put, but keep their JSON', async () => {
   const { dir, nodes } = await createCluster(temporaryDirectory(), { machine: 'kv', ports: [1, 2, 3] });

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { raft } from './runner.ts';
+import { raft } from './in-process.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../fixtures');
 const BACKUP = join(FIXTURES, 'nomad/backup.snap');

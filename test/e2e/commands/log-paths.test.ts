@@ -11,7 +11,7 @@ import { logIndex } from '../../../src/raft/model/brands.ts';
 import { entriesOf } from '../../inspect/entries.ts';
 import { segmentName } from '../../inspect/temp-dir.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { raft } from './runner.ts';
+import { raft } from './in-process.ts';
 
 const RUN = join(import.meta.dirname, '../../../bin/run.js');
 

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { unpackFixture } from '../../support/unpack-fixture.ts';
-import { raft } from './runner.ts';
+import { raft } from './in-process.ts';
 
 const BACKUP = fixturePath('etcd/backup.db');
 

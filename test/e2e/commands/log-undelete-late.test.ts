@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { unpackFixture } from '../../support/unpack-fixture.ts';
-import { raft } from './runner.ts';
+import { raft } from './in-process.ts';
 
 it('names other sources for unknown values, and marks those from the free pages of a member', async () => {
   const [own, other] = [temporaryDirectory(), temporaryDirectory()];

@@ -5,7 +5,8 @@ import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { unpackFixture } from '../../support/unpack-fixture.ts';
-import { jsonLines, raft } from './runner.ts';
+import { raft } from './in-process.ts';
+import { jsonLines } from './runner.ts';
 
 const WAL = gunzipSync(readFileSync(join(import.meta.dirname, '../../../examples/etcd/namespace-deleted.wal.gz')));
 

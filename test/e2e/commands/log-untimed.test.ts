@@ -5,7 +5,7 @@ import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { entriesOf, NOOP } from '../../inspect/entries.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { raft } from './runner.ts';
+import { raft } from './in-process.ts';
 
 const SINCE = ['--since', '2020-01-01T00:00:00Z'];
 

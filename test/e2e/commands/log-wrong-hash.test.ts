@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { jsonLines, raft } from './runner.ts';
+import { raft } from './in-process.ts';
+import { jsonLines } from './runner.ts';
 
 it.each([
   ['stats', { space: { isExact: false } }],

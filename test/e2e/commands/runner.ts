@@ -60,8 +60,7 @@ export function startRaft(args: readonly string[], options: RunOptions = {}): Ru
   const child = spawn(program, programArgs, {
     cwd: options.cwd,
     ...(options.user === undefined ? {} : { uid: options.user, gid: options.user }),
-    // vitest's environment would change React and colours.
-    env: { ...environment(), ...options.env },
+    env: { ...createEnvironment(), ...options.env },
     stdio: [options.input === undefined && options.stdin === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
     detached: options.group === 'own',
   });
@@ -162,7 +161,8 @@ function callOf(
   return ['sh', ['-c', `ulimit -f ${fileBlocksMax} && exec "$0" "$@"`, process.execPath, RUN, ...args]];
 }
 
-function environment(): NodeJS.ProcessEnv {
+/** The environment of a command. That of Vitest would change React and colours. */
+export function createEnvironment(): NodeJS.ProcessEnv {
   const { PATH, HOME, TMPDIR } = process.env;
   return { PATH, HOME, TMPDIR, TZ: 'UTC' };
 }
