@@ -43,7 +43,10 @@ describe('raft top', () => {
       return code === 0 && stdout.startsWith('Writes are accepted.');
     });
     await eventually('the JSON shows a healthy cluster', async () => {
-      const overview: ClusterOverview = JSON.parse((await cluster.run('top', '--once', '--json')).stdout);
+      const { stdout } = await cluster.run('top', '--once', '--json');
+      // `eventually` would repeat after any error but a failed assertion.
+      expect(() => JSON.parse(stdout).nodes.length, stdout).not.toThrow();
+      const overview: ClusterOverview = JSON.parse(stdout);
       const states = overview.nodes.map(({ state }) => state);
       expect(states).toEqual(Array(3).fill(expect.stringMatching(/^(running|silent)$/)));
       expect(overview.toleratedFailures ?? 0).toBeLessThanOrEqual(1);

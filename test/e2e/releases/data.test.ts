@@ -30,9 +30,8 @@ async function start(cluster: TestCluster): Promise<void> {
   await eventually(`the ports in ${cluster.dir} are free`, async () => {
     const { code, stdout } = await cluster.run('cluster', 'up', '--detach', '--json');
     if (code === 0) return true;
-    const { error } = JSON.parse(stdout);
     // Another process may have taken a port after this command has looked.
-    if (!/is in use|already listen/.test(error.message)) throw new Error(error.message);
+    expect(stdout).toMatch(/"message":"(\\.|[^"])*(is in use|already listen)/);
     return false;
   });
 }
