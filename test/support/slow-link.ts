@@ -52,6 +52,8 @@ export async function openSlowLink(
         Object.fromEntries(hiddenUrls.map((each) => [new URL(each).port, 'unresolvable'])),
       ),
     },
+    /** Resolves at the next connection. */
+    waitForClient: () => once(server, 'connection'),
     getBytes: () => bytes,
     setState,
     [Symbol.dispose]() {

@@ -46,6 +46,12 @@ const ARGUMENTS: Record<string, readonly string[]> = {
 const CHANGING_MEMBERS = ['config:set', 'config:promote', 'config:add', 'node:rejoin'];
 const REFUSING_SERVER = ['log:verify', 'log:repair'];
 
+/**
+ * Starting a command takes far more CPU time than its requests. Several starts at once would stall the nodes and the
+ * links, and use up the timeouts of the commands that are already waiting. So each begins after the last has connected.
+ */
+let lastStart: Promise<unknown> = Promise.resolve();
+
 async function startCluster(atEnd: AtEnd): Promise<RealCluster> {
   const authority = await CertificateAuthority.create(join(temporaryDirectory(atEnd), 'tls'));
   const cluster = await RealCluster.start(3, authority, { ...withElectionTimeout(3_000), atEnd });
@@ -65,12 +71,17 @@ async function openLaptop(cluster: RealCluster, atEnd: AtEnd) {
   const flags = [link.flag, `--tls=${cluster.credentials?.files.join(',')}`];
   const start = (id: string, args: readonly string[], env: Record<string, string> = link.env) => {
     const named = args.map((each) => each.replace('LEADER', leader.name).replace('OTHER', other.name));
-    const command = startRaft([...id.split(':'), ...flags, ...named], { ...options, env });
-    atEnd(() => void command.child.kill('SIGKILL'));
-    return command;
+    const started = lastStart.then(async () => {
+      const command = startRaft([...id.split(':'), ...flags, ...named], { ...options, env });
+      atEnd(() => void command.child.kill('SIGKILL'));
+      await Promise.race([link.waitForClient(), command.ended]);
+      return command;
+    });
+    lastStart = started.catch(() => {});
+    return started;
   };
   const check = async (id: string, args: readonly string[]) => {
-    const { code, stdout, stderr } = await start(id, args).ended;
+    const { code, stdout, stderr } = await (await start(id, args)).ended;
     // A loaded host has slow writes, which `status` reports with exit code 1.
     if (id === 'status' || id === 'top') expect(stdout, stderr).toMatch(new RegExp(`${leader.name} .*leader`));
     else expect(code, `${id}\n${stdout}${stderr}`).toBe(0);
@@ -85,18 +96,21 @@ it('covers every command that takes --server', () => {
   expect([...Object.keys(ARGUMENTS), ...CHANGING_MEMBERS, ...REFUSING_SERVER].sort()).toEqual(ids.sort());
 });
 
-// The commands keep their default timeouts, which a stalled host can use up. One that is too short fails every time.
-describe.concurrent(`over TLS at a round trip of ${ROUND_TRIP_MS} ms`, { retry: 2 }, () => {
+// The commands keep their default timeouts, so one that is too short for this distance fails.
+describe.concurrent(`over TLS at a round trip of ${ROUND_TRIP_MS} ms`, () => {
   const getCluster = shareCluster(startCluster);
+  // This one starts before the tests too, so that its nodes do not load while commands are waiting.
+  const getChangingCluster = shareCluster(startCluster);
 
   it(CHANGING_MEMBERS.join(', '), async ({ onTestFinished: atEnd }) => {
-    const cluster = await startCluster(atEnd);
+    const cluster = getChangingCluster();
     const { follower, other, start, check } = await openLaptop(cluster, atEnd);
     await check('config:set', ['LEADER', follower.name, '--learner', 'OTHER']);
     await Promise.all([check('config:promote', ['OTHER']), check('config:add', [follower.url])]);
     await cluster.kill(other);
     // A node has to reach its peers, so only `--server` is distant.
-    await start('node:rejoin', ['--data-dir', other.dataDir], {}).line(/is now a voter/);
+    const rejoin = await start('node:rejoin', ['--data-dir', other.dataDir], {});
+    await rejoin.line(/is now a voter/);
   });
 
   it.for(Object.entries(ARGUMENTS))('%s', async ([id, args], { onTestFinished: atEnd }) => {
