@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { RealCluster, type RealNode, STEADY_LEADER } from '../../support/real-cluster.ts';
+import { RealCluster, type RealNode, withElectionTimeout } from '../../support/real-cluster.ts';
 import { raft } from '../commands/runner.ts';
 
 it('a node that has just crashed counts neither for a change of voters nor in its dry run', async () => {
-  const cluster = await RealCluster.start(4, undefined, STEADY_LEADER);
+  const cluster = await RealCluster.start(4, undefined, withElectionTimeout(3_000));
   const leader = await cluster.leader();
   const [dead = leader, other = leader] = cluster.nodes.filter((node) => node !== leader);
   const set = async (voters: readonly RealNode[], ...flags: string[]) => {

@@ -90,7 +90,7 @@ async function deployNodes(cwd: string): Promise<readonly string[]> {
       .replace('$peers', extract(/^peers=(.*)/m))
       .replaceAll('$id', id)
       .replaceAll(/10\.0\.0\.(\d):7600/g, (_, host) => hosts[host - 1] ?? '');
-    void startShell(cwd, `exec ${command} ${STEADY_LEADER.flags?.join(' ')}`);
+    void startShell(cwd, `exec ${command} ${STEADY_LEADER.flags.join(' ')}`);
   }
   return hosts.map((host) => `https://${host}`);
 }

@@ -4,12 +4,12 @@ import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { requireCanRejoin } from '../../../src/node/recovery/rejoin.ts';
 import { eventually } from '../../support/eventually.ts';
-import { RealCluster, type RealNode, STEADY_LEADER } from '../../support/real-cluster.ts';
+import { RealCluster, type RealNode, withElectionTimeout } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { patient, raft, startInTest, unusedUrl } from '../commands/runner.ts';
 
 it('a rejoin waits for a voter that runs but is not heard yet, and refuses without that voter', async () => {
-  const cluster = await RealCluster.start(3, undefined, STEADY_LEADER);
+  const cluster = await RealCluster.start(3, undefined, withElectionTimeout(3_000));
   const leader = await cluster.leader();
   const followers = cluster.nodes.filter((node) => node !== leader);
   const [returning, late] = [requirePresent(followers[0], 'a follower'), requirePresent(followers[1], 'another one')];
@@ -43,7 +43,7 @@ it('a rejoin waits for a voter that runs but is not heard yet, and refuses witho
 
 describe("a node with another cluster's data and the ID of a member", () => {
   it('replaces that member only if it is down and --server names the cluster', async () => {
-    const cluster = await RealCluster.start(3, undefined, STEADY_LEADER);
+    const cluster = await RealCluster.start(3, undefined, withElectionTimeout(3_000));
     const [leader, member] = await findLeaderAndFollower(cluster);
     const url = await unusedUrl();
     const dataDir = await bootstrapWithOtherPeers({ ...member, url }, leader);
@@ -68,7 +68,7 @@ describe("a node with another cluster's data and the ID of a member", () => {
   });
 
   it("rejoins without --server if it has that member's address, even just after that member stopped", async () => {
-    const cluster = await RealCluster.start(3, undefined, STEADY_LEADER);
+    const cluster = await RealCluster.start(3, undefined, withElectionTimeout(3_000));
     const [leader, member] = await findLeaderAndFollower(cluster);
     await cluster.stop(member);
     const dataDir = await bootstrapWithOtherPeers(member, leader);
