@@ -26,6 +26,13 @@ export function createDiskError(operation: string, path: string, cause: unknown)
       ],
     });
   }
+  if (operation === 'sync the directory' && ['EINVAL', 'ENOTSUP'].includes(getSystemErrorCode(cause) ?? '')) {
+    const message = `The file system of ${path} cannot sync directories (${reason}), so a power loss could lose acknowledged writes.`;
+    return new RaftError('disk-failed', message, {
+      cause,
+      suggestions: ['Use a directory on a local file system, not a shared folder or a network drive.'],
+    });
+  }
   // An unreadable sector is data loss, just like a checksum mismatch.
   const isUnreadable = operation === 'read' && getSystemErrorCode(cause) === 'EIO';
   return new RaftError(isUnreadable ? 'damaged' : 'disk-failed', `Cannot ${operation} ${path}: ${reason}.`, {
