@@ -88,6 +88,7 @@ runs in the foreground.`;
       certificate,
       stopNode: () => stopNodes([node], { command: 'raft node rejoin' }),
       withProgress: this.withProgress,
+      warn: this.noteText,
     });
     this.note(`The old data is in ${oldDataDir}.`);
     const memberKind: JoinSuffrage = join.part === 'learner' ? 'learner' : 'voter';
@@ -160,6 +161,7 @@ runs in the foreground.`;
       targetCluster,
       certificate: nodeCredentials,
       withProgress,
+      warn: this.noteText,
     });
     this.note(`The old data is in ${oldDataDir}.`);
     if (flags.machine === undefined && !isBuiltInName(startupSettings.machine)) {

@@ -34,6 +34,7 @@ import { encodeHello } from '../../raft/transport/hello-header.ts';
 import { chooseRejoinSuffrage, type JoinOptions, type JoinSuffrage } from '../join/decide-step.ts';
 import { chooseOwnUrl } from '../own-address.ts';
 import { readStartupSettings, type StartupSettings } from '../startup-settings.ts';
+import { checkLinkedData } from './linked-data.ts';
 import { moveDataAside } from './move-data-aside.ts';
 
 const LEADER_POLL_MS = 100;
@@ -51,19 +52,21 @@ export interface RejoinOptions extends RejoiningNode {
   /** Stops the node, if it may still be running. Called only once the rejoin is known to be possible. */
   stopNode?(): Promise<unknown>;
   readonly withProgress: ProgressRunner;
+  warn(message: string): void;
   /** The directory lock, if this process already holds it. */
   readonly lock?: HeldLock;
 }
 
 /**
  * Removes a stopped node from the members and moves its data into a subdirectory, so that it can join again. Returns
- * that subdirectory and the options with which to join. Errors: those of `requireCanRejoin`.
+ * that subdirectory and the options with which to join. Errors: those of `requireCanRejoin` and `checkLinkedData`.
  */
 export async function prepareRejoin(
   options: RejoinOptions,
 ): Promise<{ readonly oldDataDir: string; readonly join: JoinOptions; readonly advertise: string | undefined }> {
   const { dataDir, id, startup, formerPart, targetCluster, withProgress, lock } = options;
   await requireCanRejoin(targetCluster, options);
+  for (const warning of await checkLinkedData(dataDir)) options.warn(warning);
   await options.stopNode?.();
   const { members } = await fetchLeaderStatus(targetCluster);
   const member = members.find((each) => each.id === id);

@@ -138,7 +138,13 @@ async function resetVolume(
   const { machine, logger } = options;
   const startup = toStartupSettings(options);
   const node = { dataDir, id, machine, startup, certificate: tls?.credentials };
-  const { oldDataDir, ...rejoin } = await prepareRejoin({ ...node, targetCluster, lock, withProgress });
+  const { oldDataDir, ...rejoin } = await prepareRejoin({
+    ...node,
+    targetCluster,
+    lock,
+    withProgress,
+    warn: (message) => logger.warn(message),
+  });
   logger.info(`joining as a new member${state === 'empty' ? '' : `; the old data is in ${oldDataDir}`}`);
   if (rejoin.join.part === 'learner' && options.join?.part === 'voter')
     logger.warn(`Node ${id} was a learner, and stays one. To let it vote: ${suggest('config promote', [id])}`);

@@ -1,3 +1,4 @@
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readCommitHintFile } from '../../inspect/log/commit-hint.ts';
 import { LOG_DIRECTORY_NAME, type LogLocation, listSegments, locateLog } from '../../inspect/log/locate.ts';
@@ -22,7 +23,7 @@ import { logIndex, type NodeId } from '../../raft/model/brands.ts';
 import type { Configuration } from '../../raft/model/configuration.ts';
 import { decodeConfigurationEntry, decodePayload } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
-import { NODE_FILE, OUTDATED_FILE, PEERS_FILE, STATE_FILE } from '../../raft/storage/layout.ts';
+import { listOldDataDirectories, NODE_FILE, OUTDATED_FILE, PEERS_FILE, STATE_FILE } from '../../raft/storage/layout.ts';
 
 /** A node's data directory that is left after a loss of quorum, as the node would find it on startup. */
 export interface Survivor {
@@ -69,8 +70,8 @@ export interface Survivor {
 export async function readSurvivor(name: string, directory: string): Promise<Survivor> {
   await requireCurrentFiles(directory);
   const identity = await readIdentity(directory);
-  const hasLog = (await listSegments(join(directory, LOG_DIRECTORY_NAME))).some((each) => !each.isPlaceholder);
-  const location = hasLog ? await locateLog(directory) : undefined;
+  const location = await findLog(directory);
+  const hasLog = location !== undefined;
   const commitHint = await readCommitHintFile(directory);
   const snapshots = await listSnapshotFiles(directory);
   const installing = snapshots.findLast(({ isInstalling }) => isInstalling);
@@ -108,6 +109,27 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
     },
     ...(await readPeersAndOutdatedMarker(directory, identity)),
   };
+}
+
+/** Returns the newest `before-rejoin-N` with commands or a snapshot, if the directory itself has neither. */
+export async function findDisplacedData(directory: string): Promise<string | undefined> {
+  const copies = listOldDataDirectories(await readdir(directory)).map((name) => join(directory, name));
+  if (copies.length === 0 || (await hasCommandsOrSnapshot(directory))) return undefined;
+  for (const copy of copies) if (await hasCommandsOrSnapshot(copy).catch(() => false)) return copy;
+  return undefined;
+}
+
+async function hasCommandsOrSnapshot(directory: string): Promise<boolean> {
+  if ((await listSnapshotFiles(directory)).length > 0) return true;
+  const location = await findLog(directory);
+  for await (const { item } of location === undefined ? [] : readLog(location))
+    if (item.type !== 'problem' && ['command', 'session'].includes(decodePayload(item.frame.command).kind)) return true;
+  return false;
+}
+
+async function findLog(directory: string): Promise<LogLocation | undefined> {
+  const hasLog = (await listSegments(join(directory, LOG_DIRECTORY_NAME))).some((each) => !each.isPlaceholder);
+  return hasLog ? await locateLog(directory) : undefined;
 }
 
 async function readMachineName(

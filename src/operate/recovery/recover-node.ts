@@ -1,16 +1,23 @@
-import { readdir } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toHostPort } from '../../client/addresses.ts';
 import { readPendingReplacement } from '../../inspect/log/pending-files.ts';
-import { RaftError } from '../../lib/errors.ts';
-import { lockDataDirectory } from '../../node/data-directory.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { sum } from '../../lib/math.ts';
+import { formatBytes } from '../../lib/text/format.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
+import { lockDataDirectory, readNodeIdentity } from '../../node/data-directory.ts';
 import { readStartupSettings, type StartupSettings, saveStartupSettings } from '../../node/startup-settings.ts';
 import { isDefinedName } from '../../raft/machine/machine-name.ts';
 import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
+import type { Disk } from '../../raft/storage/disk.ts';
 import { listOldDataDirectories } from '../../raft/storage/layout.ts';
-import { createStaging, replaceNodeFiles } from '../../raft/storage/replace-files.ts';
+import { createStaging, discardUnmarkedFiles, replaceNodeFiles } from '../../raft/storage/replace-files.ts';
 import { bootstrapFromSurvivor } from './bootstrap-cluster.ts';
 import { readSurvivor, type Survivor } from './read-survivor.ts';
+
+/** For the small files, and the zeros with which the last segment is preallocated. */
+const SPARE_BYTES = 2 * 2 ** 20;
 
 export interface Recovery {
   readonly survivor: Survivor;
@@ -36,10 +43,33 @@ export async function recoverNode(
     await bootstrapFromSurvivor({ survivor, disk: await createStaging(disk), url, clusterId });
     if (settings !== undefined) await saveStartupSettings(disk, { ...settings, join: undefined });
     await replaceNodeFiles(disk, { type: 'recovery', safeThrough });
+  } catch (error) {
+    const isUntouched = (await discardUnmarkedFiles(disk).catch(() => false)) && (await hasOldIdentity(survivor));
+    throw isUntouched && toRaftError(error).code === 'disk-full'
+      ? await createNoSpaceError(disk, survivor, error)
+      : error;
   } finally {
     await lock.release();
   }
   return await readRecovery(survivor, clusterId, safeThrough);
+}
+
+async function hasOldIdentity({ directory, identity }: Survivor): Promise<boolean> {
+  return (await readNodeIdentity(directory))?.incarnation === identity.incarnation;
+}
+
+async function createNoSpaceError(disk: Disk, { directory, location, snapshotPath }: Survivor, cause: unknown) {
+  const paths = [...(location?.segments.map(({ path }) => path) ?? []), ...(snapshotPath ? [snapshotPath] : [])];
+  const neededBytes = sum(await Promise.all(paths.map(async (path) => (await stat(path)).size))) + SPARE_BYTES;
+  const message = `No space left in ${directory}: a recovery copies the data, and needs up to ${formatBytes(neededBytes)}. ${formatBytes(await disk.freeBytes())} are free. Nothing was changed.`;
+  const quoted = quoteShellArg(directory);
+  return new RaftError('disk-full', message, {
+    cause,
+    suggestions: [
+      `Free up space (df -h ${quoted}) or inodes (df -i ${quoted}), or raise the quota or file size limit (ulimit -f).`,
+      'Then repeat this command.',
+    ],
+  });
 }
 
 /** Finishes an interrupted `recoverNode`. Undefined if none is pending in `directory`. */

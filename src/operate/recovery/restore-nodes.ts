@@ -14,15 +14,9 @@ import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
 import { ROOT_DIRECTORY } from '../../raft/storage/disk-path.ts';
-import {
-  LOG_DIRECTORY,
-  NODE_FILE,
-  RESTORE_FILE,
-  ROOT_FILES,
-  SNAPSHOT_DIRECTORY,
-  STAGING_DIRECTORY,
-} from '../../raft/storage/layout.ts';
+import { NODE_FILE, RESTORE_FILE, STAGING_DIRECTORY } from '../../raft/storage/layout.ts';
 import { acquireLock, type HeldLock } from '../../raft/storage/lock.ts';
+import { findFate } from '../../raft/storage/own-files.ts';
 import { findPendingReplacement, isBlankName } from '../../raft/storage/pending-replacement.ts';
 import { createStaging, finishReplacement, replaceNodeFiles } from '../../raft/storage/replace-files.ts';
 import { readIfIntact, replaceFile } from '../../raft/storage/small-file.ts';
@@ -104,9 +98,15 @@ export async function restoreNodes(options: RestoreOptions, directories = REAL_D
     // With a staging directory, a node refuses to start empty. Until the record exists, a repetition starts afresh.
     const staged = [];
     for (const { node, disk } of blanks) staged.push({ node, disk: await createStaging(disk) });
-    for (const { node, disk } of staged)
-      await writeNode(disk, node, nodes, { info: { ...info, index, clusterId }, state });
-    await replaceFile(lastDisk, RESTORE_FILE, encodeCheckedJson(record));
+    try {
+      for (const { node, disk } of staged)
+        await writeNode(disk, node, nodes, { info: { ...info, index, clusterId }, state });
+      await replaceFile(lastDisk, RESTORE_FILE, encodeCheckedJson(record));
+    } catch (error) {
+      // Give the space back, but keep the staging directories.
+      for (const { disk } of blanks) await createStaging(disk).catch(() => {});
+      throw error;
+    }
     for (const { disk } of blanks) await replaceNodeFiles(disk, { type: 'restore' });
   } finally {
     for (const lock of locks) await lock?.release();
@@ -124,8 +124,7 @@ async function readProgress(disk: Disk, clusterId: string): Promise<'marked' | '
 }
 
 async function requireBlank(disk: Disk, directory: string, other: RestoreRecord | undefined): Promise<void> {
-  const isNodeFile = (name: string) =>
-    [...ROOT_FILES, LOG_DIRECTORY, SNAPSHOT_DIRECTORY].includes(name.replace(/\.new$/, ''));
+  const isNodeFile = (name: string) => findFate(name) === 'moves';
   if ((await disk.list(ROOT_DIRECTORY)).every(isBlankName) && (await disk.list(STAGING_DIRECTORY)).every(isNodeFile))
     return;
   throw new RaftError('cannot-create', `${directory} is not empty.`, {

@@ -14,6 +14,7 @@ import {
   SNAPSHOT_DIRECTORY,
 } from './layout.ts';
 import { OpenSegment, type SegmentLimits } from './open-segment.ts';
+import { findFate } from './own-files.ts';
 
 const UNFINISHED_NAME_PATTERN = /\.(new|incoming|received)$/;
 
@@ -44,7 +45,8 @@ export async function resumeSnapshotInstall(disk: Disk, limits: SegmentLimits): 
 
 export async function deleteUnfinishedSnapshots(disk: Disk): Promise<void> {
   for (const name of await disk.list(SNAPSHOT_DIRECTORY))
-    if (UNFINISHED_NAME_PATTERN.test(name)) await disk.unlink(`${SNAPSHOT_DIRECTORY}/${name}`);
+    if (UNFINISHED_NAME_PATTERN.test(name) && findFate(`${SNAPSHOT_DIRECTORY}/${name}`) !== undefined)
+      await disk.unlink(`${SNAPSHOT_DIRECTORY}/${name}`);
 }
 
 /** Deletes all segments, starts an empty log after `index`, and gives the snapshot its final name. */

@@ -58,6 +58,7 @@ const INDEX_DIGITS = 20;
 const SEGMENT_NAME_PATTERN = /^([0-9]{20})\.log$/;
 const SNAPSHOT_NAME_PATTERN = /^([0-9]{20})\.snapshot$/;
 const EXTRA_MARK_PATTERN = /^([0-9]{20})-([0-9]+)\.extra$/;
+const INCOMING_NAME_PATTERN = /^[0-9]{20}\.incoming$/;
 const INSTALLING_NAME_PATTERN = /^([0-9]{20})\.installing$/;
 
 /** Selects the subdirectories with old data, newest first. */
@@ -98,7 +99,7 @@ export function getIncomingSnapshotPath(index: LogIndex): string {
 }
 
 export function isIncomingSnapshot(name: string): boolean {
-  return name.endsWith('.incoming');
+  return INCOMING_NAME_PATTERN.test(name);
 }
 
 /** Returns the path of a leader's snapshot that has arrived completely and waits to be installed. */

@@ -1,23 +1,19 @@
 // The one way to replace a node's files, for a rejoin, a recovery and a restore. The caller holds the directory's lock.
 // The steps and their reasons are in docs/internals/decisions/0036-replacing-files.md.
 
-import { belongsToVolume } from '../../lib/volume.ts';
 import { encodeCheckedJson } from '../../logfmt/json-file.ts';
 import type { Disk } from './disk.ts';
-import { joinDiskPath, openSubdirectory, ROOT_DIRECTORY } from './disk-path.ts';
+import { getParentDirectory, joinDiskPath, openSubdirectory, ROOT_DIRECTORY } from './disk-path.ts';
 import {
-  CONFLICT_COPY_PREFIX,
   JOINING_FILE,
-  LOCK_FILE,
   LOG_DIRECTORY,
   listOldDataDirectories,
   NODE_FILE,
   OLD_DATA_PREFIX,
   REPLACEMENT_FILE,
-  SNAPSHOT_DIRECTORY,
   STAGING_DIRECTORY,
-  STARTUP_FILE,
 } from './layout.ts';
+import { findFate, INDEXED_DIRECTORIES, listDataFiles, removeDataFiles } from './own-files.ts';
 import {
   findPendingReplacement,
   type Replacement,
@@ -27,28 +23,34 @@ import {
 import { replaceFile } from './small-file.ts';
 import { listNodeFiles, syncNodeFiles } from './sync-files.ts';
 
-const UNMOVED_PREFIXES = [STARTUP_FILE, LOCK_FILE, OLD_DATA_PREFIX, CONFLICT_COPY_PREFIX, STAGING_DIRECTORY];
-
 /** Unfinished joins are counted apart, so that no number of attempts displaces the data of a member. */
 const OLD_DATA_DIRS_MAX = { member: 3, attempt: 1 };
 
 /** Returns an empty place for the new files, inside the data directory: its parent may be on another file system. */
 export async function createStaging(disk: Disk): Promise<Disk> {
-  await disk.removeTree(STAGING_DIRECTORY);
+  if (await disk.isLink(STAGING_DIRECTORY)) await disk.unlink(STAGING_DIRECTORY);
+  await removeDataFiles(disk, STAGING_DIRECTORY);
   await disk.mkdir(STAGING_DIRECTORY);
   await disk.fsyncDir(ROOT_DIRECTORY);
   return openSubdirectory(disk, STAGING_DIRECTORY);
 }
 
+/** Gives back the space of a recovery that has failed. Returns false, and does nothing, if it has been marked. */
+export async function discardUnmarkedFiles(disk: Disk): Promise<boolean> {
+  if ((await disk.stat(REPLACEMENT_FILE)) !== undefined) return false;
+  await removeDataFiles(disk, STAGING_DIRECTORY);
+  return true;
+}
+
 /**
  * Durably moves the node's files into a numbered subdirectory and, except for a rejoin, installs those from
- * `createStaging`. The startup settings stay. No other replacement may be pending.
+ * `createStaging`. The startup settings stay, and so do the operator's files. No other replacement may be pending.
  */
 export async function replaceNodeFiles(disk: Disk, cause: ReplacementCause): Promise<Replacement> {
   const staging = cause.type === 'rejoin' ? undefined : openSubdirectory(disk, STAGING_DIRECTORY);
   // The old files may be a fresh copy. If a power loss changed them, the marker would be void.
   if (staging !== undefined) for (const each of [staging, disk]) await syncNodeFiles(each);
-  const hasOldFiles = (await listMovable(disk, ROOT_DIRECTORY)).length > 0;
+  const hasOldFiles = await hasAnythingToMove(disk);
   const replacement: Replacement = {
     cause,
     oldDataDir: cause.type === 'restore' ? null : await chooseOldDataDirectory(disk, hasOldFiles),
@@ -59,10 +61,23 @@ export async function replaceNodeFiles(disk: Disk, cause: ReplacementCause): Pro
   return replacement;
 }
 
+async function hasAnythingToMove(disk: Disk): Promise<boolean> {
+  for (const name of await listMovable(disk, ROOT_DIRECTORY)) {
+    const files = INDEXED_DIRECTORIES.includes(name) && !(await disk.isLink(name)) ? await disk.list(name) : [];
+    if (files.length === 0 || files.some((file) => findFate(`${name}/${file}`) !== undefined)) return true;
+  }
+  return false;
+}
+
 /** Finishes an interrupted replacement, and returns it. Undefined if none is pending. */
 export async function finishReplacement(disk: Disk): Promise<Replacement | undefined> {
   const names = await disk.list(ROOT_DIRECTORY);
-  if (!names.includes(REPLACEMENT_FILE)) return undefined;
+  if (!names.includes(REPLACEMENT_FILE)) {
+    // A recovery that was killed may have left a copy as large as the data.
+    if (names.includes(NODE_FILE) && names.includes(STAGING_DIRECTORY))
+      await removeDataFiles(disk, STAGING_DIRECTORY).catch(() => {});
+    return undefined;
+  }
   const replacement = await findPendingReplacement(disk);
   if (replacement !== undefined) await applyReplacement(disk, replacement);
   // In a directory without a node, even a void marker must stay: it keeps the node from starting empty.
@@ -101,8 +116,7 @@ async function moveFiles(
 ): Promise<void> {
   const names = await listMovable(disk, from);
   for (const step of [[first], names.filter((name) => name !== first && name !== last), [last]]) {
-    for (const name of step)
-      if (names.includes(name)) await disk.move(joinDiskPath(from, name), joinDiskPath(to, name));
+    for (const name of step) if (names.includes(name)) await moveEntry(disk, name, { from, to });
     // Sync even if nothing was left to move: a killed process may have moved it.
     await disk.fsyncDir(to);
     await disk.fsyncDir(from);
@@ -110,23 +124,37 @@ async function moveFiles(
 }
 
 async function listMovable(disk: Disk, directory: string): Promise<readonly string[]> {
-  const stays = (name: string) => belongsToVolume(name) || UNMOVED_PREFIXES.some((prefix) => name.startsWith(prefix));
-  return (await disk.list(directory)).filter((name) => !stays(name));
+  return (await disk.list(directory)).filter((name) => findFate(name) === 'moves');
+}
+
+/** Moves a directory in one step, unless the operator has files in it, or in the directory that it would replace. */
+async function moveEntry(disk: Disk, name: string, { from, to }: Record<'from' | 'to', string>): Promise<void> {
+  const [source, target] = [joinDiskPath(from, name), joinDiskPath(to, name)];
+  if (!INDEXED_DIRECTORIES.includes(name) || (await disk.isLink(source))) return await disk.move(source, target);
+  const files = await disk.list(source);
+  const ownFiles = files.filter((file) => findFate(`${name}/${file}`) !== undefined);
+  if (ownFiles.length === files.length && (await disk.stat(target)) === undefined)
+    return await disk.move(source, target);
+  await disk.mkdir(target);
+  await disk.fsyncDir(to);
+  for (const file of ownFiles) await disk.move(`${source}/${file}`, `${target}/${file}`);
+  await disk.fsyncDir(target);
+  await disk.fsyncDir(source);
 }
 
 /** Keeps repeated damage from filling the disk. */
 async function pruneOldData(disk: Disk): Promise<void> {
   const counts = { member: 0, attempt: 0 };
   for (const directory of listOldDataDirectories(await disk.list(ROOT_DIRECTORY))) {
-    const names = await disk.list(directory);
-    const hasData = [NODE_FILE, LOG_DIRECTORY, SNAPSHOT_DIRECTORY].some((name) => names.includes(name));
-    const kind = hasData && !names.includes(JOINING_FILE) ? 'member' : 'attempt';
-    if (++counts[kind] > OLD_DATA_DIRS_MAX[kind]) await disk.removeTree(directory);
+    const paths = await listDataFiles(disk, directory);
+    const hasData = paths.some((path) => path === NODE_FILE || getParentDirectory(path) !== ROOT_DIRECTORY);
+    const kind = hasData && !paths.includes(JOINING_FILE) ? 'member' : 'attempt';
+    if (++counts[kind] > OLD_DATA_DIRS_MAX[kind]) await removeDataFiles(disk, directory);
   }
 }
 
 async function removeMarker(disk: Disk): Promise<void> {
-  await disk.removeTree(STAGING_DIRECTORY);
+  await removeDataFiles(disk, STAGING_DIRECTORY);
   await disk.unlink(REPLACEMENT_FILE);
   await disk.fsyncDir(ROOT_DIRECTORY);
 }

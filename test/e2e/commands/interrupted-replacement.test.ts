@@ -79,6 +79,32 @@ it('a node finishes a restore, and takes its ID and members from it', async () =
   expect(node.status()).toMatchObject({ id: '7', members: [{ id: '7' }, { id: '8' }] });
 });
 
+it('a recovery without space removes its copy, says what it needs, and leaves the node as it was', async () => {
+  const dataDir = copySource();
+  {
+    await using _ = await startNode({ dataDir });
+    await fetch(`${getSourceNode().url}/kv/large`, { method: 'PUT', body: 'x'.repeat(100_000) });
+  }
+  expect(await raft(['recover', 'apply', dataDir, '--force'], { fileBlocksMax: 50 })).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/needs up to 2\.1 MB\. .* are free\. Nothing was changed\./),
+  });
+  expect(listLeftovers(dataDir)).toEqual([]);
+  expect(await readKey(dataDir)).toBe('saved');
+});
+
+it('a node that started empty beside its old data is recovered only with --force', async () => {
+  const { id, url } = getSourceNode();
+  const dataDir = temporaryDirectory();
+  await (await startNode({ id, dataDir, listen: new URL(url).host, peers: `${id}=${url}` })).stop();
+  renameSync(copySource(), join(dataDir, 'before-rejoin-1'));
+  expect(await raft(['recover', 'apply', dataDir])).toMatchObject({
+    code: 3,
+    stderr: expect.stringContaining(`has no commands and no snapshot, but ${dataDir}/before-rejoin-1 has`),
+  });
+  expect(await raft(['recover', 'apply', dataDir, '--force'])).toMatchObject({ code: 0 });
+});
+
 it.for(['prepared.json', 'before-rejoin-1/log', 'data/node.json'])(
   'what 0.7.0 stores after a kill at %s survives the next upgrade',
   async (path, context) => {

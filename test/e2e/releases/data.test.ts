@@ -1,4 +1,6 @@
+import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { findFate } from '../../../src/raft/storage/own-files.ts';
 import { eventually } from '../../support/eventually.ts';
 import type { TestCluster } from '../commands/cluster-runner.ts';
 import { answerTo, dataSets, expectedIn, itemsInLog, itemsOf, logsIn, membersOf, unpack } from './stored-data.ts';
@@ -13,6 +15,8 @@ it.concurrent.for(dataSets())('opens %s, whole', async (name) => {
   expect(logs).toEqual(expected.logs);
   expect(itemsBefore).toEqual(expected.items);
 
+  expect(await listUnlistedNames(cluster)).toEqual([]);
+
   await start(cluster);
   expect(await answerTo(expected.request, cluster)).toBe(expected.request.answer);
 
@@ -20,7 +24,16 @@ it.concurrent.for(dataSets())('opens %s, whole', async (name) => {
   expect(items).toEqual(expected.items);
   expect(members).toEqual(expected.members);
   expect(await cluster.run('kv', 'put', 'later', 'yes')).toMatchObject({ code: 0 });
+  expect(await listUnlistedNames(cluster)).toEqual([]);
 });
+
+/** A replacement would take such a file for the operator's, and leave it in effect. */
+async function listUnlistedNames(cluster: TestCluster): Promise<readonly string[]> {
+  const { nodes } = await cluster.read();
+  return nodes
+    .flatMap(({ dataDir }) => readdirSync(dataDir, { recursive: true, encoding: 'utf8' }))
+    .filter((path) => findFate(path) === undefined);
+}
 
 /**
  * Starts the nodes on the ports that are in the data. If one is in use, such as by another run of this test, waits until

@@ -16,6 +16,7 @@ import { createConfiguration } from '../../../src/raft/model/configuration.ts';
 import type { Disk } from '../../../src/raft/storage/disk.ts';
 import { openSubdirectory } from '../../../src/raft/storage/disk-path.ts';
 import { openStorage } from '../../../src/raft/storage/open-storage.ts';
+import { readGeneration } from '../../../src/raft/storage/pending-replacement.ts';
 import { createStaging, finishReplacement, replaceNodeFiles } from '../../../src/raft/storage/replace-files.ts';
 import { FakeDisk } from '../../../src/testing/sim/world/disk.ts';
 import { entriesOf, hardStateOf, STORAGE_OPTIONS } from '../../raft/storage/workload.ts';
@@ -46,11 +47,14 @@ const EMPTY = 'empty';
 
 const EARLIER_COPIES = [1, 2, 3].map((n) => [`before-rejoin-${n}/node.json`, encodeUtf8(`${n}`)] as const);
 
+/** With a file of the operator in it, `snapshots` moves file by file. `log` moves in one step. */
+const OPERATORS_FILES = ['my notes', 'snapshots/mine'].map((path) => [path, encodeUtf8('kept')] as const);
+
 let oldFiles: Files;
 let survivor: Survivor;
 
 beforeEach(async () => {
-  const fake = new FakeDisk({ seed: 1, files: new Map([['my notes', encodeUtf8('kept')]]) });
+  const fake = new FakeDisk({ seed: 1 });
   const opened = await openStorage(fake.mount(), STORAGE_OPTIONS);
   await opened.store.persist({ hardState: hardStateOf(2), entries: [] });
   await seedStoreWithSnapshot(opened, SNAPSHOT.info, SNAPSHOT.state);
@@ -89,6 +93,7 @@ function selectFiles(fake: FakeDisk, directory: string): Files {
 async function expectOldDataKept(fake: FakeDisk): Promise<void> {
   const toText = (files: Files) => [...files].map(([path, bytes]) => `${path} ${Buffer.from(bytes).toString('hex')}`);
   expect(toText(selectFiles(fake, 'before-rejoin-4'))).toEqual(toText(oldFiles));
+  for (const [path] of OPERATORS_FILES) expect(fake.find(path), path).toBeDefined();
   expect(await fake.mount().list('.')).not.toContain('before-rejoin-5');
 }
 
@@ -107,7 +112,7 @@ const startAll = (disk: Disk, ignoresMarker = false) =>
 
 const SCENARIOS = {
   rejoin: {
-    listFiles: () => new Map([...oldFiles, ...EARLIER_COPIES]),
+    listFiles: () => new Map([...oldFiles, ...EARLIER_COPIES, ...OPERATORS_FILES]),
     async run(disk) {
       await finishReplacement(disk);
       expect(await replaceNodeFiles(disk, { type: 'rejoin' })).toMatchObject({ oldDataDir: 'before-rejoin-4' });
@@ -123,11 +128,11 @@ const SCENARIOS = {
     },
   },
   recovery: {
-    listFiles: () => new Map([...oldFiles, ...EARLIER_COPIES]),
+    listFiles: () => new Map([...oldFiles, ...EARLIER_COPIES, ...OPERATORS_FILES]),
     async run(disk) {
       if ((await finishReplacement(disk)) !== undefined) return;
       // The command finds that a recovered node needs no recovery.
-      if ((await disk.stat('my notes')) === undefined) return;
+      if ((await readGeneration(disk)).incarnation !== survivor.identity.incarnation) return;
       await bootstrapFromSurvivor({ survivor, disk: await createStaging(disk), url: URL, clusterId: 'recovered' });
       await replaceNodeFiles(disk, { type: 'recovery', safeThrough: '12' });
     },

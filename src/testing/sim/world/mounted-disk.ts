@@ -75,6 +75,10 @@ export class MountedDisk implements Disk {
     return inode && { bytes: inode instanceof FakeFileContent ? inode.size : 0, device: 0 };
   }
 
+  async isLink(): Promise<boolean> {
+    return false;
+  }
+
   async mkdir(directory: string): Promise<void> {
     const effect = (): void => {
       if (this.#device.find(directory) !== undefined) return;
