@@ -89,6 +89,13 @@ describe('top', () => {
 });
 
 describe('log inspect', () => {
+  it('gives --dir to the viewer, for the names of the members', async () => {
+    vi.spyOn(terminal, 'canUseFullScreen').mockReturnValue(true);
+    const { dir } = await createStoppedCluster();
+    const command = new LogInspect([fixturePath('etcd/kubernetes'), '--dir', dir], config);
+    expect(await runUntil(command, vi.spyOn(inspector, 'runInspector'))).toMatchObject([{ clusterDir: dir }]);
+  });
+
   it('gives --wal-dir to the viewer, for the commands that it suggests', async () => {
     vi.spyOn(terminal, 'canUseFullScreen').mockReturnValue(true);
     const wal = fixturePath('etcd/kubernetes/member/wal');

@@ -45,7 +45,7 @@ export async function openLogTable(names: readonly string[], { dir, ...request }
     command: 'log inspect',
   });
   if (failure !== undefined) throw failure;
-  const table = await createLogTable(logs);
+  const table = await createLogTable(logs, dir);
   if (names.length > 1) return table;
   table.openAddedColumns = () => openAddedColumns(table, names[0], dir);
   table.readMembers = (columns) => readMembers(columns, names[0] ?? dir).catch(() => undefined);
@@ -85,11 +85,11 @@ async function openAddedColumns({ columns }: LogTable, cluster: string | undefin
     const log = await findLog(name, dir, () => {}).catch(() => undefined);
     if (log !== undefined) added.push(new TableColumn({ name, ...log }));
   }
-  for (const { log, rows } of added) await loadMemberNames(log.location, rows.members);
+  for (const { log, rows } of added) await loadMemberNames(log.location, dir, rows.members);
   return added;
 }
 
-export async function createLogTable(logs: readonly NamedLog[]): Promise<LogTable> {
+export async function createLogTable(logs: readonly NamedLog[], dir?: string): Promise<LogTable> {
   const servers: NamedLog[] = [];
   for (const log of logs) {
     // The saved state of a Consul, Nomad or Vault server can decide which log is the newest.
@@ -98,7 +98,7 @@ export async function createLogTable(logs: readonly NamedLog[]): Promise<LogTabl
   }
   const table = new LogTable(servers);
   for (const { log, rows } of table.columns)
-    await loadServerNames(log.location, await loadMemberNames(log.location, rows.members));
+    await loadServerNames(log.location, await loadMemberNames(log.location, dir, rows.members));
   return table;
 }
 

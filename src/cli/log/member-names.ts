@@ -4,21 +4,24 @@ import { getDataDirectory, type LogLocation } from '../../inspect/log/locate.ts'
 import { readLogIdentity } from '../../inspect/log/node-identity.ts';
 import { RANDOM_ID_MIN } from '../../operate/local/cluster-format.ts';
 import { nodeId } from '../../raft/model/brands.ts';
-import { parseClusterFlags } from '../cluster/cluster-flags.ts';
 import { findLocalCluster } from './find-log.ts';
 
 /**
- * Adds the names of a log's own node, of the cluster around it, and of the cluster that the command line selects, from
+ * Adds the names of a log's own node, of the cluster around it, and of the cluster in `clusterDir` (`--dir`), from
  * which the log may have been copied. An unreadable file only costs its names.
  */
-export async function loadMemberNames(location: LogLocation, members = new MemberHistory()): Promise<MemberHistory> {
+export async function loadMemberNames(
+  location: LogLocation,
+  clusterDir: string | undefined,
+  members = new MemberHistory(),
+): Promise<MemberHistory> {
   const identity = await readLogIdentity(location).catch(() => undefined);
   if (identity !== undefined) members.names.set(identity.id, identity.name);
   members.initialVoters = identity?.peers.map(({ id, url }) => ({ id: nodeId(id), url, incarnation: null })) ?? [];
   const dataDir = getDataDirectory(location);
   // `before-rejoin-N` is one level deeper than a data directory.
   const outerDirs = dataDir === undefined ? [] : [resolve(dataDir, '../..'), resolve(dataDir, '..')];
-  for (const dir of [parseClusterFlags(process.argv.slice(2)).dir, ...outerDirs]) {
+  for (const dir of [clusterDir, ...outerDirs]) {
     const cluster = await findLocalCluster(dir).catch(() => undefined);
     if (cluster === undefined) continue;
     // Small ids, such as 1, recur in unrelated clusters.

@@ -72,7 +72,7 @@ defineMachine.`;
     const { location, writerStatus, earlierRanges = [], damage } = await this.openLog(log, flags);
     throwIfForeignLog(location, machine);
     const masker = this.createMasker(flags);
-    const members = this.jsonEnabled() ? undefined : await loadMemberNames(location);
+    const members = this.jsonEnabled() ? undefined : await loadMemberNames(location, flags.dir);
     const bisectRange = (range: LogLocation) =>
       withThroughputBar('Replaying', async ({ update }) => {
         const options = { writerStatus, members, progress: await createLogProgress(range, update) };

@@ -62,7 +62,7 @@ pass --apply while a node is using the log.`;
         : await chooseLogs(args.log, { command: 'log repair', program: 'raft', flags, note: this.note });
     const repair = async (name: string) => {
       const request = await this.#resolveRequest(name, flags);
-      const { verdict } = flags.apply ? await this.#apply(request) : await this.#preview(request);
+      const { verdict } = flags.apply ? await this.#apply(request, flags) : await this.#preview(request, flags);
       if (verdict === 'whole') this.note(await findDamage(request.log.location, request.log.writerStatus === 'none'));
       return verdict !== 'refused';
     };
@@ -85,9 +85,9 @@ pass --apply while a node is using the log.`;
     };
   }
 
-  async #preview(request: RepairRequest): Promise<RepairPlan> {
+  async #preview(request: RepairRequest, { dir }: RepairFlags): Promise<RepairPlan> {
     const plan = await previewRepair(request);
-    await this.#printPlan(plan, 'what would be lost:');
+    await this.#printPlan(plan, dir, 'what would be lost:');
     if (plan.verdict !== 'repairable' || this.jsonEnabled()) return plan;
     const formatCommand = (from: string | undefined, apply = false) =>
       suggest('log repair', [request.log.location.path, { from, apply }]);
@@ -97,11 +97,11 @@ pass --apply while a node is using the log.`;
     return plan;
   }
 
-  async #apply(request: RepairRequest): Promise<RepairPlan> {
+  async #apply(request: RepairRequest, { dir }: RepairFlags): Promise<RepairPlan> {
     // A closed standard output must not interrupt the repair.
     this.continueWithoutOutput();
     const plan = await repairLog(request, {
-      onPlan: (plan) => this.#printPlan(plan, 'this will be lost:'),
+      onPlan: (plan) => this.#printPlan(plan, dir, 'this will be lost:'),
       onFile: (file) => this.writeResult({ type: 'done', ...file }, () => formatRepairedFile(file)),
     });
     if (plan.verdict !== 'repairable') return plan;
@@ -115,13 +115,13 @@ pass --apply while a node is using the log.`;
   }
 
   /** Prints the plan and, under `lossHeading`, the entries that it drops. */
-  async #printPlan(plan: RepairPlan, lossHeading: string): Promise<void> {
+  async #printPlan(plan: RepairPlan, dir: string | undefined, lossHeading: string): Promise<void> {
     // `survey` is the result of scanning the damaged log.
     const directory = getDataDirectory(plan.survey.location);
     const report = toPlanReport(plan);
     this.printResult(report, () => renderRepairPlan(report, directory !== undefined, this.renderSuggestions));
     const loss: RepairLoss = { entryCount: 0, damagedRangeCount: 0, firstIndex: undefined, lastIndex: undefined };
-    const members = this.jsonEnabled() ? undefined : await loadMemberNames(plan.survey.location);
+    const members = this.jsonEnabled() ? undefined : await loadMemberNames(plan.survey.location, dir);
     for await (const row of readLostRows(plan, members)) {
       if (loss.entryCount + loss.damagedRangeCount === 0) this.print(lossHeading);
       if (row.type === 'entry') {

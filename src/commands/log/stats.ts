@@ -73,7 +73,7 @@ backup, counts rows by type or key prefix.`;
     // Nobody expects secrets in statistics, so previews are masked in JSON too.
     const masker = this.createMasker(flags, /* isForPrograms */ false);
     const options = { separators: flags.separators, depth: flags.depth, writerStatus, selection, secrets: masker };
-    const members = this.jsonEnabled() ? undefined : await loadMemberNames(location);
+    const members = this.jsonEnabled() ? undefined : await loadMemberNames(location, flags.dir);
     const previewMax = process.stdout.columns || undefined;
     const stats = await withThroughputBar('Counting', async ({ update }) =>
       computeLogStats(location, {

@@ -28,7 +28,7 @@ it('the table and the search use the names of the cluster around a log', async (
   const indexer = new LogIndexer(location);
   await indexer.update();
   const { members } = indexer.rows;
-  await loadMemberNames(location, members);
+  await loadMemberNames(location, undefined, members);
 
   const table = (await collect(inspectLog(location, { members }))).map((row) => formatInspectRow(row)).join('\n');
   expect(table).toMatch(/ put +"a" = "b"\n.* config +add node2 as a voter \(joint consensus\)$/);
@@ -36,5 +36,5 @@ it('the table and the search use the names of the cluster around a log', async (
   expect(await findNearestMatch(indexer.rows, request, new AbortController())).toBe(1);
 
   writeFileSync(join(dir, 'cluster.json'), '{');
-  await expect(loadMemberNames(location, members)).resolves.toBe(members);
+  await expect(loadMemberNames(location, undefined, members)).resolves.toBe(members);
 });

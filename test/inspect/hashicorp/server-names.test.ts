@@ -196,7 +196,7 @@ it('makes no pass over the log for the names in other files, or after an abort',
   process.chdir(directory);
   onTestFinished(() => process.chdir(checkout));
   const location = await locateAnyLog(join(directory, 'consul-reused'));
-  const members = await loadMemberNames(location);
+  const members = await loadMemberNames(location, undefined);
   await loadServerNames(location, members, AbortSignal.abort());
   expect(members.names.size).toBe(0);
 });

@@ -44,6 +44,8 @@ export interface InspectRequest extends IndexerOptions {
   readonly name: string;
   /** Set if the log is a copy from another host. */
   readonly live?: LiveLog | undefined;
+  /** The value of `--dir`. That cluster may know the names of the members. */
+  readonly clusterDir?: string | undefined;
   /** Names by ID that the log's files do not have. */
   readonly memberNames?: ReadonlyMap<string, string>;
   /** The flags with which another command reads the same files. */
@@ -162,9 +164,9 @@ class Inspector {
 
   async #startIndexing(): Promise<void> {
     const { signal } = this.#abortController;
-    const { live } = this.#request;
+    const { live, clusterDir } = this.#request;
     live?.follow(signal);
-    await loadMemberNames(this.#request.location, this.#indexer.rows.members);
+    await loadMemberNames(this.#request.location, clusterDir, this.#indexer.rows.members);
     void live?.warning?.then((message) => {
       if (message && !signal.aborted) this.#dispatch({ type: 'message-shown', message });
     });
@@ -175,7 +177,7 @@ class Inspector {
     const onEvent = async (event: InspectorEvent) => {
       // A node that was added since the start has no name yet.
       const changedIndex = members.findChange(BigInt(INDEX_MAX))?.index ?? 0;
-      if (changedIndex !== namedIndex) await loadMemberNames(this.#indexer.location, members);
+      if (changedIndex !== namedIndex) await loadMemberNames(this.#indexer.location, clusterDir, members);
       namedIndex = changedIndex;
       for (const [id, name] of this.#request.memberNames ?? []) members.names.set(id, name);
       await this.#handleEvent(event);

@@ -119,7 +119,7 @@ class TableScreen {
   async #openSelectedLog(): Promise<InspectorExit | undefined> {
     const { selectedLog = 0, cursor, isFollowing } = this.#state;
     const column = this.#table.columns[selectedLog];
-    const log = column && { ...column.log, location: column.indexer.location };
+    const log = column && { ...column.log, location: column.indexer.location, memberNames: column.rows.members.names };
     const startIndex = isFollowing || cursor >= this.#rows.rowCount ? undefined : this.#rows.at(cursor).index;
     const { inspectColumn, areSecretsMasked } = this.#options;
     const options = { areSecretsMasked, isFollowing, startIndex };
