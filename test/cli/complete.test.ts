@@ -42,6 +42,33 @@ it.each([
   expect((await complete(line)).join(' ')).toBe(expected);
 });
 
+it.each(['<', '>', '>>', '2>', '2>>', '&>', '&>>', '>|', '>&', '<>', '<<<', '{fd}>'])(
+  'completes a file after %s, and then goes on with the command',
+  async (operator) => {
+    for (const target of ['', ' ', 'ke', ' --ke', ' "a b'])
+      expect(await complete(`kv list ${operator}${target}`), target).toEqual(['FILES']);
+    for (const target of ['out', ' out', " 'a b'"]) {
+      expect(await complete(`leader ${operator}${target} tr`), target).toEqual(['transfer']);
+      expect(await complete(`leader transfer ${operator}${target} n`), target).toEqual(['node1']);
+    }
+  },
+);
+
+it.each([
+  ['kv list>ke', 'FILES'],
+  ['leader transfer node1>out ', ''],
+  ['leader transfer <in >out 2>&1 n', 'node1'],
+  ["log blame '>' n", 'node1 FILES'],
+  ['log blame \\> n', 'node1 FILES'],
+  ['kv put key "a > b', ''],
+])('tells a redirection from a word in "%s"', async (line, expected) => {
+  expect((await complete(line)).join(' ')).toBe(expected);
+});
+
+it('completes a line from which bash-completion has removed sudo, time or nohup, but not the space', async () => {
+  expect((await completeLine(' raft log ver', source)).choices.map(([word]) => word)).toEqual(['verify']);
+});
+
 it('completes every alias, command, flag and fixed value', async () => {
   for (const alias of ALIASES.keys()) expect(await complete(alias)).toContain(alias.split(' ').at(-1));
   for (const { id, flags } of source.commands.filter(({ hidden }) => !hidden)) {

@@ -24,9 +24,18 @@ export interface CompletionSource {
 const NODE_PLACEHOLDER = /^(nodes?|member|logs?|directories)$/i;
 const FILE_PLACEHOLDER = /file|dir|path|^(logs?|nodes|backup|data|cluster)$/i;
 
+/** A redirection's operator, such as `<`, `2>>`, `&>`, `>&` or `>|`. */
+const OPERATOR = /(?:\d+|&|\{\w+\})?[<>]+[&|]?/;
+const REDIRECTION = new RegExp(`^${OPERATOR.source}`);
+/** The closing quote may be missing. */
+const QUOTED = /\\(.)|'([^']*)'?|"((?:\\.|[^"])*)"?/gs;
+const WORD = new RegExp(`(?:${OPERATOR.source}\\s*)?(?:${QUOTED.source}|[^\\s<>&])+`, 'gs');
+
 /** Completes the last word of `line`, which ends at the cursor. For `--flag=value`, the choices are only the values. */
 export async function completeLine(line: string, source: CompletionSource): Promise<Required<Offer>> {
-  const words = splitWords(line).slice(1);
+  const shellWords = splitWords(line);
+  if (REDIRECTION.test(shellWords.at(-1) ?? '')) return { choices: [], hasFiles: true };
+  const [, ...words] = shellWords.filter((word) => !REDIRECTION.test(word)).map(unquote);
   const [, flag, typed = ''] = /^(?:(--[^=]+)=)?(.*)$/s.exec(words.pop() ?? '') ?? [];
   if (flag !== undefined) words.push(flag);
   if (words[0] === 'help') words.shift();
@@ -48,12 +57,15 @@ export async function completeLine(line: string, source: CompletionSource): Prom
   };
 }
 
-/** Splits a line as a shell does, but expands nothing. The last word may be empty, or lack its closing quote. */
+/** Splits a line as a shell does, but keeps the quotes. A redirection and its target are one word. */
 function splitWords(line: string): string[] {
-  const words = [''];
-  for (const [text, space, ...quoted] of line.matchAll(/((?:\s|\\\n)+)|\\(.)|'([^']*)'?|"((?:\\.|[^"])*)"?|./gs))
-    words.push(space ? '' : words.pop() + (quoted.find((part) => part !== undefined) ?? text));
-  return words;
+  // A character at the cursor makes the last word match even if it is empty.
+  const words = `${line.replaceAll('\\\n', ' ')}_`.match(WORD) ?? [];
+  return words.map((word, i) => (i === words.length - 1 ? word.slice(0, -1) : word));
+}
+
+function unquote(word: string): string {
+  return word.replaceAll(QUOTED, (_, escaped, inSingle, inDouble) => escaped ?? inSingle ?? inDouble);
 }
 
 /** Lists the words that call a command: its own, its aliases, and those with an alias of its topic. */
@@ -79,7 +91,8 @@ function parseAsCommand(args: string[], name: readonly string[], command: Comman
     name.every((word, i) => word === (positionals[i] ?? word)) &&
     (position >= 0 || Object.keys(values).every((long) => long in options));
   const openFlag = lastFlag?.type === 'option' ? lastFlag : undefined;
-  return { name, command, values, position, isPossible, openFlag, hasFlagsEnded: args.includes('--') };
+  const hasFlagsEnded = tokens.some(({ kind }) => kind === 'option-terminator');
+  return { name, command, values, position, isPossible, openFlag, hasFlagsEnded };
 }
 
 async function buildOffer(reading: Reading, typed: string, source: CompletionSource): Promise<Offer> {
