@@ -4,7 +4,12 @@
 /** An alias or a function named `raft` may add flags, so it is used only if the program is not in PATH. */
 const COMPLETER = '(command raft autocomplete line || eval raft autocomplete line) 2>/dev/null';
 
-const BASH = `_raft_autocomplete() {
+const BASH = `_raft_print_line() (
+  # Before bash 4.3, COMP_POINT counts bytes instead of characters.
+  [[ $BASH_VERSION == 3.* || $BASH_VERSION == 4.[012].* ]] && LC_ALL=C
+  printf %s "\${COMP_LINE:0:COMP_POINT}"
+)
+_raft_autocomplete() {
   local mode word rest flag=
   # Bash replaces only what follows "=", unless the user has removed it from COMP_WORDBREAKS.
   [[ $2 == --*=* ]] && flag=\${2%%=*}=
@@ -12,7 +17,7 @@ const BASH = `_raft_autocomplete() {
   {
     read -r mode
     while IFS=: read -r word rest; do COMPREPLY+=("$flag$word"); done
-  } < <(printf %s "\${COMP_LINE:0:COMP_POINT}" | ${COMPLETER})
+  } < <(_raft_print_line | ${COMPLETER})
   if [[ $mode == words ]]; then
     compopt +o default 2>/dev/null
   elif (( \${#COMPREPLY[@]} )); then

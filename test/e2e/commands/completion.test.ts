@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { spawn } from '@lydell/node-pty';
 import { expect, it, onTestFinished } from 'vitest';
+import { SHELL_FUNCTIONS } from '../../../src/cli/completion/shell-functions.ts';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import { requireProgram } from '../../support/programs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -32,6 +33,7 @@ const LINES = [
   ['raft log dump --dir ~/my\\ cluster le', 'raft log dump --dir ~/my\\ cluster leader'],
   ['raft node run --machine e', 'raft node run --machine ec'],
   ['raft kv get ba', 'raft kv get ba'],
+  ['raft kv list --json > ba', 'raft kv list --json > backup.snapshot'],
   // Ctrl-B moves the cursor back.
   ['raft kv ge a\u0002\u0002', 'raft kv get a'],
 ] as const;
@@ -73,4 +75,16 @@ it.for(SHELLS)('%s completes anywhere in the line', async ([shell, args], contex
     await shows('>>');
     expect(/<<(.*)>>/.exec(shown)?.[1]?.replace(/ +/g, ' ').replace(/[ /]$/, '')).toBe(completed);
   }
+});
+
+it.for([
+  ['3.2.57', 'bytes', 12],
+  ['4.3.0', 'characters', 10],
+] as const)('bash %s gives the cursor in %s', async ([version, , point], context) => {
+  requireProgram('bash', context);
+  const script = `${SHELL_FUNCTIONS['autocomplete/functions/bash/raft.bash']}
+    BASH_VERSION=${version} COMP_LINE='raft éé --json' COMP_POINT=${point}; _raft_print_line`;
+  const env = { PATH: process.env.PATH, LC_ALL: 'C.UTF-8' };
+
+  expect((await promisify(execFile)('bash', ['--norc', '-c', script], { env })).stdout).toBe('raft éé --');
 });
