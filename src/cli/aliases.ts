@@ -1,6 +1,6 @@
 // Rewrites the command names that people guess from other tools. Unlike oclif's aliases, these do not clutter the help.
 
-import { parseArgs } from 'node:util';
+import { hasCommonSwitch, readTokens } from './flags/words.ts';
 
 /** The command or topic that each alias stands for. */
 export const ALIASES: ReadonlyMap<string, string> = new Map([
@@ -51,8 +51,8 @@ export function getTypedCommandName(id: string, args: readonly string[] = proces
 
 /** Without a further argument, `raft backup restore` backs up into ./restore. Scripts may rely on that. */
 function isBackupCommand(args: readonly string[]): boolean {
-  if (args[0] !== 'backup' || args.includes('--help') || args.includes('-h')) return false;
+  if (args[0] !== 'backup' || hasCommonSwitch(args, '--help') || hasCommonSwitch(args, '-h')) return false;
   const flagsWithValue = ['keep', 'max-outage', 'machine', 'dir', 'server', 'tls'];
-  const options = Object.fromEntries(flagsWithValue.map((name) => [name, { type: 'string' } as const]));
-  return parseArgs({ args: [...args], options, strict: false }).positionals.length <= 2;
+  const flags = Object.fromEntries(flagsWithValue.map((name) => [name, { type: 'option' }]));
+  return readTokens(args, flags).filter(({ flag }) => flag === undefined).length <= 2;
 }

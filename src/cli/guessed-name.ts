@@ -4,9 +4,10 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { distance as editDistance } from 'fastest-levenshtein';
 import { createUsageError } from '../lib/errors.ts';
-import { looksLikeFlag, suggest } from '../lib/text/suggestion.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import { DEFAULT_CLUSTER_DIR } from '../operate/local/names.ts';
 import { ALIASES } from './aliases.ts';
+import { readTokens } from './flags/words.ts';
 
 /** The commands that need no flag to create what their argument names. */
 const CREATING_COMMANDS = ['backup', 'cluster add', 'snapshot save', 'tls init'] as const;
@@ -20,7 +21,8 @@ const BACKUP_GUESSES = 'verify restore check inspect info create run save start 
 export function rejectGuessedName(id: string, argv: readonly string[]): void {
   const command = CREATING_COMMANDS.find((name) => name === id.replace(':', ' '));
   const [word = '', backup = 'BACKUP'] = argv;
-  if (command === undefined || argv.some(looksLikeFlag) || !/^[a-z]+$/.test(word)) return;
+  const hasFlags = readTokens(argv).some(({ flag }) => flag !== undefined);
+  if (command === undefined || hasFlags || !/^[a-z]+$/.test(word)) return;
   const guess = [...COMMON_GUESSES, ...(command === 'backup' ? BACKUP_GUESSES : [])].find((each) =>
     isClose(word, each),
   );

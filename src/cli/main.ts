@@ -14,6 +14,7 @@ import {
   toFailure,
   toFailureJson,
 } from './failure.ts';
+import { hasCommonSwitch, splitAtDashes } from './flags/words.ts';
 import { writeStderr } from './io/terminal.ts';
 import { moveLeadingFlags } from './leading-flags.ts';
 import { getRootHelp } from './root-help.ts';
@@ -75,13 +76,14 @@ export async function main(
 
 /** Rewrites `raft help kv put` and `raft version`, which people try first, to `--help` and `--version`. */
 function expandHelpAndVersion(args: readonly string[]): string[] {
-  if (args[0] === 'help') return [...args.slice(1), '--help'];
+  const [before, rest] = splitAtDashes(args);
+  if (args[0] === 'help') return [...before.slice(1), '--help', ...rest];
   return args.length === 1 && args[0] === 'version' ? ['--version'] : [...args];
 }
 
 function reportFailure(error: unknown, args: readonly string[]): number {
   const failure = maskFailure(toFailure(error), args);
-  if (args.includes('--json')) process.stdout.write(formatJsonLine(toFailureJson(failure)));
+  if (hasCommonSwitch(args, '--json')) process.stdout.write(formatJsonLine(toFailureJson(failure)));
   else writeStderr(renderFailure(failure));
   if (process.env.DEBUG !== undefined && error instanceof Error) writeStderr(maskMessage(`${error.stack}\n`, args));
   return failure.exitCode;

@@ -9,6 +9,7 @@ import { suggest } from '../lib/text/suggestion.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { ALIASES, expandAlias, getTypedCommandName } from './aliases.ts';
 import { type Failure, HELP_SUGGESTION } from './failure.ts';
+import { readTokens, type Token } from './flags/words.ts';
 
 const EDIT_DISTANCE_MAX = 2;
 
@@ -71,7 +72,7 @@ export function createUnknownCommandError(typedArgs: readonly string[], commands
   if (knownCommand !== undefined) {
     const extraArguments = words.slice(knownCommand.split(' ').length).join(' ');
     return createUsageError(`Unexpected argument: ${truncateName(extraArguments)}.`, [
-      ...suggestFirstRun(knownCommand, args.slice(knownCommand.split(' ').length), extraArguments),
+      ...suggestFirstRun(knownCommand, readTokens(args.slice(knownCommand.split(' ').length)), extraArguments),
       `raft ${getTypedCommandName(knownCommand, typedArgs)} --help   # explains its arguments and flags`,
     ]);
   }
@@ -191,7 +192,7 @@ export function addUsageSuggestions(
   failure: Failure,
   error: unknown,
   command: CommandClass,
-  argv: readonly string[],
+  tokens: readonly Token[],
 ): Failure {
   if (!failure.suggestions.includes(HELP_SUGGESTION)) return failure;
   const flags = Object.keys(command.flags).filter((name) => command.flags[name]?.hidden !== true);
@@ -201,7 +202,7 @@ export function addUsageSuggestions(
   const mayBeValue =
     unknownFlag !== undefined && Object.keys(command.args).some((arg) => FREE_TEXT_ARGUMENTS.includes(arg));
   const suggestions = [
-    ...suggestFirstRun(command.id.replaceAll(':', ' '), argv, String(getField(error, 'args'))),
+    ...suggestFirstRun(command.id.replaceAll(':', ' '), tokens, String(getField(error, 'args'))),
     suggestedFlag === undefined
       ? `Usage: ${name}${formatUsageParameters(command)}`
       : `Did you mean --${suggestedFlag}?`,
@@ -212,13 +213,16 @@ export function addUsageSuggestions(
 }
 
 /** Suggests a working line for `raft node run` alone, and for `raft cluster up 5`. */
-function suggestFirstRun(name: string, argv: readonly string[], unexpected: string): readonly string[] {
-  if (name === 'node run' && argv.every((arg) => arg === '--json'))
+function suggestFirstRun(name: string, tokens: readonly Token[], unexpected: string): readonly string[] {
+  if (name === 'node run' && tokens.every(({ flag }) => flag === '--json'))
     return [
       `Start a single-node cluster: ${suggest('node run', [{ id: 1, 'data-dir': './node1', listen: '127.0.0.1:7600' }])}`,
     ];
-  if (name !== 'cluster up' || !/^\d+$/.test(unexpected) || argv.some((arg) => /^(-n|--nodes)/.test(arg))) return [];
-  const corrected = argv.toSpliced(argv.indexOf(unexpected), 0, '-n');
+  const hasCount = tokens.some(({ flag = '' }) => /^(-n|--nodes)/.test(flag));
+  if (name !== 'cluster up' || !/^\d+$/.test(unexpected) || hasCount) return [];
+  const corrected = tokens
+    .filter(({ flag }) => flag !== '--')
+    .flatMap(({ flag, words }) => (flag === undefined ? ['-n', ...words] : words));
   return [`Did you mean: ${formatCorrectedCommand(corrected, { name, replacedWordCount: 0 })}`];
 }
 

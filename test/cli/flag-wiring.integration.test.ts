@@ -15,7 +15,9 @@ import * as httpClient from '../../src/client/http-client.ts';
 import { SendCommand } from '../../src/commands/command.ts';
 import { ConfigSet } from '../../src/commands/config/set.ts';
 import { LogInspect } from '../../src/commands/log/inspect.ts';
+import { LogVerify } from '../../src/commands/log/verify.ts';
 import { NodeRun } from '../../src/commands/node/run.ts';
+import { Status } from '../../src/commands/status.ts';
 import { Top } from '../../src/commands/top.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { createCluster } from '../../src/operate/local/cluster-file.ts';
@@ -86,6 +88,11 @@ describe('top', () => {
     const command = new Top(['--tls', tls.join(','), '--dir', dir], config);
     expect(await runUntil(command, vi.spyOn(top, 'runTop'))).toMatchObject([{ serverFlags: { tls } }]);
   });
+});
+
+it('status passes on a directory that looks like a flag as an operand', async () => {
+  const [words] = await runUntil(new Status(['--', '--json'], config), vi.spyOn(LogVerify, 'run'));
+  expect(words).toEqual(['--', '--json']);
 });
 
 describe('log inspect', () => {

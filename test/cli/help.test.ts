@@ -37,6 +37,10 @@ it.each(['', ...topics, ...commands.map(({ name }) => name)])('raft %s -h fits 8
   if (commands.some((each) => each.name === name)) expect(page).toMatch(/\nUSAGE\n.*\nEXAMPLES\n.*\nFLAGS\n/s);
 });
 
+it('a --help after -- does not make -h long', async () => {
+  expect(await renderHelp('lock -h job -- ls --help')).toBe(await renderHelp('lock -h'));
+});
+
 describe('--help', () => {
   it.each(commands)('of $name has everything, and the summary once', async (command) => {
     const { name, description = '', summary = description, examples = [] } = command;

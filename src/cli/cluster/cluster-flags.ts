@@ -1,7 +1,7 @@
 // Reads the flags and environment variables that select a cluster.
 
-import { parseArgs } from 'node:util';
 import { parseTlsFiles } from '../flags/parse-values.ts';
+import type { Token } from '../flags/words.ts';
 
 /** The parsed values of `serverFlags`. */
 export interface ServerFlags {
@@ -31,15 +31,13 @@ export function pickClusterFlags({ dir, server, join, tls }: Readonly<Record<str
   };
 }
 
-/** Extracts the flags that select the cluster from a raw command line, which may be invalid. */
-export function parseClusterFlags(argv: readonly string[]): ServerFlags {
-  const stringList = { type: 'string', multiple: true } as const;
-  const { values } = parseArgs({
-    args: [...argv],
-    options: { dir: { type: 'string' }, server: stringList, join: stringList, tls: stringList },
-    strict: false,
-  });
-  return pickClusterFlags(values);
+/** Extracts the flags that select the cluster from a command line, which may be invalid. */
+export function parseClusterFlags(tokens: readonly Token[]): ServerFlags {
+  const [dir, server, join, tls] = ['--dir', '--server', '--join', '--tls'].map(
+    (name) => tokens.findLast(({ flag }) => flag === name)?.value,
+  );
+  const toList = (value: string | undefined) => (value === undefined ? undefined : [value]);
+  return { dir, server: toList(server ?? join), tls: toList(tls) };
 }
 
 function toStringList(value: unknown): readonly string[] | undefined {

@@ -4,39 +4,53 @@ import { existsSync } from 'node:fs';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { isTimeOfDay, parseTime } from './time-flag.ts';
+import { hasFlag, type Token } from './words.ts';
 
 /** A command as the user typed it. */
 export interface TypedCommand {
   readonly id: string | undefined;
-  readonly argv: readonly string[];
+  readonly tokens: readonly Token[];
 }
 
 /** Explains a `--since`, `--at` or `PATH@TIME` in the future. For a bare time, suggests the command for yesterday. */
-export function explainFutureTime({ id = '', argv }: TypedCommand, nowMs = Date.now()) {
-  const times = argv.map((_, position) => findTime(argv, position, nowMs));
-  const firstMs = Math.min(...times.flatMap((time) => (time && !time.isUntil && time.ms > nowMs ? time.ms : [])));
-  if (firstMs === Number.POSITIVE_INFINITY) return undefined;
+export function explainFutureTime({ id = '', tokens }: TypedCommand, nowMs = Date.now()) {
+  const hasStates = hasFlag(tokens, '--keys');
+  const times = tokens.flatMap((token) => findTime(token, hasStates, nowMs) ?? []);
+  const future = times.filter(({ token, ms }) => token.flag !== '--until' && ms > nowMs);
+  if (future.length === 0) return undefined;
+  const firstMs = Math.min(...future.map(({ ms }) => ms));
   // An earlier time stays: `--since 23:00 --until 01:00` spans midnight.
-  const moved = times.map((time) => (time && time.ms >= firstMs && isTimeOfDay(time.text) ? time : undefined));
-  const words = moved.map((time, i) => (time ? `${time.prefix}yesterday ${time.text.trim()}` : (argv[i] ?? '')));
+  const moved = times.filter(({ text, ms }) => ms >= firstMs && isTimeOfDay(text));
+  const words = tokens.flatMap((token) => {
+    const time = moved.find((each) => each.token === token);
+    return time === undefined ? token.words : moveToYesterday(token.words, time.text);
+  });
   const command = ['raft', ...id.split(':'), ...words.map(quoteShellArg)].join(' ');
   return {
     message: `${formatZonedTime(firstMs)} is in the future.`,
-    suggestions: moved.some((time) => time?.ms === firstMs) ? [`If you meant yesterday: ${command}`] : [],
+    suggestions: moved.some(({ ms }) => ms === firstMs) ? [`If you meant yesterday: ${command}`] : [],
   };
 }
 
-function findTime(argv: readonly string[], position: number, nowMs: number) {
-  const word = argv[position] ?? '';
-  const mayBeState = argv.includes('--keys') && !existsSync(word);
-  const [prefix = ''] = (mayBeState ? /^.+@/ : /^--\w+=/).exec(word) ?? [];
-  const [name, text] = [prefix || `${argv[position - 1]}=`, word.slice(prefix.length)];
-  const takesIndex = name === '--at=' || name.endsWith('@');
-  if (takesIndex ? /^\d+$/.test(text) : name !== '--since=' && name !== '--until=') return undefined;
+function findTime(token: Token, hasStates: boolean, nowMs: number) {
+  const text = findTimeText(token, hasStates);
   try {
-    return { prefix, text, ms: parseTime(text, { nowMs }).getTime(), isUntil: name === '--until=' };
+    return text === undefined ? undefined : { token, text, ms: parseTime(text, { nowMs }).getTime() };
   } catch {
     // The command's parser reports an invalid time.
     return undefined;
   }
+}
+
+function findTimeText({ flag, value = '' }: Token, hasStates: boolean): string | undefined {
+  if (flag === '--since' || flag === '--until') return value;
+  const isState = hasStates && flag === undefined && !existsSync(value);
+  const point = flag === '--at' ? value : isState ? /^.+@(.*)/.exec(value)?.[1] : undefined;
+  // A number is an index.
+  return /^\d+$/.test(point ?? '') ? undefined : point;
+}
+
+/** `time` is the end of the last word. */
+function moveToYesterday(words: readonly string[], time: string): readonly string[] {
+  return words.with(-1, `${words.at(-1)?.slice(0, -time.length)}yesterday ${time.trim()}`);
 }

@@ -1,6 +1,7 @@
 import type { Interfaces } from '@oclif/core';
 import type { Command } from '@oclif/core/command';
 import { CommandHelp, Help } from '@oclif/core/help';
+import { hasCommonSwitch } from '../flags/words.ts';
 import { getProgramName } from '../render-suggestions.ts';
 import { getRootHelp } from '../root-help.ts';
 import { formatUsageParameters } from '../unknown-command.ts';
@@ -22,7 +23,7 @@ export class RaftHelp extends Help {
   #isShort = false;
 
   override async showHelp(argv: string[]): Promise<void> {
-    this.#isShort = argv.includes('-h') && !argv.includes('--help');
+    this.#isShort = hasCommonSwitch(argv, '-h') && !hasCommonSwitch(argv, '--help');
     if (this.#isShort) this.opts.maxWidth = Math.min(this.opts.maxWidth, SHORT_COLUMNS_MAX);
     await super.showHelp(argv);
   }

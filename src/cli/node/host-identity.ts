@@ -3,6 +3,7 @@
 import { requireNodeId } from '../../client/addresses.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
+import type { Token } from '../flags/words.ts';
 
 export interface HostIdentity {
   readonly id: NodeId;
@@ -19,10 +20,7 @@ export function parseHostIdentity(hostname: string): HostIdentity {
 }
 
 /** Replaces `{hostname}` and `{id}` in the values of `--advertise` and `--tls`. */
-export function fillPlaceholders(argv: readonly string[], { id, name }: HostIdentity): string[] {
-  return argv.map((word, position) =>
-    /^--(advertise|tls)=/.test(word) || /^--(advertise|tls)$/.test(argv[position - 1] ?? '')
-      ? word.replaceAll('{hostname}', name).replaceAll('{id}', id)
-      : word,
-  );
+export function fillPlaceholders(tokens: readonly Token[], { id, name }: HostIdentity): string[] {
+  const fill = (word: string) => word.replaceAll('{hostname}', name).replaceAll('{id}', id);
+  return tokens.flatMap(({ flag, words }) => (flag === '--advertise' || flag === '--tls' ? words.map(fill) : words));
 }

@@ -24,15 +24,17 @@ it.each([
   ['-f a --force=false', 'a'],
   ['--force=false --force', '--force'],
   ['--learner=true node4', '--learner node4'],
+  ['--value --json=true', '--value=--json=true'],
+  ['-v --json=false', '--value=--json=false'],
+  ['--text --json=maybe', '--value=--json=maybe'],
+  ['--value -- --json=true', '--value=-- --json'],
 ])('%s means %s', (line, expected) => {
   expect(resolve(line)).toBe(expected);
 });
 
 it.each([
   'a -- --json=true --force=maybe',
-  '--value --json=true',
-  '-v --json=false',
-  '--text --json=maybe',
+  '--value --json',
   '--value=--json=true',
   '--value=false json=true',
   '--unknown=true',

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { readTokens } from '../../../src/cli/flags/words.ts';
 import { fillPlaceholders, parseHostIdentity } from '../../../src/cli/node/host-identity.ts';
 import { nameVariables, readVariables } from '../../../src/cli/node/variables.ts';
 
@@ -15,6 +16,7 @@ it.each([
   [{ RAFT_NODE_INSECURE: '0', RAFT_NODE_SUPERVISED: '1' }, [], []],
   [{ RAFT_NODE_DATA_DIR: '/a', RAFT_NODE_INSECURE: 'maybe' }, ['--data-dir', '/b', '--insecure'], []],
   [{ RAFT_NODE_DATA_DIR: '/a' }, ['--data-dir=/b'], []],
+  [{ RAFT_NODE_INSECURE: '1' }, ['--data-dir', '--insecure=b'], ['--insecure']],
 ])('the variables %j beside %j stand for %j', (env, argv, expected) => {
   expect(readVariables(FLAGS, argv, env)).toEqual(expected);
 });
@@ -33,8 +35,9 @@ it('the ordinal of the host name gives the id', () => {
 });
 
 it('placeholders are replaced in --advertise and --tls only', () => {
-  const argv = ['--advertise={hostname}.raft:1', '--tls', '{id}.crt,{id}.key', '--name', '{id}'];
-  expect(fillPlaceholders(argv, parseHostIdentity('raft-2')).join(' ')).toBe(
-    '--advertise=raft-2.raft:1 --tls 3.crt,3.key --name {id}',
+  const argv = ['--advertise={hostname}.raft:1', '--tls', '{id}.crt,{id}.key', '--name', '--tls={id}'];
+  const tokens = readTokens(argv, { tls: { type: 'option' }, name: { type: 'option' } });
+  expect(fillPlaceholders(tokens, parseHostIdentity('raft-2')).join(' ')).toBe(
+    '--advertise=raft-2.raft:1 --tls 3.crt,3.key --name=--tls={id}',
   );
 });

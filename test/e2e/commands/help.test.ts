@@ -88,6 +88,19 @@ describe('the help', () => {
     expect(command.stdout).toMatch(/\$ raft cluster up -n 5.*\nFLAGS\n/s);
   });
 
+  it('is printed, and nothing runs, if the line has --', async () => {
+    const { code, stdout } = await raft(['help', 'kv', 'put', '--dir', 'missing', '--', 'key']);
+
+    expect(code).toBe(0);
+    expect(stdout).toContain('$ raft kv put KEY VALUE');
+  });
+
+  it('is suggested as text if --json follows --', async () => {
+    const stderr = expect.stringContaining('raft --help');
+
+    expect(await raft(['lokc', 'job', '--', 'ls', '--json'])).toMatchObject({ code: 2, stdout: '', stderr });
+  });
+
   it('names the version', async () => {
     const { code, stdout } = await raft(['--version']);
 
