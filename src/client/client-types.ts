@@ -30,7 +30,7 @@ export interface ClientOptions {
   readonly timeoutMs?: number;
   /**
    * How long to wait for one server before trying another, in milliseconds. Default: 500 for a status request, 1,500
-   * for a command. These defaults grow if the first answer shows that the network is slow.
+   * for a command. These defaults grow while the latest answers show that the network is slow.
    */
   readonly serverTimeoutMs?: number;
   /** Ignored: commands are always sent in sessions, and applied at most once. */

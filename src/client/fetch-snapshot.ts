@@ -34,6 +34,7 @@ export async function* fetchClusterSnapshot(
     cluster,
     hasClusterId: cluster.id !== undefined,
     statusTimeoutMs: STATUS_TIMEOUT_MS,
+    stretch: (ms) => cluster.link.stretch(ms),
     fetchReport: (...request) => fetchServerReport(agents, ...request),
     closeIdleConnections: () => agents.closeIdleConnections(),
   });

@@ -36,12 +36,13 @@ it.each<[string, Record<string, number[]>, number, number]>([
   expect(await survey(delays)).toEqual([answerCount, simulatedMs]);
 });
 
-it('stretches timeouts until a fast answer shows that the cluster is near', async () => {
+it('fits timeouts to the latest answer, which may have used an open connection', async () => {
   const link = new Link();
   for (const [delayMs, timeoutMs] of [
     [1_800, 2_700],
     [600, 2_700],
     [10, 500],
+    [1_000, 1_500],
   ] as const) {
     await survey({ a: [delayMs] }, link);
     expect(link.stretch(500)).toBe(timeoutMs);

@@ -26,7 +26,7 @@ function createRouter(up: readonly string[], fetchRelayed = async () => undefine
   });
   const cluster = new ClusterChoice({ servers, clusterId: 'c' });
   const deps = { servers, cluster, hasClusterId: true, statusTimeoutMs: 500, waitsWhileDown: () => false };
-  const router = new Router({ ...deps, fetchReport, fetchRelayed });
+  const router = new Router({ ...deps, stretch: (ms) => ms, fetchReport, fetchRelayed });
   return { router, common, fetchReport, deadline: new Deadline(60_000, undefined) };
 }
 

@@ -23,6 +23,7 @@ interface PendingRequest {
  */
 export class LeaderWatchdog {
   readonly #isReplaced: (server: string) => Promise<boolean>;
+  readonly #onAnswer: ((server: string, waitedMs: number) => void) | undefined;
   /** Requests in flight, oldest first. */
   readonly #pending = new Set<PendingRequest>();
   /** Controllers are reused, because creating one is slow. */
@@ -30,8 +31,9 @@ export class LeaderWatchdog {
   #timer: NodeJS.Timeout | undefined;
 
   /** `isReplaced` checks whether another node has replaced `server` as the leader. It must not reject. */
-  constructor(isReplaced: (server: string) => Promise<boolean>) {
+  constructor(isReplaced: (server: string) => Promise<boolean>, onAnswer?: (server: string, waitedMs: number) => void) {
     this.#isReplaced = isReplaced;
+    this.#onAnswer = onAnswer;
   }
 
   /**
@@ -77,6 +79,7 @@ export class LeaderWatchdog {
   #recordAnswer({ server, startedMs }: PendingRequest): void {
     const nowMs = performance.now();
     const waitedMs = nowMs - startedMs;
+    this.#onAnswer?.(server, waitedMs);
     if (waitedMs < SLOW_ANSWER_MS) return;
     for (const other of this.#pending)
       if (other.server === server)

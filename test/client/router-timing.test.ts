@@ -1,0 +1,92 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { ClusterChoice } from '../../src/client/cluster-choice.ts';
+import { Deadline } from '../../src/client/deadline.ts';
+import type { FetchReport } from '../../src/client/link.ts';
+import { Router } from '../../src/client/router.ts';
+import type { ServerReport } from '../../src/client/survey.ts';
+import { onAbort } from '../../src/lib/abort.ts';
+import { RaftError, toRaftError } from '../../src/lib/errors.ts';
+import { member, statusOf } from '../cli/statuses.ts';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+const HUNG = 60_000;
+const members = ['1', '2', '3'].map((id) => member(id));
+const URLS = members.map(({ url }) => url ?? '');
+
+/** Creates the router for three nodes, of which the first leads. Each answers after its time in `delays`. */
+function createRouter(delays: number[], { servers = URLS, serverTimeoutMs = 0 } = {}) {
+  const fetchReport: FetchReport = (server, timeoutMs, signal) =>
+    new Promise((resolve) => {
+      const position = URLS.indexOf(server);
+      const role = position === 0 ? 'leader' : 'follower';
+      const status = { ...statusOf(String(position + 1), { members, role }), clusterId: 'c', leaderId: '1' };
+      const end = (report: ServerReport) => {
+        for (const timer of timers) clearTimeout(timer);
+        resolve(report);
+      };
+      const fail = () => end({ server, type: 'silent', isRefused: false, error: new RaftError('unreachable', '') });
+      const timers = [
+        setTimeout(end, delays[position], { server, type: 'status', status }),
+        setTimeout(fail, timeoutMs),
+      ];
+      onAbort(signal, fail);
+      if (signal?.aborted) fail();
+    });
+  const cluster = new ClusterChoice({ servers, clusterId: 'c' });
+  const stretch = (ms: number) => (serverTimeoutMs ? ms : cluster.link.stretch(ms));
+  const statusTimeoutMs = serverTimeoutMs || 500;
+  const router = new Router({ servers, cluster, hasClusterId: true, statusTimeoutMs, stretch, fetchReport });
+  /** Makes a call that needs one survey. Resolves with the simulated time that it took, or its error code. */
+  const call = (timeoutMs = 5_000, signal?: AbortSignal) => {
+    const deadline = new Deadline(timeoutMs, signal);
+    const attempt = async () => {
+      await router.surveyForWriteServer(deadline);
+      const value = performance.now() - deadline.startedAtMs;
+      return deadline.isCancelled ? undefined : ({ type: 'done', value } as const);
+    };
+    return router.runCall('leader', deadline, attempt).catch((error: unknown) => toRaftError(error).code);
+  };
+  return { router, call };
+}
+
+async function finish<T>(promise: Promise<T>): Promise<T> {
+  await vi.runAllTimersAsync();
+  return await promise;
+}
+
+it.each([
+  ['has become fast', 10, {}, 500],
+  ['is distant, with open connections', 600, {}, 2_700],
+  ['is distant, but the caller has chosen the timeout', 600, { serverTimeoutMs: 1_000 }, 1_000],
+])('after a slow start, the wait for a hung leader fits a link that %s', async (_, laterMs, options, expectedMs) => {
+  const delays = [1_800, 1_800, 1_800];
+  const { call } = createRouter(delays, options);
+  await finish(call());
+  delays.splice(0, 3, HUNG, laterMs, laterMs);
+
+  expect(await finish(call())).toBe(expectedMs);
+});
+
+it('one slow answer of the only configured server does not delay the search for the other members', async () => {
+  const delays = [3_700, 10, 10];
+  const { call } = createRouter(delays, { servers: URLS.slice(0, 1) });
+  const first = call();
+  await vi.advanceTimersByTimeAsync(3_600);
+  // The call's repeated requests are still slow, so only a later one can show that the link has recovered.
+  delays[0] = 10;
+  expect(await finish(first)).toBe(3_700);
+  delays[0] = HUNG;
+
+  expect(await finish(call())).toBe(510);
+});
+
+it('the search for the other members does not get the time of a call a second time', async () => {
+  const delays = [1_800, HUNG, HUNG];
+  const { call } = createRouter(delays, { servers: URLS.slice(0, 1) });
+  await finish(call());
+  delays[0] = HUNG;
+
+  expect(await finish(call(2_000))).toBe(2_100);
+});
