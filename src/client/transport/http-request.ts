@@ -28,6 +28,7 @@ export function sendUnverified(agents: Agents, server: string, options: Exchange
   const { method, headers, body } = options;
   const agent = agents.findAgent(server);
   if (agent === undefined) return Promise.resolve(NO_CERTIFICATE_FAILURE);
+  if (options.signal?.aborted === true) return Promise.resolve(CANCELLED_FAILURE);
   let request: ClientRequest;
   try {
     request = openRequest(`${server}${options.path}`, {
@@ -41,6 +42,13 @@ export function sendUnverified(agents: Agents, server: string, options: Exchange
   }
   return sendAndAwaitResponse(request, options);
 }
+
+const CANCELLED_FAILURE = {
+  type: 'failed',
+  sent: false,
+  cause: 'cancelled',
+  reason: 'the request was cancelled',
+} as const;
 
 const NO_CERTIFICATE_FAILURE: ExchangeResult = {
   type: 'failed',
@@ -65,12 +73,11 @@ function sendAndAwaitResponse(request: ClientRequest, options: ExchangeRequest):
       settle({ type: 'failed', sent, cause, reason, code, waitingFor });
       request.destroy();
     };
-    const cancel = (): void => fail('cancelled', 'the request was cancelled');
     const timer = setTimeout(
       () => fail('time', `the request timed out after ${Math.round(options.timeoutMs)} ms`),
       options.timeoutMs,
     );
-    const unsubscribe = onAbort(signal, cancel);
+    const unsubscribe = onAbort(signal, () => fail('cancelled', CANCELLED_FAILURE.reason));
     request.once('socket', (socket) => {
       if (socket.connecting) {
         socket.once('lookup', () => (waitingFor = 'connection'));
@@ -92,7 +99,6 @@ function sendAndAwaitResponse(request: ClientRequest, options: ExchangeRequest):
     });
     request.once('response', (response) => readResponseBody(response, options.responseBytesMax, settle, fail));
     request.end(body);
-    if (signal?.aborted === true) cancel();
   });
 }
 

@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import type { Pool } from 'undici';
 import {
   CLIENT_CONNECTIONS_MAX,
@@ -6,7 +7,7 @@ import {
   RESPONSE_BYTES_MAX,
 } from '../../lib/limits.ts';
 import type { HttpAgents } from '../../net/http/agents.ts';
-import { type ExchangeResult, sendExchange } from '../../net/http/exchange.ts';
+import { type ExchangeRequest, type ExchangeResult, sendExchange } from '../../net/http/exchange.ts';
 import { forgetIdlePools, openPool } from '../../net/http/open-pool.ts';
 import type { ClientCredentials } from '../../net/tls/credentials.ts';
 import { type PostRequest, postToServer } from './http-request.ts';
@@ -22,6 +23,8 @@ export class UndiciConnections {
   readonly #agents: HttpAgents;
   readonly #credentials: ClientCredentials | undefined;
   readonly #pools = new Map<string, Pool>();
+  readonly #connecting = new Set<Socket>();
+  #requestCount = 0;
 
   constructor(agents: HttpAgents, credentials: ClientCredentials | undefined) {
     this.#agents = agents;
@@ -39,7 +42,7 @@ export class UndiciConnections {
       ...this.#agents.expectedCluster?.headers,
     };
     const deadlineMs = performance.now() + timeoutMs;
-    const exchange = await sendExchange(pool, {
+    const exchange = await this.#send(pool, {
       method: 'POST',
       path,
       headers,
@@ -52,7 +55,7 @@ export class UndiciConnections {
       // undici returns a view of what it has read from the socket. Callers may use the whole buffer of a response.
       const response = { ...exchange, body: new Uint8Array(exchange.body) };
       const sent = { path, signal, getRemainingMs: () => deadlineMs - performance.now() };
-      return verifyResponse(this.#agents.expectedCluster?.id, sent, response, (probe) => sendExchange(pool, probe));
+      return verifyResponse(this.#agents.expectedCluster?.id, sent, response, (probe) => this.#send(pool, probe));
     }
     if (exchange.sent || exchange.cause !== 'connection') return exchange;
     // Nothing was sent. Retry with `node:http`, because only it reports the cause, such as an expired certificate.
@@ -65,13 +68,34 @@ export class UndiciConnections {
     this.#pools.clear();
   }
 
+  async #send(pool: Pool, request: ExchangeRequest): Promise<ExchangeResult> {
+    this.#requestCount++;
+    const exchange = await sendExchange(pool, request);
+    this.#requestCount--;
+    this.#dropUnwantedConnects();
+    return exchange;
+  }
+
+  /** A pending connect keeps the process alive. undici even starts a new one for a request that it has just aborted. */
+  #dropUnwantedConnects(): void {
+    if (this.#requestCount > 0) return;
+    for (const socket of this.#connecting) socket.destroy(new Error('no request needs this connection'));
+  }
+
   #findPool(server: string): Pool | undefined {
     const existing = this.#pools.get(server);
     if (existing !== undefined) return existing;
     // Use `node:http` if the URL has a path (undici takes none), is invalid, or needs a certificate that is missing.
     if (!URL.canParse(server) || new URL(server).origin !== server || this.#agents.findAgent(server) === undefined)
       return undefined;
-    const pool = openPool(server, CLIENT_CONNECTIONS_MAX, this.#credentials, POOL_TIMEOUTS);
+    const connecting = {
+      add: (socket: Socket) => {
+        this.#connecting.add(socket);
+        this.#dropUnwantedConnects();
+      },
+      delete: (socket: Socket) => this.#connecting.delete(socket),
+    };
+    const pool = openPool(server, CLIENT_CONNECTIONS_MAX, this.#credentials, { ...POOL_TIMEOUTS, connecting });
     forgetIdlePools(this.#pools);
     this.#pools.set(server, pool);
     return pool;

@@ -1,4 +1,5 @@
 import { Agent, type AgentOptions } from 'node:http';
+import type { Socket } from 'node:net';
 import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { ClientCredentials } from '../tls/credentials.ts';
 import { lookUpHost } from './dns-lookup.ts';
@@ -20,6 +21,9 @@ export class HttpAgents {
     this.expectedCluster = expectedCluster;
     this.#httpAgent = new Agent(options);
     this.#httpsAgent = credentials?.agent(options);
+    // Node 24 pools the new socket of a request that is cancelled at once. Its connect would keep the process alive.
+    for (const agent of [this.#httpAgent, this.#httpsAgent])
+      agent?.prependListener('free', (socket: Socket) => socket.connecting && socket.destroy());
   }
 
   /** The scheme for addresses that have none. */

@@ -1,5 +1,6 @@
 // undici's index also loads its fetch and WebSocket, and through them Node's own copy of undici: 5 MiB in all. Without
 // the index, a pool has `dispatch`, but not `request` or `stream`.
+import type { Socket } from 'node:net';
 import buildConnector from 'undici/lib/core/connect.js';
 import Pool from 'undici/lib/dispatcher/pool.js';
 import type { ClientCredentials } from '../tls/credentials.ts';
@@ -8,19 +9,30 @@ import { lookUpHost } from './dns-lookup.ts';
 /** undici's default. */
 const IDLE_TIMEOUT_MS = 4_000;
 
+interface PoolOptions {
+  readonly connectMs: number;
+  readonly idleMs?: number;
+  /** Gets each socket while it connects. undici cannot abort that: neither for a request, nor when it is destroyed. */
+  readonly connecting?: { add(socket: Socket): void; delete(socket: Socket): void };
+}
+
 /** Opens a connection pool to another node. Only connecting has a timeout; each request must set its own. */
 export function openPool(
   url: string,
   connectionsMax: number,
   credentials: ClientCredentials | undefined,
-  { connectMs, idleMs = IDLE_TIMEOUT_MS }: { readonly connectMs: number; readonly idleMs?: number },
+  { connectMs, idleMs = IDLE_TIMEOUT_MS, connecting }: PoolOptions,
 ): Pool {
-  const connectOptions = { timeout: connectMs, lookup: lookUpHost };
-  // With TLS, build a connector for each connection, so that it uses the current certificate.
-  const connect: buildConnector.connector | typeof connectOptions =
-    credentials === undefined
-      ? connectOptions
-      : (options, callback) => buildConnector({ ...connectOptions, ...credentials.client })(options, callback);
+  const connect: buildConnector.connector = (options, callback) => {
+    // Build a connector for each connection, so that it uses the current certificate.
+    const connector = buildConnector({ timeout: connectMs, lookup: lookUpHost, ...credentials?.client });
+    // undici's types omit that a connector returns its socket.
+    const socket = connector(options, (...result) => {
+      connecting?.delete(socket);
+      callback(...result);
+    }) as unknown as Socket;
+    connecting?.add(socket);
+  };
   return new Pool(url, {
     connections: connectionsMax,
     connect,
