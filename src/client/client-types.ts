@@ -141,7 +141,10 @@ export interface RaftClient extends Coordination {
    * can change several of the watched keys at once.
    */
   watchBatches(options: WatchOptions): AsyncIterable<readonly WatchEvent[]>;
-  /** Closes all connections and stops all watches. Leases and locks that were not released expire. */
+  /**
+   * Closes all connections and stops all watches. Leases and locks that were not released expire. Other calls in
+   * progress continue: cancel them with their `signal`.
+   */
   close(): void;
   [Symbol.dispose](): void;
 }

@@ -90,3 +90,39 @@ it('the search for the other members does not get the time of a call a second ti
 
   expect(await finish(call(2_000))).toBe(2_100);
 });
+
+it.each([
+  ['at the first contact', false],
+  ['that would go on to the other members', true],
+])('a cancelled call leaves no timer of a survey %s', async (_, knowsMembers) => {
+  const delays = [10, HUNG, HUNG];
+  const { call } = createRouter(delays, { servers: URLS.slice(0, 1) });
+  if (knowsMembers) await finish(call());
+  delays[0] = HUNG;
+  const stop = new AbortController();
+  const result = call(5_000, stop.signal);
+  await vi.advanceTimersByTimeAsync(100);
+  stop.abort();
+  await vi.advanceTimersByTimeAsync(0);
+
+  expect([await result, vi.getTimerCount()]).toEqual(['stopping', 0]);
+});
+
+it('a cancelled call leaves its survey to the call that shares it', async () => {
+  const { call } = createRouter([1_800, 1_800, 1_800]);
+  const stop = new AbortController();
+  const results = Promise.all([call(5_000, stop.signal), call()]);
+  await vi.advanceTimersByTimeAsync(100);
+  stop.abort();
+
+  expect(await finish(results)).toEqual(['stopping', 1_800]);
+});
+
+it('a cancelled call ends the probes of its leader', async () => {
+  const { router, call } = createRouter([HUNG, HUNG, HUNG]);
+  void router.isLeaderReplaced(URLS[0] ?? '');
+  await call(5_000, AbortSignal.abort());
+  await vi.advanceTimersByTimeAsync(0);
+
+  expect(vi.getTimerCount()).toBe(0);
+});

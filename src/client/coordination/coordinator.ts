@@ -83,7 +83,9 @@ export abstract class Coordinator implements Coordination {
   async lease(options: LeaseOptions = {}): Promise<Lease> {
     const ttlMs = readInteger('ttlMs', options.ttlMs) ?? LEASE_TTL_MS;
     const getAgeMs = startStopwatch(this.#connection.clock);
-    const { lease: id } = await this.send('grant', { ttlMs });
+    const { lease: id } = await this.send('grant', { ttlMs }, { signal: this.closed }).catch((error: unknown) => {
+      throw this.closed.aborted ? new RaftError('stopping', 'The client was closed.') : error;
+    });
     return await this.#leaseKeeper.keepAlive({ id, ttlMs, getAgeMs });
   }
 

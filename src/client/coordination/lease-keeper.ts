@@ -220,7 +220,7 @@ export class LeaseKeeper {
     const renewal = { getAgeMs: startStopwatch(clock), renewedAtWallMs: clock.wallMs() };
     for (const tracked of batch) tracked.isRenewing = true;
     try {
-      const options = { timeoutMs: RENEW_TIMEOUT_MS };
+      const options = { timeoutMs: RENEW_TIMEOUT_MS, signal: this.#connection.closed };
       const timesAtSend = batch.map((tracked) => ({ tracked, knownTimes: tracked.times }));
       const response = await this.#connection.send('renew', { leases: batch.map(({ id }) => id) }, options);
       const endedIds = new Set(response.ended);

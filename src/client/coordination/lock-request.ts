@@ -75,17 +75,19 @@ export class LockRequest {
   }
 
   /**
-   * Requests the lock. Deliberately not cancellable: if the response were dropped, the granted lease could not be
+   * Requests the lock. Once sent, that is not cancellable: if the response were dropped, the granted lease could not be
    * released, and would hold the lock for its full TTL.
    */
   async #joinQueue(): Promise<LockHolder | undefined> {
     const { name: lock, owner, slots, ttlMs = LEASE_TTL_MS, waitMs, onWait } = this.#options;
+    // A closed client releases nothing, so it needs no response.
+    const options = { signal: this.#connection.closed, signalUntilSent: this.#cancellation.signal };
     const getAgeMs = startStopwatch(this.#connection.clock);
     const {
       lease: id,
       holder,
       taken: contendedLock,
-    } = await this.#connection.send('lock', { lock, owner, ttlMs, slots, wait: waitMs !== 0 });
+    } = await this.#connection.send('lock', { lock, owner, ttlMs, slots, wait: waitMs !== 0 }, options);
     const isFirstWait = this.#contendedLock === undefined;
     this.#contendedLock = contendedLock ?? this.#contendedLock;
     // No lease is granted if the lock is held and this request does not wait.
