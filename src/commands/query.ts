@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
-import { withClient } from '../cli/cluster/find-cluster.ts';
+import { withReader } from '../cli/cluster/find-cluster.ts';
 import { optionalArgument, requiredArgument } from '../cli/flags/arguments.ts';
 import { requestFlags } from '../cli/flags/flags.ts';
 import { formatResponse, throwIfRejected, toResponseJson } from '../cli/kv/machine-response.ts';
@@ -37,7 +37,7 @@ rejects the query.`;
     const { args, flags } = await this.parse(SendQuery);
     const query = args.input === undefined ? args.text : `${args.text} ${args.input}`;
     if (query.trim() === '') throw createUsageError('The query is empty.');
-    await withClient(flags, async (client) => {
+    await withReader(flags, async (client) => {
       const response = await client.query(query, { consistency: flags.stale ? 'stale' : 'linearizable' });
       throwIfRejected(client, response, 'query');
       if (this.jsonEnabled()) await this.writeJson(toResponseJson(client, response));

@@ -8,16 +8,29 @@ import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
-import { requireCluster } from '../../operate/local/cluster-file.ts';
+import { requireClusterFiles } from '../../operate/local/cluster-file.ts';
+import { describeShadowed, isShadowed, rejectShadowed } from '../../operate/local/copied-cluster.ts';
 import { type TargetCluster, toTargetCluster } from '../../operate/target-cluster.ts';
 import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster-flags.ts';
 
 /** A command may load the same files several times. */
 const printedTrustWarnings = new Set<string>();
 
-/** Finds the cluster by `--server`, `--dir`, `RAFT_SERVER` or the default directory. Errors: `no-such-file`. */
-export async function findCluster(flags: ServerFlags): Promise<TargetCluster> {
+type RequestFlags = ServerFlags & { readonly timeout?: number | undefined };
+
+/** What a command sends to the cluster. A dry run is a `read`. */
+type Access = 'read' | 'change';
+
+/**
+ * Finds the cluster by `--server`, `--dir`, `RAFT_SERVER` or the default directory. In a copy of a running cluster's
+ * directory, it warns of a `read`, and refuses a `change`. Errors: `no-such-file`, `configuration`.
+ */
+export async function findCluster(flags: RequestFlags, access: Access = 'change'): Promise<TargetCluster> {
   const cluster = await resolveCluster(flags);
+  const local = cluster.localCluster && { ...cluster.localCluster, credentials: cluster.credentials };
+  if (local && access === 'change') await rejectShadowed(local, { timeoutMs: flags.timeout });
+  else if (local && (await isShadowed(local, flags.timeout)))
+    printWarning(`${describeShadowed(local)} This command reads from the running nodes, as with --server.`);
   if (cluster.credentials !== undefined) printPlaintextWarning(cluster.servers);
   return {
     ...cluster,
@@ -41,7 +54,7 @@ async function resolveCluster(flags: ServerFlags): Promise<TargetCluster> {
     flags.server ??
     (serverVariable === undefined ? undefined : parseServerEnvVar(serverVariable, getDefaultScheme(tls)));
   if (servers !== undefined) return { servers, localCluster: undefined, credentials: await loadCredentials(tls) };
-  const cluster = await requireCluster(
+  const cluster = await requireClusterFiles(
     flags.dir,
     'Or choose another one: --dir DIR, or --server URL if it has no cluster directory.',
   );
@@ -80,11 +93,17 @@ export async function buildClusterEnvironment(flags: ServerFlags): Promise<NodeJ
 }
 
 export async function withClient<T>(
-  flags: ServerFlags & { readonly timeout?: number | undefined },
+  flags: RequestFlags,
   use: (client: RaftClient, credentials: Credentials | undefined, servers: readonly string[]) => Promise<T>,
+  access: Access = 'change',
 ): Promise<T> {
-  const { servers, credentials, clusterId, choice } = await findCluster(flags);
+  const { servers, credentials, clusterId, choice } = await findCluster(flags, access);
   const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
   using client = createLightClient({ servers, credentials, clusterId, timeoutMs }, choice);
   return await use(client, credentials, servers).finally(() => choice?.close());
+}
+
+/** Like `withClient`, for a command that changes nothing. */
+export function withReader<T>(flags: RequestFlags, use: (client: RaftClient) => Promise<T>): Promise<T> {
+  return withClient(flags, use, 'read');
 }

@@ -49,7 +49,7 @@ export async function findAnyCluster(flags: EtcdFlags, installation?: Installati
   const { endpoints, isEtcd: isDeclaredEtcd } = await resolveEndpoints(flags);
   if (endpoints === undefined) {
     rejectEtcdFlags(flags);
-    return findCluster(flags);
+    return findCluster(flags, 'read');
   }
   const tlsOrError = await loadEtcdTls(flags).catch(toRaftError);
   // Invalid etcd TLS settings must not block access to native nodes, so throw the error only once etcd is detected.
@@ -62,7 +62,7 @@ export async function findAnyCluster(flags: EtcdFlags, installation?: Installati
     if (probeResult instanceof RaftError && probeResult.code === 'unsupported') throw probeResult;
   }
   const etcdUrls = isDeclaredEtcd || installation !== undefined ? endpoints : await detectEtcd(endpoints, tls);
-  if (etcdUrls === undefined) return findCluster(flags);
+  if (etcdUrls === undefined) return findCluster(flags, 'read');
   if (tlsOrError instanceof RaftError) throw tlsOrError;
   const { EtcdWatcher } = await import('../../operate/etcd/etcd-watcher.ts');
   const login = flags.user === undefined ? undefined : parseLogin(flags.user);

@@ -32,7 +32,7 @@ export interface LogConnection {
 
 /** Connects to the cluster of `--server`. Needs no leader. Errors: `unreachable`, `not-permitted`, `configuration`. */
 export async function connectToLogs(flags: ServerFlags, signal?: AbortSignal): Promise<LogConnection> {
-  const target = await findCluster(flags);
+  const target = await findCluster(flags, 'read');
   const agents = new HttpAgents({}, target.credentials);
   const done = new AbortController();
   const isAnswer = ({ type }: ServerReport) => type === 'status';

@@ -6,12 +6,12 @@ import { verifyLog } from '../../inspect/log/verify.ts';
 import { requirePresent } from '../../lib/assert.ts';
 import { compareBigInts } from '../../lib/math.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { readCluster, requireCluster } from '../../operate/local/cluster-file.ts';
+import { readCluster, requireClusterFiles } from '../../operate/local/cluster-file.ts';
 import type { ClusterNode } from '../../operate/local/cluster-format.ts';
 
 /** Returns the node of a local cluster with the most entries known to be committed. An intact log wins a tie. */
 export async function findMostCommittedNode(dir: string | undefined): Promise<ClusterNode> {
-  const { nodes } = await requireCluster(dir, `Or name a log: ${suggest('log blame', ['KEY', 'LOG'])}`);
+  const { nodes } = await requireClusterFiles(dir, `Or name a log: ${suggest('log blame', ['KEY', 'LOG'])}`);
   const ranked = await rankByCommitIndex(nodes);
   const best = requirePresent(ranked[0], 'a node of the cluster');
   const tied = ranked.filter(({ commitIndex }) => commitIndex === best.commitIndex);

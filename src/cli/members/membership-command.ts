@@ -100,7 +100,7 @@ export abstract class MembershipCommand extends BaseCommand {
     dependsOnCurrentMembers = true,
   ): Promise<void> {
     this.#isDryRun = flags['dry-run'];
-    const targetCluster = await findCluster(flags);
+    const targetCluster = await findCluster(flags, this.#isDryRun ? 'read' : 'change');
     const request = {
       targetCluster,
       plan,

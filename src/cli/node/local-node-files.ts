@@ -1,5 +1,5 @@
 import type { LogTable } from '../../inspect/tools/browse/log-table.ts';
-import { requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
+import { requireClusterFiles, selectNodes } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { readRecentLines } from '../../operate/local/output.ts';
@@ -12,7 +12,7 @@ export type LocalNodeFiles = ReturnType<typeof createLocalNodeFiles>;
 export function createLocalNodeFiles({ dir }: Cluster) {
   const nodeNames = new NodeNameResolver(dir);
   // Read the cluster directory on every call, because nodes may have been added.
-  const selectByName = async (name: string) => selectNodes(await requireCluster(dir), [name]);
+  const selectByName = async (name: string) => selectNodes(await requireClusterFiles(dir), [name]);
   return {
     /** Returns the node's latest output lines, with node ids replaced by names and times in the local zone. */
     async readOutput(name: string): Promise<readonly string[]> {

@@ -62,7 +62,7 @@ docs/guides/backup.md explains retention, exit codes, and how to copy a backup w
     );
     // The backup must keep running even if standard output is closed or full.
     this.continueWithoutOutput();
-    const cluster = await findCluster(flags);
+    const cluster = await findCluster(flags, 'read');
     if (!flags.once && process.stderr.isTTY)
       this.noteText('The backup runs until you press Ctrl-C. To exit when it has caught up, add --once.');
     await runBackup(cluster, {

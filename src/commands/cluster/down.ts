@@ -1,7 +1,7 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { requireCluster } from '../../operate/local/cluster-file.ts';
+import { requireClusterFiles } from '../../operate/local/cluster-file.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { requireNoDisplacedNodes, stopNodes } from '../../operate/local/stop-nodes.ts';
 
@@ -17,7 +17,7 @@ export class ClusterDown extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ClusterDown);
-    const cluster = await requireCluster(flags.dir);
+    const cluster = await requireClusterFiles(flags.dir);
     await requireNoDisplacedNodes(cluster);
     await stopNodes(cluster.nodes, { command: 'raft cluster down' });
     const status = await readLocalClusterStatus(cluster, cluster.nodes);

@@ -2,7 +2,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { requireCluster } from '../../operate/local/cluster-file.ts';
+import { requireClusterFiles } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { setLinkFaults } from '../../operate/local/link-faults.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
@@ -22,7 +22,7 @@ export class ClusterHeal extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ClusterHeal);
-    const cluster = await requireCluster(flags.dir);
+    const cluster = await requireClusterFiles(flags.dir);
     await setLinkFaults(cluster, NO_LINK_FAULTS);
     // Wait for the nodes to reconnect. Until then, `raft status` would report their links as broken.
     const isConnected = await pollUntil(async () => (await areAllLinksUp(cluster)) || undefined, RECONNECT_TIMEOUT_MS);

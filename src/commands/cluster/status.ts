@@ -1,7 +1,7 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { renderClusterTable, renderNetworkFaults } from '../../cli/cluster/cluster-rows.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
-import { requireCluster } from '../../operate/local/cluster-file.ts';
+import { requireClusterFiles } from '../../operate/local/cluster-file.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { readLinkFaults } from '../../operate/local/link-faults.ts';
 
@@ -18,7 +18,7 @@ one has stopped, use raft status.`;
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ClusterStatus);
-    const cluster = await requireCluster(flags.dir);
+    const cluster = await requireClusterFiles(flags.dir);
     const status = await readLocalClusterStatus(cluster, cluster.nodes);
     const linkFaults = await readLinkFaults(cluster);
     const faultLines = renderNetworkFaults(cluster, linkFaults).map((line) => this.renderSuggestions(line));

@@ -27,7 +27,7 @@ code is 69.`;
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ConfigGet);
-    const cluster = await findCluster(flags);
+    const cluster = await findCluster(flags, 'read');
     const contactMs = cluster.localCluster === undefined ? CLIENT_TIMEOUT_MS : LEADER_WAIT_MS;
     let clusterView = await fetchClusterView(cluster, LEADER_WAIT_MS, contactMs);
     while (cluster.choice?.isWaiting === true) clusterView = await fetchClusterView(cluster, LEADER_WAIT_MS);

@@ -49,7 +49,7 @@ under ${RESERVED_PREFIX} are kept, unless the prefix begins with ${RESERVED_PREF
     if (key !== undefined) throw createUsageError('Give KEY or --prefix, not both.');
     if (prefix === '' && !flags.yes && !isDryRun)
       throw createUsageError('The empty prefix selects all keys. Nothing was deleted.', ['To delete them, add --yes.']);
-    await withClient(flags, (client) => this.#deletePrefix(client, prefix, isDryRun));
+    await withClient(flags, (client) => this.#deletePrefix(client, prefix, isDryRun), isDryRun ? 'read' : 'change');
   }
 
   async #deleteKey(client: RaftClient, key: string): Promise<void> {

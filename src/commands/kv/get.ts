@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { withClient } from '../../cli/cluster/find-cluster.ts';
+import { withReader } from '../../cli/cluster/find-cluster.ts';
 import { requestFlags } from '../../cli/flags/flags.ts';
 import { keyArgument, queryKv, requireNumberField, requireStringField } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
@@ -29,7 +29,7 @@ pipe or a file is exactly the value, without a trailing newline.`;
     const { args, flags } = await this.parse(KvGet);
     const { key } = args;
     const consistency = flags.stale ? 'stale' : 'linearizable';
-    const response = await withClient(flags, (client) => queryKv(client, { op: 'get', key }, consistency));
+    const response = await withReader(flags, (client) => queryKv(client, { op: 'get', key }, consistency));
     if (getField(response, 'found') !== true) throw new RaftError('answered-no', `The key "${key}" does not exist.`);
     const value = requireStringField(response, 'value');
     if (this.jsonEnabled())

@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { withClient } from '../../cli/cluster/find-cluster.ts';
+import { withReader } from '../../cli/cluster/find-cluster.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { countFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
@@ -35,7 +35,7 @@ writes made while the command runs.`;
       throw createUsageError('Give PREFIX or --prefix, not both.');
     const prefix = args.prefix ?? flags.prefix ?? '';
     const consistency = flags.stale ? 'stale' : 'linearizable';
-    await withClient(flags, async (client) => {
+    await withReader(flags, async (client) => {
       for await (const item of listKvItems(client, { prefix, limit: flags.limit, consistency }))
         await this.writeResult(item, () => `${escapeLineIfTty(item.key)}\t${escapeLineIfTty(item.value)}`);
     });

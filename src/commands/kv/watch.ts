@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { withClient } from '../../cli/cluster/find-cluster.ts';
+import { withReader } from '../../cli/cluster/find-cluster.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { countFlag, integerFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
@@ -45,7 +45,7 @@ limits only how long the watch may take to start. The exit code is 3 if the hist
     const { prefix = '', from, count: changeLimit } = flags;
     if (key !== undefined && flags.prefix !== undefined) throw createUsageError('Give a KEY or --prefix, not both.');
     const target = key === undefined ? { prefix } : { key };
-    await withClient(flags, async (client) => {
+    await withReader(flags, async (client) => {
       const onNotice = (notice: WatchNotice): void => this.#printNotice(notice, target);
       const batches = client.watchBatches({ ...target, onNotice, ...(from === undefined ? {} : { from }) });
       let printedCount = 0;

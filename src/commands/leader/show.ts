@@ -1,5 +1,5 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { withClient } from '../../cli/cluster/find-cluster.ts';
+import { withReader } from '../../cli/cluster/find-cluster.ts';
 import { requestFlags } from '../../cli/flags/flags.ts';
 
 export class LeaderShow extends BaseCommand {
@@ -13,7 +13,7 @@ export class LeaderShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(LeaderShow);
-    const { id, name, url, term } = await withClient(flags, (client) => client.leader());
+    const { id, name, url, term } = await withReader(flags, (client) => client.leader());
     this.printResult({ id, name, url, term }, () => `${name || id} is the leader in term ${term} at ${url}`);
   }
 }

@@ -46,7 +46,7 @@ store.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(NodeMayStop);
-    const targetCluster = await findCluster(flags);
+    const targetCluster = await findCluster(flags, flags.release || flags.reserve !== undefined ? 'change' : 'read');
     if (flags.release) {
       const releaseResult = await releaseStopReservations(targetCluster, args.node);
       const wasReserved = releaseResult.index !== null;

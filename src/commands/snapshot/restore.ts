@@ -92,7 +92,7 @@ the backup is from another cluster, a warning shows how many keys will be delete
     if (prefix === undefined || targetDirOrAddresses === undefined) throw createNoTargetError(args.file);
     const clusterFlags = parseClusterTarget(targetDirOrAddresses, flags.tls);
     this.overrideClusterFlags(clusterFlags);
-    const targetCluster = await findCluster(clusterFlags);
+    const targetCluster = await findCluster(clusterFlags, flags['dry-run'] ? 'read' : 'change');
     const snapshot = await loadSnapshot().catch((error: unknown) => {
       // `MachineNeededError` suggests `--machine FILE`, which would not help: `--prefix` needs the key-value store.
       // Continue with the error's snapshot, so that `compareKeys` rejects it with a more accurate error.

@@ -38,7 +38,7 @@ encoded. The file is verified before the command reports success.`;
       if (this.jsonEnabled())
         throw createUsageError('--json and - both need standard output.', ['Save to a FILE, or leave out --json.']);
     }
-    const targetCluster = await findCluster(flags);
+    const targetCluster = await findCluster(flags, 'read');
     const chunks = fetchClusterSnapshot(targetCluster.servers, targetCluster, flags.timeout ?? CLIENT_TIMEOUT_MS);
     if (isStdout) return this.#streamToStdout(chunks);
     let info: SnapshotInfo | undefined;

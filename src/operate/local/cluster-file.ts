@@ -27,6 +27,7 @@ import {
   RANDOM_ID_MIN,
 } from './cluster-format.ts';
 import { ensureClusterCredentials } from './cluster-tls.ts';
+import { rejectShadowed } from './copied-cluster.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR } from './names.ts';
 
 /** How long to wait for another command that is editing `cluster.json`. */
@@ -190,8 +191,18 @@ function throwUnlessMissing(error: unknown, dir: string): undefined {
 /** Lets the command line tell a missing cluster from other missing files. */
 export class MissingClusterError extends RaftError {}
 
-/** Reads the local cluster in `dir`, or in the default directory. Throws `no-such-file` if there is none. */
-export async function requireCluster(
+/**
+ * Reads the local cluster in `dir`, or in the default directory, to send it a change. Throws `no-such-file` if there
+ * is none, and `configuration` if the change would reach the nodes of another directory.
+ */
+export async function requireCluster(dir: string | undefined): Promise<Cluster> {
+  const cluster = await requireClusterFiles(dir);
+  await rejectShadowed(cluster);
+  return cluster;
+}
+
+/** Like `requireCluster`, for work on the directory's own files and processes, which is safe in a copy. */
+export async function requireClusterFiles(
   dir: string | undefined,
   alternativeSuggestion = 'Or choose another directory: --dir DIR',
 ): Promise<Cluster> {

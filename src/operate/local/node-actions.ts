@@ -5,9 +5,10 @@ import { requireSignals } from '../../lib/sys/platform/signals.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { type TargetCluster, toTargetCluster } from '../target-cluster.ts';
 import { transferLeadership } from '../transfer-leadership.ts';
-import { markEstablished, requireCluster, selectNodes } from './cluster-file.ts';
+import { markEstablished, requireCluster, requireClusterFiles, selectNodes } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { type LocalClusterStatus, readLocalClusterStatus, renderRemovedNodes } from './cluster-status.ts';
+import { rejectShadowed } from './copied-cluster.ts';
 import { isPortFree } from './free-ports.ts';
 import { launchNodes } from './launch.ts';
 import { findNodeProcess, signalNode, waitForProcessState } from './node-process.ts';
@@ -36,7 +37,7 @@ export async function startStoppedNodes(
   names: readonly string[],
 ): Promise<LocalClusterStatus> {
   // Record which nodes have data, so that a node that later finds its directory empty knows that it lost data.
-  const cluster = await markEstablished(await requireCluster(dir));
+  const cluster = await markEstablished(await requireClusterFiles(dir));
   const nodes = await selectNodes(cluster, names);
   const rows = (await readLocalClusterStatus(cluster, nodes)).nodes;
   const removedNames = rows.filter((row) => row.removed).map(({ name }) => name);
@@ -48,6 +49,8 @@ export async function startStoppedNodes(
   // A port that is in use must not keep the other nodes from starting.
   const isFree = await Promise.all(toStart.map((node) => isPortFree(getNodePort(node))));
   const startable = toStart.filter((_, position) => isFree[position]);
+  // A node of a copy would join the original cluster, with outdated data.
+  if (startable.length > 0) await rejectShadowed(cluster, { code: 'address-in-use' });
   const children = await launchNodes(cluster, startable, 'detached');
   try {
     if (children.length > 0) await waitForResponses(cluster, children);
@@ -69,7 +72,7 @@ export async function signalNodes(
   command = 'raft cluster kill',
 ): Promise<LocalClusterStatus> {
   if (signal !== 'SIGKILL') requireSignals('Pausing or resuming a node');
-  const cluster = await requireCluster(dir);
+  const cluster = await requireClusterFiles(dir);
   const nodes = await selectNodes(cluster, names);
   for (const node of nodes) {
     if ((await findNodeProcess(node)).state !== 'stopped') continue;
@@ -111,13 +114,13 @@ export function createRemoteActions(targetCluster: TargetCluster): Pick<TopNodeA
 export function createTopActions({ dir }: Cluster): TopNodeActions {
   // A stop and a kill can overlap, so both report the recorded cause.
   const describeExit = async (name: string) => {
-    const [cause] = await Promise.all((await selectNodes(await requireCluster(dir), [name])).map(readStopCause));
+    const [cause] = await Promise.all((await selectNodes(await requireClusterFiles(dir), [name])).map(readStopCause));
     return `${name} ${cause ?? 'is down'}.`;
   };
   // Each action rereads `cluster.json`, because nodes may have been added.
   return {
     async stop(name) {
-      await stopNodes(await selectNodes(await requireCluster(dir), [name]), { command: 'raft top' });
+      await stopNodes(await selectNodes(await requireClusterFiles(dir), [name]), { command: 'raft top' });
       return await describeExit(name);
     },
     async start(name) {

@@ -1,11 +1,13 @@
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { STATUS_TIMEOUT_MS } from '../../lib/limits.ts';
 import { type SuggestedFlags, suggest } from '../../lib/text/suggestion.ts';
 import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 import { createCluster, editCluster, readCluster } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { requireSameMachine } from './cluster-machine.ts';
 import { isTlsNode } from './cluster-tls.ts';
+import { isShadowed } from './copied-cluster.ts';
 import { findFreePorts, isPortFree, PORT_MAX } from './free-ports.ts';
 import { listLiveNodes, type ProcessLookup } from './node-process.ts';
 import { canResumeRestore } from './unfinished.ts';
@@ -45,8 +47,10 @@ export async function prepareCluster(options: ClusterUpOptions, processLookup?: 
   assertFlagsMatchCluster(existing, options);
   await assertNoNodeRunning(existing, options, processLookup);
   const ignored = compareLayout(existing, options).hasOtherPorts ? '--base-port applies only to a new cluster. ' : '';
-  const suggestion = `${ignored}Start the other nodes: ${suggest('cluster start')}`;
-  await assertPortsFree(existing.nodes.map(getNodePort), suggestion);
+  const advice = (await isShadowed(existing, STATUS_TIMEOUT_MS))
+    ? 'One directory is probably a copy of the other. To start this one, first stop the running cluster.'
+    : `Start the other nodes: ${suggest('cluster start')}`;
+  await assertPortsFree(existing.nodes.map(getNodePort), `${ignored}${advice}`);
   return existing;
 }
 

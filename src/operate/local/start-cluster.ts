@@ -3,7 +3,7 @@ import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { toTargetCluster } from '../target-cluster.ts';
-import { markEstablished, requireCluster } from './cluster-file.ts';
+import { markEstablished, requireClusterFiles } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { readLocalClusterStatus } from './cluster-status.ts';
 import {
@@ -68,7 +68,7 @@ export async function explainExit(
     const hasLoggedRemoval = await hasExitedAfterRemoval(node);
     // Only a node with data (`established`) counts as removed, and `node` may have been read before it had any.
     const establishedNode = { ...node, established: true };
-    const [row] = (await readLocalClusterStatus(await requireCluster(dir), [establishedNode])).nodes;
+    const [row] = (await readLocalClusterStatus(await requireClusterFiles(dir), [establishedNode])).nodes;
     if (hasLoggedRemoval || row?.removed) return `${node.name} was removed from the cluster, and has stopped.`;
   }
   if (stopSignal.aborted) return undefined;

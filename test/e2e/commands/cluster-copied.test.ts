@@ -1,5 +1,6 @@
-import { cp, rename, symlink } from 'node:fs/promises';
-import { describe, expect, it } from 'vitest';
+import { cp, readFile, rename, symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { eventually } from '../../support/eventually.ts';
 import { areGone, TestCluster } from './cluster-runner.ts';
@@ -58,5 +59,50 @@ describe.runIf(process.platform === 'linux')('a copy of a running node', () => {
     await copy.do('cluster down');
 
     expect(await original.process('node1')).toMatchObject({ state: 'running' });
+  });
+});
+
+describe('a copy of a cluster directory, while the original runs', () => {
+  let original: TestCluster;
+  let copy: TestCluster;
+  const SHADOWED = 'are stopped, and other nodes answer at their ports';
+
+  beforeAll(async () => {
+    original = await TestCluster.up(1);
+    copy = await TestCluster.create();
+    await original.put({ key: 'original' });
+    await original.do('cluster pause node1');
+    await copyDirectory(original.dir, copy.dir);
+    await original.do('cluster resume node1');
+  });
+
+  afterAll(async () => {
+    await copy[Symbol.asyncDispose]();
+    await original[Symbol.asyncDispose]();
+  });
+
+  it.each([
+    'kv delete --prefix k',
+    'config remove node1',
+    'node may-stop node1 --release',
+    'cluster add',
+    'node rejoin node1',
+  ])('refuses %s, and names --server', async (command) => {
+    const { url } = await original.node('node1');
+    const refusal = { code: 78, stderr: expect.stringMatching(`^Error: .*${SHADOWED}.*\\n.* --server ${url}\\n`) };
+
+    expect(await copy.run(...command.split(' '))).toMatchObject(refusal);
+    expect(await original.get('key')).toBe('original');
+    expect(await readFile(join(copy.dir, 'cluster.json'))).toEqual(await readFile(join(original.dir, 'cluster.json')));
+  });
+
+  it.each(['kv get key', 'kv delete --prefix k --dry-run', 'status'])('warns of %s', async (command) => {
+    const warning = { code: 0, stderr: expect.stringMatching(`^Warning: .*${SHADOWED}`) };
+    expect(await copy.run(...command.split(' '))).toMatchObject(warning);
+  });
+
+  it('is not advised to start the other nodes', async () => {
+    const advice = { code: 73, stderr: expect.stringContaining('first stop the running cluster') };
+    expect(await copy.run('cluster', 'up', '--detach')).toMatchObject(advice);
   });
 });
