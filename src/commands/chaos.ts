@@ -6,6 +6,7 @@ import { createMachineFlag, loadMachine } from '../cli/flags/machine-flag.ts';
 import { STDIO_PATH } from '../cli/flags/parse-values.ts';
 import { LiveArea } from '../cli/io/live-area.ts';
 import { writeNewFile } from '../cli/io/new-file.ts';
+import { warnIfUnexpanded } from '../cli/io/unexpanded-path.ts';
 import { createChaosActions, renderChaosSummary } from '../cli/trials/chaos-report.ts';
 import { VIOLATION_EXIT_CODE } from '../cli/trials/simulation-report.ts';
 import { requirePresent } from '../lib/assert.ts';
@@ -152,7 +153,7 @@ async function createMachineWorkload(
 }
 
 function parseHistoryPath(text: string): string {
-  if (text !== STDIO_PATH) return text;
+  if (text !== STDIO_PATH) return warnIfUnexpanded(text);
   throw createUsageError('--history needs a file, because the report goes to standard output.', [
     suggest('chaos', [{ history: 'history.ndjson' }]),
   ]);

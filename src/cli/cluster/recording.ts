@@ -17,12 +17,13 @@ import type { Recording } from '../../operate/recording/read-recording.ts';
 import { RecordingWriter } from '../../operate/recording/write-recording.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
 import { writeNewFile } from '../io/new-file.ts';
+import { warnIfUnexpanded } from '../io/unexpanded-path.ts';
 
 /** A flag for a recording's file. Rejects `-`, because standard output carries the screen or the report. */
 export const recordingFileFlag = Flags.custom<string>({
   helpValue: 'FILE',
   parse: async (text) => {
-    if (text !== STDIO_PATH) return text;
+    if (text !== STDIO_PATH) return warnIfUnexpanded(text);
     throw createUsageError('Expected a file, not - (standard input or output).', ['For a file with this name: ./-']);
   },
 });
