@@ -1,5 +1,7 @@
+import { isAbsolute } from 'node:path';
 import { inspect } from 'node:util';
 import { getExitCode, type LeaderHint, RaftError, type RaftErrorCode } from '../lib/errors.ts';
+import { findWorkingDirectory } from '../lib/sys/working-directory.ts';
 import { renderSuggestions } from './render-suggestions.ts';
 import { maskMessage } from './secret-arguments.ts';
 
@@ -22,6 +24,11 @@ interface OclifError extends Error {
 export const HELP_SUGGESTION = 'Add --help for usage.';
 
 export function toFailure(error: unknown): Failure {
+  if (isFromDeletedWorkingDirectory(error)) {
+    const suggestions = ['Change to a directory that exists, or use absolute paths.'];
+    const code = error instanceof RaftError && error.code !== 'unexpected' ? error.code : 'no-such-file';
+    return toFailure(new RaftError(code, 'The working directory no longer exists.', { suggestions }));
+  }
   if (error instanceof RaftError) {
     return {
       code: error.code,
@@ -78,6 +85,13 @@ export function getRequestedExitCode(error: unknown): number | undefined {
 
 export function isUnknownCommand(error: unknown): boolean {
   return isOclifError(error) && /^command .* not found\.?$/is.test(error.message);
+}
+
+function isFromDeletedWorkingDirectory(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  const { code, syscall, path } = error as NodeJS.ErrnoException;
+  if (code !== 'ENOENT') return isFromDeletedWorkingDirectory(error.cause);
+  return syscall === 'uv_cwd' || (path !== undefined && !isAbsolute(path) && findWorkingDirectory() === undefined);
 }
 
 /** Whether a part of the bundle that is loaded on demand is gone. Any code change renames these files. */

@@ -1,4 +1,5 @@
 import type { NodeStatus } from '../../client/protocol/schema.ts';
+import { findWorkingDirectory } from '../../lib/sys/working-directory.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { Cluster, ClusterNode } from '../../operate/local/cluster-format.ts';
@@ -45,7 +46,7 @@ function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMod
   const isDetached = launchMode === 'detached';
   const commands = [
     // Many terminals open in the home directory.
-    ...(isDetached ? [] : [`cd ${quoteShellArg(process.cwd())}`]),
+    ...(isDetached ? [] : [`cd ${quoteShellArg(findWorkingDirectory() ?? dir)}`]),
     ...listFirstRequests(machine, hasExistingData),
     suggest('status'),
     suggest('top'),

@@ -1,11 +1,12 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { execa as Execa } from 'execa';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { describeSystemError, isPermissionError } from '../../lib/fs-errors.ts';
 import { PRIVATE_FILE_MODE, precreateFileIfRoot } from '../../lib/sys/owner.ts';
+import { findWorkingDirectory } from '../../lib/sys/working-directory.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { requireMachineArgument } from './cluster-machine.ts';
@@ -90,6 +91,7 @@ function spawnNode(
     stdin: 'pipe',
     stdout: stream,
     stderr: stream,
+    cwd: findWorkingDirectory() ?? dirname(node.outputPath),
     buffer: false,
     reject: false,
     cleanup: false,

@@ -1,6 +1,7 @@
 // Names of a local cluster's files and environment variables.
 
 import { resolve } from 'node:path';
+import { findWorkingDirectory } from '../../lib/sys/working-directory.ts';
 
 /** The cluster directory if `--dir` is not given. */
 export const DEFAULT_CLUSTER_DIR = 'raft-data';
@@ -25,5 +26,7 @@ export const READD_ADVICE = 'To add it again:';
 
 /** The default directory needs no `--dir`, unless `RAFT_SERVER` is set and would override it. */
 export function omitDefaultDir(dir: string): string | undefined {
-  return dir === resolve(DEFAULT_CLUSTER_DIR) && (process.env.RAFT_SERVER ?? '') === '' ? undefined : dir;
+  const cwd = findWorkingDirectory();
+  const isDefault = cwd !== undefined && dir === resolve(cwd, DEFAULT_CLUSTER_DIR);
+  return isDefault && (process.env.RAFT_SERVER ?? '') === '' ? undefined : dir;
 }

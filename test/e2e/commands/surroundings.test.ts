@@ -1,9 +1,13 @@
+import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { fixturePath } from '../../logfmt/logs.ts';
+import { THIS_PROGRAM } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { TestCluster } from './cluster-runner.ts';
 import { raft } from './in-process.ts';
+import { createEnvironment } from './runner.ts';
 
 it.each([
   ['a directory', '~/tls', ['tls', 'init']],
@@ -15,4 +19,24 @@ it.each([
   expect(stderr).toMatch(/^Warning: .* looks unexpanded/);
   expect(stderr).toContain(join(cwd, path));
   expect([code, existsSync(join(cwd, path))]).toEqual([0, true]);
+});
+
+function runInDeletedDirectory(...args: readonly string[]) {
+  const script = 'mkdir gone && cd gone && rmdir ../gone && exec "$@"';
+  const options = { cwd: temporaryDirectory(), env: createEnvironment(), encoding: 'utf8' } as const;
+  return spawnSync('sh', ['-c', script, 'sh', process.execPath, THIS_PROGRAM, ...args], options);
+}
+
+it.each([
+  ['status', 66],
+  ['tls init', 73],
+])('%s names a deleted working directory as the cause', (command, status) => {
+  const stderr = expect.stringMatching(/^Error: The working directory no longer exists/);
+  expect(runInDeletedDirectory(...command.split(' '))).toMatchObject({ status, stderr });
+});
+
+it('starts a cluster at an absolute path from a deleted working directory', async () => {
+  await using cluster = await TestCluster.create();
+  const up = runInDeletedDirectory('cluster', 'up', '-n', '1', '--base-port', '0', '--detach', '--dir', cluster.dir);
+  expect(up.status, up.stderr).toBe(0);
 });
