@@ -1,3 +1,4 @@
+import { toUSVString } from 'node:util';
 import { RaftError } from '../../../lib/errors.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
 import { isPreallocated } from '../../../logfmt/damage.ts';
@@ -61,7 +62,7 @@ export async function* exportAsText(
   let chunk = format === 'csv' ? `${EXPORT_COLUMNS.join(',')}\n` : '';
   for await (const row of exportRows(location, counters, options)) {
     const fields = toTextRow(row);
-    chunk += format === 'csv' ? formatCsvLine(fields, counters, options) : `${JSON.stringify(fields)}\n`;
+    chunk += format === 'csv' ? formatCsvLine(fields, counters, options) : formatNdjsonLine(fields);
     if (chunk.length < CHUNK_CHARACTERS) continue;
     yield chunk;
     chunk = '';
@@ -107,6 +108,13 @@ function toTextRow(row: ExportRow): TextRow {
     command: Buffer.from(row.command).toString('base64'),
     time: row.time?.toISOString() ?? null,
   };
+}
+
+/** Strict readers refuse a whole file for one unpaired surrogate, so it becomes U+FFFD, as in CSV and Parquet. */
+function formatNdjsonLine(fields: TextRow): string {
+  const line = JSON.stringify(fields);
+  if (!line.includes('\\ud')) return `${line}\n`;
+  return `${JSON.stringify(fields, (_, value) => (typeof value === 'string' ? toUSVString(value) : value))}\n`;
 }
 
 /** RFC 4180, but with a line feed at the end. Null becomes an empty field, and an empty string is quoted. */

@@ -99,6 +99,14 @@ describe('an export as a table', () => {
     );
   });
 
+  it('replaces half an emoji in NDJSON, but not in the exact command', async () => {
+    await using dir = await TempDir.make();
+    const command = JSON.stringify({ op: 'put', key: '\ude00 \\ud83d', value: '😀 \ud83d' });
+    expect(await ndjson(await dir.write('x.log', encodeFrames(entriesOf([[1, command]]))))).toMatchObject([
+      { key: '\ufffd \\ud83d', value: '😀 \ufffd', command: Buffer.from(command).toString('base64') },
+    ]);
+  });
+
   it('leaves damage out and counts it', async () => {
     const count = noCount();
     const location = await locateLog(fixturePath('damaged-log/two-bitflips.log'));
