@@ -37,6 +37,9 @@ const EDIT_POLL_MS = 20;
 /** The temporary file of a `cluster.json` write, which a killed process can leave behind. */
 const TEMPORARY_FILE_PATTERN = /^cluster\.json\..+\.new$/;
 
+/** Files that a file system, Finder or git leaves in a directory that its user considers empty. */
+const PLACEHOLDER_FILES = [LOST_AND_FOUND, '.DS_Store', '.gitkeep'];
+
 /** Settings for a new cluster: one node for each port, on the loopback address. */
 export interface ClusterPlan extends Pick<Cluster, 'machine' | 'machineFile'> {
   readonly ports: readonly number[];
@@ -54,8 +57,8 @@ export async function readCluster(directory: string): Promise<Cluster | undefine
   const bytes = await readFile(join(dir, CLUSTER_FILE)).catch((error) => throwUnlessMissing(error, dir));
   if (bytes !== undefined) return ensureClusterCredentials(decodeClusterFile(bytes, dir));
   const names = await readdir(dir).catch((error) => throwUnlessMissing(error, dir));
-  // Hidden files count here: a home directory or a checkout may have no others.
-  const unrelatedFile = names?.find((name) => name !== LOST_AND_FOUND && !TEMPORARY_FILE_PATTERN.test(name));
+  // Other hidden files count here: a home directory or a checkout may have no others.
+  const unrelatedFile = names?.find((name) => !PLACEHOLDER_FILES.includes(name) && !TEMPORARY_FILE_PATTERN.test(name));
   if (unrelatedFile === undefined) return undefined;
   throw new RaftError(
     'configuration',

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { fixturePath } from '../../logfmt/logs.ts';
@@ -35,8 +35,10 @@ it.each([
   expect(runInDeletedDirectory(...command.split(' '))).toMatchObject({ status, stderr });
 });
 
-it('starts a cluster at an absolute path from a deleted working directory', async () => {
+it('starts a cluster at an absolute path from a deleted working directory, beside placeholder files', async () => {
   await using cluster = await TestCluster.create();
+  mkdirSync(cluster.dir);
+  for (const name of ['.DS_Store', '.gitkeep']) writeFileSync(join(cluster.dir, name), '');
   const up = runInDeletedDirectory('cluster', 'up', '-n', '1', '--base-port', '0', '--detach', '--dir', cluster.dir);
   expect(up.status, up.stderr).toBe(0);
 });
