@@ -2,19 +2,17 @@
 // log entry, which is limited to `COMMAND_BYTES_MAX`.
 
 import { closeSync, createReadStream, fstatSync, openSync, ReadStream, readlinkSync, readSync } from 'node:fs';
-import { concatBytes, EMPTY_BYTES, encodeUtf8, startsWith } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
 import { findDescriptorPath, isPartlyRead, isPipe } from '../../lib/sys/platform/descriptors.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { detectEncoding } from '../../lib/text/text-encoding.ts';
+import { convertToUtf8, detectEncoding, ENCODING_PROBE_BYTES } from '../../lib/text/text-encoding.ts';
 import { SAVE_AS_UTF8_SUGGESTION } from '../../raft/kv/normalize-command.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
 
 const CARRIAGE_RETURN = 0x0d;
-const LINE_FEED = 0x0a;
 
 export async function* streamStandardInput(): AsyncGenerator<Uint8Array> {
   yield* process.stdin;
@@ -88,7 +86,7 @@ export async function* readStandardInputLines(): AsyncGenerator<InputLines> {
   };
   let readAheadBytesLeft = isFileStream(process.stdin) ? READ_AHEAD_BYTES : 0;
   let buffered: Uint8Array[] = [];
-  for await (const lines of readLineBatches(convertToUtf8(streamStandardInput()), limit)) {
+  for await (const lines of readLineBatches(convertToUtf8(streamStandardInput(), createInvalidUtf16Error), limit)) {
     for (const line of lines) {
       buffered.push(stripCarriageReturn(line));
       readAheadBytesLeft -= line.length;
@@ -134,33 +132,8 @@ function stripCarriageReturn(line: Uint8Array): Uint8Array {
   return line.at(-1) === CARRIAGE_RETURN ? line.subarray(0, -1) : line;
 }
 
-const ENCODING_PROBE_BYTES = 4;
-const UTF8_BOM = Uint8Array.of(0xef, 0xbb, 0xbf);
-
-/** Converts a stream to UTF-8 without a byte-order mark. Binary data passes through unchanged. */
-async function* convertToUtf8(chunks: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8Array> {
-  let head: Uint8Array = EMPTY_BYTES;
-  // Stop at a line feed too: a user who has typed a very short line must not have to type more.
-  while (head.length < ENCODING_PROBE_BYTES && !head.includes(LINE_FEED)) {
-    const { done, value } = await chunks.next();
-    if (done === true) break;
-    head = concatBytes([head, value]);
-  }
-  const encoding = detectEncoding(head);
-  if (encoding === 'utf-8') {
-    yield startsWith(head, UTF8_BOM) ? head.subarray(UTF8_BOM.length) : head;
-    yield* chunks;
-    return;
-  }
-  const decoder = new TextDecoder(encoding, { fatal: true });
-  try {
-    yield encodeUtf8(decoder.decode(head, { stream: true }));
-    for await (const chunk of chunks) yield encodeUtf8(decoder.decode(chunk, { stream: true }));
-    yield encodeUtf8(decoder.decode());
-  } catch (cause) {
-    if (!(cause instanceof TypeError)) throw cause;
-    throw createUsageError('Standard input looks like UTF-16, but is not valid UTF-16.', [SAVE_AS_UTF8_SUGGESTION]);
-  }
+function createInvalidUtf16Error(): RaftError {
+  return createUsageError('Standard input looks like UTF-16, but is not valid UTF-16.', [SAVE_AS_UTF8_SUGGESTION]);
 }
 
 function createTooLargeError(sourceName: string): RaftError {

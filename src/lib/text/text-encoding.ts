@@ -1,4 +1,4 @@
-import { tryDecodeUtf8 } from '../bytes.ts';
+import { concatBytes, EMPTY_BYTES, encodeUtf8, startsWith, tryDecodeUtf8 } from '../bytes.ts';
 
 export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
@@ -39,4 +39,37 @@ function isAsciiAsUtf16(leadingBytes: Uint8Array, asciiOffset: 0 | 1): boolean {
 
 function isAsciiText(byte: number): boolean {
   return (byte >= 0x20 && byte < 0x7f) || (byte >= 0x09 && byte <= 0x0d);
+}
+
+export const ENCODING_PROBE_BYTES = 4;
+const LINE_FEED = 0x0a;
+const UTF8_BOM = Uint8Array.of(0xef, 0xbb, 0xbf);
+
+/** Converts a stream to UTF-8 without a byte-order mark. Binary data passes through unchanged. */
+export async function* convertToUtf8(
+  chunks: AsyncGenerator<Uint8Array>,
+  createInvalidError: () => Error,
+): AsyncGenerator<Uint8Array> {
+  let head: Uint8Array = EMPTY_BYTES;
+  // Stop at a line feed too: a user who has typed a very short line must not have to type more.
+  while (head.length < ENCODING_PROBE_BYTES && !head.includes(LINE_FEED)) {
+    const { done, value } = await chunks.next();
+    if (done === true) break;
+    head = concatBytes([head, value]);
+  }
+  const encoding = detectEncoding(head);
+  if (encoding === 'utf-8') {
+    yield startsWith(head, UTF8_BOM) ? head.subarray(UTF8_BOM.length) : head;
+    yield* chunks;
+    return;
+  }
+  const decoder = new TextDecoder(encoding, { fatal: true });
+  try {
+    yield encodeUtf8(decoder.decode(head, { stream: true }));
+    for await (const chunk of chunks) yield encodeUtf8(decoder.decode(chunk, { stream: true }));
+    yield encodeUtf8(decoder.decode());
+  } catch (cause) {
+    if (!(cause instanceof TypeError)) throw cause;
+    throw createInvalidError();
+  }
 }

@@ -8,7 +8,7 @@ import { jsonLines } from './runner.ts';
 
 const blame = (key: string, ...flags: readonly string[]) => raft(['log', 'blame', ...flags, key, unpackAuditedLog()]);
 
-function writeTemporaryFile(text: string): string {
+function writeTemporaryFile(text: string | Uint8Array): string {
   const path = join(temporaryDirectory(), 'audit.log');
   writeFileSync(path, text);
   return path;
@@ -37,6 +37,13 @@ it('reads several files, and counts the lines that are cut', async () => {
     { program: null, caller: 'kube-apiserver-etcd-client', audit: { user: 'carol' } },
   ]);
   expect(stderr).toContain(`Skipped 1 line of ${files[0]}`);
+});
+
+it.each(['utf8', 'utf16le'] as const)('reads an audit log in %s with a byte-order mark', async (encoding) => {
+  const path = writeTemporaryFile(Buffer.from(`\ufeff${readAuditText()}`, encoding));
+  const { stdout, stderr } = await blame('/registry/cronjobs/shop0/report', '--audit-log', path);
+  expect(stdout).toMatch(/ 345 .* carol, via cp1 /);
+  expect(stderr).not.toContain('Skipped');
 });
 
 it('refuses a file that is not an audit log', async () => {

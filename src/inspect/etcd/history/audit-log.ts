@@ -7,6 +7,7 @@ import { createUsageError, RaftError } from '../../../lib/errors.ts';
 import { createReadError } from '../../../lib/fs-errors.ts';
 import { tryParseJson } from '../../../lib/json.ts';
 import { readLineBatches } from '../../../lib/text/lines.ts';
+import { convertToUtf8 } from '../../../lib/text/text-encoding.ts';
 import { isAuditEvent, type KeyAudit } from '../kubernetes/key-audit.ts';
 
 /** The API server rotates its audit log at 100 MB by default, and writes no event that is larger than a file. */
@@ -21,7 +22,7 @@ export async function readAuditLog(path: string, audit: KeyAudit): Promise<numbe
   let [eventCount, skippedCount] = [0, 0];
   try {
     const limit = { bytesMax: LINE_BYTES_MAX, createTooLongError: createError };
-    for await (const lines of readLineBatches(await openDecompressed(path), limit))
+    for await (const lines of readLineBatches(convertToUtf8(readDecompressed(path), createError), limit))
       for (const line of lines) {
         const json = tryParseJson(decodeUtf8(line));
         if (isAuditEvent(json)) {
@@ -37,12 +38,12 @@ export async function readAuditLog(path: string, audit: KeyAudit): Promise<numbe
   return skippedCount;
 }
 
-async function openDecompressed(path: string): Promise<AsyncIterable<Uint8Array>> {
+async function* readDecompressed(path: string): AsyncGenerator<Uint8Array> {
   const file = createReadStream(path, { highWaterMark: 2 ** 20 });
   await once(file, 'readable');
   const head: Buffer | null = file.read();
   if (head !== null) file.unshift(head);
-  if (head?.[0] !== 0x1f || head[1] !== 0x8b) return file;
+  if (head?.[0] !== 0x1f || head[1] !== 0x8b) return yield* file;
   // Z_SYNC_FLUSH accepts a file that is cut off. The reader of the returned stream gets any error.
-  return pipeline(file, createGunzip({ finishFlush: constants.Z_SYNC_FLUSH, chunkSize: 2 ** 20 }), () => {});
+  yield* pipeline(file, createGunzip({ finishFlush: constants.Z_SYNC_FLUSH, chunkSize: 2 ** 20 }), () => {});
 }
