@@ -1,16 +1,8 @@
 // Node changes some of what a process inherits before any script runs, so the command cannot simply inherit it too.
 
 import { isUtf8 } from 'node:buffer';
-import { isatty } from 'node:tty';
 import { createUsageError } from '../../lib/errors.ts';
-import { isIgnoringSignal, readRawStrings } from '../../lib/sys/platform/processes.ts';
-
-/**
- * Whether this process was started with SIGHUP ignored. Node resets ignored signals, so only traces remain: bash puts
- * the program that it starts in `$_`, and a script under `nohup` still ignores the signal itself.
- */
-export const IS_UNDER_NOHUP =
-  ![0, 1, 2].some(isatty) && (/(^|\/)nohup$/.test(process.env._ ?? '') || isIgnoringSignal(process.ppid, 'SIGHUP'));
+import { readRawStrings } from '../../lib/sys/platform/processes.ts';
 
 /** Throws `usage` for an argument or variable that is not UTF-8. Node would pass it on with other bytes. */
 export function rejectAlteredBytes(): void {

@@ -11,7 +11,7 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { describeSystemError, isNotFoundError, isPermissionError } from '../../lib/fs-errors.ts';
 import { JOB_VARIABLE } from '../../operate/local/names.ts';
 import { getUserEnvironment } from '../environment.ts';
-import { IS_UNDER_NOHUP } from './inheritance.ts';
+import { IS_UNDER_NOHUP } from '../io/signals.ts';
 import { Job } from './job.ts';
 import { SignalRelay } from './signal-relay.ts';
 import { WATCHDOG_HEARTBEAT_MS, WatchdogProcess } from './watchdog.ts';

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { isIgnoringSignal } from '../../lib/sys/platform/processes.ts';
-import { IS_UNDER_NOHUP } from './inheritance.ts';
+import { isIgnoringSignal } from '../../lib/sys/platform/process-files.ts';
+import { IS_UNDER_NOHUP } from '../io/signals.ts';
 import type { Job } from './job.ts';
 import { isInForeground, isInOwnGroup, sendSignal } from './processes.ts';
 

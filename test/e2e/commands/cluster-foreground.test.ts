@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { requirePresent } from '../../../src/lib/assert.ts';
 import { eventually } from '../../support/eventually.ts';
 import { areGone, pressControlC, TestCluster } from './cluster-runner.ts';
-import { jsonLines, type RunningCommand } from './runner.ts';
+import { jsonLines, type RunningCommand, startRaft } from './runner.ts';
 
 /** Starts a cluster in the foreground and waits until it is ready. */
 async function startUp(cluster: TestCluster, size: number): Promise<RunningCommand> {
@@ -13,6 +14,21 @@ async function startUp(cluster: TestCluster, size: number): Promise<RunningComma
 }
 
 describe('a cluster in the foreground', () => {
+  it('outlives its terminal under nohup', async () => {
+    await using cluster = await TestCluster.create();
+    const args = ['cluster', 'up', '-n', '1', '--base-port', '0', '--dir', cluster.dir];
+    const up = startRaft(args, { group: 'own', env: { _: '/usr/bin/nohup' } });
+    onTestFinished(() => void up.child.kill('SIGKILL'));
+    await up.line(/Ctrl-C stops all nodes/);
+
+    process.kill(-requirePresent(up.child.pid, 'the pid of the command'), 'SIGHUP');
+    await cluster.do('kv put after hangup');
+    pressControlC(up);
+
+    expect((await up.ended).code).toBe(0);
+    expect(await cluster.output('node1')).toContain('stopping: SIGTERM');
+  });
+
   it('shows and stops new nodes, and does not report a removed one as failed', async () => {
     await using cluster = await TestCluster.create();
     const up = await startUp(cluster, 1);

@@ -3,10 +3,11 @@
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { constants, hostname } from 'node:os';
+import { hostname } from 'node:os';
 import { RaftError } from '../../errors.ts';
 import { getSystemErrorCode } from '../../fs-errors.ts';
 import { isLinux, isWindows } from './os.ts';
+import { readProcFile, readStatFields, STAT_FIELD } from './process-files.ts';
 
 export interface ProcessStatus {
   /** Clock ticks since boot from `/proc`, a date from `ps`, or `unknown`. Lock files store this text. */
@@ -33,9 +34,6 @@ export interface ProcessSource {
 }
 
 const BOOT_ID_PATH = '/proc/sys/kernel/random/boot_id';
-
-/** Positions in `/proc/PID/stat`, counted from the first field after the process name. */
-const STAT_FIELD = { state: 0, parent: 1, group: 2, foregroundGroup: 5, startTime: 19, ignoredSignals: 30 } as const;
 
 const COMMAND_TIMEOUT_MS = 5_000;
 const COMMAND_ATTEMPTS = 3;
@@ -117,11 +115,6 @@ export function readRawStrings(pid: number, kind: 'arguments' | 'environment'): 
   return text === '' ? [] : text.split('\0').map((part) => Buffer.from(part, 'latin1'));
 }
 
-/** False if unknown. Only Linux exposes this. */
-export function isIgnoringSignal(pid: number, signal: NodeJS.Signals): boolean {
-  return (Number(readStatFields(pid)[STAT_FIELD.ignoredSignals]) & (1 << (constants.signals[signal] - 1))) !== 0;
-}
-
 /** Whether a process has exited, but still has its pid. Never runs `ps`, so it is cheap, and false outside Linux. */
 export function isKnownZombie(pid: number): boolean {
   return readStatFields(pid)[STAT_FIELD.state] === 'Z';
@@ -132,22 +125,6 @@ function toStatus(fields: readonly (string | undefined)[]): ProcessStatus | unde
   if (startTime === undefined || /^[ZX]/.test(state)) return undefined;
   // Lowercase `t` counts as running: a process under a debugger or strace stops and continues all the time.
   return { startTime, isPaused: state.startsWith('T'), group, foregroundGroup };
-}
-
-function readStatFields(pid: number): readonly string[] {
-  const stat = readProcFile(pid, 'stat');
-  // The name may contain spaces and parentheses, so the fields are counted from the last parenthesis.
-  return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-}
-
-/** Returns one character for each byte. */
-function readProcFile(pid: number, name: string): string {
-  try {
-    return isLinux() ? readFileSync(`/proc/${pid}/${name}`, 'latin1') : '';
-  } catch {
-    // The process has exited, or belongs to another user.
-    return '';
-  }
 }
 
 function runPs(pid: number): string | undefined {
