@@ -9,6 +9,7 @@ import {
   BRANCH_FLAG,
   decodeBoltPage,
   FREE_LIST_FLAG,
+  isBoltFile,
   LEAF_FLAG,
   OVERFLOW_PAGE_BYTES_MAX,
   PAGE_HEADER_BYTES,
@@ -31,12 +32,21 @@ export interface FoundPage {
 
 /** Finds the page size of a file that has lost both meta pages. */
 export function* guessPageSize(): ReadSteps<number> {
+  return findPageSize(yield { position: 0, length: CHUNK_BYTES }) ?? USUAL_PAGE_SIZE;
+}
+
+/** Whether any page near the start of a file looks like one of bbolt, or only zeros remain there. */
+export function* mayBeBoltFile(): ReadSteps<boolean> {
   const head = yield { position: 0, length: CHUNK_BYTES };
+  return isBoltFile(head) || findPageSize(head) !== undefined || head.every((byte) => byte === 0);
+}
+
+function findPageSize(head: Uint8Array): number | undefined {
   const hasPages = (pageSize: number) => {
     for (let id = 2; id * pageSize < head.length; id++) if (hasPageHeader(head, id * pageSize, id)) return true;
     return false;
   };
-  return [USUAL_PAGE_SIZE, ...PAGE_SIZES].find(hasPages) ?? USUAL_PAGE_SIZE;
+  return [USUAL_PAGE_SIZE, ...PAGE_SIZES].find(hasPages);
 }
 
 /** Visits each leaf and branch that can be decoded, in the order of the file. */

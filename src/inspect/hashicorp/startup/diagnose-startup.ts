@@ -1,6 +1,7 @@
 // Predicts whether a Consul, Nomad or Vault server would start on its files. Its "state" is what it loads before it
 // replays the log: the newest snapshot, or `vault.db`.
 
+import { mayBeBoltFile } from '../../../logfmt/containers/bbolt-scan.ts';
 import type { CheckedLog, ServerFiles, StartupDiagnosis } from '../../model/log-format.ts';
 import type { LogMetadata, Peer, Program } from '../../model/metadata.ts';
 import { checkSnapshots, type StartupState } from '../snapshots.ts';
@@ -25,6 +26,9 @@ export interface LogStoreDetails {
 
 const OPENBAO_NOTE = 'This log has OpenBao transactions. Below, read OpenBao for Vault, and run bao in place of vault.';
 
+const OTHER_FORMAT_NOTE =
+  'No page of raft.db looks like bbolt, so it may be intact, and in another format. Check which log store its program uses.';
+
 export async function diagnoseHashicorpStartup(
   log: CheckedLog,
   files: ServerFiles,
@@ -35,6 +39,9 @@ export async function diagnoseHashicorpStartup(
   const { raftDirectory } = store;
   const existingFileNames = await files.list(`${raftDirectory}/..`);
   const program = log.metadata.program ?? (await inferProgramFromFiles(existingFileNames, raftDirectory, files));
+  // Consul, Nomad and Vault always use bbolt, but other programs give this name to other stores, such as raft-fastlog.
+  if (program === undefined && !log.ok && !store.isWal && (await files.read('raft.db', mayBeBoltFile)) === false)
+    return { stateReports: new Map(), advice: [OTHER_FORMAT_NOTE] };
   const state =
     program === 'Vault'
       ? await readVaultState(`${raftDirectory}/..`, files)
