@@ -7,6 +7,7 @@ import { repeatUntil } from '../../lib/sys/repeat-until.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
+import type { Contact } from '../../raft/stats.ts';
 import type { ClientOptions } from '../client-types.ts';
 import { ClusterChoice } from '../cluster-choice.ts';
 import { fetchServerReports } from '../fetch-statuses.ts';
@@ -134,16 +135,7 @@ export async function recheckMembers(view: ClusterView): Promise<ClusterView> {
 async function fetchRememberedNodes(view: ClusterView): Promise<readonly KnownNode[]> {
   const unnamed = view.known.filter(({ name }) => name === null);
   if (unnamed.length === 0) return [];
-  const probe = new NodeProbe(view.credentials);
-  const options = { timeoutMs: view.link.stretch(CONTACTS_TIMEOUT_MS) };
-  const results = await Promise.all(
-    view.answers.map(
-      ({ url, status, isRelayed }) =>
-        status && (isRelayed ? probe.fetchReportVia(url, status.id, options) : probe.fetchReport(url, options)),
-    ),
-  );
-  probe.close();
-  const contactsByPeer = results.map((result) => (result?.type === 'report' && result.report.stats.contacts) || []);
+  const contactsByPeer = await fetchContacts(view);
   return unnamed.flatMap((node) => {
     const [name, ...others] = contactsByPeer.flatMap((all) => all.findLast(({ id }) => id === node.id)?.name ?? []);
     // Peers disagree if one has missed a rename. A name that is a number could be mistaken for another node's id.
@@ -151,6 +143,24 @@ async function fetchRememberedNodes(view: ClusterView): Promise<readonly KnownNo
     // A replacement may have taken over the name, which then refers only to the replacement.
     return view.known.some((other) => other.name === name) ? [] : [{ ...node, name }];
   });
+}
+
+/** Returns, for each answering node, the peers that it has heard from since it started. */
+export async function fetchContacts({
+  answers,
+  credentials,
+  link,
+}: ClusterView): Promise<readonly (readonly Contact[])[]> {
+  const probe = new NodeProbe(credentials);
+  const options = { timeoutMs: link.stretch(CONTACTS_TIMEOUT_MS) };
+  const results = await Promise.all(
+    answers.map(
+      ({ url, status, isRelayed }) =>
+        status && (isRelayed ? probe.fetchReportVia(url, status.id, options) : probe.fetchReport(url, options)),
+    ),
+  );
+  probe.close();
+  return results.map((result) => (result?.type === 'report' && result.report.stats.contacts) || []);
 }
 
 export function buildClusterView(
