@@ -16,7 +16,7 @@ const members = ['1', '2', '3'].map((id) => member(id));
 const URLS = members.map(({ url }) => url ?? '');
 
 /** Creates the router for three nodes, of which the first leads. Each answers after its time in `delays`. */
-function createRouter(delays: number[], { servers = URLS, serverTimeoutMs = 0 } = {}) {
+function createRouter(delays: number[], { servers = URLS, serverTimeoutMs = 0, hasClusterId = true } = {}) {
   const fetchReport: FetchReport = (server, timeoutMs, signal) =>
     new Promise((resolve) => {
       const position = URLS.indexOf(server);
@@ -34,10 +34,10 @@ function createRouter(delays: number[], { servers = URLS, serverTimeoutMs = 0 } 
       onAbort(signal, fail);
       if (signal?.aborted) fail();
     });
-  const cluster = new ClusterChoice({ servers, clusterId: 'c' });
+  const cluster = new ClusterChoice({ servers, clusterId: hasClusterId ? 'c' : undefined });
   const stretch = (ms: number) => (serverTimeoutMs ? ms : cluster.link.stretch(ms));
   const statusTimeoutMs = serverTimeoutMs || 500;
-  const router = new Router({ servers, cluster, hasClusterId: true, statusTimeoutMs, stretch, fetchReport });
+  const router = new Router({ servers, cluster, hasClusterId, statusTimeoutMs, stretch, fetchReport });
   /** Makes a call that needs one survey. Resolves with the simulated time that it took, or its error code. */
   const call = (timeoutMs = 5_000, signal?: AbortSignal) => {
     const deadline = new Deadline(timeoutMs, signal);
@@ -48,7 +48,7 @@ function createRouter(delays: number[], { servers = URLS, serverTimeoutMs = 0 } 
     };
     return router.runCall('leader', deadline, attempt).catch((error: unknown) => toRaftError(error).code);
   };
-  return { router, call };
+  return { router, cluster, call };
 }
 
 async function finish<T>(promise: Promise<T>): Promise<T> {
@@ -125,4 +125,15 @@ it('a cancelled call ends the probes of its leader', async () => {
   await vi.advanceTimersByTimeAsync(0);
 
   expect(vi.getTimerCount()).toBe(0);
+});
+
+it('a survey that ends with its cancelled call chooses no cluster', async () => {
+  const { cluster, call } = createRouter([10, 60], { servers: URLS.slice(0, 2), hasClusterId: false });
+  const stop = new AbortController();
+  const result = call(5_000, stop.signal);
+  await vi.advanceTimersByTimeAsync(35);
+  stop.abort();
+  await vi.advanceTimersByTimeAsync(200);
+
+  expect([await result, cluster.id]).toEqual(['stopping', undefined]);
 });
