@@ -5,7 +5,7 @@ import { ClusterChoice } from '../../client/cluster-choice.ts';
 import { createLightClient } from '../../client/http-client.ts';
 import { warnOfPlaintext } from '../../client/plaintext-warning.ts';
 import { createUsageError, toRaftError } from '../../lib/errors.ts';
-import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { CLIENT_TIMEOUT_MS, STATUS_TIMEOUT_MS } from '../../lib/limits.ts';
 import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { requireClusterFiles } from '../../operate/local/cluster-file.ts';
@@ -29,7 +29,7 @@ export async function findCluster(flags: RequestFlags, access: Access = 'change'
   const cluster = await resolveCluster(flags);
   const local = cluster.localCluster && { ...cluster.localCluster, credentials: cluster.credentials };
   if (local && access === 'change') await rejectShadowed(local, { timeoutMs: flags.timeout });
-  else if (local && (await isShadowed(local, flags.timeout)))
+  else if (local && (await isShadowed(local, STATUS_TIMEOUT_MS)))
     printWarning(`${describeShadowed(local)} This command reads from the running nodes, as with --server.`);
   if (cluster.credentials !== undefined) printPlaintextWarning(cluster.servers);
   return {

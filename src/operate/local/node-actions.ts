@@ -1,6 +1,7 @@
 // Starts and signals the node processes of a local cluster.
 
 import { RaftError } from '../../lib/errors.ts';
+import { STATUS_TIMEOUT_MS } from '../../lib/limits.ts';
 import { requireSignals } from '../../lib/sys/platform/signals.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { type TargetCluster, toTargetCluster } from '../target-cluster.ts';
@@ -50,7 +51,8 @@ export async function startStoppedNodes(
   const isFree = await Promise.all(toStart.map((node) => isPortFree(getNodePort(node))));
   const startable = toStart.filter((_, position) => isFree[position]);
   // A node of a copy would join the original cluster, with outdated data.
-  if (startable.length > 0) await rejectShadowed(cluster, { code: 'address-in-use' });
+  const timeoutMs = startable.length > 0 ? undefined : STATUS_TIMEOUT_MS;
+  if (toStart.length > 0) await rejectShadowed(cluster, { code: 'address-in-use', timeoutMs });
   const children = await launchNodes(cluster, startable, 'detached');
   try {
     if (children.length > 0) await waitForResponses(cluster, children);
