@@ -6,12 +6,15 @@ import { findCluster, loadCredentials } from '../../cli/cluster/find-cluster.ts'
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { directoryFlag, serverFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag, loadMachine } from '../../cli/flags/machine-flag.ts';
+import { rejectFormerLeaderName } from '../../cli/members/arguments.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { requireLoadableMachine } from '../../cli/node/machine-checks.ts';
 import { suggestJoinCommand } from '../../cli/node/suggest-start.ts';
 import { clearVariables } from '../../cli/node/variables.ts';
+import { fetchClusterView } from '../../client/admin/cluster-view.ts';
 import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
-import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
+import { LEADER_ALIAS } from '../../lib/find-node.ts';
+import { CLIENT_TIMEOUT_MS, MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
 import type { JoinSuffrage } from '../../node/join/decide-step.ts';
@@ -77,6 +80,8 @@ runs in the foreground.`;
       this.note(`--server is ignored: ${node.name} rejoins the local cluster in ${cluster.dir}.`);
     await requireLoadableMachine(cluster);
     const targetCluster = toTargetCluster(cluster);
+    if (name === LEADER_ALIAS && node.name !== name)
+      await rejectFormerLeaderName(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS), [name]);
     const certificate = await loadCredentials(isTlsNode(node) ? [getLocalCertificatePath(cluster, node)] : undefined);
     const { oldDataDir, join } = await prepareRejoin({
       dataDir: node.dataDir,
