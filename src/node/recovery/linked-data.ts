@@ -1,13 +1,14 @@
-import { readFile, readlink, realpath } from 'node:fs/promises';
-import { join } from 'node:path';
+import { readlink, realpath } from 'node:fs/promises';
+import { isAbsolute, join, resolve } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
+import { listMountPoints } from '../../lib/sys/platform/files.ts';
 import { INDEXED_DIRECTORIES } from '../../raft/storage/own-files.ts';
 
 /**
  * Call it before replacing a node's files, whose log or snapshots may be on another disk. Returns a warning for each
  * link. Throws `configuration` for a mount point, which would stop the replacement halfway.
  */
-export async function checkLinkedData(dataDir: string, mountTable = '/proc/self/mounts'): Promise<readonly string[]> {
+export async function checkLinkedData(dataDir: string, mountTable?: string): Promise<readonly string[]> {
   const mountPoints = await listMountPoints(mountTable);
   const warnings = [];
   for (const name of INDEXED_DIRECTORIES) {
@@ -15,7 +16,7 @@ export async function checkLinkedData(dataDir: string, mountTable = '/proc/self/
     const target = await readlink(path).catch(() => undefined);
     if (target !== undefined)
       warnings.push(
-        `${path} is a link to ${target}. The link moves aside with the old data, and its target is never changed or deleted. The new ${name} will be on the disk of ${dataDir}.`,
+        `${path} is a link to ${resolve(dataDir, target)}, where the old files will stay. The link moves aside${isAbsolute(target) ? '' : ', and breaks because it is relative'}. The new ${name} will be on the disk of ${dataDir}.`,
       );
     else if (mountPoints.includes(await realpath(path).catch(() => path)))
       throw new RaftError(
@@ -29,11 +30,4 @@ export async function checkLinkedData(dataDir: string, mountTable = '/proc/self/
       );
   }
   return warnings;
-}
-
-/** Empty except on Linux. Device numbers would miss a bind mount, and mistake a btrfs subvolume for a mount. */
-async function listMountPoints(mountTable: string): Promise<readonly string[]> {
-  const table = await readFile(mountTable, 'utf8').catch(() => '');
-  const decodeOctal = (_: string, digits: string) => String.fromCharCode(Number.parseInt(digits, 8));
-  return table.split('\n').flatMap((line) => line.split(' ')[1]?.replaceAll(/\\([0-7]{3})/g, decodeOctal) ?? []);
 }

@@ -9,14 +9,16 @@ import type { Cluster, ClusterNode } from '../local/cluster-format.ts';
 import { findNodeProcess } from '../local/node-process.ts';
 import { findUnfinishedRecovery, readGenerations } from '../local/unfinished-recovery.ts';
 import { readSurvivor, type Survivor } from './read-survivor.ts';
-import { finishRecovery, type Recovery, readRecovery, recoverNode } from './recover-node.ts';
+import { finishRecovery, type Recovery, readRecovery, recoverNode, throwUntouched } from './recover-node.ts';
 
 /** Recovers the survivor of a stopped local cluster, and empties the other nodes, which join it at their next start. */
 export async function recoverCluster(cluster: Cluster, survivor: Survivor, safeThrough: string): Promise<Recovery> {
   await requireAllNodesStopped(cluster);
   const goal = { type: 'recovery', survivorId: survivor.identity.id, clusterId: randomUUID(), safeThrough } as const;
   const unfinished = { ...goal, replaces: await readGenerations(cluster, goal) };
-  await editCluster(cluster, async (current) => ({ ...current, unfinished }));
+  await editCluster(cluster, async (current) => ({ ...current, unfinished })).catch((error) =>
+    throwUntouched(survivor, error),
+  );
   return await resetOtherNodes(cluster, await recoverNode(survivor, goal.clusterId, safeThrough));
 }
 

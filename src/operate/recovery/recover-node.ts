@@ -6,11 +6,10 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { sum } from '../../lib/math.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { lockDataDirectory, readNodeIdentity } from '../../node/data-directory.ts';
+import { lockDataDirectory, openDataDisk, readNodeIdentity } from '../../node/data-directory.ts';
 import { readStartupSettings, type StartupSettings, saveStartupSettings } from '../../node/startup-settings.ts';
 import { isDefinedName } from '../../raft/machine/machine-name.ts';
 import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
-import type { Disk } from '../../raft/storage/disk.ts';
 import { listOldDataDirectories } from '../../raft/storage/layout.ts';
 import { createStaging, discardUnmarkedFiles, replaceNodeFiles } from '../../raft/storage/replace-files.ts';
 import { bootstrapFromSurvivor } from './bootstrap-cluster.ts';
@@ -38,16 +37,17 @@ export async function recoverNode(
   url = getSurvivorUrl(survivor),
 ): Promise<Recovery> {
   const settings = (await readStartupSettings(survivor.directory)) ?? rebuildLostSettings(survivor, url);
-  const { disk, lock } = await lockDataDirectory(survivor.directory, survivor.identity.id);
+  const { disk, lock } = await lockDataDirectory(survivor.directory, survivor.identity.id).catch((error) =>
+    throwUntouched(survivor, error),
+  );
   try {
     await bootstrapFromSurvivor({ survivor, disk: await createStaging(disk), url, clusterId });
     if (settings !== undefined) await saveStartupSettings(disk, { ...settings, join: undefined });
     await replaceNodeFiles(disk, { type: 'recovery', safeThrough });
   } catch (error) {
     const isUntouched = (await discardUnmarkedFiles(disk).catch(() => false)) && (await hasOldIdentity(survivor));
-    throw isUntouched && toRaftError(error).code === 'disk-full'
-      ? await createNoSpaceError(disk, survivor, error)
-      : error;
+    if (isUntouched) await throwUntouched(survivor, error);
+    throw error;
   } finally {
     await lock.release();
   }
@@ -58,12 +58,14 @@ async function hasOldIdentity({ directory, identity }: Survivor): Promise<boolea
   return (await readNodeIdentity(directory))?.incarnation === identity.incarnation;
 }
 
-async function createNoSpaceError(disk: Disk, { directory, location, snapshotPath }: Survivor, cause: unknown) {
+/** Rethrows an error from before any change. If the disk is full, says how much space a recovery needs. */
+export async function throwUntouched({ directory, location, snapshotPath }: Survivor, cause: unknown): Promise<never> {
+  if (toRaftError(cause).code !== 'disk-full') throw cause;
   const paths = [...(location?.segments.map(({ path }) => path) ?? []), ...(snapshotPath ? [snapshotPath] : [])];
   const neededBytes = sum(await Promise.all(paths.map(async (path) => (await stat(path)).size))) + SPARE_BYTES;
-  const message = `No space left in ${directory}: a recovery copies the data, and needs up to ${formatBytes(neededBytes)}. ${formatBytes(await disk.freeBytes())} are free. Nothing was changed.`;
+  const message = `No space left in ${directory}: a recovery copies the data, and needs up to ${formatBytes(neededBytes)}. ${formatBytes(await (await openDataDisk(directory)).freeBytes())} are free. Nothing was changed.`;
   const quoted = quoteShellArg(directory);
-  return new RaftError('disk-full', message, {
+  throw new RaftError('disk-full', message, {
     cause,
     suggestions: [
       `Free up space (df -h ${quoted}) or inodes (df -i ${quoted}), or raise the quota or file size limit (ulimit -f).`,

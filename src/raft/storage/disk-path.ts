@@ -29,7 +29,7 @@ export function openSubdirectory(disk: Disk, directory: string): Disk {
     removeTree: (path) => disk.removeTree(resolve(path)),
     list: (path) => disk.list(resolve(path)),
     stat: (path) => disk.stat(resolve(path)),
-    isLink: (path) => disk.isLink(resolve(path)),
+    readKind: (path) => disk.readKind(resolve(path)),
     mkdir: (path) => disk.mkdir(resolve(path)),
     fsyncDir: async (path) => await disk.fsyncDir(resolve(path)),
     freeBytes: () => disk.freeBytes(),

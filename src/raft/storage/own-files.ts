@@ -2,7 +2,7 @@
 // operator's, also inside the directories with old data.
 
 import type { Disk } from './disk.ts';
-import { joinDiskPath } from './disk-path.ts';
+import { joinDiskPath, ROOT_DIRECTORY } from './disk-path.ts';
 import {
   CONFLICT_COPY_PREFIX,
   LOCK_FILE,
@@ -51,19 +51,27 @@ export function findFate(path: string): Fate | undefined {
 /** Lists the paths of a node's data in `directory`, relative to it. Links are the operator's, and are not followed. */
 export async function listDataFiles(disk: Disk, directory: string): Promise<readonly string[]> {
   const paths: string[] = [];
-  const visit = async (path: string): Promise<void> => {
-    if (findFate(path) !== 'moves' || (await disk.isLink(joinDiskPath(directory, path)))) return;
-    if (!INDEXED_DIRECTORIES.includes(path)) paths.push(path);
-    else for (const name of await disk.list(joinDiskPath(directory, path))) await visit(`${path}/${name}`);
+  const visit = async (parent: string): Promise<void> => {
+    if ((await disk.readKind(joinDiskPath(directory, parent))) !== 'directory') return;
+    for (const name of await disk.list(joinDiskPath(directory, parent))) {
+      const path = joinDiskPath(parent, name);
+      if (INDEXED_DIRECTORIES.includes(path)) await visit(path);
+      else if (findFate(path) === 'moves' && (await disk.readKind(joinDiskPath(directory, path))) === 'file')
+        paths.push(path);
+    }
   };
-  if (!(await disk.isLink(directory))) for (const name of await disk.list(directory)) await visit(name);
+  await visit(ROOT_DIRECTORY);
   return paths;
 }
 
 /** Deletes a node's data from a subdirectory, and then the subdirectory unless the operator has something in it. */
 export async function removeDataFiles(disk: Disk, directory: string): Promise<void> {
-  if (await disk.isLink(directory)) return;
+  if ((await disk.readKind(directory)) !== 'directory') return;
   for (const path of await listDataFiles(disk, directory)) await disk.unlink(joinDiskPath(directory, path));
   for (const path of [...INDEXED_DIRECTORIES.map((name) => joinDiskPath(directory, name)), directory])
-    if (!(await disk.isLink(path)) && (await disk.list(path)).length === 0) await disk.removeTree(path);
+    if (await isEmptyDirectory(disk, path)) await disk.removeTree(path);
+}
+
+export async function isEmptyDirectory(disk: Disk, path: string): Promise<boolean> {
+  return (await disk.readKind(path)) === 'directory' && (await disk.list(path)).length === 0;
 }

@@ -1,6 +1,7 @@
 // The one way to replace a node's files, for a rejoin, a recovery and a restore. The caller holds the directory's lock.
 // The steps and their reasons are in docs/internals/decisions/0036-replacing-files.md.
 
+import { RaftError } from '../../lib/errors.ts';
 import { encodeCheckedJson } from '../../logfmt/json-file.ts';
 import type { Disk } from './disk.ts';
 import { getParentDirectory, joinDiskPath, openSubdirectory, ROOT_DIRECTORY } from './disk-path.ts';
@@ -13,7 +14,7 @@ import {
   REPLACEMENT_FILE,
   STAGING_DIRECTORY,
 } from './layout.ts';
-import { findFate, INDEXED_DIRECTORIES, listDataFiles, removeDataFiles } from './own-files.ts';
+import { findFate, INDEXED_DIRECTORIES, isEmptyDirectory, listDataFiles, removeDataFiles } from './own-files.ts';
 import {
   findPendingReplacement,
   type Replacement,
@@ -28,8 +29,15 @@ const OLD_DATA_DIRS_MAX = { member: 3, attempt: 1 };
 
 /** Returns an empty place for the new files, inside the data directory: its parent may be on another file system. */
 export async function createStaging(disk: Disk): Promise<Disk> {
-  if (await disk.isLink(STAGING_DIRECTORY)) await disk.unlink(STAGING_DIRECTORY);
   await removeDataFiles(disk, STAGING_DIRECTORY);
+  if ((await disk.readKind(STAGING_DIRECTORY)) !== undefined)
+    throw new RaftError(
+      'cannot-create',
+      `"${STAGING_DIRECTORY}" in the data directory has files that are not raft's. Nothing was changed.`,
+      {
+        suggestions: ['The new files are built under that name. Rename it, and repeat this command.'],
+      },
+    );
   await disk.mkdir(STAGING_DIRECTORY);
   await disk.fsyncDir(ROOT_DIRECTORY);
   return openSubdirectory(disk, STAGING_DIRECTORY);
@@ -63,7 +71,8 @@ export async function replaceNodeFiles(disk: Disk, cause: ReplacementCause): Pro
 
 async function hasAnythingToMove(disk: Disk): Promise<boolean> {
   for (const name of await listMovable(disk, ROOT_DIRECTORY)) {
-    const files = INDEXED_DIRECTORIES.includes(name) && !(await disk.isLink(name)) ? await disk.list(name) : [];
+    const files =
+      INDEXED_DIRECTORIES.includes(name) && (await disk.readKind(name)) === 'directory' ? await disk.list(name) : [];
     if (files.length === 0 || files.some((file) => findFate(`${name}/${file}`) !== undefined)) return true;
   }
   return false;
@@ -88,9 +97,9 @@ export async function finishReplacement(disk: Disk): Promise<Replacement | undef
 /** A repetition reuses the directory of the interrupted attempt, which is still empty or already has everything. */
 async function chooseOldDataDirectory(disk: Disk, hasOldFiles: boolean): Promise<string> {
   const [newest] = listOldDataDirectories(await disk.list(ROOT_DIRECTORY));
-  const isReusable = newest !== undefined && (!hasOldFiles || (await disk.list(newest)).length === 0);
+  const isReusable = newest !== undefined && (!hasOldFiles || (await isEmptyDirectory(disk, newest)));
   const name = isReusable ? newest : `${OLD_DATA_PREFIX}${Number(newest?.slice(OLD_DATA_PREFIX.length) ?? 0) + 1}`;
-  await disk.mkdir(name);
+  if (!isReusable) await disk.mkdir(name);
   await disk.fsyncDir(ROOT_DIRECTORY);
   return name;
 }
@@ -130,7 +139,8 @@ async function listMovable(disk: Disk, directory: string): Promise<readonly stri
 /** Moves a directory in one step, unless the operator has files in it, or in the directory that it would replace. */
 async function moveEntry(disk: Disk, name: string, { from, to }: Record<'from' | 'to', string>): Promise<void> {
   const [source, target] = [joinDiskPath(from, name), joinDiskPath(to, name)];
-  if (!INDEXED_DIRECTORIES.includes(name) || (await disk.isLink(source))) return await disk.move(source, target);
+  if (!INDEXED_DIRECTORIES.includes(name) || (await disk.readKind(source)) !== 'directory')
+    return await disk.move(source, target);
   const files = await disk.list(source);
   const ownFiles = files.filter((file) => findFate(`${name}/${file}`) !== undefined);
   if (ownFiles.length === files.length && (await disk.stat(target)) === undefined)

@@ -13,7 +13,7 @@ const BUGS = [
   ['73', 'a follower answers a renewal'],
 ];
 
-it.each(BUGS.slice(0, scaled(2, BUGS.length)))('the simulator finds bug %s: %s', async (number, what) => {
+it.each(BUGS.slice(0, scaled(3, BUGS.length)))('the simulator finds bug %s: %s', async (number, what) => {
   const { stdout } = await run(process.execPath, ['--import', 'tsx', 'scripts/plant-bugs.ts', number]);
 
   expect(stdout).toContain(`| ${number} | ${what} |`);

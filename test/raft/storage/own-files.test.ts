@@ -8,7 +8,7 @@ import * as layout from '../../../src/raft/storage/layout.ts';
 import { NodeDisk } from '../../../src/raft/storage/node-disk.ts';
 import { openStorage } from '../../../src/raft/storage/open-storage.ts';
 import { findFate } from '../../../src/raft/storage/own-files.ts';
-import { finishReplacement, replaceNodeFiles } from '../../../src/raft/storage/replace-files.ts';
+import { createStaging, finishReplacement, replaceNodeFiles } from '../../../src/raft/storage/replace-files.ts';
 import { simulate } from '../../../src/testing/sim/simulation.ts';
 import { MountedDisk } from '../../../src/testing/sim/world/mounted-disk.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -111,7 +111,7 @@ describe('a replacement', () => {
     const directory = createFiles(['node.json']);
     symlinkSync(join(elsewhere, 'log'), join(directory, 'log'));
     symlinkSync(elsewhere, join(directory, 'before-rejoin-1'));
-    expect(await checkLinkedData(directory)).toEqual([expect.stringContaining(`is a link to ${elsewhere}/log.`)]);
+    expect(await checkLinkedData(directory)).toEqual([expect.stringContaining(`is a link to ${elsewhere}/log,`)]);
     await rejoin(directory, 5);
     expect(listFiles(elsewhere)).toEqual(NODE_FILES.toSorted());
     expect(listFiles(directory).slice(0, 3)).toEqual([
@@ -119,6 +119,19 @@ describe('a replacement', () => {
       'before-rejoin-2/log',
       'before-rejoin-4/node.json',
     ]);
+  });
+
+  it("passes over the operator's file or link in place of the directory for old data", async () => {
+    const [elsewhere, directory] = [createFiles([]), createFiles(['node.json', 'before-rejoin-1'])];
+    symlinkSync(elsewhere, join(directory, 'before-rejoin-2'), 'junction');
+    await rejoin(directory);
+    expect(listFiles(directory)).toEqual(['before-rejoin-1', 'before-rejoin-2', 'before-rejoin-3/node.json']);
+  });
+
+  it("builds nothing among the operator's files", async () => {
+    const directory = createFiles(['prepared/mine']);
+    await expect(createStaging(await NodeDisk.create(directory))).rejects.toThrow("has files that are not raft's");
+    expect(listFiles(directory)).toEqual(['prepared/mine']);
   });
 
   it('is refused beforehand if the log is a mount point', async () => {

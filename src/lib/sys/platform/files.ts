@@ -1,7 +1,7 @@
 // How each system makes a change durable, and what it allows while a file is open.
 
 import fs from 'node:fs';
-import { rename } from 'node:fs/promises';
+import { readFile, rename } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { getSystemErrorCode } from '../../fs-errors.ts';
@@ -58,4 +58,11 @@ export function renameWhenFree(from: string, to: string): Promise<void> {
 /** Returns the same path with `/` as its separator, which every system accepts. */
 export function toSlashPath(path: string): string {
   return isWindows() ? path.replaceAll('\\', '/') : path;
+}
+
+/** Empty except on Linux. Device numbers would miss a bind mount, and mistake a btrfs subvolume for a mount. */
+export async function listMountPoints(mountTable = '/proc/self/mounts'): Promise<readonly string[]> {
+  const table = await readFile(mountTable, 'utf8').catch(() => '');
+  const decodeOctal = (_: string, digits: string) => String.fromCharCode(Number.parseInt(digits, 8));
+  return table.split('\n').flatMap((line) => line.split(' ')[1]?.replaceAll(/\\([0-7]{3})/g, decodeOctal) ?? []);
 }

@@ -75,8 +75,9 @@ export class MountedDisk implements Disk {
     return inode && { bytes: inode instanceof FakeFileContent ? inode.size : 0, device: 0 };
   }
 
-  async isLink(): Promise<boolean> {
-    return false;
+  async readKind(path: string): ReturnType<Disk['readKind']> {
+    const inode = this.#device.find(path);
+    return inode && (inode instanceof FakeDirectory ? 'directory' : 'file');
   }
 
   async mkdir(directory: string): Promise<void> {
