@@ -7,6 +7,7 @@ import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { Validity } from '../net/tls/validity.ts';
 import type { ServiceStats } from '../raft/stats.ts';
+import type { Predecessor } from '../raft/storage/predecessor.ts';
 import { type NodeProbeResult, PROBE_FAILURE_TYPES } from './protocol/probe-result.ts';
 import type { ClientTraffic, NodeReport } from './protocol/schema.ts';
 import { parseNodeStatus } from './survey.ts';
@@ -97,6 +98,10 @@ function parseRelayedProbeResult(json: unknown): NodeProbeResult | undefined {
   return { type, reason, ...(denial && { denial }) };
 }
 
+function isPredecessor(value: unknown): value is Predecessor {
+  return typeof getField(value, 'clusterId') === 'string' && Array.isArray(getField(value, 'members'));
+}
+
 /** Parses a report. Validates the stats only loosely, because they are only displayed. */
 function parseNodeReport(json: unknown): NodeReport | undefined {
   const status = parseNodeStatus(getField(json, 'status'));
@@ -106,6 +111,7 @@ function parseNodeReport(json: unknown): NodeReport | undefined {
   const [atMs, oldDataDir] = ['atMs', 'oldDataDir'].map((key) => getField(getField(json, 'healed'), key));
   const healed = typeof atMs === 'number' && typeof oldDataDir === 'string' ? { atMs, oldDataDir } : undefined;
   const waits = getField(json, 'waits');
+  const recoveredFrom = getField(json, 'recoveredFrom');
   const ownUrl = getField(json, 'ownUrl');
   const traffic = getField(json, 'traffic');
   const [count, digest] = ['count', 'digest'].map((key) => getField(getField(json, 'denyList'), key));
@@ -114,6 +120,7 @@ function parseNodeReport(json: unknown): NodeReport | undefined {
     stats,
     ...(certificate && { certificate }),
     ...(healed && { healed }),
+    ...(isPredecessor(recoveredFrom) && { recoveredFrom }),
     ...(typeof waits === 'string' && { waits }),
     ...(typeof ownUrl === 'string' && { ownUrl }),
     ...(isClientTraffic(traffic) && { traffic }),

@@ -21,6 +21,7 @@ import type { MembershipRequest, ServiceStatus } from '../raft/service.ts';
 import type { Disk } from '../raft/storage/disk.ts';
 import { STARTUP_FILE } from '../raft/storage/layout.ts';
 import type { HeldLock } from '../raft/storage/lock.ts';
+import { readPredecessor } from '../raft/storage/predecessor.ts';
 import { FaultyLinks } from '../raft/transport/faulty-links.ts';
 import { createSystemServer } from './create-server.ts';
 import { openDataDirectory, readNodeIdentity, requireLogMatchesMachine } from './data-directory.ts';
@@ -61,6 +62,8 @@ export interface RunNodeOptions extends Policy {
   onStarted(node: RunningNode): void;
   /** Called if the node listens, but cannot run without the other nodes. */
   readonly onWaiting?: ((reason: WaitReason) => void) | undefined;
+  /** Called when a run has ended on damaged data, before the node waits, exits or changes any file. */
+  readonly onDamage?: ((error: RaftError) => Promise<void>) | undefined;
 }
 
 /** What a node keeps from its start to its exit, however often it waits and runs in between. */
@@ -105,6 +108,7 @@ const NO_LEADER_WARNING_MS = 15_000;
  */
 export async function openNode(options: NodeOptions, life: Life): Promise<RunningNode> {
   const { disk, lock, tls, waitReason } = life;
+  const recoveredFrom = await readPredecessor(disk);
   let hadEntries = false;
   const monitor = new HandlerMonitor(createSafeLogger(options.logger));
   const stateMachine = options.createMachine?.(monitor.wrap) ?? createBuiltInMachine(options.machine);
@@ -124,6 +128,7 @@ export async function openNode(options: NodeOptions, life: Life): Promise<Runnin
     machine,
     version: VERSION,
     healed: options.healed,
+    recoveredFrom,
     getWaitReason: () => waitReason.text,
     logger,
     tls,

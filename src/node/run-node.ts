@@ -45,6 +45,7 @@ async function alternate(life: Life): Promise<RaftError | null> {
   while (start !== undefined && !isStopping()) {
     const end = await runOnce(life, start);
     if (isStopping()) break;
+    if (end.error?.code === 'damaged') await life.onDamage?.(end.error);
     const next = decideNext(end, life, performance.now() - recoveredAtMs);
     if (next.type === 'exit') return next.error;
     // The store retains the lock until its last write has ended. That write would land in the files of the next run.

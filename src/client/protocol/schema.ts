@@ -6,6 +6,7 @@ import type { LogIndex, NodeId, Term } from '../../raft/model/brands.ts';
 import type { MachineCodeStatus } from '../../raft/model/machine-versions.ts';
 import type { ServiceConfiguration, ServiceMember, ServiceStatus } from '../../raft/service.ts';
 import type { ServiceStats } from '../../raft/stats.ts';
+import type { Predecessor } from '../../raft/storage/predecessor.ts';
 
 /** The JSON form of a type: branded ids, indexes and terms become plain strings and numbers. */
 export type Json<T> = T extends NodeId
@@ -50,6 +51,8 @@ export interface NodeReport {
   readonly ownUrl?: string | undefined;
   /** Present if this process has moved damaged data to `oldDataDir`, to copy it again from the other nodes. */
   readonly healed?: { readonly atMs: number; readonly oldDataDir: string } | undefined;
+  /** Present if `raft recover apply` made this node the first of its cluster. Missing in releases up to 0.8.0. */
+  readonly recoveredFrom?: Predecessor | undefined;
   /** Missing in releases up to 0.5.0. */
   readonly traffic?: ClientTraffic | undefined;
   /** Present if the node has a deny list. Lists of the same names have the same digest. */

@@ -69,6 +69,7 @@ export interface ClientRoutesOptions {
   readonly getWaitReason?: (() => string | undefined) | undefined;
   /** The fields of the node's status that `RaftService` does not know. */
   readonly healed?: NodeReport['healed'];
+  readonly recoveredFrom?: NodeReport['recoveredFrom'];
   readonly node: Pick<NodeStatus, 'clusterId' | 'incarnation' | 'version' | 'pid' | 'machine' | 'commands'>;
   /** Returns the validity period of the node's certificate; undefined without TLS. */
   getCertificateValidity?(): Validity | undefined;
@@ -313,12 +314,13 @@ async function handleReadiness({
 
 function buildNodeReport(options: ClientRoutesOptions): NodeReport {
   const certificate = options.getCertificateValidity?.();
-  const { service, healed } = options;
+  const { service, healed, recoveredFrom } = options;
   return {
     status: buildNodeStatus(options),
     stats: service.stats(),
     ...(certificate && { certificate }),
     ...(healed && { healed }),
+    ...(recoveredFrom && { recoveredFrom }),
     waits: options.getWaitReason?.(),
     ownUrl: options.getOwnUrl?.(),
     traffic: options.getTraffic?.(),

@@ -15,7 +15,8 @@ import type { LogStore, OpenedStore } from '../../raft/ports.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
 import { decodeHashFile, HASH_FILE_BYTES_MAX } from '../../raft/storage/hash-file.ts';
 import { HASHES_FILE } from '../../raft/storage/layout.ts';
-import type { Survivor } from './read-survivor.ts';
+import { savePredecessor } from '../../raft/storage/predecessor.ts';
+import { listKnownMembers, type Survivor } from './read-survivor.ts';
 
 export interface BootstrapOptions {
   /** A node's data directory that is left after a loss of quorum. It is only read. */
@@ -61,6 +62,15 @@ export async function bootstrapFromSurvivor({ survivor, disk, url, clusterId }: 
   } finally {
     await store.close();
   }
+  await savePredecessor(disk, {
+    clusterId: survivor.identity.clusterId,
+    successorId: clusterId,
+    lastIndex: Number(survivor.lastIndex),
+    lastTerm: Number(survivor.lastTerm),
+    members: listKnownMembers(survivor).flatMap((member) =>
+      member.url === null ? [] : { id: member.id, url: member.url },
+    ),
+  });
 }
 
 /** Returns the index of the copied snapshot, or 0 if the log needs none. */

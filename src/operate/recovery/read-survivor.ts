@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readCommitHintFile } from '../../inspect/log/commit-hint.ts';
@@ -20,10 +21,19 @@ import { readStartupSettings } from '../../node/startup-settings.ts';
 import { findLogOwner } from '../../raft/defined/protocol.ts';
 import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { logIndex, type NodeId } from '../../raft/model/brands.ts';
-import type { Configuration } from '../../raft/model/configuration.ts';
+import { type Configuration, listAllMembers, type Member } from '../../raft/model/configuration.ts';
 import { decodeConfigurationEntry, decodePayload } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
-import { listOldDataDirectories, NODE_FILE, OUTDATED_FILE, PEERS_FILE, STATE_FILE } from '../../raft/storage/layout.ts';
+import {
+  listOldDataDirectories,
+  NODE_FILE,
+  OUTDATED_FILE,
+  PEERS_FILE,
+  PREDECESSOR_FILE,
+  STATE_FILE,
+} from '../../raft/storage/layout.ts';
+import { NodeDisk } from '../../raft/storage/node-disk.ts';
+import { type Predecessor, readPredecessor } from '../../raft/storage/predecessor.ts';
 
 /** A node's data directory that is left after a loss of quorum, as the node would find it on startup. */
 export interface Survivor {
@@ -62,14 +72,16 @@ export interface Survivor {
   readonly state: HardStateRecord | undefined;
   /** Whether a peer has told this node that it runs on an older copy of its data. */
   readonly isMarkedOutdated: boolean;
+  /** Whether `node.json` is missing or damaged, so that `identity` comes from other files. */
+  readonly lacksIdentity?: boolean;
   /** What the node has recorded about its peers. */
   readonly peers: ReadonlyMap<NodeId, PeerRecord>;
 }
 
-/** Reads a data directory without changing it. Throws `no-such-file` or `damaged`. */
-export async function readSurvivor(name: string, directory: string): Promise<Survivor> {
+/** Reads a data directory without changing it. `standIn` replaces `node.json`. Throws `no-such-file` or `damaged`. */
+export async function readSurvivor(name: string, directory: string, standIn?: NodeIdentity): Promise<Survivor> {
   await requireCurrentFiles(directory);
-  const identity = await readIdentity(directory);
+  const identity = standIn ?? (await readIdentity(directory));
   const location = await findLog(directory);
   const hasLog = location !== undefined;
   const commitHint = await readCommitHintFile(directory);
@@ -77,6 +89,8 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
   const installing = snapshots.findLast(({ isInstalling }) => isInstalling);
   const snapshotPaths = (installing ? [installing] : snapshots).map(({ path }) => path);
   const { path, info } = await findNewestIntactSnapshot(snapshotPaths);
+  if (standIn !== undefined && info !== undefined && info.clusterId !== standIn.clusterId)
+    throw new RaftError('damaged', `The snapshot in ${directory} is from another cluster.`);
   const snapshotIndex = BigInt(info?.index ?? 0);
   const { logEnd, maybeAcknowledgedThrough, damage, ...logContent } = await readLogContent(location, info);
   const firstIndex = location?.segments[0].firstIndex ?? 1n;
@@ -108,7 +122,20 @@ export async function readSurvivor(name: string, directory: string): Promise<Sur
       abstainThrough: logIndex(Math.max(hardState.abstainThrough, Number(maybeAcknowledgedThrough))),
     },
     ...(await readPeersAndOutdatedMarker(directory, identity)),
+    ...(standIn !== undefined && { lacksIdentity: true }),
   };
+}
+
+/** Returns the cluster from which a data directory was recovered, if any. Creates nothing. */
+export async function readPredecessorIn(directory: string): Promise<Predecessor | undefined> {
+  return existsSync(join(directory, PREDECESSOR_FILE))
+    ? await readPredecessor(await NodeDisk.create(directory))
+    : undefined;
+}
+
+/** Returns the members of the survivor's latest configuration, or else the initial ones. */
+export function listKnownMembers({ configuration, identity }: Survivor): readonly Pick<Member, 'id' | 'url'>[] {
+  return configuration === undefined ? identity.peers : listAllMembers(configuration);
 }
 
 /** Returns the newest `before-rejoin-N` with commands or a snapshot, if the directory itself has neither. */

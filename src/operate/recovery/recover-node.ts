@@ -45,17 +45,15 @@ export async function recoverNode(
     if (settings !== undefined) await saveStartupSettings(disk, { ...settings, join: undefined });
     await replaceNodeFiles(disk, { type: 'recovery', safeThrough });
   } catch (error) {
-    const isUntouched = (await discardUnmarkedFiles(disk).catch(() => false)) && (await hasOldIdentity(survivor));
+    const isUntouched =
+      (await discardUnmarkedFiles(disk).catch(() => false)) &&
+      (await readNodeIdentity(survivor.directory))?.clusterId !== clusterId;
     if (isUntouched) await throwUntouched(survivor, error);
     throw error;
   } finally {
     await lock.release();
   }
   return await readRecovery(survivor, clusterId, safeThrough);
-}
-
-async function hasOldIdentity({ directory, identity }: Survivor): Promise<boolean> {
-  return (await readNodeIdentity(directory))?.incarnation === identity.incarnation;
 }
 
 /** Rethrows an error from before any change. If the disk is full, says how much space a recovery needs. */

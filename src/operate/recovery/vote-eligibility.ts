@@ -70,10 +70,12 @@ export function mayHaveRunAlone(survivor: Survivor, allSurvivors: readonly Survi
  * (data directory id), or have seen a higher start count, term or commit index.
  */
 export function isOutdated(
-  { identity, state, lastIndex, isMarkedOutdated }: Survivor,
+  { identity, state, lastIndex, isMarkedOutdated, lacksIdentity }: Survivor,
   allSurvivors: readonly Survivor[],
 ): boolean {
   if (isMarkedOutdated) return true;
+  // Nothing shows that such a log has strayed, so what it has committed must count.
+  if (lacksIdentity === true) return false;
   const peerRecords = allSurvivors.flatMap((other) => other.peers.get(identity.id) ?? []);
   const expectedIncarnation =
     findMemberInNewestLog(allSurvivors, identity.id)?.incarnation ?? peerRecords[0]?.incarnation;
@@ -93,7 +95,8 @@ function hasNoDataLoss(survivor: Survivor, allSurvivors: readonly Survivor[]): b
   const isCandidateCoveringTruncation = (other: Survivor) =>
     mayCampaign(other, allSurvivors) && coversTruncatedEntries(other, survivor) && canVote(other, allSurvivors);
   // `state` is the hard state, and is undefined if it is unreadable.
-  if (survivor.state === undefined || isOutdated(survivor, allSurvivors)) return false;
+  if (survivor.state === undefined || survivor.lacksIdentity === true || isOutdated(survivor, allSurvivors))
+    return false;
   if (!isAbstaining(survivor)) return true;
   // A sole voter refuses to start after a truncation: see `restoreCore`.
   return (

@@ -23,6 +23,8 @@ export const HASHES_FILE = 'hashes';
 export const JOINING_FILE = 'joining';
 /** The token with which an empty volume takes part in a bootstrap. An empty file means that it has been used. */
 export const TOKEN_FILE = 'bootstrap-token';
+/** Names the cluster from which this node was recovered. Release 0.8.0 ignores it. */
+export const PREDECESSOR_FILE = 'recovered-from';
 export const LOCK_FILE = 'lock';
 /** Begins the name of a subdirectory with the data that a node had before it rejoined. */
 export const OLD_DATA_PREFIX = 'before-rejoin-';

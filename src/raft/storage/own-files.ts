@@ -8,6 +8,7 @@ import {
   LOCK_FILE,
   LOG_DIRECTORY,
   OLD_DATA_PREFIX,
+  PREDECESSOR_FILE,
   REPLACEMENT_FILE,
   RESTORE_FILE,
   ROOT_FILES,
@@ -32,7 +33,7 @@ const OWN_PATHS: readonly (readonly [Fate, readonly (string | RegExp)[]])[] = [
   ['stays', [STARTUP_FILE, STAGING_DIRECTORY, REPLACEMENT_FILE, RESTORE_FILE]],
   ['stays', [LOCK_FILE, new RegExp(`^${LOCK_COMPANION}$`)]],
   ['stays', [new RegExp(`^${OLD_DATA_PREFIX}\\d+$`), new RegExp(`^${CONFLICT_COPY_PREFIX}(\\d+|partial)$`)]],
-  ['moves', [...ROOT_FILES, ...INDEXED_DIRECTORIES]],
+  ['moves', [...ROOT_FILES, PREDECESSOR_FILE, ...INDEXED_DIRECTORIES]],
   ['moves', [new RegExp(String.raw`^${LOG_DIRECTORY}/\d{20}\.log(\.(cut|damaged)-\d+)?$`)]],
   [
     'moves',

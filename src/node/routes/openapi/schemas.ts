@@ -244,6 +244,15 @@ export const nodeReport = object<NodeReport>({
   waits: optional(annotate('Why the node has not finished joining.', string)),
   ownUrl: optional(annotate('Differs from the address in the configuration if the node has moved.', string)),
   healed: optional(object({ atMs: number, oldDataDir: string })),
+  recoveredFrom: optional(
+    object({
+      clusterId: string,
+      successorId: string,
+      lastIndex: integer,
+      lastTerm: integer,
+      members: array(object({ id: string, url: string })),
+    }),
+  ),
   certificate: optional(object({ startsMs: integer, endsMs: integer, authority: optional(string) })),
   traffic: optional(
     object({

@@ -1,0 +1,26 @@
+// The optional file in which a recovered node records the cluster that it gave up. Nodes of that cluster may return,
+// and nothing else shows which of the two came first.
+
+import { decodeCheckedJson, encodeCheckedJson } from '../../logfmt/json-file.ts';
+import type { Disk } from './disk.ts';
+import { PREDECESSOR_FILE } from './layout.ts';
+import { readIfIntact, replaceFile } from './small-file.ts';
+
+export interface Predecessor {
+  readonly clusterId: string;
+  /** The cluster that was recovered from it. The record is void in a directory of any other. */
+  readonly successorId: string;
+  /** The last entry that the recovery kept. */
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+  readonly members: readonly { readonly id: string; readonly url: string }[];
+}
+
+export async function savePredecessor(disk: Disk, predecessor: Predecessor): Promise<void> {
+  await replaceFile(disk, PREDECESSOR_FILE, encodeCheckedJson(predecessor));
+}
+
+/** Undefined if the file is missing or unreadable: a node runs just as well without it. */
+export function readPredecessor(disk: Disk): Promise<Predecessor | undefined> {
+  return readIfIntact(disk, PREDECESSOR_FILE, decodeCheckedJson<Predecessor>).catch(() => undefined);
+}
