@@ -2,10 +2,10 @@
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { readdir, readFile } from 'node:fs/promises';
+import { copyFile, readdir, readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { findNode, LEADER_ALIAS, requireNode } from '../../lib/find-node.ts';
 import { describeSystemError, getSystemErrorCode, isPermissionError } from '../../lib/fs-errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
@@ -24,6 +24,7 @@ import {
   decodeClusterFile,
   encodeClusterFile,
   getNodePaths,
+  hasOtherFormat,
   RANDOM_ID_MIN,
 } from './cluster-format.ts';
 import { ensureClusterCredentials } from './cluster-tls.ts';
@@ -54,8 +55,8 @@ export interface ClusterPlan extends Pick<Cluster, 'machine' | 'machineFile'> {
  */
 export async function readCluster(directory: string): Promise<Cluster | undefined> {
   const dir = resolve(directory);
-  const bytes = await readFile(join(dir, CLUSTER_FILE)).catch((error) => throwUnlessMissing(error, dir));
-  if (bytes !== undefined) return ensureClusterCredentials(decodeClusterFile(bytes, dir));
+  const cluster = await loadCluster(dir);
+  if (cluster !== undefined) return cluster;
   const names = await readdir(dir).catch((error) => throwUnlessMissing(error, dir));
   // Other hidden files count here: a home directory or a checkout may have no others.
   const unrelatedFile = names?.find((name) => !PLACEHOLDER_FILES.includes(name) && !TEMPORARY_FILE_PATTERN.test(name));
@@ -65,6 +66,26 @@ export async function readCluster(directory: string): Promise<Cluster | undefine
     `${dir} is not a cluster directory: it contains ${unrelatedFile}, but no ${CLUSTER_FILE}.`,
     { suggestions: ['Choose another directory: --dir DIR'] },
   );
+}
+
+/** Reads `cluster.json` or, if that is lost or damaged, what the nodes have saved. */
+async function loadCluster(dir: string): Promise<Cluster | undefined> {
+  const path = join(dir, CLUSTER_FILE);
+  const bytes = await readFile(path).catch((error) => throwUnlessMissing(error, dir));
+  const rebuild = async (fileProblem: string) => {
+    if (bytes === undefined && !(await readdir(dir).catch(() => [])).some((name) => name.endsWith('.out')))
+      return undefined;
+    const cluster = await (await import('./rebuild-cluster.ts')).rebuildCluster(dir);
+    return cluster && (await ensureClusterCredentials({ ...cluster, fileProblem }));
+  };
+  if (bytes === undefined) return await rebuild(`${path} is missing.`);
+  let cluster: Cluster;
+  try {
+    cluster = decodeClusterFile(bytes, dir);
+  } catch (error) {
+    return (hasOtherFormat(bytes) ? undefined : await rebuild(toRaftError(error).message)) ?? Promise.reject(error);
+  }
+  return await ensureClusterCredentials(cluster);
 }
 
 /** Reads `cluster.json` without issuing missing certificates. Returns undefined if it cannot be read. */
@@ -95,7 +116,8 @@ export async function createCluster(directory: string, plan: ClusterPlan): Promi
 }
 
 /**
- * Replaces `cluster.json` with the result of `edit`, under a lock. Writes nothing if `edit` returns its argument.
+ * Replaces `cluster.json` with the result of `edit`, under a lock. Writes nothing if `edit` returns its argument,
+ * unless the file is lost or damaged.
  * Throws `already-running` if another command holds the lock for too long, and any error from `edit`.
  */
 export async function editCluster(
@@ -104,9 +126,14 @@ export async function editCluster(
 ): Promise<Cluster> {
   const lock = await lockForEdit(dir);
   try {
-    const before = await ensureClusterCredentials(decodeClusterFile(await readFile(join(dir, CLUSTER_FILE)), dir));
+    const loaded = await loadCluster(dir);
+    if (loaded === undefined) throw new MissingClusterError('no-such-file', `There is no cluster in ${dir}.`);
+    const { fileProblem, ...before } = loaded;
     const after = await edit(before);
-    if (after === before) return before;
+    if (after === before && fileProblem === undefined) return before;
+    // The file may have been edited by hand, and have what the nodes do not know.
+    if (fileProblem !== undefined && existsSync(join(dir, CLUSTER_FILE)))
+      await copyFile(join(dir, CLUSTER_FILE), join(dir, `${CLUSTER_FILE}.damaged`));
     await writeFileAtomic(join(dir, CLUSTER_FILE), [encodeClusterFile(after)], { overwrite: true });
     return await ensureClusterCredentials(after);
   } finally {

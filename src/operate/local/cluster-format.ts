@@ -38,6 +38,8 @@ export interface Cluster {
   readonly removed: readonly Pick<ClusterNode, 'id' | 'name'>[];
   /** The command that is replacing the nodes' files, or was interrupted. */
   readonly unfinished?: { readonly type: 'restore' } | UnfinishedRecovery | undefined;
+  /** Set if the cluster was rebuilt from its nodes' files: what is wrong with `cluster.json`. Not stored in the file. */
+  readonly fileProblem?: string | undefined;
   /** The admin certificate that CLI commands use. Undefined for a cluster without TLS. Not stored in the file. */
   readonly credentials?: Credentials | undefined;
 }
@@ -76,12 +78,12 @@ interface StoredNode extends Omit<ClusterNode, 'outputPath' | 'joins'> {
   readonly joins?: ClusterNode['joins'];
 }
 
-interface StoredCluster extends Omit<Cluster, 'dir' | 'nodes' | 'removed' | 'credentials'> {
+interface StoredCluster extends Omit<Cluster, 'dir' | 'nodes' | 'removed' | 'credentials' | 'fileProblem'> {
   readonly nodes: readonly StoredNode[];
   readonly removed?: Cluster['removed'];
 }
 
-export function encodeClusterFile({ dir, nodes, credentials: _, ...cluster }: Cluster): string {
+export function encodeClusterFile({ dir, nodes, credentials: _, fileProblem: _problem, ...cluster }: Cluster): string {
   const stored: StoredCluster = {
     ...cluster,
     nodes: nodes.map(({ outputPath: _, ...node }) => ({ ...node, dataDir: relative(dir, node.dataDir) })),
@@ -109,6 +111,12 @@ export function decodeClusterFile(bytes: Uint8Array, dir: string): Cluster {
   }));
   const settings = { machine, machineFile, electionTimeoutMs, allowedHosts };
   return { dir, clusterId, ...settings, initialPeers, nodes, removed, unfinished: stored.unfinished };
+}
+
+/** Whether a file that cannot be decoded may be the intact file of a later release. */
+export function hasOtherFormat(bytes: Uint8Array): boolean {
+  const stored = tryParseJson(decodeTextFile(bytes));
+  return isObjectOrArray(stored) && Number(stored.formatVersion) > FORMAT_VERSION;
 }
 
 export function getNodePaths(
