@@ -28,7 +28,7 @@ const OUT_OF_REACH: Readonly<Record<string, RegExp>> = {
 
 /** Rule 6. */
 const PURE =
-  /^(lib(?!\/sys)|raft\/(model|core)|logfmt|inspect\/(model|etcd\/(format|store|kubernetes)|hashicorp(?!\/startup))|operate\/health|testing\/check)\//;
+  /^(lib(?!\/sys)|raft\/(model|core)|logfmt|inspect\/(model|etcd\/(format|store|kubernetes)|hashicorp(?!\/startup))|operate\/(health|advice)|testing\/check)\//;
 const IMPURE_GLOBALS = new Set([
   'performance',
   'process',

@@ -5,16 +5,21 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { createUsageError } from '../../lib/errors.ts';
-import { findNode } from '../../lib/find-node.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { planRecoverySteps } from '../../operate/advice/planner.ts';
+import type { Step } from '../../operate/advice/steps.ts';
+import { wordStep } from '../../operate/advice/wording.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { requireFinished } from '../../operate/local/unfinished.ts';
+import { buildExamination, listUnexaminedNodes, type UnexaminedNode } from '../../operate/recovery/examination.ts';
 import type { Survivor } from '../../operate/recovery/read-survivor.ts';
+import type { NamedDirectory } from '../../operate/recovery/read-survivors.ts';
 import { finishClusterRecovery } from '../../operate/recovery/recover-cluster.ts';
 import { finishRecovery, type Recovery } from '../../operate/recovery/recover-node.ts';
 import { planRecovery, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
+import { nodeId } from '../../raft/model/brands.ts';
 import { getMachineFlagValue, loadOptionalMachine } from '../flags/machine-flag.ts';
 import { parseDirectory } from '../flags/parse-values.ts';
 import { alignRight, renderTable } from '../io/table.ts';
@@ -30,7 +35,7 @@ export interface LoadedRecoveryPlan {
   readonly machine: string | undefined;
 }
 
-/** Plans a recovery from the named nodes or data directories, or else from all local nodes that have data. */
+/** Plans a recovery from the named nodes or data directories, or else from all local nodes that have had data. */
 export async function loadRecoveryPlan(
   namesOrPaths: readonly string[],
   clusterDir: string | undefined,
@@ -41,12 +46,16 @@ export async function loadRecoveryPlan(
     throw createUsageError('Name the data directories of the surviving nodes, or a local cluster with --dir DIR.', [
       suggest('recover plan', ['DIR']),
     ]);
-  const directories =
+  const named =
     namesOrPaths.length > 0
       ? await resolveDirectories(namesOrPaths, cluster)
       : (cluster?.nodes ?? [])
-          .filter(({ dataDir }) => existsSync(join(dataDir, 'node.json')))
+          .filter(({ established, dataDir }) => established || existsSync(join(dataDir, 'node.json')))
           .map(({ name, dataDir }) => ({ name, directory: dataDir }));
+  const directories = named.map((each) => ({
+    ...each,
+    expected: cluster && findExpectedIdentity(each.directory, cluster),
+  }));
   if (
     cluster &&
     (namesOrPaths.length === 0 || directories.some(({ directory }) => isNodeDirectory(directory, cluster)))
@@ -82,6 +91,16 @@ function resolveDirectories(namesOrPaths: readonly string[], cluster: Cluster | 
   );
 }
 
+function findExpectedIdentity(
+  directory: string,
+  { nodes, clusterId, initialPeers }: Cluster,
+): NamedDirectory['expected'] {
+  const node = nodes.find(({ dataDir }) => dataDir === directory || isSameDirectory(directory, dataDir));
+  return (
+    node && { id: nodeId(node.id), clusterId, peers: initialPeers.map(({ id, url }) => ({ id: nodeId(id), url })) }
+  );
+}
+
 /** A copy of a node's directory has the same cluster id, but recovering it must not reset the local cluster. */
 function isLocalNode({ identity, directory }: Survivor, cluster: Cluster): boolean {
   const { clusterId, unfinished } = cluster;
@@ -98,7 +117,7 @@ function isSameDirectory(first: string, second: string): boolean {
 }
 
 /** Returns the output of `raft recover plan --json`. Every uint64 is a decimal string. */
-export function toRecoveryPlanJson(plan: RecoveryPlan): object {
+export function toRecoveryPlanJson({ plan, cluster }: LoadedRecoveryPlan, steps: readonly Step[]): object {
   const { survivors, safeThrough, isMajority, repairable, strayed, differences } = plan;
   return {
     startFrom: survivors[0].name,
@@ -114,16 +133,31 @@ export function toRecoveryPlanJson(plan: RecoveryPlan): object {
       committedThrough: String(committedThrough),
       damage: damage ?? null,
     })),
+    notExamined: listUnexaminedNodes(plan, cluster).map(({ url: _, ...node }) => node),
     differences,
+    steps,
   };
 }
 
+/** Returns what to do, from the planner. `operands` are the directories as the user named them. */
+export async function listRecoverySteps(
+  { plan, cluster, machine }: LoadedRecoveryPlan,
+  operands: readonly string[],
+): Promise<readonly Step[]> {
+  const surroundings = { isLocal: cluster !== undefined, recovery: { operands, machine } };
+  return planRecoverySteps(await buildExamination(plan, cluster)).map((step) => wordStep(step, surroundings));
+}
+
 export function renderRecoveryPlan(
-  plan: RecoveryPlan,
-  machine?: string,
+  { plan, cluster, machine }: LoadedRecoveryPlan,
+  steps: readonly Step[],
   render: SuggestionRenderer = renderSuggestions,
 ): string {
-  const { survivors, voting, isMajority: canElectLeader, repairable, differences } = plan;
+  const { survivors, voting, isMajority: canElectLeader, repairable, improvable, differences } = plan;
+  const unexamined = listUnexaminedNodes(plan, cluster);
+  // The choice that loses nothing comes before all talk of a recovery.
+  const first = steps.filter(({ check }) => check === 'missing-data' || check === 'before-start');
+  const next = steps.filter((step) => !first.includes(step)).flatMap(({ suggestions }) => suggestions);
   const table = renderTable(
     [{ title: 'node' }, ...alignRight('last entry', 'term', 'committed'), { title: 'log' }],
     survivors.map((survivor) => [
@@ -132,7 +166,7 @@ export function renderRecoveryPlan(
       String(survivor.lastTerm),
       String(survivor.committedThrough),
       survivor.damage ??
-        `${survivor.hasSuspectTail ? 'usable up to a suspect tail' : 'ok'}${voting.includes(survivor) ? '' : ', but the node has lost data and cannot vote'}`,
+        `${survivor.hasSuspectTail ? 'usable up to a suspect tail' : 'ok'}${voting.includes(survivor) ? '' : `, but the node has lost ${survivor.lacksIdentity ? 'its node.json' : 'data'} and cannot vote`}`,
     ]),
   );
   const advice = canElectLeader
@@ -143,29 +177,21 @@ export function renderRecoveryPlan(
       ? [
           `${formatSurvivorNames(repairable)} can be repaired with the log of ${survivors[0].name}. Then a majority can vote again, and nothing is lost.`,
         ]
-      : [...explainBestSurvivor(plan), ...describePreservedWrites(plan, machine)].map((line) => render(line));
-  const hasComparedLogs = differences.logs.length > 1;
-  return [table, '', ...advice, ...(hasComparedLogs ? ['', renderDiffSummary(differences)] : [])].join('\n');
-}
-
-/** Returns the commands that execute the plan: none if no recovery is needed, or if no intact log is left. */
-export function suggestRecoveryCommands(
-  { plan, cluster, machine }: LoadedRecoveryPlan,
-  survivorArgs: readonly string[],
-): readonly string[] {
-  const { survivors, voting, isMajority: canElectLeader, repairable } = plan;
-  const [bestSurvivor] = survivors;
-  if (canElectLeader || bestSurvivor.damage !== undefined) return [];
-  const stopCommands = cluster === undefined ? [] : [suggest('cluster down')];
-  if (repairable.length === 0) return [...stopCommands, suggest('recover apply', [...survivorArgs, { machine }])];
-  const repairs = repairable.map(({ directory }) =>
-    suggest('log repair', [directory, { from: bestSurvivor.directory, apply: true }]),
-  );
-  if (cluster === undefined) return repairs;
-  const nodesToRejoin = survivors.filter((each) => !voting.includes(each) && !repairable.includes(each));
-  const getNodeName = ({ identity, name }: Survivor) => findNode(cluster.nodes, identity.id)?.name ?? name;
-  const rejoins = nodesToRejoin.map((each) => suggest('node rejoin', [getNodeName(each)]));
-  return [...stopCommands, ...repairs, suggest('cluster start'), ...rejoins];
+      : improvable.length > 0
+        ? [
+            `The log of ${formatSurvivorNames(improvable)} is damaged, but has entries that ${survivors[0].name} lacks. Repair it first, and plan again.`,
+          ]
+        : [...explainBestSurvivor(plan, unexamined), ...describePreservedWrites(plan, machine)].map((line) =>
+            render(line),
+          );
+  const paragraphs = [
+    [table, ...unexamined.map(({ name, reason }) => `${name} was not examined: ${reason}.`)],
+    first.flatMap(({ suggestions }) => suggestions),
+    advice,
+    differences.logs.length > 1 ? [renderDiffSummary(differences)] : [],
+    next.length > 0 ? ['Next:', ...next.map((line) => render(`  ${line}`))] : [],
+  ];
+  return paragraphs.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n');
 }
 
 /** Returns the commands that extract the data that is still readable in a damaged directory. */
@@ -191,7 +217,10 @@ function formatSurvivorNames(survivors: readonly Survivor[]): string {
   return survivors.map(({ name }) => name).join(', ');
 }
 
-function explainBestSurvivor({ survivors: [best, ...others], strayed }: RecoveryPlan): readonly string[] {
+function explainBestSurvivor(
+  { survivors: [best, ...others], strayed }: RecoveryPlan,
+  unexamined: readonly UnexaminedNode[],
+): readonly string[] {
   if (best.damage !== undefined) return [];
   const longerDamagedLogs = others.filter(
     ({ damage, lastIndex }) => damage !== undefined && lastIndex > best.lastIndex,
@@ -200,10 +229,15 @@ function explainBestSurvivor({ survivors: [best, ...others], strayed }: Recovery
     ...strayed.map(
       ({ name }) => `${name} is excluded: it lost the cluster's data, and may have accepted other writes since.`,
     ),
-    `Start from ${best.name}: no other intact log has newer entries.`,
+    unexamined.length === 0
+      ? `Start from ${best.name}: no other intact log has newer entries.`
+      : `Otherwise, start from ${best.name}: of the logs that were examined, no intact one has newer entries.`,
+    ...unexamined.flatMap(({ name, mayBeNewer }) =>
+      mayBeNewer ? `${name} may have newer ones, so the recovery needs --force.` : [],
+    ),
     ...longerDamagedLogs.map(
       ({ name, lastIndex, directory }) =>
-        `The log of ${name} has entries up to ${lastIndex}, but is damaged. First try to repair it: ${suggest('log repair', [directory, { from: best.directory, apply: true }])}`,
+        `The log of ${name} has entries up to ${lastIndex}, but is damaged. See what a repair would keep: ${suggest('log repair', [directory, { from: best.directory }])}`,
     ),
   ];
 }
@@ -215,7 +249,7 @@ function describePreservedWrites(plan: RecoveryPlan, machine: string | undefined
   const { name, lastIndex, damage } = best;
   if (damage !== undefined)
     return [
-      `${name} has the best log, but it is damaged and cannot start a new cluster. Use a backup (raft snapshot restore).`,
+      `${name} has the best log, but it is damaged and cannot start a new cluster. Unless a repair helps, use a backup.`,
       ...suggestSalvageCommands(best, machine).map((command) => `  ${command}`),
     ];
   return [
@@ -239,7 +273,11 @@ function describePreservedWrites(plan: RecoveryPlan, machine: string | undefined
         ]
       : []),
     ...(lastIndex > safeThrough
-      ? [`Entries ${safeThrough + 1n} to ${lastIndex} in ${name}'s log are kept, acknowledged or not.`]
+      ? [
+          lastIndex === safeThrough + 1n
+            ? `Entry ${lastIndex} in ${name}'s log is kept, acknowledged or not.`
+            : `Entries ${safeThrough + 1n} to ${lastIndex} in ${name}'s log are kept, acknowledged or not.`,
+        ]
       : []),
     `Writes after entry ${lastIndex} are lost, unless another log has them.`,
   ];

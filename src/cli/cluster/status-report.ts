@@ -4,6 +4,7 @@
 import type { MemberStatus } from '../../client/protocol/schema.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import type { Step } from '../../operate/advice/steps.ts';
 import { mergeBusyHosts } from '../../operate/health/busy-hosts.ts';
 import {
   describeFaultTolerance,
@@ -46,7 +47,10 @@ export function renderClusterStatus(overview: ClusterOverview, render: Suggestio
   const healings = overview.events
     .filter(({ type }) => type === 'healed')
     .map(({ atMs, node, message }) => `${formatDuration(Math.max(0, overview.atMs - atMs))} ago, ${node} ${message}.`);
-  const details = [...renderConfiguration(overview), ...notes, ...healings, ...problems];
+  const otherSteps = (overview.steps ?? [])
+    .filter(({ problem }) => problem === undefined)
+    .flatMap(({ suggestions }) => ['', ...suggestions.map((line) => render(line))]);
+  const details = [...renderConfiguration(overview), ...notes, ...healings, ...problems, ...otherSteps];
   const title = overview.system === undefined ? [] : [overview.system.title];
   return [...title, renderTable(COLUMNS, rows), health, ...details].join('\n');
 }
@@ -60,7 +64,15 @@ function hasSplitOff({ name }: NodeOverview, { system, problems }: ClusterOvervi
 
 export function rewriteSuggestions(overview: ClusterOverview, rewrite: (text: string) => string): ClusterOverview {
   const problems = overview.problems.map((problem) => ({ ...problem, suggestions: problem.suggestions.map(rewrite) }));
-  return { ...overview, problems };
+  return { ...overview, problems, ...(overview.steps && { steps: rewriteSteps(overview.steps, rewrite) }) };
+}
+
+export function rewriteSteps(steps: readonly Step[], rewrite: (text: string) => string): readonly Step[] {
+  return steps.map((step) => ({
+    ...step,
+    command: step.command && rewrite(step.command),
+    suggestions: step.suggestions.map(rewrite),
+  }));
 }
 
 function renderProblem({ message, suggestions }: Problem, render: SuggestionRenderer): readonly string[] {

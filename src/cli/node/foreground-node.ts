@@ -10,11 +10,13 @@ import type { IdentityPeer } from '../../logfmt/identity.ts';
 import { hasNoNodeFiles, readStartingIdentity } from '../../node/data-directory.ts';
 import type { NodeOptions } from '../../node/open-node.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
+import { formatDamageRecord } from '../../operate/local/examine-directory.ts';
 import { READD_ADVICE } from '../../operate/local/names.ts';
 import { rotateOutputIfFull } from '../../operate/local/output.ts';
+import { LostDirectoryError } from '../../raft/storage/identity.ts';
 import { loadOptionalMachine } from '../flags/machine-flag.ts';
 import { planNodeRun, type RunFlags } from './run-plan.ts';
-import { suggestJoinCommand, suggestRejoinCommand } from './suggest-start.ts';
+import { suggestJoinCommand, suggestRejoinCommand, suggestReplacement } from './suggest-start.ts';
 import { checkTlsMismatch } from './tls-mismatch.ts';
 
 const STDOUT_FD = 1;
@@ -57,17 +59,25 @@ export async function runForegroundNode(flags: RunFlags, host: Host): Promise<vo
     stopController.abort();
   });
   const options = { ...settings, logger, createMachine: machine?.create };
+  const isLocal = flags['output-file'] !== undefined;
   const { runNode } = await import('../../node/run-node.ts');
   const stopError = await runNode(options, {
     ...policy,
     signal: stopController.signal,
     // Otherwise `systemctl start` would hang on the first host until all the others are set up.
     onWaiting: policy.seeds && (() => notifySystemdReady(logger)),
+    // In a local cluster, `raft status` reads this line.
+    onDamage: async ({ message }) => {
+      const record = isLocal ? await formatDamageRecord(dataDir, message).catch(() => undefined) : undefined;
+      if (record !== undefined) logger.info(record);
+    },
     onStarted: ({ url }) => {
       logger.info(`${settings.name} (${settings.id}) listens on ${url}, its data is in ${dataDir}`);
       notifySystemdReady(logger);
     },
   });
+  if (stopError instanceof LostDirectoryError && !isLocal)
+    throw new RaftError(stopError.code, stopError.message, { suggestions: suggestReplacement(options, flags.machine) });
   if (stopError !== null && stopError.code !== 'removed') throw stopError;
   // The node was removed from the cluster, which is not a failure.
   if (stopError !== null) await logRemoval(options, stopError);

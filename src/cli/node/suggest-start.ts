@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { toHostPort } from '../../client/addresses.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { isLoopback } from '../../node/host-addresses.ts';
+import type { NodeOptions } from '../../node/open-node.ts';
 import { resolveCaDirectory } from './certificates.ts';
 
 export interface UnstartedNode {
@@ -22,11 +23,37 @@ export function suggestStartCommand(
   machine?: string,
 ): string {
   const { host, port } = toHostPort(url);
-  const listen = `${host.includes(':') ? `[${host}]` : host}:${port}`;
+  const listen = formatListenAddress({ host, port });
   const tls = isHttpsUrl(url) ? resolve(getNodeCertificatePath(id)) : undefined;
   // The user deliberately chose a non-loopback address without TLS, which requires `--insecure`.
   const insecure = tls === undefined && !isLoopback(host);
   return suggest('node run', [{ id, 'data-dir': dataDir, listen, tls, insecure, machine }]);
+}
+
+function formatListenAddress({ host, port }: NodeOptions['listen']): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+}
+
+/** Returns the steps for a member with an empty directory. A rejoin would need the settings that were in it. */
+export function suggestReplacement(options: NodeOptions, machine: string | undefined): readonly string[] {
+  const { id, dataDir, listen, advertise, peers = [] } = options;
+  const others = [
+    ...peers.flatMap((peer) => (peer.id === id ? [] : (peer.url ?? []))),
+    ...(options.join?.servers ?? []),
+  ];
+  const [server, tls] = [others.join(',') || 'URL-OF-A-MEMBER', options.tls?.files.join(',')];
+  const insecure = tls === undefined && !isLoopback(listen.host);
+  const address = formatListenAddress(listen);
+  return [
+    'Check that its disk is mounted. If the data is gone, and the other nodes have a leader, remove this one and let it join:',
+    suggest('config remove', [id, { server, tls }], 'on another node'),
+    suggest(
+      'node run',
+      [{ id, 'data-dir': dataDir, listen: address, advertise, tls, insecure, machine, join: server }],
+      'in a service, --join replaces --peers and --established',
+    ),
+    suggest('status', [{ server, tls }], 'if they have no leader'),
+  ];
 }
 
 /** Returns the command with which a node without data joins a cluster. The user fills in the placeholders. */

@@ -1,3 +1,4 @@
+import { dirname, resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
@@ -18,6 +19,8 @@ import type { RepairPlan } from '../../inspect/tools/repair/plan.ts';
 import { readLostRows, toPlanReport } from '../../inspect/tools/repair/report.ts';
 import { createUsageError, getExitCode } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { peekCluster } from '../../operate/local/cluster-file.ts';
+import { omitDefaultDir } from '../../operate/local/names.ts';
 
 export class LogRepair extends BaseCommand {
   static override summary = 'Repair a damaged log, or preview the repair and any data loss.';
@@ -111,6 +114,8 @@ pass --apply while a node is using the log.`;
         ? 'The log is repaired.'
         : `The log is repaired. The node can catch up only when another node is the leader. If none is elected, run: ${suggest('recover plan')}`,
     );
+    const dataDir = getDataDirectory(plan.survey.location);
+    if (dataDir !== undefined && !this.jsonEnabled()) this.note(await suggestStart(dataDir));
     return plan;
   }
 
@@ -147,4 +152,11 @@ function requireNamedLog(name: string | undefined, { apply }: RepairFlags): stri
   throw createUsageError(`With ${apply ? '--apply' : '--from'}, you must name the log to repair.`, [
     suggest('log repair', [], 'shows which local nodes are damaged'),
   ]);
+}
+
+async function suggestStart(dataDir: string): Promise<string> {
+  const cluster = await peekCluster(dirname(resolve(dataDir)));
+  const node = cluster?.nodes.find((each) => each.dataDir === resolve(dataDir));
+  if (cluster === undefined || node === undefined) return 'Next, start the node as before.';
+  return `Next: ${suggest('cluster start', [node.name, { dir: omitDefaultDir(cluster.dir) }])}`;
 }

@@ -2,7 +2,7 @@ import { pluralize } from '../../lib/text/pluralize.ts';
 import { formatNodeNames } from '../health/finding.ts';
 import type { Problem } from '../health/overview.ts';
 import { findClockSkew } from '../health/rules/clock-rules.ts';
-import { runRules } from '../health/rules/run-rules.ts';
+import { runRules, toProblem } from '../health/rules/run-rules.ts';
 import type { EtcdObservation } from './observation.ts';
 import type { EtcdRule, EtcdRuleContext } from './rule.ts';
 import * as availabilityRules from './rules/availability-rules.ts';
@@ -55,5 +55,7 @@ export function diagnoseEtcd(
   context: Omit<EtcdRuleContext, 'diagnosed'>,
 ): readonly Problem[] {
   // `isLocal` is false because `raft cluster` cannot start or stop etcd members.
-  return runRules(RULES, (rule, diagnosed) => rule(observation, { ...context, diagnosed }), { isLocal: false });
+  return runRules(RULES, (rule, diagnosed) => rule(observation, { ...context, diagnosed })).map((finding) =>
+    toProblem(finding, { isLocal: false }),
+  );
 }

@@ -1,5 +1,6 @@
 import { SECOND_MS } from '../../lib/time.ts';
 import type { History } from '../../raft/stats.ts';
+import type { Surroundings } from '../advice/wording.ts';
 import { mergeNodeEvents } from './cluster-events.ts';
 import { diagnose } from './diagnose.ts';
 import { countToleratedFailures } from './fault-tolerance.ts';
@@ -12,14 +13,13 @@ import { countFrequentElections, listUnreachableMajority } from './rules/availab
 import { markLostLogsAsDown } from './rules/data-integrity-rules.ts';
 import { findSlowLink } from './rules/network-rules.ts';
 import { isStateFull } from './rules/performance-rules.ts';
-import type { SuggestionContext } from './rules/run-rules.ts';
 import { mergeTraffic } from './traffic.ts';
 import { computeUpgradeProgress } from './upgrade.ts';
 import { findLargestVoterGroup, isMajority } from './voter-groups.ts';
 import { hasWriteQuorum, isNewlyElected, isQuorumKeepingUp } from './write-quorum.ts';
 
 /** Summarizes one poll of a cluster for `raft status` and `raft top`. */
-export function buildOverview(observation: Observation, context: SuggestionContext): ClusterOverview {
+export function buildOverview(observation: Observation, context: Surroundings): ClusterOverview {
   const { atMs, leader, unresponsiveLeader, membershipSource, nodes } = observation;
   const locks = leader?.stats.locks;
   const traffic = mergeTraffic(nodes);
@@ -41,7 +41,7 @@ export function buildOverview(observation: Observation, context: SuggestionConte
     upgrade: computeUpgradeProgress(observation),
     ...(locks === undefined || locks.count === 0 ? {} : { locks }),
     ...(traffic && { traffic }),
-    problems: diagnose(observation, context),
+    ...diagnose(observation, context),
     events,
     history: buildRecentHistory(nodes, { atMs, events }),
   };
@@ -69,11 +69,11 @@ function classifyWrites(observation: Observation): ClusterOverview['writes'] {
 function buildNodeOverview(
   node: ObservedNode,
   { atMs, leader, membershipSource, nodes }: Observation,
-  { isLocal }: SuggestionContext,
+  { isLocal }: Surroundings,
 ): NodeOverview {
   const { id, name, url, state, report, probeFailure, answeredAtMs = null } = node;
   const member = membershipSource?.members.find((each) => each.id === id);
-  const hasNoConfiguration = report?.status.members.length === 0;
+  const hasNoConfiguration = report?.status.members.length === 0 || probeFailure?.directory?.type === 'new';
   const peer = leader?.stats.peers.find((each) => each.id === id);
   const isLeader = leader !== null && leader.status.id === id;
   // A match index of 0 means that the leader has not reached the node yet.

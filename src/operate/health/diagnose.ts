@@ -1,3 +1,6 @@
+import { advise } from '../advice/advise.ts';
+import type { Step } from '../advice/steps.ts';
+import { type Surroundings, wordStep } from '../advice/wording.ts';
 import type { HealthRule } from './finding.ts';
 import type { Observation } from './observation.ts';
 import type { Problem } from './overview.ts';
@@ -11,7 +14,7 @@ import * as machineRules from './rules/machine-rules.ts';
 import * as networkRules from './rules/network-rules.ts';
 import * as performanceRules from './rules/performance-rules.ts';
 import * as restartRules from './rules/restart-rules.ts';
-import { runRules, type SuggestionContext } from './rules/run-rules.ts';
+import { listSteps, runRules, toProblem } from './rules/run-rules.ts';
 import { nameHeavyClient } from './traffic.ts';
 
 /** Order matters: causes come before effects, and many rules skip nodes that an earlier rule has reported. */
@@ -69,8 +72,19 @@ const RULES: readonly HealthRule[] = [
   heapRules.findFillingHeaps,
 ];
 
-/** Returns the problems, root cause first. Suggested commands still lack the flags that select the cluster. */
-export function diagnose(observation: Observation, context: SuggestionContext): readonly Problem[] {
-  const problems = runRules(RULES, (rule, diagnosed) => rule(observation, diagnosed), context);
-  return nameHeavyClient(problems, observation.nodes);
+/**
+ * Returns the problems, root cause first, and what to do about them. Commands still lack the flags that select the
+ * cluster.
+ */
+export function diagnose(
+  observation: Observation,
+  surroundings: Surroundings,
+): { readonly problems: readonly Problem[]; readonly steps: readonly Step[] } {
+  const found = runRules(RULES, (rule, diagnosed) => rule(observation, diagnosed));
+  const { findings, otherSteps } = advise(observation, found, surroundings.isLocal);
+  const problems = findings.map((finding) => toProblem(finding, surroundings));
+  return {
+    problems: nameHeavyClient(problems, observation.nodes),
+    steps: [...listSteps(findings, surroundings), ...otherSteps.map((step) => wordStep(step, surroundings))],
+  };
 }

@@ -3,9 +3,9 @@
 import type { Denial } from '../../lib/denial.ts';
 import { stripScheme } from '../../lib/node-url.ts';
 import { parseLegacyDenial } from '../../lib/text/legacy-messages.ts';
-import { suggest } from '../../lib/text/suggestion.ts';
+import type { PlannedStep } from '../advice/steps.ts';
 import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
-import { hasProbeFailure, NO_RESPONSE_FAILURES } from './observation.ts';
+import { hasProbeFailure } from './observation.ts';
 import type { Problem } from './overview.ts';
 
 /** Finds one kind of problem. `diagnosed` holds the nodes that earlier rules reported, to avoid duplicate findings. */
@@ -17,56 +17,22 @@ export interface Finding extends Omit<Problem, 'nodes' | 'suggestions'> {
   readonly suggestions: readonly Suggestion[];
 }
 
+/** Marks the place in a finding's suggestions where the planner's steps go. */
+export const PLANNED_STEPS: unique symbol = Symbol('planned steps');
+
 /**
- * A next step for the user: plain text, or a `raft` command. `fallbackText` replaces the command if
- * it cannot be used: `localCommand` needs a local cluster, and `authorityCommand` needs the directory of the
- * certificate authority, which is its argument. `nonLocalText` is omitted for a local cluster.
+ * Something to do next. A rule may give a step that is right whatever else is wrong. Any other that changes the cluster
+ * comes from the planner. `localCommand` needs a local cluster, and `fallbackText` replaces it elsewhere.
  */
 export type Suggestion =
   | string
-  | { readonly nonLocalText: string }
   | { readonly localCommand: string; readonly fallbackText: string }
-  | { readonly authorityCommand: 'tls renew'; readonly fallbackText: string };
-
-export function hasDamagedData({ probeFailure }: ObservedNode): boolean {
-  return probeFailure?.isDamaged === true;
-}
+  | PlannedStep
+  | typeof PLANNED_STEPS;
 
 /** Returns why TLS, a certificate or a token was rejected. Releases up to 0.2.0 send the cause only as text. */
 export function findDenial(failure: ProbeFailure | undefined): Denial | undefined {
   return failure && (failure.denial ?? parseLegacyDenial(failure.reason));
-}
-
-/** Suggests how to bring back unresponsive nodes, most useful first. */
-export function suggestRestarts(nodes: readonly ObservedNode[]): readonly Suggestion[] {
-  const paused = nodes.filter(({ state }) => state === 'paused');
-  // If a node's failure has suggestions of its own, show those instead: a restart would fail with the same error.
-  const withOwnSuggestions = nodes.filter(({ probeFailure }) => (probeFailure?.suggestions ?? []).length > 0);
-  const others = nodes.filter(
-    (node) => !paused.includes(node) && !withOwnSuggestions.includes(node) && node.state !== 'starting',
-  );
-  // `cluster start` starts only local processes, which are reported as `stopped`. Other members may be remote.
-  const stopped = others.filter((node) => hasProbeFailure(node, 'stopped'));
-  // Unresponsive and unreachable nodes may still be running, and a restart could destroy evidence of the cause.
-  const notListening = others.filter((node) => !hasProbeFailure(node, 'stopped', ...NO_RESPONSE_FAILURES));
-  const resume = {
-    localCommand: suggest('cluster resume', listNodeNames(paused)),
-    fallbackText: `kill -CONT PID   # on ${formatNodeNames(paused)}`,
-  };
-  const start = {
-    localCommand: suggest('cluster start', listNodeNames(stopped)),
-    fallbackText: formatRestartAdvice(stopped),
-  };
-  return [
-    ...(paused.length === 0 ? [] : [resume]),
-    ...(stopped.length === 0 ? [] : [start]),
-    ...(notListening.length === 0 ? [] : [formatRestartAdvice(notListening)]),
-    ...suggestForFailure(others, ['silent'], (names) => [
-      `On ${names}, check whether the process is paused, short of CPU, or blocked on disk I/O.`,
-    ]),
-    ...suggestNetworkChecks(others),
-    ...withOwnSuggestions.flatMap(({ probeFailure }) => probeFailure?.suggestions ?? []),
-  ];
 }
 
 export function suggestNetworkChecks(nodes: readonly ObservedNode[]): readonly string[] {
@@ -88,13 +54,6 @@ export function suggestForFailure(
 
 export function listNodeNames(nodes: readonly ObservedNode[]): readonly string[] {
   return nodes.map(({ name }) => name);
-}
-
-/** If nothing listens at an address, the process may have exited or may listen elsewhere. */
-function formatRestartAdvice(nodes: readonly ObservedNode[]): string {
-  // Do not name the address flag: this text is also used for other programs, such as etcd.
-  const [address, itIs] = nodes.length === 1 ? ['its address', 'it is'] : ['their addresses', 'they are'];
-  return `Start ${formatNodeNames(nodes)} again, or correct ${address} if ${itIs} running.`;
 }
 
 /** Describes nodes that sent no status, grouped by failure: `node1 is paused; node2 and node3 are down`. */

@@ -14,6 +14,7 @@ import type { KnownNode } from '../../lib/find-node.ts';
 import type { BlockedLink } from '../../lib/link-faults.ts';
 import { stripScheme } from '../../lib/node-url.ts';
 import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
+import type { DirectoryState } from '../advice/situation.ts';
 import type { NodeOverview } from './overview.ts';
 import { STARTUP_GRACE_MS } from './slow-writes.ts';
 
@@ -42,20 +43,18 @@ export interface ProbeFailure {
   readonly reason: string;
   /** Why access was denied, if `type` is `forbidden`. Releases up to 0.2.0 omit it, so read it with `findDenial`. */
   readonly denial?: Denial;
-  /** Whether the node has reported that its data is damaged or gone. */
-  readonly isDamaged?: boolean;
+  /** The data directory of a local node that is `stopped`. */
+  readonly directory?: DirectoryState;
+  /** Whether a local node that is `starting` waits to replace its damaged data. */
+  readonly isRebuilding?: boolean;
   /** Whether the failure may be that of this host's link alone. */
   readonly isUnobserved?: true;
   /** Which command stopped the node, as a phrase to follow its name. */
   readonly stopCause?: string | undefined;
   /** The id of the node that responded instead of the expected one. */
   readonly responderId?: string;
-  /** Whether the node that responded instead has never committed an entry. */
-  readonly isResponderNew?: boolean;
-  /** Whether the node that responded instead knows a leader in its own cluster. */
-  readonly hasResponderLeader?: boolean;
-  /** Known fixes. For a node that exited with an error, these are the suggestions of that error. */
-  readonly suggestions?: readonly string[];
+  /** The report of the node that responded instead, if `type` is `foreign`. */
+  readonly foreignReport?: NodeReport;
 }
 
 /** Failures without any response. The node may be healthy, and the fault on this host's side. */
@@ -133,6 +132,10 @@ export interface Observation {
   readonly duplicateProcesses: readonly DuplicateProcess[];
   /** Includes nodes that have been removed, whose ids still appear in events. */
   readonly knownNodes: readonly KnownNode[];
+  /** The cluster from which this one was recovered, if the recovered node reports it. */
+  readonly predecessor?: NodeReport['recoveredFrom'];
+  /** An interrupted command that was replacing the files of all local nodes. */
+  readonly unfinished?: 'recovery' | 'restore' | undefined;
 }
 
 /** Whether a majority follows a leader, even if that leader does not respond to this host. */
@@ -152,7 +155,9 @@ export interface DuplicateProcess {
 }
 
 export interface ObservationContext
-  extends Partial<Pick<Observation, 'peerProbes' | 'isCutByUser' | 'userCuts' | 'lastErrors' | 'requestedStops'>> {
+  extends Partial<
+    Pick<Observation, 'peerProbes' | 'isCutByUser' | 'userCuts' | 'lastErrors' | 'requestedStops' | 'unfinished'>
+  > {
   /** The nodes in the local cluster's directory. They supply the id and name for an address that does not respond. */
   readonly knownNodes: readonly KnownNode[];
   /** The expected cluster id. Defaults to the cluster that has the most of `servers`. */
@@ -235,6 +240,8 @@ export function buildObservation(
     requestedStops,
     duplicateProcesses,
     knownNodes,
+    predecessor: reports.find(({ recoveredFrom }) => recoveredFrom !== undefined)?.recoveredFrom,
+    unfinished: context.unfinished,
   };
 }
 
@@ -324,7 +331,10 @@ function mayStillLead({ state, report }: ObservedNode): boolean {
   return report === null && (state === 'silent' || state === 'unreachable');
 }
 
-/** As in a client, an address counts for the cluster that answers there, or else for any that lists it as a member. */
+/**
+ * As in a client, an address counts for the cluster that answers there, or else for any that lists it as a member. But
+ * a cluster that another was recovered from has been given up, however many addresses it has.
+ */
 function inferClusterId(results: readonly ProbeResult[], servers: readonly string[] | undefined): string | undefined {
   const statuses = listStatuses(results);
   const countClaimedAddresses = (clusterId: string): number => {
@@ -337,8 +347,10 @@ function inferClusterId(results: readonly ProbeResult[], servers: readonly strin
   };
   // On a tie, more responding nodes win: after a restore, the old and the new cluster claim the same addresses.
   const countNodes = (candidateId: string) => statuses.filter(({ clusterId }) => clusterId === candidateId).length;
+  const givenUp = results.map(({ response }) => response.type === 'report' && response.report.recoveredFrom?.clusterId);
   return statuses
     .map(({ clusterId }) => clusterId)
+    .filter((clusterId) => !givenUp.includes(clusterId))
     .toSorted((a, b) => countClaimedAddresses(b) - countClaimedAddresses(a) || countNodes(b) - countNodes(a))[0];
 }
 
@@ -356,12 +368,11 @@ function toAddressTakenFailure({ status }: NodeReport): ProbeFailure {
 /** Turns a report into a failure if it is from another cluster. */
 function rejectOtherCluster(response: ProbeResult['response'], clusterId: string | undefined): ProbeResult['response'] {
   if (response.type !== 'report' || response.report.status.clusterId === clusterId) return response;
-  const { id, name, pid, clusterId: otherClusterId, commitIndex, leaderId } = response.report.status;
+  const { id, name, pid, clusterId: otherClusterId } = response.report.status;
   return {
     type: 'foreign',
     responderId: id,
-    isResponderNew: commitIndex === 0,
-    hasResponderLeader: leaderId !== null,
+    foreignReport: response.report,
     reason: `a node of the cluster ${otherClusterId} answers there: ${name || `node ${id}`}, process ${pid}`,
   };
 }

@@ -1,5 +1,6 @@
 import type { ConfigurationStatus, MemberStatus, NodeStatus } from '../../client/protocol/schema.ts';
 import type { LockSummary } from '../../raft/model/lock.ts';
+import type { Step } from '../advice/steps.ts';
 
 /** A cluster at one point in time, as `raft status --json` and `raft top --json` print it. Times are in milliseconds. */
 export interface ClusterOverview {
@@ -33,6 +34,8 @@ export interface ClusterOverview {
   readonly traffic?: TrafficOverview;
   /** Detected problems, root cause first; empty if the cluster is healthy. */
   readonly problems: readonly Problem[];
+  /** What to do, in order. Missing for etcd, and in recordings of earlier releases. */
+  readonly steps?: readonly Step[];
   /** Recent events of all nodes, newest first. */
   readonly events: readonly ClusterEvent[];
   /** One value per second for the last minute, newest last; null for unknown seconds. */

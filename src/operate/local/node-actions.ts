@@ -14,7 +14,7 @@ import { isPortFree } from './free-ports.ts';
 import { launchNodes } from './launch.ts';
 import { findNodeProcess, signalNode, waitForProcessState } from './node-process.ts';
 import { createPortInUseError, getNodePort } from './prepare.ts';
-import { waitForResponses } from './readiness.ts';
+import { addAdvice, waitForResponses } from './readiness.ts';
 import { stopNodes } from './stop-nodes.ts';
 import { readStopCause, recordStop } from './stop-record.ts';
 
@@ -56,6 +56,8 @@ export async function startStoppedNodes(
   const children = await launchNodes(cluster, startable, 'detached');
   try {
     if (children.length > 0) await waitForResponses(cluster, children);
+  } catch (error) {
+    throw await addAdvice(cluster, error);
   } finally {
     await markEstablished(cluster);
   }

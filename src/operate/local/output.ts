@@ -3,7 +3,6 @@
 import { copyFileSync, fstatSync, truncateSync } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { hasRepairSuggestion } from '../../lib/text/legacy-messages.ts';
 import { joinPrintedLines } from '../../lib/text/suggestion.ts';
 import type { ClusterNode } from './cluster-format.ts';
 
@@ -136,8 +135,6 @@ export interface NodeExitError {
   /** The first sentence of the error message, without the full stop. */
   readonly reason: string;
   readonly suggestions: readonly string[];
-  /** Whether the error is about damaged or missing data. */
-  readonly isDamaged: boolean;
 }
 
 /** Reads a stopped node's exit error from its output. Undefined if the node was killed or stopped normally. */
@@ -150,6 +147,5 @@ export async function readLastError({
   // Suggestions are indented. Any other line after the error comes from a later run.
   if (errorPosition === -1 || !linesAfterError.every((line) => line.startsWith('  '))) return undefined;
   const [reason = ''] = (lines[errorPosition] ?? '').slice('Error: '.length).split(/\.(?: |$)/);
-  const suggestions = joinPrintedLines(linesAfterError);
-  return { reason, suggestions, isDamaged: hasRepairSuggestion(suggestions) };
+  return { reason, suggestions: joinPrintedLines(linesAfterError) };
 }

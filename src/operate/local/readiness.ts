@@ -6,11 +6,11 @@ import { findNewestLeader, findUnanimousLeader } from '../../client/protocol/lea
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { joinWithAnd } from '../health/finding.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
-import { describeExit, type LaunchedNode, type ProcessExit } from './launch.ts';
+import { EarlyExitError } from './early-exit.ts';
+import type { LaunchedNode, ProcessExit } from './launch.ts';
 import { NodeNameResolver } from './node-names.ts';
 import { ERROR_LINES_MAX, readLastLines } from './output.ts';
 import { pollUntil } from './poll-until.ts';
@@ -151,8 +151,12 @@ export async function waitForResponses(
     return true;
   };
   const timeoutMs = computeStartTimeoutMs(cluster);
-  if (!(await pollStartup(children, check, { timeoutMs })))
-    throw await createNotReadyError('unreachable', children, timeoutMs);
+  // What to do about a failure depends on whether the others have a quorum, so wait for them too.
+  const failures: RaftError[] = [];
+  const onFailure = (error: RaftError) => failures.push(error);
+  const hasResponded = await pollStartup(children, check, { timeoutMs, failuresMax: children.length, onFailure });
+  if (failures[0] !== undefined) throw failures[0];
+  if (!hasResponded) throw await createNotReadyError('unreachable', children, timeoutMs);
 }
 
 export async function waitForJoin(
@@ -181,7 +185,7 @@ async function pollStartup<T>(
     for (const [child, exit] of failures) {
       if (reportedFailures.has(child)) continue;
       reportedFailures.add(child);
-      const reason = await createEarlyExitError(child, exit);
+      const reason = new EarlyExitError(child.node, exit, await formatLastOutput(child));
       const isFatal = failures.length > failuresMax || FATAL_EXIT_CODES.includes(exit.code);
       if (isFatal) throw reason;
       options.onFailure?.(reason);
@@ -236,13 +240,10 @@ async function createNotFollowingError({ child, certificateError }: ChildStatus)
 /** These codes fail the start at once, because they affect every node: a usage error (2), or already running (73). */
 const FATAL_EXIT_CODES: readonly ProcessExit['code'][] = [2, 73];
 
-async function createEarlyExitError(child: LaunchedNode, exit: ProcessExit): Promise<RaftError> {
-  const { node } = child;
-  return new RaftError(
-    (exit.code !== undefined && ERROR_CODE_BY_EXIT_CODE[exit.code]) || 'unexpected',
-    `${node.name} ${describeExit(exit)} while it was starting.${await formatLastOutput(child)}`,
-    { suggestions: [`cat ${quoteShellArg(node.outputPath)}   # shows its full output`] },
-  );
+/** Returns the error of a failed start, with the advice that fits the cluster as it is now. */
+export async function addAdvice<T>(cluster: Cluster, error: T): Promise<T | RaftError> {
+  if (!(error instanceof EarlyExitError)) return error;
+  return await (await import('./diagnose-start.ts')).adviseOnExit(cluster, error);
 }
 
 /** Formats the last lines that a launched node printed, excluding earlier runs, for an error message. */
@@ -254,15 +255,3 @@ async function formatLastOutput({ node, outputStartOffset }: LaunchedNode): Prom
   const namedLines = await Promise.all(lines.map((line) => names.replaceIds(line)));
   return namedLines.map((line) => `\n  ${node.name} | ${line}`).join('');
 }
-
-/** Makes the command that started a node exit with the same code as that node's `raft node run`. */
-const ERROR_CODE_BY_EXIT_CODE: Readonly<Record<number, RaftErrorCode>> = {
-  2: 'usage',
-  3: 'answered-no',
-  65: 'damaged',
-  69: 'unreachable',
-  73: 'cannot-create',
-  75: 'outcome-unknown',
-  77: 'not-permitted',
-  78: 'configuration',
-};

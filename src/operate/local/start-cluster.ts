@@ -6,6 +6,7 @@ import { toTargetCluster } from '../target-cluster.ts';
 import { markEstablished, requireClusterFiles } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { readLocalClusterStatus } from './cluster-status.ts';
+import { EarlyExitError } from './early-exit.ts';
 import {
   describeExit,
   type LaunchedNode,
@@ -15,7 +16,13 @@ import {
   stopChildren,
 } from './launch.ts';
 import { startStoppedNodes } from './node-actions.ts';
-import { computeLeaderWaitMs, type LeaderWaitOptions, type ReadyCluster, waitForLeader } from './readiness.ts';
+import {
+  addAdvice,
+  computeLeaderWaitMs,
+  type LeaderWaitOptions,
+  type ReadyCluster,
+  waitForLeader,
+} from './readiness.ts';
 import { hasExitedAfterRemoval } from './stop-record.ts';
 
 /** Starts all nodes and waits for a leader. Stops the nodes again if that fails. */
@@ -25,9 +32,12 @@ export async function startCluster(
   options: LeaderWaitOptions & { onReady(ready: ReadyCluster): Promise<void> },
 ): Promise<readonly LaunchedNode[]> {
   const children = await launchNodes(cluster, cluster.nodes, mode);
+  // The advice for a node that has failed depends on how the start of the others ends.
+  const failures: RaftError[] = [];
   try {
-    const ready = await waitForLeader(cluster, children, options);
+    const ready = await waitForLeader(cluster, children, { ...options, onFailure: (error) => failures.push(error) });
     await markEstablished(cluster);
+    for (const failure of failures.splice(0)) options.onFailure(await addAdvice(cluster, failure));
     await options.onReady(ready);
     // With `--detach`, a signal cancels the start. In the foreground, it is a normal shutdown.
     if (mode === 'detached') options.signal.throwIfAborted();
@@ -36,7 +46,9 @@ export async function startCluster(
     // Stop only our own children: another command may have started other nodes of this directory.
     await stopChildren(children);
     await markEstablished(cluster);
-    throw error;
+    for (const failure of failures)
+      options.onFailure(failure instanceof EarlyExitError ? new RaftError(failure.code, failure.summary) : failure);
+    throw await addAdvice(cluster, error);
   }
 }
 

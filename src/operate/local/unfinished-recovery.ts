@@ -1,7 +1,7 @@
 import { readPendingReplacement } from '../../inspect/log/pending-files.ts';
 import { openDataDisk, readNodeIdentity } from '../../node/data-directory.ts';
 import { readGeneration } from '../../raft/storage/pending-replacement.ts';
-import { readSurvivor } from '../recovery/read-survivor.ts';
+import { readSurvivor, type Survivor } from '../recovery/read-survivor.ts';
 import type { Cluster, ClusterNode, UnfinishedRecovery } from './cluster-format.ts';
 
 /**
@@ -10,6 +10,7 @@ import type { Cluster, ClusterNode, UnfinishedRecovery } from './cluster-format.
  */
 export async function findUnfinishedRecovery(
   cluster: Cluster,
+  { readsLog = true } = {},
 ): Promise<(UnfinishedRecovery & { readonly node: ClusterNode }) | undefined> {
   const { unfinished, nodes } = cluster;
   if (unfinished?.type !== 'recovery') return undefined;
@@ -17,8 +18,9 @@ export async function findUnfinishedRecovery(
   if (node === undefined) return undefined;
   const isMarked = (await readPendingReplacement(node.dataDir))?.cause.type === 'recovery';
   if (!isMarked) {
-    const survivor = await readSurvivor(node.name, node.dataDir).catch(() => undefined);
-    if (survivor?.identity.clusterId !== unfinished.clusterId || survivor.damage !== undefined) return undefined;
+    if ((await readNodeIdentity(node.dataDir))?.clusterId !== unfinished.clusterId) return undefined;
+    const isUsable = ({ damage }: Survivor) => damage === undefined;
+    if (readsLog && !(await readSurvivor(node.name, node.dataDir).then(isUsable, () => false))) return undefined;
   }
   const generations = await readGenerations(cluster, unfinished);
   return generations.every((each) => unfinished.replaces.includes(each)) ? { ...unfinished, node } : undefined;

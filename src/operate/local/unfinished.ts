@@ -15,15 +15,23 @@ export function canResumeRestore(cluster: Cluster): boolean {
   return hasAnyNodeRun(cluster) ? lacksNode && hasRecord : lacksNode || hasRecord;
 }
 
-/** Throws `configuration` if only some nodes may have their new files. */
-export async function requireFinished(cluster: Cluster): Promise<void> {
-  const { unfinished, dir } = cluster;
-  if (unfinished === undefined) return;
+/** Returns the command that has left only some nodes with their new files. */
+export async function findUnfinished(
+  cluster: Cluster,
+  { readsLog = true } = {},
+): Promise<'restore' | 'recovery' | undefined> {
+  if (cluster.unfinished === undefined) return undefined;
+  if (canResumeRestore(cluster) && !hasAnyNodeRun(cluster)) return 'restore';
   const { findUnfinishedRecovery } = await import('./unfinished-recovery.ts');
-  const isRestore = canResumeRestore(cluster) && !hasAnyNodeRun(cluster);
-  if (!isRestore && (await findUnfinishedRecovery(cluster)) === undefined) return;
-  const command = isRestore ? suggest('cluster up', [{ restore: 'FILE' }]) : suggest('recover apply');
-  throw new RaftError('configuration', `The ${unfinished.type} of the cluster in ${dir} has not finished.`, {
+  return (await findUnfinishedRecovery(cluster, { readsLog }))?.type;
+}
+
+/** Throws `configuration` if `findUnfinished` finds a command. */
+export async function requireFinished(cluster: Cluster): Promise<void> {
+  const type = await findUnfinished(cluster);
+  if (type === undefined) return;
+  const command = type === 'restore' ? suggest('cluster up', [{ restore: 'FILE' }]) : suggest('recover apply');
+  throw new RaftError('configuration', `The ${type} of the cluster in ${cluster.dir} has not finished.`, {
     suggestions: [`Repeat its command: ${command}`],
   });
 }

@@ -58,6 +58,7 @@ export class ContactTracker {
       writes: 'unknown',
       nodes: nodes.map(toUnobserved),
       problems: [{ code: 'out-of-reach', nodes: [], message, suggestions }],
+      ...(overview.steps && { steps: [] }),
     };
   }
 }

@@ -6,7 +6,6 @@ import { Poller } from '../../client/poller.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { suggest } from '../../lib/text/suggestion.ts';
 import { buildOverview } from '../health/build-overview.ts';
 import { HealedLinkFilter } from '../health/healing-links.ts';
 import { deferToPeers } from '../health/indirect-nodes.ts';
@@ -17,6 +16,7 @@ import {
   type Observation,
   type ObservationContext,
   type PeerProbe,
+  type ProbeFailure,
   type ProbeResult,
 } from '../health/observation.ts';
 import type { ClusterOverview } from '../health/overview.ts';
@@ -24,11 +24,14 @@ import { type PeerProbeRequest, planPeerProbes } from '../health/peer-probes.ts'
 import { ProblemDebouncer } from '../health/problem-debouncer.ts';
 import { listRestartingNodes } from '../health/rules/restart-rules.ts';
 import { peekCluster } from '../local/cluster-file.ts';
+import type { Cluster, ClusterNode } from '../local/cluster-format.ts';
+import { examineDirectory } from '../local/examine-directory.ts';
 import { readLinkFaults } from '../local/link-faults.ts';
 import { TLS_DIR } from '../local/names.ts';
-import { findNodeProcess } from '../local/node-process.ts';
+import { findNodeProcess, type NodeProcess } from '../local/node-process.ts';
 import { readLastError } from '../local/output.ts';
 import { readRequestedStopTimes, readStopCause } from '../local/stop-record.ts';
+import { findUnfinished } from '../local/unfinished.ts';
 import type { ClusterPoller, TargetCluster } from '../target-cluster.ts';
 import { ContactTracker } from './contact-tracker.ts';
 import { ClusterEventHistory } from './event-history.ts';
@@ -189,7 +192,8 @@ class NativeClusterPoller implements ClusterPoller {
     // If a tunnel drops, another cluster at the advertised addresses must not take the place of this one.
     const isServerUp = results.some(({ url, response }) => servers.includes(url) && response.type === 'report');
     const clusterId = this.#options.clusterId ?? (isServerUp ? undefined : this.#lastClusterId);
-    const context = { knownNodes, clusterId, servers, isCutByUser: userCuts.length > 0, userCuts };
+    const unfinished = current && (await findUnfinished(current, { readsLog: false }).catch(() => undefined));
+    const context = { knownNodes, clusterId, servers, isCutByUser: userCuts.length > 0, userCuts, unfinished };
     const observation = buildObservation(results, context, Date.now());
     this.#lastClusterId = observation.membershipSource?.clusterId ?? this.#lastClusterId;
     this.#rememberNodes(observation, results);
@@ -229,7 +233,8 @@ class NativeClusterPoller implements ClusterPoller {
 
   /** Probes one address. If that fails for a node of a local cluster, inspects its process to find the reason. */
   async #probeNode(url: string): Promise<ProbeResult> {
-    const node = this.#options.localCluster?.nodes.find((each) => each.url === url);
+    const cluster = this.#options.localCluster;
+    const node = cluster?.nodes.find((each) => each.url === url);
     // Report a pause only if the probe fails too. Some tools limit CPU time by pausing a process repeatedly, and such a
     // process still responds.
     const checkPaused = async () => node && (await findNodeProcess(node).catch(() => undefined))?.state === 'paused';
@@ -243,26 +248,15 @@ class NativeClusterPoller implements ClusterPoller {
     if (wasPaused || (response.type === 'silent' && (await checkPaused())))
       return { url, response: { type: 'paused', reason: 'its process is paused' } };
     // `refused` means that nothing listens at the address.
-    if ((response.type !== 'refused' && response.type !== 'starting') || node === undefined) return { url, response };
+    if ((response.type !== 'refused' && response.type !== 'starting') || !cluster || !node) return { url, response };
     const nodeProcess = await findNodeProcess(node).catch(toRaftError);
+    // If the lock cannot be read, the disk may be gone. That must not fail the poll: the other nodes can still serve.
+    if (nodeProcess instanceof RaftError || nodeProcess.state === 'stopped')
+      return { url, response: response.type === 'starting' ? response : await explainStop(node, cluster, nodeProcess) };
     // A node that waits to replace damaged data answers that it is starting. Only its lock shows the damage.
-    const isDamaged = 'waitReason' in nodeProcess && nodeProcess.waitReason !== undefined;
-    if (response.type === 'starting' && !isDamaged) return { url, response };
-    if (nodeProcess instanceof RaftError) {
-      // The node's lock file could not be read, so its disk may be gone. Report the node as stopped instead of
-      // failing the poll: the other nodes can still serve.
-      const { message, suggestions } = nodeProcess;
-      return { url, response: { type: 'stopped', reason: message.replace(/\.$/, ''), suggestions } };
-    }
-    if (nodeProcess.state === 'stopped') {
-      const cause = (await readLastError(node)) ?? { reason: '', stopCause: await readStopCause(node) };
-      return { url, response: { type: 'stopped', ...cause } };
-    }
-    // The process is running, but waits for its data to be repaired.
-    if (nodeProcess.waitReason !== undefined) {
-      const suggestions = [suggest('log repair', [node.name], 'shows what can be done')];
-      return { url, response: { type: 'starting', reason: nodeProcess.waitReason, suggestions, isDamaged: true } };
-    }
+    if (nodeProcess.waitReason !== undefined)
+      return { url, response: { type: 'starting', reason: nodeProcess.waitReason, isRebuilding: true } };
+    if (response.type === 'starting') return { url, response };
     if (nodeProcess.url === url) return { url, response: { type: 'starting', reason: 'it is not listening yet' } };
     // The node listens at a new address. Its own report shows which members know that address.
     const responseAtNewUrl = await this.#probeClient.fetchReport(nodeProcess.url, { timeoutMs: RESPONSE_TIMEOUT_MS });
@@ -299,6 +293,23 @@ class NativeClusterPoller implements ClusterPoller {
     }
     return { lastErrors, requestedStops };
   }
+}
+
+/** The directory shows what is wrong now. The last error is only history, and never keeps a node from being started. */
+async function explainStop(
+  node: ClusterNode,
+  cluster: Cluster,
+  lockResult: NodeProcess | RaftError,
+): Promise<ProbeFailure> {
+  // A command may have changed the node's entry since `raft top` read it.
+  const current = (await peekCluster(cluster.dir)) ?? cluster;
+  const { directory, reason } = await examineDirectory(current.nodes.find(({ id }) => id === node.id) ?? node, current);
+  const stopped = { type: 'stopped', directory } as const;
+  if (reason !== undefined) return { ...stopped, reason };
+  if (lockResult instanceof RaftError) return { ...stopped, reason: lockResult.message.replace(/\.$/, '') };
+  const error = await readLastError(node);
+  if (error !== undefined) return { ...stopped, reason: `its last run ended with "${error.reason}"` };
+  return { ...stopped, reason: '', stopCause: await readStopCause(node) };
 }
 
 /** Throws if no node accepts this client, because the state of the cluster is then unknown. */

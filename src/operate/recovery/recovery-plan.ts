@@ -6,7 +6,8 @@ import { RaftError } from '../../lib/errors.ts';
 import { compareBigInts, maxBigInt, minBigInt } from '../../lib/math.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { canMachinesMix, describeMachine, isDefinedName, WrongMachineError } from '../../raft/machine/machine-name.ts';
-import { readSurvivor, type Survivor } from './read-survivor.ts';
+import { readPredecessorIn, type Survivor } from './read-survivor.ts';
+import { type LeftOutDirectory, type NamedDirectory, readSurvivors } from './read-survivors.ts';
 import { canVote, canVoteAfterRepair, canWinElection, isOutdated, mayHaveRunAlone } from './vote-eligibility.ts';
 
 export interface RecoveryPlan {
@@ -27,6 +28,10 @@ export interface RecoveryPlan {
   readonly repairable: readonly Survivor[];
   /** Outdated survivors whose logs may have diverged. They rank last, and their commit indexes are not trusted. */
   readonly strayed: readonly Survivor[];
+  /** Damaged survivors with more entries than the best one, whose log can repair them. Empty if `repairable` is not. */
+  readonly improvable: readonly Survivor[];
+  /** The directories that are not among the survivors. `mayBeNewer`: it may have entries that the best one lacks. */
+  readonly leftOut: readonly (LeftOutDirectory & { readonly mayBeNewer: boolean })[];
   readonly differences: DiffSummary;
 }
 
@@ -38,20 +43,25 @@ export interface RecoveryPlan {
  * are not of the machine `machineName`.
  */
 export async function planRecovery(
-  directories: readonly { readonly name: string; readonly directory: string }[],
+  directories: readonly NamedDirectory[],
   machineName?: string,
 ): Promise<RecoveryPlan> {
-  const survivors: Survivor[] = [];
-  for (const { name, directory } of directories) survivors.push(await readSurvivor(name, directory));
+  const { survivors, leftOut } = await readSurvivors(directories);
   const [first] = survivors;
   if (first === undefined)
-    throw new RaftError('no-such-file', 'No node has any data left.', {
-      suggestions: [suggest('snapshot restore', [{ help: true }], 'starts a new cluster from a backup')],
-    });
+    throw new RaftError(
+      'no-such-file',
+      ['No node has any usable data left.', ...leftOut.map(({ name, reason }) => `${name}: ${reason}.`)].join('\n'),
+      {
+        suggestions: [
+          'If a disk is not mounted, or a directory was moved, put it back. Otherwise:',
+          suggest('snapshot restore', [{ help: true }], 'starts a new cluster from a backup'),
+        ],
+      },
+    );
   requireOneMachine(survivors, machineName);
   const fromOtherCluster = survivors.find(({ identity }) => identity.clusterId !== first.identity.clusterId);
-  if (fromOtherCluster !== undefined)
-    throw new RaftError('configuration', `${fromOtherCluster.name} and ${first.name} belong to different clusters.`);
+  if (fromOtherCluster !== undefined) throw await createMixedError(survivors, [first, fromOtherCluster]);
   const differences = await diffSurvivorLogs(rankSurvivors(survivors));
   // If the logs conflict, suspect every outdated survivor. Otherwise suspect only those that could commit alone.
   const possiblyDiverged = survivors.filter((each) =>
@@ -69,16 +79,47 @@ export async function planRecovery(
   const repairable: Survivor[] = [];
   if (!canElectLeader(voting))
     for (const survivor of others) if (await canVoteAfterRepair(survivor, best, survivors)) repairable.push(survivor);
+  const isRepairEnough = canElectLeader([...voting, ...repairable]);
   return {
     survivors: [best, ...others, ...strayed],
     safeThrough: computeSafeIndex(best, trusted),
     committedThrough: mostCommitted.committedThrough,
     voting,
     isMajority: canElectLeader(voting),
-    repairable: canElectLeader([...voting, ...repairable]) ? repairable : [],
+    repairable: isRepairEnough ? repairable : [],
+    improvable: isRepairEnough ? [] : repairable.filter(({ lastIndex }) => lastIndex > best.lastIndex),
+    leftOut: leftOut.map((each) => ({ ...each, mayBeNewer: mayBeNewer(each, best) })),
     strayed,
     differences,
   };
+}
+
+/** Suggests a plan only for a cluster that is known to have replaced the other. Any other may have been given up. */
+async function createMixedError(
+  survivors: readonly Survivor[],
+  pair: readonly [Survivor, Survivor],
+): Promise<RaftError> {
+  const message = `${pair[1].name} and ${pair[0].name} belong to different clusters.`;
+  const listNames = (clusterId: string | undefined) =>
+    survivors.flatMap(({ name, identity }) => (identity.clusterId === clusterId ? name : []));
+  for (const { name, directory, identity } of survivors) {
+    const predecessor = await readPredecessorIn(directory);
+    const givenUp = predecessor?.successorId === identity.clusterId ? listNames(predecessor.clusterId).join(', ') : '';
+    if (givenUp === '') continue;
+    return new RaftError('configuration', `${message} ${name} was recovered from the cluster of ${givenUp}.`, {
+      suggestions: [
+        `Do not start ${givenUp} on that data. To go on with the recovered cluster: ${suggest('recover plan', listNames(identity.clusterId))}`,
+      ],
+    });
+  }
+  return new RaftError('configuration', message, {
+    suggestions: ['Find out which cluster has your data, and name only its directories.'],
+  });
+}
+
+function mayBeNewer({ logEnd }: LeftOutDirectory, best: Survivor): boolean {
+  if (typeof logEnd === 'string') return logEnd === 'unknown';
+  return logEnd.lastTerm > best.lastTerm || logEnd.lastIndex > best.lastIndex;
 }
 
 /** Throws if the survivors' state machines differ. Their cluster ids may still match: those derive from the members. */

@@ -71,7 +71,7 @@ const ROWS: readonly Row[] = [
   {
     when: 'a node was removed',
     given: ['cluster stop reader', 'config remove reader'],
-    typed: ['status TLS', 'cluster start reader DIR'],
+    typed: ['status DIR', 'cluster start reader DIR'],
     prints: ['cluster remove reader'],
   },
   {

@@ -38,7 +38,7 @@ it("recovering a copy of a node leaves the node's local cluster alone", async ()
   await cp(dataDir, copy, { recursive: true });
 
   expect((await cluster.run('recover', 'plan', dataDir)).stdout).toMatch(/raft cluster down.*\n.*recover apply.*\n$/);
-  expect((await cluster.run('recover', 'plan', copy)).stdout).toContain('is a copy, recover the original instead');
+  expect((await cluster.run('recover', 'plan', copy)).stdout).toContain('is a copy, change the original instead');
   expect(await cluster.run('recover', 'apply', copy)).toMatchObject({
     code: 0,
     stdout: expect.stringContaining(`raft node run --data-dir ${copy}`),

@@ -18,7 +18,7 @@ it('a node of a local cluster that has lost its data rejoins with one command', 
   rmSync(dataDir, { recursive: true });
   expect(await cluster.run('cluster', 'start', 'node3')).toMatchObject({
     code: 65,
-    stderr: expect.stringContaining('raft node rejoin --data-dir'),
+    stderr: expect.stringMatching(/is mounted.*\n +raft node rejoin node3 /),
   });
 
   expect(await cluster.run('node', 'rejoin', 'node3', '--server', (await cluster.node('node1')).url)).toMatchObject({

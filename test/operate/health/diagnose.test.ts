@@ -1,19 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { diagnose } from '../../../src/operate/health/diagnose.ts';
+import type { Surroundings } from '../../../src/operate/advice/wording.ts';
 import { buildObservation, type ProbeResult } from '../../../src/operate/health/observation.ts';
 import type { Problem } from '../../../src/operate/health/overview.ts';
-import type { SuggestionContext } from '../../../src/operate/health/rules/run-rules.ts';
 import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import { member } from '../../cli/statuses.ts';
-import { latency, statsWith, threeNodes } from './reports.ts';
+import { findProblems, latency, statsWith, stopped, threeNodes } from './reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
-const HERE: SuggestionContext = { isLocal: true };
+const HERE: Surroundings = { isLocal: true };
 const { latencies, queues } = statsWith();
 const contact = { roundTrip: latency(1).recent, lagMs: 0, snapshotBytes: null };
 
 function problems(answers: readonly ProbeResult[], place = HERE): readonly Problem[] {
-  return diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), place);
+  return findProblems(buildObservation(answers, { knownNodes: KNOWN }, 0), place);
 }
 
 describe('a healthy cluster', () => {
@@ -85,8 +84,7 @@ describe('a node that does not answer', () => {
   });
 
   it('is one of several with a damaged log: each is named with its error', () => {
-    const stopped = (reason: string) =>
-      ({ type: 'stopped', reason, suggestions: ['raft log repair DIR'], isDamaged: true }) as const;
+    const damaged = (reason: string) => stopped('damaged', reason);
     const [up, two, three] = threeNodes({
       1: { status: { role: 'follower', leaderId: null } },
       2: null,
@@ -94,8 +92,8 @@ describe('a node that does not answer', () => {
     });
     const answers = [
       ...(up === undefined ? [] : [up]),
-      { url: two?.url ?? '', response: stopped('a.log is damaged') },
-      { url: three?.url ?? '', response: stopped('b.log is damaged') },
+      { url: two?.url ?? '', response: damaged('a.log is damaged') },
+      { url: three?.url ?? '', response: damaged('b.log is damaged') },
     ];
 
     expect(problems(answers)).toMatchObject([
@@ -118,7 +116,7 @@ describe('a node that does not answer', () => {
       type: 'starting',
       reason: 'its log is damaged, so it waits',
       suggestions,
-      isDamaged: true,
+      isRebuilding: true,
     } as const;
 
     expect(problems([{ url: one?.url ?? '', response: answer }, ...others])).toMatchObject([
@@ -126,7 +124,10 @@ describe('a node that does not answer', () => {
         code: 'no-quorum',
         message:
           'No quorum: node1 is starting (its log is damaged, so it waits); node2 lost data and cannot vote. A quorum needs 2 of 3 voters.',
-        suggestions: [expect.stringMatching(/^raft recover plan {3}# /)],
+        suggestions: [
+          expect.stringMatching(/^If the data of node2 still exists/),
+          expect.stringMatching(/^raft recover plan {3}# /),
+        ],
       },
     ]);
   });
@@ -139,10 +140,9 @@ describe('a node that does not answer', () => {
       message:
         'Writes are not possible: node1 and node2 have lost data and cannot vote. The loss was detected by node 4 (not a member).',
       suggestions: [
-        expect.stringMatching(/^If the lost data still exists: stop node1 and node2/),
-        expect.stringMatching(/^Otherwise stop all nodes, including node 4/),
-        'raft recover plan',
-        expect.stringMatching(/^If the cluster was bootstrapped again on purpose, leave the data of node 4/),
+        expect.stringMatching(/^If the data of node1 and node2 still exists/),
+        expect.stringMatching(/^raft recover plan /),
+        expect.stringMatching(/^Stop all nodes first\. Include the data of node 4 .* unless .* bootstrapped again/),
       ],
     });
   });
@@ -169,7 +169,11 @@ describe('a node that does not answer', () => {
       {
         code: 'no-quorum',
         message: 'No quorum: node1 is down; node2 lost data and cannot vote. A quorum needs 2 of 3 voters.',
-        suggestions: ['raft cluster start node1', 'raft recover plan   # if their data is permanently lost'],
+        suggestions: [
+          'raft cluster start node1',
+          expect.stringMatching(/^If the data of node2 still exists/),
+          'raft recover plan   # if their data is permanently lost',
+        ],
       },
     ]);
   });
@@ -205,7 +209,7 @@ describe('a node that does not answer', () => {
     const response = { type: 'starting', reason: 'it waits for its peers' } as const;
     const observation = buildObservation([{ url: 'http://node-1', response }], { knownNodes: [] }, 0);
 
-    expect(diagnose(observation, { isLocal: false })).toMatchObject([
+    expect(findProblems(observation, { isLocal: false })).toMatchObject([
       { code: 'no-quorum', message: 'node-1 is starting (it waits for its peers).', suggestions: [] },
     ]);
   });

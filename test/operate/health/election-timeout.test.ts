@@ -1,8 +1,7 @@
 import { expect, it } from 'vitest';
-import { diagnose } from '../../../src/operate/health/diagnose.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
 import { LATENCY_BOUNDS_MS, type ServiceStats } from '../../../src/raft/stats.ts';
-import { latency, statsWith, threeNodes } from './reports.ts';
+import { findProblems, latency, statsWith, threeNodes } from './reports.ts';
 
 const { latencies } = statsWith();
 const syncs = (ms: number) => ({ latencies: { ...latencies, disk: latency(ms) } });
@@ -15,7 +14,7 @@ function stalls(count: number) {
 /** The first suggestion about the timeout, if the nodes with these ids have these stats. */
 function findProposal(ids: readonly number[], stats: Partial<ServiceStats>, isLocal = true): string | undefined {
   const answers = threeNodes(Object.fromEntries(ids.map((id) => [id, { stats }])));
-  const problems = diagnose(buildObservation(answers, { knownNodes: [] }, 0), { isLocal });
+  const problems = findProblems(buildObservation(answers, { knownNodes: [] }, 0), { isLocal });
   expect(problems).not.toEqual([]);
   return problems.flatMap(({ suggestions }) => suggestions).find((text) => text.includes('--election-timeout-ms'));
 }
@@ -39,6 +38,6 @@ it.each([
 
 it('a longer timeout for clients is proposed if a write can exceed theirs', () => {
   const observation = buildObservation(threeNodes({ 1: { stats: syncs(3_000) } }), { knownNodes: [] }, 0);
-  const [problem] = diagnose(observation, { isLocal: true });
+  const [problem] = findProblems(observation, { isLocal: true });
   expect(problem?.suggestions).toContain('If writes time out, give them more time: --timeout 18');
 });

@@ -1,11 +1,10 @@
 import { expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { diagnose } from '../../../src/operate/health/diagnose.ts';
 import { countToleratedFailures } from '../../../src/operate/health/fault-tolerance.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
 import { hasLostData } from '../../../src/operate/health/voter-groups.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
-import { statsWith, threeNodes } from './reports.ts';
+import { findProblems, statsWith, threeNodes } from './reports.ts';
 
 it('a voter that has not copied its first configuration is not relied on in a failover', () => {
   const probes = threeNodes({ 3: { status: { members: [], lastIndex: 0 } } });
@@ -23,7 +22,7 @@ it('such a voter does not make it safe to restart a node that has lost its files
   const nodes = observation.nodes.map((node) =>
     node.id === '3' ? { ...node, awaitsConfiguration: true as const } : node,
   );
-  const problem = diagnose({ ...observation, nodes }, { isLocal: true }).find(({ code }) => code === 'log-lost');
+  const problem = findProblems({ ...observation, nodes }, { isLocal: true }).find(({ code }) => code === 'log-lost');
   expect(problem?.suggestions[0]).toContain('raft snapshot save');
 });
 

@@ -1,5 +1,7 @@
 import type { MemberStatus, NodeReport, NodeStatus } from '../../../src/client/protocol/schema.ts';
-import type { ProbeResult } from '../../../src/operate/health/observation.ts';
+import { diagnose } from '../../../src/operate/health/diagnose.ts';
+import type { ProbeFailure, ProbeResult } from '../../../src/operate/health/observation.ts';
+import type { Problem } from '../../../src/operate/health/overview.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import type { Latency, RecentLatency, ServiceStats } from '../../../src/raft/stats.ts';
 import { member, statusOf } from '../../cli/statuses.ts';
@@ -31,6 +33,11 @@ export function statsWith(change: Partial<ServiceStats> = {}): ServiceStats {
   };
 }
 
+/** What a poll finds for a local node that is down. */
+export function stopped(type: 'usable' | 'damaged' = 'usable', reason = ''): ProbeFailure {
+  return { type: 'stopped', reason, directory: { type, path: '/data' } };
+}
+
 interface Changes {
   readonly status?: Partial<NodeStatus>;
   readonly stats?: Partial<ServiceStats>;
@@ -51,7 +58,7 @@ export function threeNodes(changes: Readonly<Record<string, Changes | null>> = {
   return ids.map((id): ProbeResult => {
     const change = changes[id];
     const url = `http://node-${id}`;
-    if (change === null) return { url, response: { type: 'stopped', reason: '' } };
+    if (change === null) return { url, response: stopped() };
     const own: Partial<NodeStatus> = id === '1' ? {} : { role: 'follower' };
     const others = peers.filter((peer) => peer.id !== id);
     const report: NodeReport = {
@@ -60,4 +67,8 @@ export function threeNodes(changes: Readonly<Record<string, Changes | null>> = {
     };
     return { url, response: { type: 'report', report } };
   });
+}
+
+export function findProblems(...args: Parameters<typeof diagnose>): readonly Problem[] {
+  return diagnose(...args).problems;
 }

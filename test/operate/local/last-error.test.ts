@@ -12,13 +12,12 @@ it('the last error of a node is that of its last run, with what the node suggest
   expect(await readLastError({ outputPath: output })).toEqual({
     reason: 'The disk is full',
     suggestions: ['df -h'],
-    isDamaged: false,
   });
 
   writeFileSync(output, 'Error: a.log is damaged.\n  raft log repair node1\n', { flag: 'a' });
   expect(await readLastError({ outputPath: output })).toMatchObject({
     reason: 'a.log is damaged',
-    isDamaged: true,
+    suggestions: ['raft log repair node1'],
   });
 
   writeFileSync(output, '2026-12-24T08:01:00Z info node1 listens\n', { flag: 'a' });

@@ -170,6 +170,25 @@ it('starts from the log with all committed entries, even if another one has a la
   expect(plan).toMatchObject({ survivors: [{ name: '3' }, { name: '5' }], safeThrough: 4n });
 });
 
+it.each([
+  [[1, 1], false],
+  [[1, 1, 1], true],
+  [[1, 2], true],
+])('accounts for a log of the terms %j that names no node, and for every other voter', async (terms, mayBeNewer) => {
+  const directory = temporaryDirectory();
+  await createLog(directory, '1', [1, 1], 2);
+  await createLog(directory, '2', terms, 1);
+  rmSync(join(directory, '2', 'node.json'));
+
+  const plan = await planRecovery(['2', '1'].map((name) => ({ name, directory: join(directory, name) })));
+
+  expect(plan).toMatchObject({ survivors: [{ name: '1' }], leftOut: [{ name: '2', mayBeNewer }] });
+  const text = renderRecoveryPlan({ plan, cluster: undefined, machine: undefined }, []);
+  expect(text.match(/was not examined/g)).toHaveLength(5);
+  expect(text.includes('needs --force')).toBe(mayBeNewer);
+  expect(text).not.toContain('no other intact log');
+});
+
 it('promises no more than the only intact log has', async () => {
   const directory = temporaryDirectory();
   await createLog(directory, '3', [1, 1, 2, 2], 4);
@@ -223,7 +242,7 @@ it('does not start from a node that has lost its disk and gone on with another h
     strayed: [{ name: '1' }],
     safeThrough: 2n,
   });
-  expect(renderRecoveryPlan(plan)).toMatch(
+  expect(renderRecoveryPlan({ plan, cluster: undefined, machine: undefined }, [])).toMatch(
     /Only the writes in 2's log are preserved\.\nTo keep the writes of 1 instead.*\n {2}raft recover plan 1\n/,
   );
 });
@@ -375,3 +394,37 @@ describe('a directory is read as its node would find it', () => {
 function members(...ids: string[]): readonly Member[] {
   return ids.map((id) => ({ id: nodeId(id), url: null, incarnation: null }));
 }
+
+it('counts what a sole voter has committed, although it has lost its node.json', async () => {
+  const directory = temporaryDirectory();
+  const alone = createConfiguration({ voters: [{ id: nodeId('1'), url: 'http://1', incarnation: 'lost' }] });
+  await createLog(directory, '1', [1, [1, alone], 1], 3);
+  await createLog(directory, '2', [1], 1);
+  rmSync(join(directory, '1', 'node.json'));
+
+  const plan = await planRecovery(
+    ['1', '2'].map((name) => ({
+      name,
+      directory: join(directory, name),
+      expected: { id: nodeId(name), clusterId: 'cluster', peers: [] },
+    })),
+  );
+
+  expect(plan).toMatchObject({ survivors: [{ name: '1' }, { name: '2' }], safeThrough: 3n, isMajority: false });
+});
+
+it('takes a named directory with other files for one that may hide a log, and an empty one for empty', async () => {
+  const directory = temporaryDirectory();
+  await createLog(directory, '1', [1], 1);
+  await createLog(join(directory, 'above'), '2', [1, 1], 2);
+  mkdirSync(join(directory, 'empty'));
+
+  const { leftOut } = await planRecovery(
+    ['1', 'above', 'empty'].map((name) => ({ name, directory: join(directory, name) })),
+  );
+
+  expect(leftOut).toMatchObject([
+    { name: 'above', mayBeNewer: true },
+    { name: 'empty', mayBeNewer: false },
+  ]);
+});

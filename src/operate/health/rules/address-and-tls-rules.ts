@@ -11,13 +11,13 @@ import { suggest } from '../../../lib/text/suggestion.ts';
 import { DAY_MS } from '../../../lib/time.ts';
 import { isDueForRenewal, RENEW_AUTHORITY_SUGGESTION } from '../../../net/tls/validity.ts';
 import { isUserMachine } from '../../../raft/machine/machine-name.ts';
-import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../finding.ts';
+import { type Finding, findDenial, formatNodeNames, PLANNED_STEPS, type Suggestion } from '../finding.ts';
 import { isTunnelled, mayBeLinkFailure } from '../indirect-nodes.ts';
 import { hasProbeFailure, isRunning, type Observation, type ObservedNode, type ProbeFailure } from '../observation.ts';
 import { isCutOffFromLeader } from './availability-rules.ts';
 
 /** Reports nodes of another cluster at this cluster's addresses. */
-export function findOtherClusters({ nodes, leader }: Observation): readonly Finding[] {
+export function findOtherClusters({ nodes, leader, predecessor }: Observation): readonly Finding[] {
   const foreignNodes = nodes.filter((node) => hasProbeFailure(node, 'foreign'));
   const [first] = foreignNodes;
   if (first === undefined) return [];
@@ -28,7 +28,7 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
   }
   // If neither our nodes nor the foreign ones have ever committed an entry, they probably never formed a cluster.
   const haveNeverCommitted =
-    foreignNodes.every(({ probeFailure }) => probeFailure?.isResponderNew === true) &&
+    foreignNodes.every(({ probeFailure }) => probeFailure?.foreignReport?.status.commitIndex === 0) &&
     respondingNodes.every(({ report }) => report.status.commitIndex === 0);
   if (leader === null && haveNeverCommitted) {
     const message = `${formatNodeNames([...respondingNodes, ...foreignNodes])} were started with different --peers, so they do not form a cluster.`;
@@ -40,14 +40,21 @@ export function findOtherClusters({ nodes, leader }: Observation): readonly Find
     ({ id, probeFailure }) => id === null || probeFailure?.responderId === id,
   );
   if (otherClusterNodes.length === 0) return [];
-  const message = `${formatNodeNames(otherClusterNodes)} ${otherClusterNodes.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${formatNodeNames(respondingNodes)}, so they reject each other's connections.`;
-  const leaderNode = respondingNodes.find(({ report }) => report === leader);
-  const suggestions = [
-    `${formatPortCheckCommand(otherClusterNodes[0] ?? first)}. Does it use the right directory?`,
-    ...suggestRejoins(respondingNodes, leaderNode, otherClusterNodes),
-    // Restoring all nodes of a cluster that has a leader would undo the writes since the backup.
-    ...(leaderNode === undefined ? RESTORE_ONCE_SUGGESTIONS : []),
-  ];
+  const [own, others] = [formatNodeNames(respondingNodes), formatNodeNames(otherClusterNodes)];
+  const reports = otherClusterNodes.flatMap(({ probeFailure }) => probeFailure?.foreignReport ?? []);
+  const isPredecessor = reports.every(({ status }) => status.clusterId === predecessor?.clusterId);
+  const isSuccessor = reports.some(
+    ({ recoveredFrom }) => recoveredFrom?.clusterId === respondingNodes[0]?.report.status.clusterId,
+  );
+  const message = [
+    `${others} ${otherClusterNodes.length === 1 ? 'belongs' : 'belong'} to a different cluster than ${own}, so they reject each other's connections.`,
+    ...(isPredecessor ? [`The cluster of ${own} was recovered from that of ${others}.`] : []),
+    ...(isSuccessor ? [`The cluster of ${others} was recovered from that of ${own}.`] : []),
+    ...(leader !== null && reports.some(({ status }) => status.leaderId !== null) ? ['Both have a leader.'] : []),
+  ].join(' ');
+  // Restoring all nodes of a cluster that has a leader would undo the writes since the backup.
+  const mayBeRestored = leader === null && !isPredecessor && !isSuccessor;
+  const suggestions: readonly Suggestion[] = [PLANNED_STEPS, ...(mayBeRestored ? RESTORE_ONCE_SUGGESTIONS : [])];
   return [{ code: 'other-cluster', nodes: otherClusterNodes, message, suggestions }];
 }
 
@@ -55,50 +62,6 @@ const RESTORE_ONCE_SUGGESTIONS: readonly Suggestion[] = [
   'Was a backup restored on each host? Restore it only once, and copy one directory to each node:',
   suggest('snapshot restore', [{ help: true }]),
 ];
-
-/**
- * Offers a rejoin to each cluster that has a leader. Neither size nor index shows which one to keep: a recovered node
- * is alone, and restoring an old backup raises the index. A local cluster is always the one to keep.
- */
-function suggestRejoins(
-  ownNodes: readonly ObservedNode[],
-  ownLeader: ObservedNode | undefined,
-  otherNodes: readonly ObservedNode[],
-): readonly Suggestion[] {
-  const otherTarget = otherNodes.find(({ probeFailure }) => probeFailure?.hasResponderLeader);
-  if (ownLeader === undefined && otherTarget === undefined) return [];
-  const leaderless = ownLeader === undefined ? ownNodes : otherTarget === undefined ? otherNodes : [];
-  const checks = [
-    'Find out which cluster has your data: read from each with --stale, and only one address in --server.',
-    ...(leaderless.length === 0
-      ? []
-      : [`To keep the data of ${formatNodeNames(leaderless)}, first start or recover that cluster: it has no leader.`]),
-  ];
-  return [
-    ...checks.map((nonLocalText) => ({ nonLocalText })),
-    ...(ownLeader === undefined ? [] : otherNodes.map((node) => suggestRejoin(node, ownLeader))),
-    ...(otherTarget === undefined ? [] : ownNodes.map((node) => ({ nonLocalText: formatRejoin(node, otherTarget) }))),
-  ];
-}
-
-function suggestRejoin(node: ObservedNode, target: ObservedNode): Suggestion {
-  return {
-    localCommand: suggest(
-      'node rejoin',
-      [node.name],
-      'if nobody uses the other cluster: moves its data aside, and resyncs from the others',
-    ),
-    fallbackText: formatRejoin(node, target),
-  };
-}
-
-function formatRejoin({ name }: ObservedNode, target: ObservedNode): string {
-  return suggest(
-    'node rejoin',
-    [{ 'data-dir': 'DIR', server: target.url }],
-    `to keep the data of ${target.name}: stop ${name} and run this on its host, which moves its data aside`,
-  );
-}
 
 /**
  * Reports members that run at an address other than the configured one. With a leader, the fix is a configuration
@@ -125,7 +88,7 @@ export function findMovedNodes({ leader, nodes, peerProbes }: Observation): read
     const expectation = isOnlyVoter(node) ? 'the configuration lists' : 'the others expect';
     const addressText = `${node.name} is running at ${getUrl(node)}, but ${expectation} it at ${configuredUrl}`;
     if (leader !== null) {
-      const correction = suggest('config add', [`${node.id}=${getUrl(node)}`]);
+      const correction = { action: 'add', nodes: [node], url: getUrl(node), risk: 'safe' } as const;
       if (!isOnlyVoter(node) && !isCutOffFromLeader(node, leader)) return [];
       return [{ code: 'node-moved', nodes: [node], message: `${addressText}.`, suggestions: [correction] }];
     }
@@ -171,7 +134,7 @@ export function findOtherPrograms({ nodes }: Observation, diagnosed: ReadonlySet
       code: 'other-program',
       nodes: [node],
       message: `${node.name} is not at its address: ${node.probeFailure?.reason}.`,
-      suggestions: [...suggestIfReplaced(node, nodes), formatPortCheckCommand(node)],
+      suggestions: [...suggestIfReplaced(node, nodes), PLANNED_STEPS],
     }));
 }
 
@@ -185,12 +148,6 @@ function suggestIfReplaced(node: ObservedNode, nodes: readonly ObservedNode[]): 
   return [suggest('config remove', [node.id], `if ${responder.name} has replaced it`)];
 }
 
-function formatPortCheckCommand({ url }: ObservedNode): string {
-  const { port, protocol } = new URL(url);
-  const defaultPort = protocol === 'https:' ? '443' : '80';
-  return `ss -ltnp 'sport = :${port || defaultPort}'   # on its host: shows the process that listens on the port`;
-}
-
 /** Reports nodes whose configuration has the wrong address for the leader. They accept no messages from it. */
 export function findWrongLeaderAddresses({ leader, nodes }: Observation): readonly Finding[] {
   if (leader === null) return [];
@@ -202,15 +159,7 @@ export function findWrongLeaderAddresses({ leader, nodes }: Observation): readon
     const assumedLeaderUrl = findLeaderAddress(node.report);
     if (assumedLeaderUrl == null || assumedLeaderUrl === leaderUrl || !isCutOffFromLeader(node, leader)) return [];
     const message = `${node.name} does not follow ${leaderName}, the leader: it uses the address ${assumedLeaderUrl} for the leader, not ${leaderUrl}.`;
-    const suggestion = {
-      localCommand: suggest('node rejoin', [node.name]),
-      fallbackText: suggest(
-        'node rejoin',
-        [{ 'data-dir': 'DIR', server: leaderUrl }],
-        `on ${node.name}, once it is stopped`,
-      ),
-    };
-    return [{ code: 'wrong-address', nodes: [node], message, suggestions: [suggestion] }];
+    return [{ code: 'wrong-address', nodes: [node], message, suggestions: [PLANNED_STEPS] }];
   });
 }
 
@@ -261,10 +210,7 @@ function suggestCertificateFix(
       ['FILE'],
       `compare the certificates of ${node.name} and ${suspectRejecterName}: they need the same authority`,
     );
-  return {
-    authorityCommand: 'tls renew',
-    fallbackText: suggest('tls renew', [], `then copy the new file of ${node.name} to its host`),
-  };
+  return { action: 'renew', nodes: [node], risk: 'safe' };
 }
 
 /** Reports nodes that other members reach but this host does not. The cluster itself is not affected. */
@@ -289,10 +235,6 @@ export function findExpiringCertificates({ nodes }: Observation): readonly Findi
     if (certificate === undefined || !isDueForRenewal(certificate, stats.atMs)) return [];
     return [{ node, leftMs: certificate.endsMs - stats.atMs, authority: certificate.authority }];
   });
-  const suggestion: Suggestion = {
-    authorityCommand: 'tls renew',
-    fallbackText: suggest('tls renew', [], 'then copy the new files over the old ones on each host'),
-  };
   return [...new Set(expiring.map(({ authority }) => authority))].map((authority) => {
     const group = expiring.filter((each) => each.authority === authority);
     const [affected, remainingMs] = [group.map(({ node }) => node), group.map(({ leftMs }) => leftMs)];
@@ -301,7 +243,8 @@ export function findExpiringCertificates({ nodes }: Observation): readonly Findi
       authority === undefined
         ? `The ${affected.length === 1 ? 'certificate' : 'certificates'} of ${names} ${describeExpiry(remainingMs)}.`
         : `The certificate of the CA ${authority}, used by ${names}, ${describeExpiry([Math.min(...remainingMs)])}.`;
-    const suggestions = [authority === undefined ? suggestion : RENEW_AUTHORITY_SUGGESTION];
+    const renewal = { action: 'renew', nodes: affected, risk: 'safe' } as const;
+    const suggestions = [authority === undefined ? renewal : RENEW_AUTHORITY_SUGGESTION];
     return { code: 'certificate-expires', nodes: affected, message, suggestions };
   });
 }

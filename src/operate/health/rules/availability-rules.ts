@@ -9,15 +9,15 @@ import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
 import { MINUTE_MS } from '../../../lib/time.ts';
 import { getQuorumSize } from '../../../raft/model/configuration.ts';
+import type { PlannedStep } from '../../advice/steps.ts';
 import { findBetterElectionTimeoutMs, proposeElectionTimeoutMs, suggestElectionTimeout } from '../election-timeout.ts';
 import {
   describeMissingNodes,
   describeProbeFailure,
   type Finding,
   formatNodeNames,
-  hasDamagedData,
+  PLANNED_STEPS,
   type Suggestion,
-  suggestRestarts,
 } from '../finding.ts';
 import { canReach, hasRunLongEnough } from '../links.ts';
 import {
@@ -45,30 +45,10 @@ const BLOCKED_ELECTION_TIMEOUTS = 12;
 /** A node that receives entries from the leader acknowledges them within this time. */
 const CONTACT_TIMEOUT_MS = 3_000;
 
-const RECOVER_IF_LOST_SUGGESTION: Suggestion = {
-  localCommand: suggest('recover plan', [], 'if their data is permanently lost'),
-  fallbackText: suggest('recover plan', ['DIR'], 'if their data is permanently lost'),
-};
-
-/** Suggested if nodes have lost data. The command compares all logs: each may have entries that the others lack. */
-const REPAIR_SUGGESTION: Suggestion = {
-  localCommand: suggest('recover plan', [], 'compares the data of all nodes, and shows how to restore quorum'),
-  fallbackText: suggest(
-    'recover plan',
-    ['DIR', 'DIR'],
-    'with copies of all data directories: shows how to restore quorum',
-  ),
-};
-
 /** For when the nodes may be healthy and only this host is cut off. */
 const OTHER_HOST_SUGGESTION = "Run this command on another host: this one's network may be down or slow.";
 
 const TUNNEL_SUGGESTION = 'If you use a tunnel, the nodes may be running: reopen it, or forward it to another node.';
-
-export const HEAL_SUGGESTION: Suggestion = {
-  localCommand: suggest('cluster heal'),
-  fallbackText: suggest('cluster heal'),
-};
 
 /** A new node that asks to join becomes a member within this time after it starts. */
 const JOIN_GRACE_MS = 10_000;
@@ -107,10 +87,10 @@ export function findLostQuorum(observation: Observation, diagnosed: ReadonlySet<
     const reasons = describeMissingNodes(nodesWithoutReport, { isTotalOutage });
     const message = isTotalOutage ? `${subject} answers: ${reasons}.` : `${reasons}.`;
     const mayBeCutOff = nodesWithoutReport.every((node) => hasProbeFailure(node, ...NO_RESPONSE_FAILURES));
-    const suggestions = [
+    const suggestions: readonly Suggestion[] = [
       ...(mayBeCutOff ? [OTHER_HOST_SUGGESTION] : []),
-      ...suggestRestarts(nodesWithoutReport),
       ...(isTotalOutage && nodes.every(({ id }) => id === null) ? [TUNNEL_SUGGESTION] : []),
+      PLANNED_STEPS,
     ];
     return [{ code: 'no-quorum', nodes: nodesWithoutReport, message, suggestions }];
   }
@@ -145,13 +125,11 @@ export function findLostQuorum(observation: Observation, diagnosed: ReadonlySet<
   ];
   const message = `No quorum: ${reasons.join('; ')}. ${describeNeededQuorum(membershipSource.members, largestGroup, nodes)}`;
   const isOnlyPartitioned = absentVoters.length === 0 && outdated.length === 0;
-  // Suggest a repair only if all absent nodes are damaged. Otherwise a restart may restore the quorum.
-  const needsRepair = !isOnlyPartitioned && absentVoters.every(hasDamagedData);
-  const suggestions = [
-    ...(isCutByUser && partitioned.length > 0 ? [HEAL_SUGGESTION] : []),
-    ...(needsRepair ? [REPAIR_SUGGESTION] : suggestRestarts(absentVoters.filter((node) => !diagnosed.has(node)))),
-    ...(isOnlyPartitioned && !isCutByUser ? [suggestConnectionTest(blockedSenders, blockedTargets)] : []),
-    ...(isOnlyPartitioned || needsRepair ? [] : [RECOVER_IF_LOST_SUGGESTION]),
+  const suggestions: readonly Suggestion[] = [
+    ...(partitioned.length === 0 || (isCutByUser && !isOnlyPartitioned)
+      ? []
+      : [suggestReconnection(blockedSenders, blockedTargets, isCutByUser)]),
+    ...(isOnlyPartitioned ? [] : ([PLANNED_STEPS] as const)),
   ];
   const affected = [...absentVoters, ...outdated, ...partitioned];
   return [{ code: isOnlyPartitioned ? 'partition' : 'no-quorum', nodes: affected, message, suggestions }];
@@ -175,12 +153,22 @@ function describeNeededQuorum(
   return `A membership change is in joint consensus, which needs two majorities. ${missing.join(' ')}`;
 }
 
-/** Suggests a command that tests the connection from the first node of one list to the first node of the other. */
-export function suggestConnectionTest([from]: readonly ObservedNode[], [to]: readonly ObservedNode[]): string {
+/** Returns the step for nodes that cannot reach others. A test is from the first of one list to the first of the other. */
+export function suggestReconnection(
+  senders: readonly ObservedNode[],
+  [to]: readonly ObservedNode[],
+  isCutByUser = false,
+): PlannedStep {
+  if (isCutByUser) return { action: 'heal', nodes: senders, risk: 'safe' };
   // Test the address in the source node's own configuration: it may be a name that does not resolve there.
-  const member = from?.report?.status.members.find(({ id }) => id === to?.id);
-  const url = member?.url ?? to?.url ?? '';
-  return `curl -m 2 ${url.startsWith('https:') ? '-k ' : ''}${quoteShellArg(`${url}/raft/id`)}   # on ${from?.name}: does it answer within a second?`;
+  const member = senders[0]?.report?.status.members.find(({ id }) => id === to?.id);
+  return {
+    action: 'check',
+    check: 'link',
+    nodes: senders.slice(0, 1),
+    url: member?.url ?? to?.url ?? '',
+    risk: 'none',
+  };
 }
 
 /** Reports a membership change (§6) that is waiting for unresponsive nodes. */
@@ -190,7 +178,7 @@ export function findStuckMembershipChange({ leader, nodes }: Observation): reado
   const missing = nodes.filter(({ id, report }) => id !== null && waitsFor.includes(id) && report === null);
   if (missing.length === 0) return [];
   const message = `The membership change is stuck waiting for ${formatNodeNames(missing)}, which ${describeProbeFailure(missing)}.`;
-  return [{ code: 'change-stuck', nodes: missing, message, suggestions: suggestRestarts(missing) }];
+  return [{ code: 'change-stuck', nodes: missing, message, suggestions: [PLANNED_STEPS] }];
 }
 
 /** Reports each unresponsive member that no earlier rule, such as the one for lost quorum, has explained. */
@@ -212,7 +200,7 @@ export function findMissingNodes(observation: Observation, diagnosed: ReadonlySe
       code: node.state === 'paused' || node.state === 'silent' ? 'node-paused' : 'node-down',
       nodes: [node],
       message: `${subject} ${describeProbeFailure([node])}.${causeNote}${leaderNote}`,
-      suggestions: suggestRestarts([node]),
+      suggestions: [PLANNED_STEPS],
     };
   });
 }
@@ -244,7 +232,7 @@ export function findPartitionedFollowers(
     leaderNodes.every((leaderNode) => canReach(node, leaderNode) === true),
   );
   const [from, to] = isLeaderReachable ? [leaderNodes, cutOff] : [cutOff, leaderNodes];
-  const suggestion = isCutByUser ? HEAL_SUGGESTION : isUnresolved ? dnsSuggestion : suggestConnectionTest(from, to);
+  const suggestion = isUnresolved && !isCutByUser ? dnsSuggestion : suggestReconnection(from, to, isCutByUser);
   return [{ code: 'partition', nodes: cutOff, message, suggestions: [suggestion] }];
 }
 
@@ -274,7 +262,7 @@ export function findBlockedElection(observation: Observation): readonly Finding[
   const message =
     `No leader: ${formatNodeNames(truncated)} truncated entries that may have been acknowledged. ` +
     'Only a node that still has those entries can be elected.';
-  return [{ code: 'no-leader', nodes: truncated, message, suggestions: [REPAIR_SUGGESTION] }];
+  return [{ code: 'no-leader', nodes: truncated, message, suggestions: [PLANNED_STEPS] }];
 }
 
 /** Reports an election in progress, if no earlier rule explains why there is no leader. */
@@ -344,7 +332,7 @@ export function findUnresponsiveLeader(
       ? `Check ${node.name}'s host: the node may have reached its open file limit (ulimit -n), or be overloaded.`
       : `curl -m 2 ${node.url.startsWith('https:') ? '-k ' : ''}${quoteShellArg(`${node.url}/raft/id`)}   # from here: is there a firewall in between?`;
   const otherVoters = nodes.filter((other) => other !== node && canVote(other) && !other.awaitsConfiguration);
-  const suggestions = [suggest('leader transfer'), checkSuggestion];
+  const suggestions: Suggestion[] = [{ action: 'transfer', nodes: [node], risk: 'safe' }, checkSuggestion];
   if (isMajority(otherVoters, membershipSource?.members ?? []))
     suggestions.push(`If neither helps, restart ${node.name}: the others then elect another leader.`);
   return [{ code: 'leader-silent', nodes: [node], message, suggestions }];
@@ -373,7 +361,7 @@ export function findMajorityOutOfReach(
   const [first] = unreachable;
   const tls = first?.url.startsWith('https:') && 'FILE';
   const checkSuggestion = suggest('status', [{ server: first?.url, tls }], `on ${first?.name}: is it running?`);
-  return [{ code: 'no-quorum', nodes: unreachable, message, suggestions: [checkSuggestion] }];
+  return [{ code: 'no-quorum', nodes: unreachable, message, suggestions: [checkSuggestion, PLANNED_STEPS] }];
 }
 
 /** Reports why nodes have not finished joining, even if they are no members yet. Other rules explain a missing leader. */
@@ -404,7 +392,6 @@ export function findNodesNotAdded({ nodes, leader, membershipSource }: Observati
   const isBeingAdded = (id: string): boolean =>
     membershipSource?.members.some((member) => member.id === id) === true ||
     leader?.status.configuration.waitsFor.includes(id) === true;
-  const server = membershipSource === null ? 'URL' : undefined;
   return nodes
     .filter(isRunning)
     .filter(({ report: { status, stats } }) => status.members.length === 0 && stats.uptimeMs >= JOIN_GRACE_MS)
@@ -414,11 +401,7 @@ export function findNodesNotAdded({ nodes, leader, membershipSource }: Observati
       nodes: [node],
       message: `${node.name} is running, but has not been added to the cluster.`,
       suggestions: [
-        suggest(
-          'config add',
-          [`${node.report.status.id}=${node.url}`, { server }],
-          server && 'the address of a member',
-        ),
+        { action: 'add', nodes: [node], url: node.url, needsServer: membershipSource === null, risk: 'safe' },
       ],
     }));
 }

@@ -2,14 +2,7 @@
 // under a running node, and state machines that differ.
 
 import { suggest } from '../../../lib/text/suggestion.ts';
-import {
-  type Finding,
-  formatNodeNames,
-  hasDamagedData,
-  listNodeNames,
-  type Suggestion,
-  suggestRestarts,
-} from '../finding.ts';
+import { type Finding, formatNodeNames, listNodeNames, PLANNED_STEPS, type Suggestion } from '../finding.ts';
 import { isRunning, listMemberNodes, type Observation, type ObservedNode } from '../observation.ts';
 import { canVote, hasLostData, isMajority } from '../voter-groups.ts';
 
@@ -56,20 +49,11 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
   // A witness is the peer that detected the data loss. Nodes of release 0.2.0 do not report it.
   const witnesses = formatWitnessNames(outdated, nodes) || 'another node';
   if (membershipSource.members.length === 1) return [reportStoppedSoleVoter(outdated, witnesses)];
-  const [have, them] = outdated.length === 1 ? ['has', 'it'] : ['have', 'them'];
+  const have = outdated.length === 1 ? 'has' : 'have';
   const message = `Writes are not possible: ${formatNodeNames(outdated)} ${have} lost data and cannot vote. The loss was detected by ${witnesses}.`;
-  const suggestions = [
-    `If the lost data still exists: stop ${formatNodeNames(outdated)}, put it back, and start ${them} again.`,
-    `Otherwise stop all nodes, including ${witnesses}, and continue from the best data that is left:`,
-    {
-      localCommand: suggest('recover plan'),
-      fallbackText: suggest(
-        'recover plan',
-        ['DIR', 'DIR'],
-        'with copies of all data directories, even of former members',
-      ),
-    },
-    `If the cluster was bootstrapped again on purpose, leave the data of ${witnesses} out of the plan.`,
+  const suggestions: readonly Suggestion[] = [
+    PLANNED_STEPS,
+    `Stop all nodes first. Include the data of ${witnesses} in the plan, unless the cluster was bootstrapped again on purpose.`,
   ];
   return [{ code: 'no-quorum', nodes: outdated, message, suggestions }];
 }
@@ -94,15 +78,7 @@ export function findOutdatedNodes(observation: Observation, diagnosed: ReadonlyS
     const witnesses = formatWitnessNames([node], observation.nodes);
     const evidence = witnesses === '' ? '' : ` The loss was detected by ${witnesses}.`;
     const message = `${node.name} does not vote: it has lost data, or was restored from an older copy.${evidence}`;
-    const suggestion = {
-      localCommand: suggest('node rejoin', [node.name]),
-      fallbackText: suggest('node rejoin', [{ 'data-dir': 'DIR' }], `on ${node.name}`),
-    };
-    // A rejoin picks the leader's side, and needs a quorum, which the conflict may have cost.
-    const suggestions = observation.nodes.some(hasLogConflict)
-      ? ['First follow the steps for the log conflict. If this node is still reported then, rejoin it.', suggestion]
-      : [suggestion];
-    return { code: 'node-outdated', nodes: [node], message, suggestions };
+    return { code: 'node-outdated', nodes: [node], message, suggestions: [PLANNED_STEPS] };
   });
 }
 
@@ -146,10 +122,14 @@ export function findLostLogs({ nodes, membershipSource }: Observation): readonly
   const nodesToStart = isMajority(intact, members)
     ? []
     : nodes.filter((node) => !isRunning(node) && !hasDamagedData(node));
-  const suggestions = isMajority([...intact, ...nodesToStart], members)
-    ? [...suggestRestarts(nodesToStart), suggestRestartToCopyLog(nodesWithoutLog, nodesToStart)]
+  const suggestions: readonly Suggestion[] = isMajority([...intact, ...nodesToStart], members)
+    ? [suggestRestartToCopyLog(nodesWithoutLog, nodesToStart)]
     : SAVE_AND_RESTORE_SUGGESTIONS;
   return [{ code: 'log-lost', nodes: nodesWithoutLog, message, suggestions }];
+}
+
+function hasDamagedData({ probeFailure }: ObservedNode): boolean {
+  return probeFailure?.isRebuilding === true || ['empty', 'damaged'].includes(probeFailure?.directory?.type ?? '');
 }
 
 /** After a restart, a node copies the log from the others. That needs a quorum, so `nodesToStart` go first. */

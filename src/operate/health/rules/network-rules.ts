@@ -4,7 +4,7 @@ import { toHostPort } from '../../../client/addresses.ts';
 import { stripScheme } from '../../../lib/node-url.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { canSurviveWithout } from '../fault-tolerance.ts';
-import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
+import { type Finding, formatNodeNames } from '../finding.ts';
 import { canReach } from '../links.ts';
 import {
   getElectionTimeoutMs,
@@ -18,7 +18,7 @@ import { isStalling } from '../process-load.ts';
 import { STARTUP_GRACE_MS } from '../slow-writes.ts';
 import { canVote, isMajority } from '../voter-groups.ts';
 import { listNodesBeyondLeader } from '../write-quorum.ts';
-import { HEAL_SUGGESTION, isCutOffFromLeader, suggestConnectionTest } from './availability-rules.ts';
+import { isCutOffFromLeader, suggestReconnection } from './availability-rules.ts';
 
 /** Only the first few broken links are listed, because they are repaired one at a time. */
 const LISTED_LINKS_MAX = 3;
@@ -57,7 +57,7 @@ export function findCutOffLeader(observation: Observation): readonly Finding[] {
   if (leader === null || running.length === 0 || isMajority(reached, leader.status.members)) return [];
   const nodes = members.filter(({ report }) => report === leader);
   const message = `${formatNodeNames(nodes)}, the leader, has no majority: it cannot reach ${formatNodeNames(beyond)}.`;
-  const suggestion = isCutByUser ? HEAL_SUGGESTION : suggestConnectionTest(nodes, running);
+  const suggestion = suggestReconnection(nodes, running, isCutByUser);
   return [{ code: 'partition', nodes, message, suggestions: [suggestion] }];
 }
 
@@ -96,9 +96,10 @@ export function findBrokenLinks(observation: Observation): readonly Finding[] {
       code: 'partition',
       nodes: sharedEnds.length > 0 ? sharedEnds : ends,
       message: `${clauses.join(', ')}.${riskNote}`,
-      suggestions: isCutByUser
-        ? [HEAL_SUGGESTION]
-        : [suggestConnectionTest([firstLink.from], [firstLink.to]), suggestFirewallCheck(firstLink)],
+      suggestions: [
+        suggestReconnection([firstLink.from], [firstLink.to], isCutByUser),
+        ...(isCutByUser ? [] : [suggestFirewallCheck(firstLink)]),
+      ],
     },
   ];
 }
@@ -109,7 +110,7 @@ function describeBrokenLink({ from, to, worksInReverse }: BrokenLink): string {
   return `${from.name} cannot reach ${to.name} within a second${reverseNote}`;
 }
 
-function suggestFirewallCheck({ from, to, worksInReverse }: BrokenLink): Suggestion {
+function suggestFirewallCheck({ from, to, worksInReverse }: BrokenLink): string {
   const reverseNote = worksInReverse === false ? `, and ${to.name} to ${stripScheme(from.url)}` : '';
   return `Make sure that ${from.name} can connect to ${stripScheme(to.url)}${reverseNote}: check firewalls, routes and packet loss.`;
 }

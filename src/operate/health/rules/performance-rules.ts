@@ -22,7 +22,7 @@ import {
 import { detectSlowWrites, STARTUP_GRACE_MS, STUCK_WRITE_MS } from '../slow-writes.ts';
 import { describeBusiestClient, isHeavyTraffic } from '../traffic.ts';
 import { hasWriteQuorum, isReplicationStuck, listNodesBeyondLeader } from '../write-quorum.ts';
-import { suggestConnectionTest } from './availability-rules.ts';
+import { suggestReconnection } from './availability-rules.ts';
 
 /** A node is behind if its replication lag, or the number of entries it has yet to apply, reaches these limits. */
 const BEHIND_LAG_MS = 2_000;
@@ -106,7 +106,7 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     const cause = `its disk is slow${isWriteStuck ? ' or hung' : ''}${mayLackCpu ? ', or it is short of CPU' : ''}`;
     const message = `fsync on ${nodeLabel} ${symptom}: ${cause}.`;
     const suggestions = [
-      ...(isLeader && wouldTransferHelp ? [suggest('leader transfer')] : []),
+      ...(isLeader && wouldTransferHelp ? [{ action: 'transfer', nodes: [node], risk: 'safe' } as const] : []),
       ...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)),
       ...suggestClientTimeout(stats.latencies.disk.recent.p50Ms ?? 0),
       `iostat -x 1   # on ${node.name}`,
@@ -204,7 +204,7 @@ export function findLaggingNodes(observation: Observation, diagnosed: ReadonlySe
     const { status, stats } = node.report;
     const { lagMs = null, snapshotBytes = null } = leader?.stats.peers.find(({ id }) => id === node.id) ?? {};
     const missingEntries = (leader?.status.lastIndex ?? 0) - status.lastIndex;
-    const reportBehind = (message: string, suggestion = 'Wait for it to catch up.'): readonly Finding[] => [
+    const reportBehind = (message: string, suggestion: Suggestion = 'Wait for it to catch up.'): readonly Finding[] => [
       { code: 'node-behind', nodes: [node], message, suggestions: [suggestion] },
     ];
     if (snapshotBytes !== null)
@@ -214,7 +214,7 @@ export function findLaggingNodes(observation: Observation, diagnosed: ReadonlySe
     if (leader !== null && missingEntries > 0 && isResponsive && isReplicationStuck(status.id, leader)) {
       const leaderNodes = nodes.filter(({ report }) => report === leader);
       const message = `${node.name} gets no entries from ${formatNodeNames(leaderNodes)}, although they are in contact: new connections between them may be failing, or the entries may be too large for the link.`;
-      return reportBehind(message, suggestConnectionTest(leaderNodes, [node]));
+      return reportBehind(message, suggestReconnection(leaderNodes, [node]));
     }
     if (lagMs !== null && lagMs >= BEHIND_LAG_MS && missingEntries > 0) {
       const writesNote = hasWriteQuorum(observation) ? '' : ' Writes are waiting for it.';

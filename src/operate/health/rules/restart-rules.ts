@@ -2,7 +2,7 @@ import { formatDuration } from '../../../lib/text/format.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
 import type { Restarts } from '../../../raft/stats.ts';
 import type { HealthRule } from '../finding.ts';
-import { describeProbeFailure, type Finding, type Suggestion, suggestRestarts } from '../finding.ts';
+import { describeProbeFailure, type Finding, PLANNED_STEPS, type Suggestion } from '../finding.ts';
 import type { Observation, ObservedNode } from '../observation.ts';
 import { isRunning } from '../observation.ts';
 
@@ -81,7 +81,7 @@ function findRestartLoops(observation: Observation, { isUp }: { readonly isUp: b
       code: 'node-restarts',
       nodes: [node],
       message,
-      suggestions: [logsSuggestion, ...(node.probeFailure?.type === 'stopped' ? suggestRestarts([node]) : [])],
+      suggestions: [logsSuggestion, PLANNED_STEPS],
     };
   });
 }

@@ -1,24 +1,17 @@
-import { suggest } from '../../../lib/text/suggestion.ts';
-import type { Finding, Suggestion } from '../finding.ts';
+import type { PlannedStep, Step } from '../../advice/steps.ts';
+import { type Surroundings, wordStep } from '../../advice/wording.ts';
+import { type Finding, PLANNED_STEPS, type Suggestion } from '../finding.ts';
 import type { ObservedNode } from '../observation.ts';
 import type { Problem } from '../overview.ts';
 
-export interface SuggestionContext {
-  /** Whether `raft cluster` can start and stop the nodes. */
-  readonly isLocal: boolean;
-  /** The certificate directory of a local cluster. */
-  readonly tlsDirectory?: string | undefined;
-}
-
 /**
- * Runs health rules in order, and returns their findings as problems. `diagnosed` holds the nodes that earlier rules
- * have reported, so that a rule can skip the symptoms of a known cause.
+ * Runs health rules in order. `diagnosed` holds the nodes that earlier rules have reported, so that a rule can skip the
+ * symptoms of a known cause.
  */
 export function runRules<Rule>(
   rules: readonly Rule[],
   applyRule: (rule: Rule, diagnosed: ReadonlySet<ObservedNode>) => readonly Finding[],
-  context: SuggestionContext,
-): readonly Problem[] {
+): readonly Finding[] {
   const diagnosed = new Set<ObservedNode>();
   const findings: Finding[] = [];
   for (const rule of rules) {
@@ -26,20 +19,36 @@ export function runRules<Rule>(
     findings.push(...ruleFindings);
     for (const node of ruleFindings.flatMap(({ nodes }) => nodes)) diagnosed.add(node);
   }
-  return findings.map(({ code, nodes, message, suggestions, delayMs }) => ({
+  return findings;
+}
+
+export function toProblem(
+  { code, nodes, message, suggestions, delayMs }: Finding,
+  surroundings: Surroundings,
+): Problem {
+  return {
     code,
     message,
     nodes: nodes.map(({ name }) => name),
-    suggestions: suggestions.flatMap((each) => formatSuggestion(each, context) ?? []),
+    suggestions: suggestions.flatMap((each) => formatSuggestion(each, surroundings)),
     ...(delayMs === undefined ? {} : { delayMs }),
-  }));
+  };
 }
 
-/** Builds a suggested `raft` command, or its fallback text if it needs a local cluster or a CA and there is none. */
-function formatSuggestion(suggestion: Suggestion, { isLocal, tlsDirectory }: SuggestionContext): string | undefined {
-  if (typeof suggestion === 'string') return suggestion;
-  if ('nonLocalText' in suggestion) return isLocal ? undefined : suggestion.nonLocalText;
-  if ('localCommand' in suggestion) return isLocal ? suggestion.localCommand : suggestion.fallbackText;
-  const { authorityCommand, fallbackText } = suggestion;
-  return tlsDirectory === undefined ? fallbackText : suggest(authorityCommand, [tlsDirectory]);
+/** Lists the steps among the suggestions of `findings`, in the order in which they are shown. */
+export function listSteps(findings: readonly Finding[], surroundings: Surroundings): readonly Step[] {
+  return findings.flatMap(({ suggestions }, problem) =>
+    suggestions.filter(isStep).map((step) => ({ ...wordStep(step, surroundings), problem })),
+  );
+}
+
+function formatSuggestion(suggestion: Suggestion, surroundings: Surroundings): readonly string[] {
+  if (suggestion === PLANNED_STEPS) return [];
+  if (typeof suggestion === 'string') return [suggestion];
+  if (isStep(suggestion)) return wordStep(suggestion, surroundings).suggestions;
+  return [surroundings.isLocal ? suggestion.localCommand : suggestion.fallbackText];
+}
+
+function isStep(suggestion: Suggestion): suggestion is PlannedStep {
+  return typeof suggestion === 'object' && 'action' in suggestion;
 }

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { buildOverview } from '../../../../src/operate/health/build-overview.ts';
-import { diagnose } from '../../../../src/operate/health/diagnose.ts';
 import {
   buildObservation,
   type ObservationContext,
@@ -11,7 +10,7 @@ import {
 import { planPeerProbes } from '../../../../src/operate/health/peer-probes.ts';
 import { nodeId } from '../../../../src/raft/model/brands.ts';
 import { member } from '../../../cli/statuses.ts';
-import { threeNodes } from '../reports.ts';
+import { findProblems, threeNodes } from '../reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 
@@ -21,7 +20,7 @@ function answersWith(silences: Readonly<Record<string, ProbeFailure>>): readonly
 }
 
 function problems(answers: readonly ProbeResult[], context: Partial<ObservationContext> = {}) {
-  const found = diagnose(buildObservation(answers, { knownNodes: KNOWN, ...context }, 0), { isLocal: false });
+  const found = findProblems(buildObservation(answers, { knownNodes: KNOWN, ...context }, 0), { isLocal: false });
   return found.map(({ code, message }) => [code, message]);
 }
 
@@ -91,7 +90,7 @@ describe('a node that this machine does not reach', () => {
       response: refusal,
     });
     const peerProbes = [seen('3', refusal)];
-    const found = diagnose(buildObservation(answers, { knownNodes: KNOWN, peerProbes }, 0), {
+    const found = findProblems(buildObservation(answers, { knownNodes: KNOWN, peerProbes }, 0), {
       isLocal: false,
     });
 
@@ -126,7 +125,7 @@ describe('a node of another cluster at its own address', () => {
   const other = { 3: { status: { clusterId: 'b' } } } as const;
 
   it('copies the data of the others, or they copy its data', () => {
-    const found = diagnose(buildObservation(threeNodes(other), { knownNodes: KNOWN }, 0), { isLocal: false });
+    const found = findProblems(buildObservation(threeNodes(other), { knownNodes: KNOWN }, 0), { isLocal: false });
     expect(found[0]).toMatchObject({
       code: 'other-cluster',
       nodes: ['node3'],
@@ -142,7 +141,7 @@ describe('a node of another cluster at its own address', () => {
 
   /** Returns each suggested rejoin as `NODE > TARGET`. */
   function listRejoins(changes: Parameters<typeof threeNodes>[0]): readonly string[] {
-    const [problem] = diagnose(buildObservation(threeNodes(changes), { knownNodes: KNOWN }, 0), { isLocal: false });
+    const [problem] = findProblems(buildObservation(threeNodes(changes), { knownNodes: KNOWN }, 0), { isLocal: false });
     const pattern = /--server http:\/\/node-(\d) .* to keep the data of node\1: stop node(\d)/;
     return (problem?.suggestions ?? []).flatMap((line) => {
       const [, target, node] = pattern.exec(line) ?? [];
@@ -166,14 +165,14 @@ describe('a node of another cluster at its own address', () => {
   it('is not the only choice if the others lack a leader, because they may have the data', () => {
     const alone = { status: { role: 'candidate', leaderId: null } } as const;
     const answers = threeNodes({ 1: alone, 2: alone, ...other });
-    const [problem] = diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: false });
+    const [problem] = findProblems(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: false });
     expect(problem?.suggestions.join('\n')).toMatch(
       /--stale.*To keep the data of node1 and node2, first .*node rejoin/s,
     );
   });
 
   it('is never joined by the nodes of a local cluster', () => {
-    const [problem] = diagnose(buildObservation(threeNodes(other), { knownNodes: KNOWN }, 0), { isLocal: true });
+    const [problem] = findProblems(buildObservation(threeNodes(other), { knownNodes: KNOWN }, 0), { isLocal: true });
     expect(problem?.suggestions.slice(1)).toEqual([expect.stringMatching(/^raft node rejoin node3 /)]);
   });
 
@@ -427,7 +426,7 @@ it.each([
   ['This node requires TLS: use https://.', 'Restart node3 with --accept-plain, until all nodes and clients use TLS.'],
 ])('a node that alone has or lacks TLS needs a flag, not a new certificate', (reason, suggestion) => {
   const answer: ProbeFailure = { type: 'forbidden', reason };
-  const [problem] = diagnose(buildObservation(answersWith({ 3: answer }), { knownNodes: KNOWN }, 0), {
+  const [problem] = findProblems(buildObservation(answersWith({ 3: answer }), { knownNodes: KNOWN }, 0), {
     isLocal: false,
   });
   expect(problem).toMatchObject({
@@ -439,7 +438,7 @@ it.each([
 it('the code of a rejection decides the suggestion, whatever the message says', () => {
   const denial = { cause: 'server-without-tls' } as const;
   const answer: ProbeFailure = { type: 'forbidden', reason: 'it requires TLS', denial };
-  const [problem] = diagnose(buildObservation(answersWith({ 3: answer }), { knownNodes: KNOWN }, 0), {
+  const [problem] = findProblems(buildObservation(answersWith({ 3: answer }), { knownNodes: KNOWN }, 0), {
     isLocal: false,
   });
   expect(problem?.suggestions).toEqual(['Restart node3 with --tls FILE.']);

@@ -1,14 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { diagnose } from '../../../../src/operate/health/diagnose.ts';
+import type { Surroundings } from '../../../../src/operate/advice/wording.ts';
 import { buildObservation } from '../../../../src/operate/health/observation.ts';
-import type { SuggestionContext } from '../../../../src/operate/health/rules/run-rules.ts';
-import { statsWith, threeNodes } from '../reports.ts';
+import { findProblems, statsWith, threeNodes } from '../reports.ts';
 
 const DAY_MS = 86_400_000;
 const { atMs } = statsWith();
 
 /** The problems of three nodes whose certificates were issued for `days`, and have so many left; null without one. */
-function problems(days: number, left: readonly (number | null)[], place: Partial<SuggestionContext> = {}) {
+function problems(days: number, left: readonly (number | null)[], place: Partial<Surroundings> = {}) {
   const answers = threeNodes().map(({ url, response }, at) => {
     const leftDays = left[at] ?? null;
     if (response.type !== 'report' || leftDays === null) return { url, response };
@@ -16,7 +15,7 @@ function problems(days: number, left: readonly (number | null)[], place: Partial
     const certificate = { startsMs: endsMs - days * DAY_MS, endsMs };
     return { url, response: { ...response, report: { ...response.report, certificate } } };
   });
-  return diagnose(buildObservation(answers, { knownNodes: [] }, 0), { isLocal: false, ...place });
+  return findProblems(buildObservation(answers, { knownNodes: [] }, 0), { isLocal: false, ...place });
 }
 
 describe('a certificate', () => {

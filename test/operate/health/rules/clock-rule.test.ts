@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { diagnose } from '../../../../src/operate/health/diagnose.ts';
 import { buildObservation, estimateClockOffset } from '../../../../src/operate/health/observation.ts';
-import { statsWith, threeNodes } from '../reports.ts';
+import { findProblems, statsWith, threeNodes } from '../reports.ts';
 
 interface Read {
   /** How far the clock of the node is ahead; null if it is down. */
@@ -18,7 +17,7 @@ function problems(...read: readonly Read[]) {
     return { url, response, clock: estimateClockOffset(5_000 + aheadMs, 5_000, 5_000 + roundTripMs) };
   });
   const known = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
-  return diagnose(buildObservation(answers, { knownNodes: known }, 0), { isLocal: false }).filter(
+  return findProblems(buildObservation(answers, { knownNodes: known }, 0), { isLocal: false }).filter(
     ({ code }) => code === 'clock-differs',
   );
 }
@@ -63,7 +62,7 @@ it('a clock that is years ahead is named, not the certificate that it takes for 
       i === 1 ? { url: each.url, response: { type: 'forbidden', reason } as const } : each,
     );
     const known = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
-    return diagnose(buildObservation(answers, { knownNodes: known }, atMs), { isLocal: false });
+    return findProblems(buildObservation(answers, { knownNodes: known }, atMs), { isLocal: false });
   };
 
   expect(problemsAt(Date.UTC(2026, 11, 24))).toMatchObject([
@@ -82,7 +81,7 @@ it('a clock that is years behind is named, not the certificate that it takes for
     const reason =
       'The certificate of 3 is not valid before 2026-12-24 12:01 UTC, and GET /raft/stats needs the role read';
     const answers = threeNodes().with(1, { url: 'http://node-2', response: { type: 'forbidden', reason } });
-    return diagnose(buildObservation(answers, { knownNodes: [] }, atMs), { isLocal: false }).map(
+    return findProblems(buildObservation(answers, { knownNodes: [] }, atMs), { isLocal: false }).map(
       ({ message }) => message,
     );
   };
@@ -98,7 +97,7 @@ it('a clock that is far off is found by the code of the rejection, without its m
   const answer = { type: 'forbidden', reason: 'it says no', denial } as const;
   const answers = threeNodes().with(1, { url: 'http://node-2', response: answer });
   const diagnoseAt = (atMs: number) =>
-    diagnose(buildObservation(answers, { knownNodes: [] }, atMs), { isLocal: false });
+    findProblems(buildObservation(answers, { knownNodes: [] }, atMs), { isLocal: false });
 
   expect(diagnoseAt(Date.UTC(2036, 11, 20))).toMatchObject([
     { message: 'The clock of node-2 is far ahead: it refuses a certificate that is valid until 2036-12-21.' },
@@ -110,7 +109,7 @@ describe('a now that is ahead', () => {
   const { atMs } = statsWith();
   const ahead = (level: number) => ({ status: { machine: 'seats', level }, stats: { machineNowMs: atMs + 3_600_000 } });
   const suggest = (changes: Parameters<typeof threeNodes>[0]) =>
-    diagnose(buildObservation(threeNodes(changes), { knownNodes: [] }, 0), { isLocal: false })
+    findProblems(buildObservation(threeNodes(changes), { knownNodes: [] }, 0), { isLocal: false })
       .find(({ code }) => code === 'now-ahead')
       ?.suggestions.map((text) => text.split('   #')[0]);
 

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { diagnose } from '../../../../src/operate/health/diagnose.ts';
 import { buildObservation } from '../../../../src/operate/health/observation.ts';
 import type { StateSize } from '../../../../src/raft/stats.ts';
-import { threeNodes } from '../reports.ts';
+import { findProblems, threeNodes } from '../reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 const MIB = 2 ** 20;
@@ -10,7 +9,7 @@ const MIB = 2 ** 20;
 /** The problems if the leader has a state of this size. */
 function problems(state: StateSize, isLocal = true) {
   const answers = threeNodes({ 1: { stats: { state } } });
-  return diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal });
+  return findProblems(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal });
 }
 
 describe('a state', () => {

@@ -1,20 +1,19 @@
 import { expect, it } from 'vitest';
-import { diagnose } from '../../../../src/operate/health/diagnose.ts';
 import { buildObservation } from '../../../../src/operate/health/observation.ts';
-import { threeNodes } from '../reports.ts';
+import { findProblems, threeNodes } from '../reports.ts';
 
 function withHeap(liveMib: number, isAlmostFull: boolean) {
   const heap = { liveBytes: liveMib * 2 ** 20, bytesMax: 200 * 2 ** 20, isAlmostFull };
   return { stats: { process: { cpu: 0.1, cpuMs: 0, memoryBytes: 0, heap } } };
 }
 
-function findProblems(nodes: Parameters<typeof threeNodes>[0]) {
+function listProblems(nodes: Parameters<typeof threeNodes>[0]) {
   const knownNodes = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
-  return diagnose(buildObservation(threeNodes(nodes), { knownNodes }, 0), { isLocal: false });
+  return findProblems(buildObservation(threeNodes(nodes), { knownNodes }, 0), { isLocal: false });
 }
 
 it('reports all filling heaps as one problem, and suggests twice the heap', () => {
-  expect(findProblems({ 2: withHeap(130, true), 3: withHeap(150, true) })).toMatchObject([
+  expect(listProblems({ 2: withHeap(130, true), 3: withHeap(150, true) })).toMatchObject([
     {
       code: 'heap-filling',
       message: 'The heap is up to 75% full on node2 and node3. A node can crash above 80%.',
@@ -24,5 +23,5 @@ it('reports all filling heaps as one problem, and suggests twice the heap', () =
 });
 
 it('ignores nodes that have room, or do not report their heap', () => {
-  expect(findProblems({ 1: withHeap(100, false) })).toEqual([]);
+  expect(listProblems({ 1: withHeap(100, false) })).toEqual([]);
 });

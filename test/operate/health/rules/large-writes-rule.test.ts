@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { diagnose } from '../../../../src/operate/health/diagnose.ts';
 import { buildObservation } from '../../../../src/operate/health/observation.ts';
 import type { RecentWrites } from '../../../../src/raft/stats.ts';
-import { latency, statsWith, threeNodes } from '../reports.ts';
+import { findProblems, latency, statsWith, threeNodes } from '../reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 
@@ -12,7 +11,7 @@ function problems(tookMs: number, writes: RecentWrites | undefined) {
   const size = writes === undefined ? {} : { writes };
   const stats = { ...size, latencies: { ...latencies, disk: latency(tookMs) } };
   const answers = threeNodes({ 1: { stats }, 2: { stats } });
-  return diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true });
+  return findProblems(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true });
 }
 
 describe('slow writes', () => {

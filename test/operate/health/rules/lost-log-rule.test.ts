@@ -55,7 +55,6 @@ describe('a node whose log was deleted', () => {
     const [, problem] = overviewWith({ 2: lost, 3: null }).problems;
 
     expect(problem?.suggestions).toEqual([
-      'raft cluster start node3',
       'raft cluster stop node2 && raft cluster start node2   # once node3 can vote: copies the log from the others',
     ]);
   });

@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeStatus } from '../../../../src/client/protocol/schema.ts';
-import { diagnose } from '../../../../src/operate/health/diagnose.ts';
 import { buildObservation } from '../../../../src/operate/health/observation.ts';
 import { statusOf } from '../../../cli/statuses.ts';
-import { statsWith, threeNodes } from '../reports.ts';
+import { findProblems, statsWith, threeNodes } from '../reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 const PLACE = { isLocal: false };
@@ -18,7 +17,7 @@ function newNode(uptimeMs = 60_000) {
 /** The problems of three nodes and the new one; `leader` changes the status of the leader. */
 function problems(leader: Partial<NodeStatus> = {}, uptimeMs?: number) {
   const answers = [...threeNodes({ 1: { status: leader } }), newNode(uptimeMs)];
-  return diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), PLACE);
+  return findProblems(buildObservation(answers, { knownNodes: KNOWN }, 0), PLACE);
 }
 
 describe('a node that runs but was never added', () => {
@@ -41,7 +40,7 @@ describe('a node that runs but was never added', () => {
   it('is not called silent if it is the only one that answers', () => {
     const missing = { url: 'http://node-1', response: { type: 'stopped', reason: '' } } as const;
     const alone = (...others: readonly (typeof missing)[]) =>
-      diagnose(buildObservation([newNode(), ...others], { knownNodes: KNOWN }, 0), PLACE);
+      findProblems(buildObservation([newNode(), ...others], { knownNodes: KNOWN }, 0), PLACE);
 
     expect(alone()).toMatchObject([
       {
@@ -64,7 +63,7 @@ it('a node that has not finished joining is named with its reason, whether it ru
     { type: 'starting', reason } as const,
   ]) {
     const observation = buildObservation([...threeNodes(), { url, response: each }], { knownNodes: KNOWN }, 0);
-    expect(diagnose(observation, PLACE)).toMatchObject([
+    expect(findProblems(observation, PLACE)).toMatchObject([
       { code: 'not-ready', message: expect.stringContaining(`is not ready: ${reason}.`) },
     ]);
   }

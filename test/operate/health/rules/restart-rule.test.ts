@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { buildOverview } from '../../../../src/operate/health/build-overview.ts';
-import { diagnose } from '../../../../src/operate/health/diagnose.ts';
 import { buildObservation } from '../../../../src/operate/health/observation.ts';
 import { nodeId } from '../../../../src/raft/model/brands.ts';
 import type { PeerStats, Restarts } from '../../../../src/raft/stats.ts';
-import { threeNodes } from '../reports.ts';
+import { findProblems, threeNodes } from '../reports.ts';
 
 const NOW_MS = 1_800_000_000_000;
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
@@ -36,7 +35,7 @@ function observed(
 }
 
 function problems(...args: Parameters<typeof observed>) {
-  return diagnose(observed(...args), { isLocal: true });
+  return findProblems(observed(...args), { isLocal: true });
 }
 
 describe('a node that restarts again and again', () => {

@@ -1,10 +1,9 @@
 import { expect, it } from 'vitest';
 import type { NodeStatus } from '../../../../src/client/protocol/schema.ts';
 import { buildOverview } from '../../../../src/operate/health/build-overview.ts';
-import { diagnose } from '../../../../src/operate/health/diagnose.ts';
 import { buildObservation } from '../../../../src/operate/health/observation.ts';
 import { nodeId } from '../../../../src/raft/model/brands.ts';
-import { latency, statsWith, threeNodes } from '../reports.ts';
+import { findProblems, latency, statsWith, threeNodes } from '../reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 
@@ -18,7 +17,7 @@ function problems(roundTripMs: number, electionTimeoutMs: number | undefined, st
   const timeout = electionTimeoutMs === undefined ? {} : { electionTimeoutMs };
   const other = { status, stats: timeout };
   const answers = threeNodes({ 1: { status, stats: { peers, ...timeout } }, 2: other, 3: other });
-  return diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true });
+  return findProblems(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true });
 }
 
 it('a long way asks for a longer election timeout', () => {
@@ -63,7 +62,7 @@ it('a few late answers, which a cut has held back, are no long way', () => {
   const roundTrip = { ...latency(633).recent, count: 4 };
   const peers = [{ id: nodeId('2'), lastContactMs: 5, lagMs: 0, snapshotBytes: null, roundTrip }];
   const answers = threeNodes({ 1: { stats: { peers } } });
-  expect(diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true })).toEqual([]);
+  expect(findProblems(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true })).toEqual([]);
 });
 
 it('without a leader, a long way is named as the cause', () => {
@@ -85,7 +84,7 @@ it('a slow disk explains a long way: a vote is answered when it is written', () 
     stats: { latencies: { disk: slow, ...others }, peers: peersOf(id) },
   });
   const answers = threeNodes({ 1: change('1'), 2: change('2'), 3: change('3') });
-  const codes = diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true }).map(
+  const codes = findProblems(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true }).map(
     ({ code }) => code,
   );
   expect(codes).toEqual(['slow-disk', 'slow-disk', 'slow-disk']);
@@ -95,7 +94,7 @@ it('a write that takes long in a process that is often late may only have waited
   const { loopDelay, ...others } = statsWith().latencies;
   const late = { ...loopDelay, recent: { count: 100, p50Ms: 1, p99Ms: 95, maxMs: 390 } };
   const stats = { writingForMs: 2_500, latencies: { loopDelay: late, ...others } };
-  const [problem] = diagnose(buildObservation(threeNodes({ 2: { stats } }), { knownNodes: KNOWN }, 0), {
+  const [problem] = findProblems(buildObservation(threeNodes({ 2: { stats } }), { knownNodes: KNOWN }, 0), {
     isLocal: true,
   });
   expect(problem?.message).toBe(
@@ -109,5 +108,5 @@ it('one response that a partition held up is no slow network', () => {
   const stats = { electionTimeoutMs: 5_000 };
   const answers = threeNodes({ 1: { stats: { peers, ...stats } }, 2: { stats }, 3: { stats } });
 
-  expect(diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true })).toEqual([]);
+  expect(findProblems(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true })).toEqual([]);
 });

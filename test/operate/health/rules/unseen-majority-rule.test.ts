@@ -30,7 +30,11 @@ describe('a majority that nobody who answers can see', () => {
           nodes: ['node1', 'node2'],
           message:
             'node1 and node2 do not answer: there is no connection to node-1 and node-2. If they are running and can reach each other, they accept writes without node3.',
-          suggestions: ['raft status --server http://node-1   # on node1: is it running?'],
+          suggestions: [
+            'raft status --server http://node-1   # on node1: is it running?',
+            'Check the host and network of node1 and node2.',
+            expect.stringMatching(/^raft recover plan .* permanently lost/),
+          ],
         },
       ],
     });

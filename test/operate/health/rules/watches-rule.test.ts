@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { diagnose } from '../../../../src/operate/health/diagnose.ts';
 import { buildObservation } from '../../../../src/operate/health/observation.ts';
 import type { ServiceStats } from '../../../../src/raft/stats.ts';
-import { latency, statsWith, threeNodes } from '../reports.ts';
+import { findProblems, latency, statsWith, threeNodes } from '../reports.ts';
 
 const KNOWN = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
 const { latencies } = statsWith();
@@ -12,7 +11,7 @@ const LATE = { latencies: { ...latencies, loopDelay: latency(30, 110) } };
 function problems(cpu: number, stats: Partial<ServiceStats>) {
   const process = { cpu, cpuMs: 1_000, memoryBytes: 80_000_000 };
   const answers = threeNodes({ 1: { stats: { process, ...stats } } });
-  return diagnose(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true });
+  return findProblems(buildObservation(answers, { knownNodes: KNOWN }, 0), { isLocal: true });
 }
 
 describe('hundreds of watches', () => {

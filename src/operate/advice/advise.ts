@@ -1,0 +1,106 @@
+// Connects the planner with a diagnosis: gathers the facts from one poll, and files each step under its problem.
+
+import { type Finding, PLANNED_STEPS } from '../health/finding.ts';
+import { hasKnownLeader, type Observation, type ObservedNode } from '../health/observation.ts';
+import type { ProblemCode } from '../health/overview.ts';
+import { findLargestVoterGroup, hasLostData, isMajority } from '../health/voter-groups.ts';
+import { planSteps } from './planner.ts';
+import type { Condition, Situation } from './situation.ts';
+import type { PlannedStep } from './steps.ts';
+
+/** Returns the findings with the planned steps among their suggestions, and the steps that belong to no finding. */
+export function advise(
+  observation: Observation,
+  findings: readonly Finding[],
+  isLocal: boolean,
+): { readonly findings: readonly Finding[]; readonly otherSteps: readonly PlannedStep[] } {
+  const plan = planSteps(buildSituation(observation, findings, isLocal));
+  const open = findings.filter(({ suggestions }) => suggestions.includes(PLANNED_STEPS));
+  const findByCode = (...codes: readonly ProblemCode[]) => open.find(({ code }) => codes.includes(code));
+  const findByNode = (step: PlannedStep) =>
+    open.find(({ nodes }) => nodes.some(({ name }) => step.nodes.some((node) => node.name === name)));
+  // A step without a finding is dropped: the rules know which states pass by themselves, or have another cause.
+  const filed = [
+    ...plan.unity.map((step) => ({ step, finding: findByCode('other-cluster') })),
+    ...plan.quorum.map((step) => ({ step, finding: findByCode('no-quorum', 'no-leader') ?? findByNode(step) })),
+    ...plan.members.map((step) => ({ step, finding: findByNode(step) })),
+  ];
+  const fillIn = (finding: Finding): Finding => {
+    const steps = filed.filter((each) => each.finding === finding).map(({ step }) => step);
+    return { ...finding, suggestions: finding.suggestions.flatMap((each) => (each === PLANNED_STEPS ? steps : each)) };
+  };
+  return { findings: findings.map(fillIn), otherSteps: plan.outsiders };
+}
+
+function buildSituation(observation: Observation, findings: readonly Finding[], isLocal: boolean): Situation {
+  const { nodes, leader, unresponsiveLeader, membershipSource, unfinished, predecessor } = observation;
+  const listNodesWith = (...codes: readonly ProblemCode[]) =>
+    findings.flatMap((finding) => (codes.includes(finding.code) ? finding.nodes : []));
+  const members = membershipSource?.members;
+  const isElectionBlocked = listNodesWith('no-leader').length > 0;
+  const canElect = members !== undefined && isMajority(findLargestVoterGroup(observation), members);
+  const leaderNode =
+    nodes.find(({ report }) => report !== null && report === leader) ?? unresponsiveLeader ?? undefined;
+  const misdirected = listNodesWith('wrong-address');
+  return {
+    isLocal,
+    nodes: nodes.map((node) => {
+      const { id, name, url } = node;
+      return {
+        id,
+        name,
+        url,
+        condition: misdirected.includes(node) ? { type: 'outdated' } : classify(node, observation),
+      };
+    }),
+    members,
+    // A command on another host needs the address that the members use, not that of a tunnel.
+    leader: leaderNode && {
+      ...leaderNode,
+      url: members?.find(({ id }) => id === leaderNode.id)?.url ?? leaderNode.url,
+    },
+    hasQuorum: hasKnownLeader(observation) || (canElect && !isElectionBlocked),
+    isElectionBlocked,
+    isChangingMembers: membershipSource !== null && membershipSource.configuration.phase !== 'stable',
+    cutUrls: observation.userCuts.flatMap(({ from, to }) => [from, to]),
+    hasDiverged: listNodesWith('log-conflict', 'states-differ').length > 0,
+    unfinished,
+    formerMembers: predecessor?.members ?? [],
+  };
+}
+
+function classify(node: ObservedNode, { membershipSource, predecessor }: Observation): Condition {
+  const { id, report, probeFailure } = node;
+  if (report !== null || probeFailure === undefined) {
+    if (!hasLostData(node)) return { type: 'running' };
+    // A node that knows no members has lost its data only if somebody else counts it as one.
+    return { type: membershipSource === null ? 'starting' : 'outdated' };
+  }
+  switch (probeFailure.type) {
+    case 'stopped':
+    case 'refused':
+      return { type: 'stopped', directory: probeFailure.directory };
+    case 'starting':
+      return { type: probeFailure.isRebuilding === true ? 'rebuilding' : 'starting' };
+    case 'forbidden':
+    case 'incompatible':
+      return { type: 'refusing' };
+    case 'stranger':
+    case 'foreign': {
+      const status = probeFailure.foreignReport?.status;
+      if (status === undefined || (id !== null && status.id !== id)) return { type: 'displaced' };
+      const isPredecessor = status.clusterId === predecessor?.clusterId;
+      const isSuccessor = probeFailure.foreignReport?.recoveredFrom?.clusterId === (membershipSource?.clusterId ?? '');
+      const relation = isPredecessor ? 'predecessor' : isSuccessor ? 'successor' : 'unknown';
+      // The leader of the last term that was kept had every entry committed before it (§5.4.3).
+      const isCovered =
+        isPredecessor && status.term <= predecessor.lastTerm && status.lastIndex <= predecessor.lastIndex;
+      return {
+        type: 'foreign',
+        responder: { id: status.id, relation, hasLeader: status.leaderId !== null, isCovered },
+      };
+    }
+    default:
+      return { type: probeFailure.type };
+  }
+}
