@@ -4,9 +4,9 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readStartingIdentity } from '../../node/data-directory.ts';
+import { hasNoNodeFiles, readStartingIdentity } from '../../node/data-directory.ts';
 import { readStartupSettings, type StartupSettings } from '../../node/startup-settings.ts';
-import { listOldDataDirectories, NODE_FILE, STAGING_DIRECTORY } from '../../raft/storage/layout.ts';
+import { LOG_DIRECTORY, listOldDataDirectories, NODE_FILE, STAGING_DIRECTORY } from '../../raft/storage/layout.ts';
 import { readPredecessorIn } from '../recovery/read-survivor.ts';
 import { type Cluster, type ClusterNode, type ClusterPeer, getNodePaths, RANDOM_ID_MIN } from './cluster-format.ts';
 import { readLastLines } from './output.ts';
@@ -18,12 +18,14 @@ const LISTENING_LINE = /^\S+ info \S+ \((\d+)\) listens on (\S+), its data is in
 export async function rebuildCluster(dir: string): Promise<Cluster | undefined> {
   const entries = await readdir(dir).catch(() => []);
   const withOutput = entries.flatMap((entry) => /^(.+)\.out$/.exec(entry)?.[1] ?? []);
-  const withData = entries.filter((entry) => existsSync(join(dir, entry, NODE_FILE)));
+  const withData = entries.filter((entry) =>
+    [NODE_FILE, LOG_DIRECTORY].some((name) => existsSync(join(dir, entry, name))),
+  );
   const names = [...new Set([...withOutput, ...withData])].sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   const all = await Promise.all(names.map((name) => readNodeFiles(dir, name)));
   // A copy under another name, such as the files of a removed node whose name was reused, is no node.
-  const found = all.filter(({ name, identity }) =>
-    withOutput.includes(name) ? !/-removed-\d+$/.test(name) : identity?.name === name,
+  const found = all.filter(({ name, ownName = name }) =>
+    withOutput.includes(name) ? !/-removed-\d+$/.test(name) : ownName === name,
   );
   const identities = found.flatMap(({ identity }) => identity ?? []);
   const givenUpIds = found.map(({ predecessor }) => predecessor?.clusterId);
@@ -33,8 +35,7 @@ export async function rebuildCluster(dir: string): Promise<Cluster | undefined> 
   const settings = found.find((each) => each.settings !== undefined)?.settings;
   if (withOutput.length === 0 || clusterId === undefined || otherIds.length > 0 || settings === undefined)
     return undefined;
-  // Nodes that were started by hand can have the same layout, but hardly also the settings of `raft cluster up`.
-  if (settings.allowedHosts?.includes('localhost') !== true || BigInt(settings.id) < RANDOM_ID_MIN) return undefined;
+  if (found.some((each) => each.settings !== undefined && !isFromClusterUp(each.settings))) return undefined;
   const initialPeers = identities.find(({ peers }) => peers.length > 0)?.peers ?? [];
   const nodes: ClusterNode[] = [];
   for (const { name, paths, settings, identity, wasEmptied } of found) {
@@ -43,7 +44,7 @@ export async function rebuildCluster(dir: string): Promise<Cluster | undefined> 
     const hasPeers = identity === undefined ? !wasEmptied && settings?.join === undefined : identity.peers.length > 0;
     const isInitial = hasPeers && initialPeers.some(({ id }) => id === address.id);
     const part = settings?.hasJoinedAsLearner === true || settings?.join?.part === 'learner' ? 'learner' : 'voter';
-    const established = identity !== undefined || hasPeers;
+    const established = hasPeers || identity !== undefined || !(await hasNoNodeFiles(paths.dataDir));
     nodes.push({ ...address, name, ...paths, established, joins: isInitial ? null : part });
   }
   const { machine, electionTimeoutMs, allowedHosts } = settings;
@@ -54,15 +55,22 @@ async function readNodeFiles(dir: string, name: string) {
   const paths = getNodePaths(dir, name);
   const { dataDir } = paths;
   const settings = await readStartupSettings(dataDir).catch(() => undefined);
+  const identity = await readStartingIdentity(dataDir);
   return {
     name,
+    ownName: identity?.name ?? settings?.name,
     paths,
     settings: settings?.name === name ? settings : undefined,
-    identity: await readStartingIdentity(dataDir),
+    identity,
     predecessor: (await readPredecessorIn(dataDir)) ?? (await readPredecessorIn(join(dataDir, STAGING_DIRECTORY))),
     /** By a rejoin or a recovery, after which the node joins. */
     wasEmptied: listOldDataDirectories(await readdir(dataDir).catch(() => [])).length > 0,
   };
+}
+
+/** Nodes that were started by hand can have the same layout, but hardly also these settings. */
+function isFromClusterUp({ id, allowedHosts = [] }: StartupSettings): boolean {
+  return allowedHosts.includes('localhost') && BigInt(id) >= RANDOM_ID_MIN;
 }
 
 function toAddress({ id, listen, tls }: StartupSettings): ClusterPeer {
