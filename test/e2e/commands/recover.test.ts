@@ -119,3 +119,16 @@ it('logs that contradict each other are recovered only with --force', async () =
   });
   expect(await raft(['recover', 'apply', ...directories, '--force'])).toMatchObject({ code: 0 });
 });
+
+it('a damaged log with later entries is given up only with --force, even if none is known to be committed', async () => {
+  const directory = temporaryDirectory();
+  await createLog(directory, '1', [1, 1], 1);
+  await createLog(directory, '2', [1, 1, 1, 1], 1);
+  const segment = join(directory, '2/log/00000000000000000001.log');
+  await writeFile(segment, (await readFile(segment)).fill(0xff, 30, 32));
+
+  expect(await raft(['recover', 'apply', '1', '2'], { cwd: directory })).toMatchObject({
+    code: 3,
+    stderr: expect.stringContaining('The damaged log of 2 has entries that 1 lacks.'),
+  });
+});
