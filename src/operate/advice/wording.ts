@@ -182,7 +182,7 @@ function wordCheck(step: PlannedStep & Check, isInRecoveryPlan: boolean): Wordin
       };
     case 'process':
       return {
-        text: `On ${list}, check whether the process is paused, short of CPU, or blocked on disk I/O.`,
+        text: `On ${list}, check whether the process is paused, short of CPU, or blocked on disk I/O. Resume it if it is paused, and restart it if it hangs.`,
         isOnHost: true,
       };
     case 'network':

@@ -57,7 +57,7 @@ describe('a node that does not answer', () => {
   });
 
   it.each([
-    ['silent', / node3, check whether the process is paused, short of CPU/],
+    ['silent', / node3, check whether the process is paused, short of CPU.* Resume it if it is paused/],
     ['unreachable', /^Check the host and network of node3\.$/],
   ] as const)('is not restarted as long as it may run: %s', (type, next) => {
     const answers = threeNodes({ 3: null }).with(2, { url: 'http://node-3', response: { type, reason: '' } });
