@@ -260,7 +260,7 @@ function wordFormerHost({ id, name, url }: NodeRef, leader: NodeRef): Wording {
     before: [
       `${name} does not answer, and is not a member. If you no longer need it, drop it from your list of servers.`,
     ],
-    text: 'If that host should return',
+    text: 'If that host should return with its data',
     command: suggest('node rejoin', [{ 'data-dir': 'DIR', server: leader.url }]),
     reason: `on ${name}, while its node is stopped; moves its data aside`,
     after: [`With an empty disk, or on a new host at that address: ${start}`],
