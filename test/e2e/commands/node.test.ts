@@ -86,9 +86,7 @@ it.each(['--listen', '--advertise'])(
     const dataDir = join(directory, `lost${flag}`);
     const result = await raft(['node', 'run', '--established', '--data-dir', dataDir, '--id', '1', flag, value]);
 
-    expect(result).toMatchObject({ code: 65, stderr: expect.stringContaining('raft node rejoin') });
-    expect(result.stderr).toContain(
-      'Elsewhere, remove node 1 from the cluster. Then start it with --listen and --join',
-    );
+    expect(result).toMatchObject({ code: 65, stderr: expect.stringContaining('raft config remove 1 --server') });
+    expect(result.stderr).toContain(`${flag} ${value} --join URL-OF-A-MEMBER`);
   },
 );
