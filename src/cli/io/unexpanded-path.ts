@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { hasSecret } from '../../lib/text/secret-text.ts';
 import { writeStderr } from './terminal.ts';
 
 /** A shell does not expand `--dir=~/data`, and `docker --env-file` keeps quotes and variables. */
@@ -15,7 +16,8 @@ const reportedPaths = new Set<string>();
 export function warnIfUnexpanded(path: string): string {
   const missingPart = findMissingPart(path);
   const isUnexpanded = missingPart !== '' && (UNEXPANDED_START.test(path) || UNEXPANDED_PART.test(missingPart));
-  if (!isUnexpanded || reportedPaths.has(path)) return path;
+  // CI systems often pass a key in place of its path, and the warning would print it.
+  if (!isUnexpanded || hasSecret(path) || reportedPaths.has(path)) return path;
   reportedPaths.add(path);
   writeStderr(
     `Warning: The path ${JSON.stringify(path)} looks unexpanded, and does not exist yet. It is taken literally: ${resolve(path)}\n`,
