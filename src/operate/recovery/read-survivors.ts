@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
+import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { describeSystemError, getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { belongsToVolume } from '../../lib/volume.ts';
 import { IDENTITY_FORMAT_VERSION, type NodeIdentity } from '../../logfmt/identity.ts';
@@ -72,8 +72,17 @@ export async function readSurvivors(
     else leftOut.push(result);
   }
   const [first] = failures;
-  if (survivors.length === 0 && directories.length === 1 && first && first.named.expected === undefined)
-    throw first.error;
+  if (survivors.length === 0 && directories.length === 1 && first && first.named.expected === undefined) {
+    const { error, named } = first;
+    if (error.code !== 'no-such-file' || typeof leftOut[0]?.logEnd !== 'object') throw error;
+    throw new RaftError(
+      error.code,
+      `${named.directory} has a log, which may have the newest writes, but no node.json.`,
+      {
+        suggestions: ['Name it together with the directory of another member, or a copy of that.'],
+      },
+    );
+  }
   return { survivors, leftOut };
 }
 

@@ -428,3 +428,14 @@ it('takes a named directory with other files for one that may hide a log, and an
     { name: 'empty', mayBeNewer: false },
   ]);
 });
+
+it('does not call the only directory empty if it has a log without node.json', async () => {
+  const directory = temporaryDirectory();
+  await createLog(directory, '1', [1, 1], 2);
+  rmSync(join(directory, '1', 'node.json'));
+
+  await expect(planRecovery([{ name: '1', directory: join(directory, '1') }])).rejects.toMatchObject({
+    code: 'no-such-file',
+    message: expect.stringContaining('has a log, which may have the newest writes'),
+  });
+});
