@@ -127,3 +127,9 @@ export function throwIfWildcardUrl(url: string): void {
 export function isLoopbackUrl(url: string): boolean {
   return URL.canParse(url) && /^(localhost|127(\.\d+){3}|\[::1\])$/.test(new URL(url).hostname);
 }
+
+/** Returns the host of a URL, unless that is an IP address or `localhost`, which do not depend on DNS. */
+export function findDnsName(url: string): string | undefined {
+  const host = URL.canParse(url) ? new URL(url).hostname : '';
+  return /^(localhost|[\d.]*|\[.*)$/.test(host) ? undefined : host;
+}

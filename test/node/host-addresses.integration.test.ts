@@ -8,6 +8,7 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 vi.mock('../../src/net/http/dns-lookup.ts', () => {
   const hosts: Record<string, string[]> = { all: ['127.0.0.2', '127.0.0.1'], own: ['127.0.1.1'], far: ['203.0.113.9'] };
   return {
+    getResolvedAddresses: (name: string) => hosts[name] ?? [],
     lookUpHost: (name: string, _: object, done: (error: null, addresses: LookupAddress[]) => void) =>
       setImmediate(
         done,

@@ -17,8 +17,10 @@ type SystemLookup = (name: string, options: { readonly all: true }, done: Lookup
  * so that nodes can still reach each other. Concurrent lookups of a name share one query, because few threads are
  * available for lookups.
  */
-export function createCachingLookup(systemLookup: SystemLookup = lookup): LookupFunction {
-  const cache = new Map<string, LookupAddress[]>();
+export function createCachingLookup(
+  systemLookup: SystemLookup = lookup,
+  cache = new Map<string, LookupAddress[]>(),
+): LookupFunction {
   const waitersByName = new Map<string, LookupCallback[]>();
   return (name, options, done) => {
     let isDone = false;
@@ -47,4 +49,11 @@ export function createCachingLookup(systemLookup: SystemLookup = lookup): Lookup
   };
 }
 
-export const lookUpHost = createCachingLookup();
+const sharedCache = new Map<string, LookupAddress[]>();
+
+export const lookUpHost = createCachingLookup(lookup, sharedCache);
+
+/** Returns the addresses that `lookUpHost` last found for a name. It starts no lookup, which could delay an exit. */
+export function getResolvedAddresses(name: string): readonly string[] {
+  return sharedCache.get(name)?.map(({ address }) => address) ?? [];
+}

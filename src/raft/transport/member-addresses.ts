@@ -10,6 +10,9 @@ import type { Member, PeerAddress } from '../model/configuration.ts';
 import type { Hello, KnownMembers } from '../ports.ts';
 import type { AdmissionContext } from './admission.ts';
 
+/** How long a name may resolve to a node's previous address. Kubernetes caches DNS records for 30 s by default. */
+export const STALE_DNS_GRACE_MS = 60_000;
+
 /** Who responded at a sender's address: the sender itself (`'it'`), or `'another process'` with the same node id. */
 type ProcessAtAddress = NonNullable<AdmissionContext['processAtAddress']>;
 
@@ -123,9 +126,28 @@ export function collectOperatorMoves(
   return new Map(moves);
 }
 
+/** A DNS name, and the IP addresses from its latest lookup. */
+export interface ResolvedName {
+  readonly name: string;
+  readonly addresses: readonly string[];
+}
+
+function formatAddress(url: string | null, resolved: ResolvedName | undefined): string {
+  if (resolved === undefined) return `${url}`;
+  const { name, addresses } = resolved;
+  return `${url} (${name} ${addresses.length === 0 ? 'does not resolve' : `resolves to ${addresses.join(', ')}`})`;
+}
+
+/** Returns the warning that this node's name does not lead to it yet. A restarted pod only has to wait. */
+export function describeStaleDns(url: string, resolved: ResolvedName | undefined): string {
+  return `This node cannot reach itself at ${formatAddress(url, resolved)}. DNS may be out of date; retrying.`;
+}
+
 export interface UnreachableSelf {
   readonly id: NodeId;
   readonly url: string;
+  /** Undefined if `url` has no DNS name. */
+  readonly resolved?: ResolvedName | undefined;
   /** The base URL on which the node listens; undefined if it does not listen. */
   readonly listensAt: string | undefined;
   /** The data directory to name in the suggested command. Undefined if `raft node run` cannot start this node. */
@@ -140,6 +162,7 @@ export interface UnreachableSelf {
 export function describeUnreachableSelf({
   id,
   url,
+  resolved,
   listensAt,
   dataDir,
   certificate,
@@ -150,17 +173,25 @@ export function describeUnreachableSelf({
   const scheme = listenUrl.slice(0, listenUrl.indexOf(':'));
   const isUsableByPeers = !isWildcardUrl(listenUrl) && (!isLoopbackUrl(listenUrl) || isLoopbackUrl(url));
   const suggestedUrl = isUsableByPeers ? listenUrl : `${scheme}://HOST:${port}`;
-  const problem = `Other nodes cannot reach this node at ${url}`;
+  const problem = `Other nodes cannot reach this node at ${formatAddress(url, resolved)}`;
+  // A pod with a new IP address has also moved, but must keep its name.
+  const ifMoved =
+    resolved === undefined ? 'If it has moved' : 'Check DNS and the network first. If this node has a new name or port';
   if (suggestedUrl === url) return `${problem}, where it listens. Check its certificate and the network.`;
   if (!haveOthersMajority && dataDir !== undefined)
-    return `${problem}, and have no majority without it. If it has moved, ${suggestRestartWithMove(dataDir, id, suggestedUrl)}`;
+    return `${problem}, and have no majority without it. ${ifMoved}, ${suggestRestartWithMove(dataDir, id, suggestedUrl)}`;
   const serverFlagUrl = isWildcardUrl(listenUrl) ? `${scheme}://127.0.0.1:${port}` : listenUrl;
-  return `${problem}. If it has moved, and no other copy of it is running, correct its address: ${suggest('config add', [`${id}=${suggestedUrl}`, { server: serverFlagUrl, tls: certificate?.join(',') }])}`;
+  return `${problem}. ${ifMoved}, and no other copy of it is running, correct its address: ${suggest('config add', [`${id}=${suggestedUrl}`, { server: serverFlagUrl, tls: certificate?.join(',') }])}`;
 }
 
 /** Returns the warning about a member that sends from a new address without a confirmed move. */
-export function describeUnconfirmedMove(id: NodeId, { from, to }: AddressMove, dataDir: string | undefined): string {
-  const problem = `Node ${id} sends messages from ${to}, but its known address is ${from}, where nothing answers. Its messages are ignored.`;
+export function describeUnconfirmedMove(
+  id: NodeId,
+  { from, to }: AddressMove,
+  dataDir: string | undefined,
+  resolved?: ResolvedName,
+): string {
+  const problem = `Node ${id} sends messages from ${to}, but its known address is ${formatAddress(from, resolved)}, where nothing answers. Its messages are ignored.`;
   return dataDir === undefined ? problem : `${problem} If it has moved, ${suggestRestartWithMove(dataDir, id, to)}`;
 }
 

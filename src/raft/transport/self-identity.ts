@@ -5,7 +5,7 @@ import { isWildcardUrl } from '../../lib/node-url.ts';
 import type { MachineCode } from '../model/machine-versions.ts';
 import type { Clock, Hello, NetworkNode } from '../ports.ts';
 import { HELLO_TEXT_LENGTH_MAX } from './hello-header.ts';
-import type { Greet } from './member-addresses.ts';
+import { type Greet, STALE_DNS_GRACE_MS } from './member-addresses.ts';
 
 const HELLO_REUSE_MS = 1_000;
 
@@ -58,7 +58,7 @@ export class SelfHelloCache {
 
 const SELF_ADDRESS_RETRY_MS = 1_000;
 
-/** A node that cannot reach itself at its own address after this many attempts has the wrong address. */
+/** A node warns if it cannot reach itself at its own address after this many attempts. */
 const SELF_ADDRESS_ATTEMPTS = 3;
 
 interface SelfAddressCheckerOptions {
@@ -67,7 +67,14 @@ interface SelfAddressCheckerOptions {
   readonly self: Pick<Hello, 'id' | 'clusterId' | 'run'>;
   /** Called if another process responds as this node. One of the two runs on copied data. This process must stop. */
   onDuplicateProcess(reason: string): void;
+  hasDnsName(url: string): boolean;
+  /** Closes the connection to `url`, so that the next probe looks up its name again. */
+  disconnect(url: string): void;
+  /** Called once if a DNS name does not lead to this process. `onUnreachable` follows after `STALE_DNS_GRACE_MS`. */
+  onWaitingForDns(url: string): void;
   onUnreachable(url: string): void;
+  /** Called once if the name leads to this process after `onWaitingForDns`. */
+  onReachableAgain(url: string): void;
 }
 
 /** Probes this node's own address, to check that this process is the one that responds there. */
@@ -76,6 +83,8 @@ export class SelfAddressChecker {
   reachedUrl: string | undefined;
   readonly #options: SelfAddressCheckerOptions;
   #urls: ReadonlySet<string | null> = new Set();
+  /** When to report the current address as unreachable, if it has a DNS name. Infinite once it has been reported. */
+  #dnsDeadlineMs = 0;
 
   constructor(options: SelfAddressCheckerOptions) {
     this.#options = options;
@@ -85,23 +94,40 @@ export class SelfAddressChecker {
   setUrls(urls: readonly (string | null)[]): void {
     const urlSet = new Set(urls);
     this.#urls = urlSet;
+    this.#dnsDeadlineMs = this.#options.clock.nowMs() + STALE_DNS_GRACE_MS;
     for (const url of urlSet) if (url !== null) this.#probe(url, 1, urlSet);
   }
 
   #probe(url: string, attempt: number, urlSet: ReadonlySet<string | null>): void {
-    const { greet, clock, self, onDuplicateProcess, onUnreachable } = this.#options;
+    const { greet, clock, self, hasDnsName, onDuplicateProcess, onUnreachable, onReachableAgain } = this.#options;
     // Stop if a later call to `setUrls` has replaced the set of addresses.
     if (urlSet !== this.#urls) return;
     const [currentUrl] = urlSet;
     greet({ id: self.id, url }, (hello) => {
-      if (hello?.run === self.run && url === currentUrl && urlSet === this.#urls) this.reachedUrl = url;
-      if (hello?.run === self.run || urlSet !== this.#urls) return;
+      if (urlSet !== this.#urls) return;
+      const isCurrentName = url === currentUrl && hasDnsName(url);
+      if (hello?.run === self.run) {
+        if (url === currentUrl) this.reachedUrl = url;
+        if (isCurrentName && attempt > SELF_ADDRESS_ATTEMPTS) onReachableAgain(url);
+        return;
+      }
       if (hello?.id === self.id && hello.clusterId === self.clusterId)
         onDuplicateProcess(`another process is running as node ${self.id} at ${url}`);
+      else if (isCurrentName) this.#handleNameFailure(url, attempt, hello);
       else if (attempt === SELF_ADDRESS_ATTEMPTS && url === currentUrl) onUnreachable(url);
       clock.after(SELF_ADDRESS_RETRY_MS, () => this.#probe(url, attempt + 1, urlSet));
     });
     // Other hosts cannot connect to an address such as 0.0.0.0, even if this node's own probe succeeds.
     if (attempt === 1 && url === currentUrl && isWildcardUrl(url)) onUnreachable(url);
+  }
+
+  #handleNameFailure(url: string, attempt: number, responder: Hello | undefined): void {
+    const { clock, disconnect, onWaitingForDns, onUnreachable } = this.#options;
+    // Another node may have this node's previous IP address, and would keep the connection open.
+    if (responder !== undefined) disconnect(url);
+    if (attempt === SELF_ADDRESS_ATTEMPTS) onWaitingForDns(url);
+    if (attempt <= SELF_ADDRESS_ATTEMPTS || clock.nowMs() < this.#dnsDeadlineMs) return;
+    this.#dnsDeadlineMs = Number.POSITIVE_INFINITY;
+    onUnreachable(url);
   }
 }

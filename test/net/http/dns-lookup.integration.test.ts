@@ -1,6 +1,6 @@
 import type { LookupAddress } from 'node:dns';
 import { expect, it } from 'vitest';
-import { createCachingLookup } from '../../../src/net/http/dns-lookup.ts';
+import { createCachingLookup, getResolvedAddresses, lookUpHost } from '../../../src/net/http/dns-lookup.ts';
 
 type Answer = (error: NodeJS.ErrnoException | null, found: LookupAddress[]) => void;
 
@@ -26,4 +26,10 @@ it('the last addresses of a name are used while the name servers do not answer, 
   const unknown = addressOf('b.example');
   questions.shift()?.(FAILURE, []);
   expect(await unknown).toBe('EAI_AGAIN');
+});
+
+it('the result of the latest lookup is available without another one', async () => {
+  const address = await new Promise((resolve) => lookUpHost('localhost', {}, (_, found) => resolve(found)));
+  expect(getResolvedAddresses('localhost')).toContain(address);
+  expect(getResolvedAddresses('unknown.example')).toEqual([]);
 });
