@@ -125,9 +125,10 @@ export function toRecoveryPlanJson({ plan, cluster }: LoadedRecoveryPlan, steps:
     isMajority,
     repairable: repairable.map(({ name }) => name),
     strayed: strayed.map(({ name }) => name),
-    survivors: survivors.map(({ name, directory, lastIndex, lastTerm, committedThrough, damage }) => ({
+    survivors: survivors.map(({ name, directory, identity, lastIndex, lastTerm, committedThrough, damage }) => ({
       name,
       directory,
+      clusterId: identity.clusterId,
       lastIndex: String(lastIndex),
       lastTerm: String(lastTerm),
       committedThrough: String(committedThrough),
