@@ -53,6 +53,8 @@ export default defineConfig({
       PATH: [join(import.meta.dirname, '.programs/bin'), process.env.PATH].join(delimiter),
       // oclif would look up the shell, which fails for a user id that is not in the user database, as in a container.
       SHELL: process.env.SHELL ?? '/bin/sh',
+      // Advice differs in a pod, and CI may run in one.
+      KUBERNETES_SERVICE_HOST: '',
       // Some screens and lines show local times.
       TZ: 'UTC',
       // With this variable, each Node process parses all root certificates at startup, which takes 0.2 s of CPU time.

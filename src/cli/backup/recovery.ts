@@ -5,6 +5,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { createUsageError } from '../../lib/errors.ts';
+import { detectPod } from '../../lib/sys/container.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { planRecoverySteps } from '../../operate/advice/planner.ts';
 import type { Step } from '../../operate/advice/steps.ts';
@@ -14,7 +15,7 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { requireFinished } from '../../operate/local/unfinished.ts';
 import { buildExamination, listUnexaminedNodes, type UnexaminedNode } from '../../operate/recovery/examination.ts';
-import type { Survivor } from '../../operate/recovery/read-survivor.ts';
+import { listKnownMembers, type Survivor } from '../../operate/recovery/read-survivor.ts';
 import type { NamedDirectory } from '../../operate/recovery/read-survivors.ts';
 import { finishClusterRecovery } from '../../operate/recovery/recover-cluster.ts';
 import { finishRecovery, type Recovery } from '../../operate/recovery/recover-node.ts';
@@ -140,12 +141,18 @@ export function toRecoveryPlanJson({ plan, cluster }: LoadedRecoveryPlan, steps:
   };
 }
 
+/** Whether this command runs in Kubernetes, on the data of a cluster of pods. */
+export function isPodData(survivor: Survivor): boolean {
+  return listKnownMembers(survivor).some(({ url }) => detectPod(url) !== undefined);
+}
+
 /** Returns what to do, from the planner. `operands` are the directories as the user named them. */
 export async function listRecoverySteps(
   { plan, cluster, machine }: LoadedRecoveryPlan,
   operands: readonly string[],
 ): Promise<readonly Step[]> {
-  const surroundings = { isLocal: cluster !== undefined, recovery: { operands, machine } };
+  const isInPod = cluster === undefined && isPodData(plan.survivors[0]);
+  const surroundings = { isLocal: cluster !== undefined, isInPod, recovery: { operands, machine } };
   return planRecoverySteps(await buildExamination(plan, cluster)).map((step) => wordStep(step, surroundings));
 }
 

@@ -4,6 +4,7 @@ import { type ClusterView, getNodeNameOrId } from '../../client/admin/cluster-vi
 import type { Membership } from '../../client/protocol/membership-plan.ts';
 import type { MemberStatus } from '../../client/protocol/schema.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
+import { detectPod } from '../../lib/sys/container.ts';
 import { compareNaturally } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
@@ -46,6 +47,10 @@ export function suggestUndo({ view, members }: Change, localNodes: readonly Know
   const kept = [...members.voters, ...members.learners];
   const exited = before.filter((member) => !findLocalName(member) && kept.every(({ id }) => id !== member.id));
   if (exited.length === 0) return `To undo this: ${restore}`;
+  const pods = exited.flatMap(({ url }) => detectPod(url) ?? []);
+  const runner = detectPod(members.voters[0]?.url);
+  if (runner !== undefined && pods.length === exited.length)
+    return `To undo this, keep or restore the number of replicas: a removed pod (${pods.join(', ')}) rejoins when it restarts.\nThen restore the member list: kubectl exec ${runner} -- ${restore}`;
   const names = exited.map(({ id }) => getNodeNameOrId(view, id)).join(', ');
   const rejoin = suggest('node rejoin', [
     { 'data-dir': 'DIR', server: members.voters.map(({ url }) => url).join(',') },

@@ -15,6 +15,7 @@ import { fetchClusterView } from '../../client/admin/cluster-view.ts';
 import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { LEADER_ALIAS } from '../../lib/find-node.ts';
 import { CLIENT_TIMEOUT_MS, MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
+import { suggestContainerStop } from '../../lib/sys/container.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
 import type { JoinSuffrage } from '../../node/join/decide-step.ts';
@@ -139,7 +140,11 @@ runs in the foreground.`;
       throw new RaftError(
         'already-running',
         `Node ${startupSettings.id} is running. Stop it first. Nothing was changed.`,
-        { suggestions: [`kill ${runningNodeLock.pid}   # then repeat this command`] },
+        {
+          suggestions: suggestContainerStop(runningNodeLock) ?? [
+            `kill ${runningNodeLock.pid}   # then repeat this command`,
+          ],
+        },
       );
     }
     const { leader, targetCluster } = await findClusterToRejoin({

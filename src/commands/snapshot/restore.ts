@@ -19,7 +19,9 @@ import type { RaftClient } from '../../client/client-types.ts';
 import { createLightClient } from '../../client/http-client.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { detectPod } from '../../lib/sys/container.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { POD_GUIDES } from '../../lib/text/pods.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { MachineNeededError } from '../../operate/backup/files.ts';
 import {
@@ -156,16 +158,23 @@ the backup is from another cluster, a warning shows how many keys will be delete
       dataDir: join(resolve(outputDir), `node-${id}`),
     }));
     const clusterId = await restoreNodes({ snapshot, nodes });
-    const certificateCommands = suggestCertificateCommands(nodes);
+    const arePods = nodes.every(({ url }) => detectPod(url) !== undefined);
+    // Pods have their certificates in a Secret. A new authority would shut out every client.
+    const certificateCommands = arePods ? [] : suggestCertificateCommands(nodes);
     const machineArgument = getMachineFlagValue(machine, getSnapshotMachineName(snapshot));
+    const startLines = [
+      'Start each node on its host:',
+      ...nodes.map((node) => `  ${suggestStartCommand(node, machineArgument)}`),
+      ...(machineArgument === undefined ? [] : ['Or in your program: startNode({ machine, dataDir, listen })']),
+    ];
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>
       this.renderSuggestions(
         [
           `Restored ${pluralize(nodes.length, 'node')} to the state after ${formatSnapshotPosition(snapshot)}.${certificateCommands.length === 0 ? '' : ' Create certificates:'}`,
           ...certificateCommands.map((command) => `  ${command}`),
-          'Start each node on its host:',
-          ...nodes.map((node) => `  ${suggestStartCommand(node, machineArgument)}`),
-          ...(machineArgument === undefined ? [] : ['Or in your program: startNode({ machine, dataDir, listen })']),
+          ...(arePods
+            ? [`Move the old backup aside before you start the pods: see ${POD_GUIDES.restore}`]
+            : startLines),
           INDEX_JUMP_NOTICE,
         ].join('\n'),
       ),

@@ -43,7 +43,9 @@ const SCOPES: ReadonlyMap<string, Scope> = new Map(
 const TOPICS = new Set(['--help', 'member', ...Array.from(SCOPES.keys(), (name) => name.split(' ')[0])]);
 
 /** Other programs whose commands can follow an intro. None of these names begins a clause of a sentence. */
-const OTHER_PROGRAMS = new Set('curl etcdctl etcdutl iconv kubeadm ls mv npx oc systemctl tail tar unzip'.split(' '));
+const OTHER_PROGRAMS = new Set(
+  'curl etcdctl etcdutl iconv journalctl kubeadm kubectl ls mv npx oc systemctl tail tar unzip'.split(' '),
+);
 
 const REASON_MARK = '   # ';
 const SHELL_WORD = /(?:\\.|'[^']*'|"[^"]*"|[^ ])+/g;

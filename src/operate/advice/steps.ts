@@ -56,6 +56,16 @@ export type PlannedStep = Action & {
   readonly isRemote?: boolean;
 };
 
+export interface Wording {
+  /** A sentence of its own, or the words that lead to `command`. */
+  readonly text?: string | undefined;
+  readonly command?: string;
+  readonly reason?: string | undefined;
+  readonly before?: readonly string[];
+  readonly after?: readonly string[];
+  readonly isOnHost?: boolean;
+}
+
 /** One thing to do next. After each step that changes something, ask again: the later ones may no longer apply. */
 export interface Step {
   /** `check` is for a person. `examine` is `raft recover plan`, and `finish` repeats an interrupted command. */

@@ -4,32 +4,27 @@ import { assertNever } from '../../lib/assert.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { addReason, suggest } from '../../lib/text/suggestion.ts';
 import { joinWithAnd } from '../health/finding.ts';
+import { type Pods, rewriteForPods, wordPodRecoveryStep, wordPodStep } from './pod-wording.ts';
 import type { DirectoryState, NodeRef } from './situation.ts';
-import type { Check, PlannedStep, Step } from './steps.ts';
+import type { Check, PlannedStep, Step, Wording } from './steps.ts';
 
 export interface Surroundings {
   /** Whether `raft cluster` can start and stop the nodes. */
   readonly isLocal: boolean;
+  /** Whether this command runs in Kubernetes. With `recovery`, the data must be that of a pod too. */
+  readonly isInPod?: boolean;
+  /** Set if nodes are known to run in pods. Any other remote node may run on a host or in a container. */
+  readonly pods?: Pods | undefined;
   /** The certificate directory of a local cluster. */
   readonly tlsDirectory?: string | undefined;
   /** What the user gave `raft recover`, which the commands after it need too. */
   readonly recovery?: { readonly operands: readonly string[]; readonly machine: string | undefined };
 }
 
-interface Wording {
-  /** A sentence of its own, or the words that lead to `command`. */
-  readonly text?: string | undefined;
-  readonly command?: string;
-  readonly reason?: string | undefined;
-  readonly before?: readonly string[];
-  readonly after?: readonly string[];
-  readonly isOnHost?: boolean;
-}
-
 /** The commands still lack the flags that select the cluster. */
 export function wordStep(step: PlannedStep, surroundings: Surroundings): Step {
   const isLocal = surroundings.isLocal && step.isRemote !== true;
-  const { text, command, reason, before = [], after = [], isOnHost } = wordAction(step, { ...surroundings, isLocal });
+  const { text, command, reason, before = [], after = [], isOnHost } = wordForPlace(step, { ...surroundings, isLocal });
   const line = command === undefined ? text : addReason(text === undefined ? command : `${text}: ${command}`, reason);
   return {
     action: step.action,
@@ -41,6 +36,16 @@ export function wordStep(step: PlannedStep, surroundings: Surroundings): Step {
     command: command ?? null,
     suggestions: [...before, line ?? '', ...after],
   };
+}
+
+function wordForPlace(step: PlannedStep, surroundings: Surroundings): Wording {
+  const { isInPod, pods, recovery } = surroundings;
+  const general = wordAction(step, surroundings);
+  if (isInPod && recovery !== undefined) return wordPodRecoveryStep(step) ?? general;
+  if (pods === undefined) return general;
+  if ((step.action === 'add' || step.action === 'transfer') && general.command !== undefined)
+    return { ...general, command: rewriteForPods(general.command, pods) };
+  return wordPodStep(step, pods, general.before) ?? general;
 }
 
 const SECOND_CLUSTER_WARNING =
@@ -176,8 +181,9 @@ function wordCheck(step: PlannedStep & Check, isInRecoveryPlan: boolean): Wordin
       return { command: suggest('log repair', [step.directory]), reason: 'shows what a repair would keep' };
     case 'output':
       return {
+        before: ["If a start fails, read the node's output."],
         command: 'journalctl -u raft -n 50',
-        reason: `on ${step.nodes.length === 1 ? list : 'its host'}, if a start fails`,
+        reason: `on ${step.nodes.length === 1 ? list : 'its host'}, if it runs under systemd`,
         isOnHost: true,
       };
     case 'process':

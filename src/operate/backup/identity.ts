@@ -3,6 +3,8 @@
 import type { ClusterView } from '../../client/admin/cluster-view.ts';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { isInPod } from '../../lib/sys/container.ts';
+import { POD_GUIDES } from '../../lib/text/pods.ts';
 import type { MachineType } from '../../raft/create-machine.ts';
 import {
   canMachinesMix,
@@ -41,7 +43,7 @@ export async function verifyAndRecordNodes(dir: string, view: ClusterView, { isP
     throw new RaftError(
       'configuration',
       `${dir} may be the backup of another cluster: none of these nodes are known to it.`,
-      { suggestions: [NEW_DIRECTORY_ADVICE] },
+      { suggestions: suggestNewDirectory() },
     );
   }
   for (const name of newIncarnations) await writeMarker(getIncarnationMarkerPath(dir, name));
@@ -87,8 +89,13 @@ export function createDivergedHistoryError(reason: string): RaftError {
   );
 }
 
+function suggestNewDirectory(): readonly string[] {
+  const podAdvice = `In Kubernetes, move the old backup aside instead, as at the end of ${POD_GUIDES.recover}`;
+  return [NEW_DIRECTORY_ADVICE, ...(isInPod() ? [podAdvice] : [])];
+}
+
 export function createOtherClusterBackupError(dir: string, reason: string): RaftError {
   return new RaftError('configuration', `${dir} is the backup of another cluster: ${reason}.`, {
-    suggestions: [NEW_DIRECTORY_ADVICE],
+    suggestions: suggestNewDirectory(),
   });
 }

@@ -1,4 +1,5 @@
 import { advise } from '../advice/advise.ts';
+import { findPods } from '../advice/pod-wording.ts';
 import type { Step } from '../advice/steps.ts';
 import { type Surroundings, wordStep } from '../advice/wording.ts';
 import type { HealthRule } from './finding.ts';
@@ -78,9 +79,11 @@ const RULES: readonly HealthRule[] = [
  */
 export function diagnose(
   observation: Observation,
-  surroundings: Surroundings,
+  context: Surroundings,
 ): { readonly problems: readonly Problem[]; readonly steps: readonly Step[] } {
   const found = runRules(RULES, (rule, diagnosed) => rule(observation, diagnosed));
+  const pods = context.isInPod && !context.isLocal ? findPods(observation, found) : undefined;
+  const surroundings = { ...context, pods };
   const { findings, otherSteps } = advise(observation, found, surroundings.isLocal);
   const problems = findings.map((finding) => toProblem(finding, surroundings));
   return {

@@ -23,10 +23,12 @@ export const PLANNED_STEPS: unique symbol = Symbol('planned steps');
 /**
  * Something to do next. A rule may give a step that is right whatever else is wrong. Any other that changes the cluster
  * comes from the planner. `localCommand` needs a local cluster, and `fallbackText` replaces it elsewhere.
+ * `forPod` replaces `otherwise` if the node at `url` runs in a pod.
  */
 export type Suggestion =
   | string
   | { readonly localCommand: string; readonly fallbackText: string }
+  | { readonly url: string; readonly forPod: (pod: string) => readonly string[]; readonly otherwise: Suggestion }
   | PlannedStep
   | typeof PLANNED_STEPS;
 

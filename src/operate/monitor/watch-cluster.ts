@@ -5,6 +5,7 @@ import { NodeProbe } from '../../client/node-probe.ts';
 import { Poller } from '../../client/poller.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
+import { isInPod } from '../../lib/sys/container.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { buildOverview } from '../health/build-overview.ts';
 import { HealedLinkFilter } from '../health/healing-links.ts';
@@ -134,6 +135,7 @@ class NativeClusterPoller implements ClusterPoller {
     const judged = results.map((each) => deferToPeers(each, observation, servers));
     return buildOverview(localCluster ? observation : buildObservation(judged, context, observation.atMs), {
       isLocal: localCluster !== undefined,
+      isInPod: isInPod(),
       tlsDirectory: localCluster && join(localCluster.dir, TLS_DIR),
     });
   }

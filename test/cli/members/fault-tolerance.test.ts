@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { describeVoterChange, suggestUndo } from '../../../src/cli/members/fault-tolerance.ts';
 import { buildClusterView } from '../../../src/client/admin/cluster-view.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
@@ -21,6 +21,19 @@ it.each([
   ['12345', '123', '3', 'Warning: No node can fail now: a majority is 2 of 3 voters, and 1 is unreachable.\nUNDO'],
 ])('from voters %s to %s, with "%s" down', (before, after, down, text) => {
   expect(describeVoterChange(buildChange(before, after, down), 'UNDO')).toBe(text);
+});
+
+it('the undo for pods needs no host', () => {
+  vi.stubEnv('KUBERNETES_SERVICE_HOST', '127.0.0.1');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const pods = [0, 1].map((i) => ({ id: nodeId(`${i + 1}`), url: `https://raft-${i}.raft:7600` }));
+  const leader = statusOf('1', { members: pods.map(({ id, url }) => member(id, { url })) });
+  const view = { ...buildChange('12', '1').view, leader };
+  expect(suggestUndo({ view, members: { voters: pods.slice(0, 1), learners: [] } }).split('\n')).toEqual([
+    'To undo this, keep or restore the number of replicas: a removed pod (raft-1) rejoins when it restarts.',
+    'Then restore the member list: kubectl exec raft-0 -- raft config set 1=https://raft-0.raft:7600 2=https://raft-1.raft:7600',
+  ]);
+  expect(suggestUndo(buildChange('12', '1'))).toContain('raft node rejoin');
 });
 
 it('the undo restores learners too, and first rejoins the nodes that config set cannot start', () => {

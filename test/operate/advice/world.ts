@@ -155,7 +155,7 @@ export class World {
     return JSON.stringify([this.nodes, this.clusters.map(({ members }) => members)], omit);
   }
 
-  poll(): ClusterOverview {
+  poll(isInPod = false): ClusterOverview {
     const results = this.nodes.map((node) => ({ url: node.url, response: this.#probe(node) }));
     const cut = this.nodes.filter(({ isCut }) => isCut);
     const userCuts = cut.flatMap(({ url }) =>
@@ -181,7 +181,7 @@ export class World {
         response: isCut ? ({ type: 'unreachable', reason: 'no route' } as const) : this.#probe(target),
       };
     });
-    return buildOverview(buildObservation(results, { ...context, peerProbes }, 0), { isLocal: this.isLocal });
+    return buildOverview(buildObservation(results, { ...context, peerProbes }, 0), { isLocal: this.isLocal, isInPod });
   }
 
   #probe(node: ModelNode): ProbeResult['response'] {
@@ -223,6 +223,7 @@ export class World {
       term,
       isOutdated,
       ...{ lastIndex: index, commitIndex: index, lastApplied: index },
+      name: node.name,
       members: memberNodes.map((each) => member(each.id, { url: each.url, isHeard: isHeard(each), matchIndex: index })),
     });
     const peers = memberNodes

@@ -3,6 +3,7 @@
 
 import type { ReactElement } from 'react';
 import { toRaftError } from '../../../lib/errors.ts';
+import { isInPod } from '../../../lib/sys/container.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { TopNodeActions } from '../../../operate/local/node-actions.ts';
@@ -80,7 +81,7 @@ class TopScreen {
     const { actions, nodeFiles, serverFlags } = request;
     const canOpenLogs = (nodeFiles ?? serverFlags) !== undefined;
     const capabilities = { canChangeCluster: actions !== undefined, isLocal: nodeFiles !== undefined, canOpenLogs };
-    this.#state = createTopState(getTerminalSize(), capabilities);
+    this.#state = { ...createTopState(getTerminalSize(), capabilities), isInPod: isInPod() };
   }
 
   async run(): Promise<TopExit> {

@@ -1,4 +1,5 @@
 import { assertNever } from '../../../lib/assert.ts';
+import { findPodName } from '../../../lib/text/pods.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
 import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
@@ -172,10 +173,14 @@ function openOutputOrLog(state: TopState, key: Key, overview: ClusterOverview): 
   if (state.isLocal && wantsOutput)
     return clampPageScroll({ ...state, page: { type: 'output', top: Number.POSITIVE_INFINITY }, filter: '' }, overview);
   if (state.canOpenLogs && !wantsOutput) return { ...state, exitReason: 'inspect' };
+  const show = (text: string) => ({ ...state, message: { text, isFailure: false } });
   // `system` is set only for an etcd cluster.
   const program = overview.system === undefined ? 'raft' : 'etcd';
   const command = wantsOutput ? `journalctl -u ${program} -n 100` : suggest('log inspect', [`/var/lib/${program}`]);
-  return { ...state, message: { text: `Run on the host of ${getNodeLabel(node)}: ${command}`, isFailure: false } };
+  if (!wantsOutput || program === 'etcd') return show(`Run on the host of ${getNodeLabel(node)}: ${command}`);
+  const pod = state.isInPod ? findPodName(node.advertisedUrl ?? node.url) : undefined;
+  if (pod !== undefined) return show(`Run: kubectl logs ${pod} --tail 100`);
+  return show(`Read the output of ${getNodeLabel(node)} in its service's or container's log.`);
 }
 
 /** Stores new output. If the output page was scrolled to its end, it stays at the end. */

@@ -35,6 +35,8 @@ export interface TopState {
   readonly canChangeCluster: boolean;
   /** Whether the files of the nodes are on this host. */
   readonly isLocal: boolean;
+  /** Whether `raft top` itself runs in Kubernetes. */
+  readonly isInPod?: boolean;
   /** False for etcd and for a recording. */
   readonly canOpenLogs: boolean;
   /** The address of the selected node. If it is undefined or no longer listed, the first node is selected. */

@@ -332,7 +332,10 @@ export function findUnresponsiveLeader(
       ? `Check ${node.name}'s host: the node may have reached its open file limit (ulimit -n), or be overloaded.`
       : `curl -m 2 ${node.url.startsWith('https:') ? '-k ' : ''}${quoteShellArg(`${node.url}/raft/id`)}   # from here: is there a firewall in between?`;
   const otherVoters = nodes.filter((other) => other !== node && canVote(other) && !other.awaitsConfiguration);
-  const suggestions: Suggestion[] = [{ action: 'transfer', nodes: [node], risk: 'safe' }, checkSuggestion];
+  const suggestions: Suggestion[] = [
+    { action: 'transfer', nodes: [node], risk: 'safe' },
+    { url: node.url, forPod: (pod) => [`kubectl describe pod/${pod}`], otherwise: checkSuggestion },
+  ];
   if (isMajority(otherVoters, membershipSource?.members ?? []))
     suggestions.push(`If neither helps, restart ${node.name}: the others then elect another leader.`);
   return [{ code: 'leader-silent', nodes: [node], message, suggestions }];
@@ -360,7 +363,12 @@ export function findMajorityOutOfReach(
   const message = `${describeMissingNodes(unreachable)}. If they are running and can reach each other, they accept writes without ${reachableNames}.`;
   const [first] = unreachable;
   const tls = first?.url.startsWith('https:') && 'FILE';
-  const checkSuggestion = suggest('status', [{ server: first?.url, tls }], `on ${first?.name}: is it running?`);
+  const checkSuggestion: Suggestion = {
+    url: first?.url ?? '',
+    // The planner's steps show whether the pods are ready.
+    forPod: () => [],
+    otherwise: suggest('status', [{ server: first?.url, tls }], `on ${first?.name}: is it running?`),
+  };
   return [{ code: 'no-quorum', nodes: unreachable, message, suggestions: [checkSuggestion, PLANNED_STEPS] }];
 }
 

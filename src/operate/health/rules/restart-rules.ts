@@ -74,8 +74,12 @@ function findRestartLoops(observation: Observation, { isUp }: { readonly isUp: b
         ? `${node.name} ${describeProbeFailure([node])}. It ${restartsText}.`
         : `${node.name} ${restartsText}.${error === undefined ? '' : ` Its last error: ${error}.`}`;
     const logsSuggestion: Suggestion = {
-      localCommand: suggest('cluster logs', [node.name]),
-      fallbackText: `journalctl -u raft -n 50   # on ${node.name}`,
+      url: node.url,
+      forPod: (pod) => [`kubectl logs ${pod} --previous --tail 50   # shows why it last exited`],
+      otherwise: {
+        localCommand: suggest('cluster logs', [node.name]),
+        fallbackText: `Read the output of ${node.name}: journalctl -u raft -n 50   # on ${node.name}, if it runs under systemd`,
+      },
     };
     return {
       code: 'node-restarts',

@@ -1,3 +1,4 @@
+import { rewriteForPods } from '../../advice/pod-wording.ts';
 import type { PlannedStep, Step } from '../../advice/steps.ts';
 import { type Surroundings, wordStep } from '../../advice/wording.ts';
 import { type Finding, PLANNED_STEPS, type Suggestion } from '../finding.ts';
@@ -44,7 +45,12 @@ export function listSteps(findings: readonly Finding[], surroundings: Surroundin
 
 function formatSuggestion(suggestion: Suggestion, surroundings: Surroundings): readonly string[] {
   if (suggestion === PLANNED_STEPS) return [];
-  if (typeof suggestion === 'string') return [suggestion];
+  const { pods } = surroundings;
+  if (typeof suggestion === 'string') return [pods === undefined ? suggestion : rewriteForPods(suggestion, pods)];
+  if ('forPod' in suggestion) {
+    const pod = pods?.names.get(suggestion.url);
+    return pod === undefined ? formatSuggestion(suggestion.otherwise, surroundings) : suggestion.forPod(pod);
+  }
   if (isStep(suggestion)) return wordStep(suggestion, surroundings).suggestions;
   return [surroundings.isLocal ? suggestion.localCommand : suggestion.fallbackText];
 }

@@ -319,11 +319,19 @@ describe('from a row to its cause', () => {
   it('is on the machine of the node if the cluster is not local', () => {
     const screen = new Screen(HEALTHY, { canChangeCluster: false });
     screen.press('l');
-    expect(screen.lastLine).toBe('Run on the host of node1: journalctl -u raft -n 100');
+    expect(screen.lastLine).toBe("Read the output of node1 in its service's or container's log.");
     screen.press('i');
     expect(screen.lastLine).toBe('Run on the host of node1: raft log inspect /var/lib/raft');
     screen.press('a');
     expect(screen.lastLine).toBe('Copy the data directories to one host, and run: raft log inspect DIR DIR');
+  });
+
+  it('is read with kubectl if the node is a pod', () => {
+    const nodes = HEALTHY.nodes.map((node, i) => ({ ...node, url: `https://raft-${i}.raft:7600` }));
+    const screen = new Screen({ ...HEALTHY, nodes }, { canChangeCluster: false });
+    screen.state = { ...screen.state, isInPod: true };
+    screen.press('l');
+    expect(screen.lastLine).toBe('Run: kubectl logs raft-0 --tail 100');
   });
 
   it('has other names for a member of etcd', () => {
