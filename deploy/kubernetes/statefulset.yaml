@@ -39,7 +39,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # ScheduleAnyway lets a single-host test cluster start. In production, use DoNotSchedule for the host name.
+      # ScheduleAnyway lets a single-host test cluster start. ../kubernetes-production forbids sharing a host.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
