@@ -48,6 +48,7 @@ it('only the rollout script replaces pods: forward and back, and after failures'
     await pods.markReady(pod);
   }
   await kubectl(`wait --timeout=3m statefulset/raft --for=jsonpath='{.status.readyReplicas}'=2`);
+  await expect(run('deploy/kubernetes/rollout --no-apply')).rejects.toThrow('lacks "partition: 1000"');
   const uids = await listPods('metadata.uid');
   for (const change of ['apply -k deploy/kubernetes', 'rollout restart statefulset/raft']) {
     await kubectl(change);
@@ -90,7 +91,13 @@ it('only the rollout script replaces pods: forward and back, and after failures'
   await expect(rollOut('broken', impatient)).rejects.toThrow('raft-1 is not ready');
   expect(await listTags()).toEqual(['new', 'broken', 'new']);
   await pods.run('raft-0 leader transfer 1');
-  expect(listDeletedPods(await rollOut('old'))).toEqual(['raft-1', 'raft-2', 'raft-0']);
+  // This time, another tool has applied the change.
+  await kubectl('set image statefulset/raft raft=localhost/raft:old');
+  expect(listDeletedPods(await pods.run('deploy/kubernetes/rollout --no-apply'))).toEqual([
+    'raft-1',
+    'raft-2',
+    'raft-0',
+  ]);
   expect(await listTags()).toEqual(['old', 'old', 'old']);
   expect(await client.get('key')).toBe('before');
 }, 900_000);
