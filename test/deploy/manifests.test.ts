@@ -21,9 +21,10 @@ function readKustomization(directory: string) {
 const base = readKustomization('kubernetes');
 const restore = readKustomization('kubernetes/restore');
 const verify = readKustomization('kubernetes/verify');
+const recover = readKustomization('kubernetes/recover');
 
 function getObject(kind: string, name: string) {
-  const found = [base, restore, verify]
+  const found = [base, restore, verify, recover]
     .flatMap(({ objects }) => objects)
     .find((each) => each.kind === kind && each.metadata.name === name);
   if (found === undefined) throw new Error(`The manifests have no ${kind} ${name}.`);
@@ -62,6 +63,7 @@ describe('the Kubernetes manifests', () => {
   const backup = getObject('Deployment', 'raft-backup').spec;
   const job = getObject('Job', 'raft-restore').spec;
   const verifyJob = getObject('Job', 'raft-verify').spec;
+  const recoverJob = getObject('Job', 'raft-recover').spec;
   const [node] = statefulSet.template.spec.containers;
   const variables = getVariables(node);
 
@@ -100,7 +102,8 @@ describe('the Kubernetes manifests', () => {
     expect(getObject('Service', 'raft').spec.selector).toEqual(labels);
     expect(getObject('Service', 'raft-client').spec.selector).toEqual(labels);
     expect(getObject('PodDisruptionBudget', 'raft').spec.selector.matchLabels).toEqual(labels);
-    for (const other of [backup, job, verifyJob]) expect(other.template.metadata.labels).not.toMatchObject(labels);
+    for (const other of [backup, job, verifyJob, recoverJob])
+      expect(other.template.metadata.labels).not.toMatchObject(labels);
   });
 
   it('restore from where the backup writes, to where the first node reads', () => {
@@ -121,44 +124,61 @@ describe('the Kubernetes manifests', () => {
     expect(verify).toMatchObject({ namespace: base.namespace, images: base.images });
   });
 
+  it('recover the directory that a node writes, as its user and with the same image', () => {
+    const { containers, securityContext } = recoverJob.template.spec;
+    expect(containers[0].volumeMounts).toContainEqual(node.volumeMounts[0]);
+    expect(readDeployFile('kubernetes/recover/run')).toContain(`"${variables.RAFT_NODE_DATA_DIR}"`);
+    expect(securityContext).toEqual(statefulSet.template.spec.securityContext);
+    expect(recover).toMatchObject({ namespace: base.namespace, images: base.images });
+  });
+
+  it('require a host for each node only in production', () => {
+    const { affinity } = parse(readDeployFile('kubernetes-production/separate-hosts.yaml')).spec.template.spec;
+    expect(affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution).toEqual([
+      { topologyKey: 'kubernetes.io/hostname', labelSelector: statefulSet.selector },
+    ]);
+    expect(JSON.stringify(statefulSet)).not.toMatch(/DoNotSchedule|requiredDuringScheduling/);
+  });
+
   it("pin the image to the package's version, which the guide builds", () => {
     const { version } = JSON.parse(readDeployFile('../package.json'));
     expect(base.images).toEqual([{ name: 'raft', newName: 'localhost/raft', newTag: version }]);
     expect(readDeployFile('../docs/guides/containers.md')).toContain(`--tag localhost/raft:${version} `);
   });
 
-  describe.each(Object.entries({ node: statefulSet, backup, restore: job, verification: verifyJob }))(
-    'the pod of the %s',
-    (_, workload) => {
-      const pod = workload.template.spec;
-      const [container] = pod.containers;
+  describe.each(
+    Object.entries({ node: statefulSet, backup, restore: job, verification: verifyJob, recovery: recoverJob }),
+  )('the pod of the %s', (_, workload) => {
+    const pod = workload.template.spec;
+    const [container] = pod.containers;
 
-      it('runs a command that exists', () => {
-        expect(container.command[0]).toBe('raft');
-        expect(problemOf(container.command.slice(1).join(' '), 'mentioned')).toBeUndefined();
-      });
+    it('runs a command that exists', () => {
+      expect(container.command[0]).toBe('raft');
+      expect(
+        problemOf([...container.command.slice(1), ...(container.args ?? [])].join(' '), 'mentioned'),
+      ).toBeUndefined();
+    });
 
-      it('is restricted, with a read-only root', () => {
-        expect(pod).toMatchObject({
-          enableServiceLinks: false,
-          securityContext: { runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' } },
-        });
-        expect(container.securityContext).toEqual({
-          allowPrivilegeEscalation: false,
-          readOnlyRootFilesystem: true,
-          capabilities: { drop: ['ALL'] },
-        });
-        expect(readDeployFile('Dockerfile')).toContain(`USER ${pod.securityContext.runAsUser}:`);
+    it('is restricted, with a read-only root', () => {
+      expect(pod).toMatchObject({
+        enableServiceLinks: false,
+        securityContext: { runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' } },
       });
+      expect(container.securityContext).toEqual({
+        allowPrivilegeEscalation: false,
+        readOnlyRootFilesystem: true,
+        capabilities: { drop: ['ALL'] },
+      });
+      expect(readDeployFile('Dockerfile')).toContain(`USER ${pod.securityContext.runAsUser}:`);
+    });
 
-      it("has a node's heap, and as much memory again for buffers", () => {
-        const options = getVariables(container).NODE_OPTIONS;
-        expect(options).toBe(variables.NODE_OPTIONS);
-        const heapGibibytes = Number(options?.split('=')[1]) / 1024;
-        expect(container.resources.limits.memory).toBe(`${2 * heapGibibytes}Gi`);
-      });
-    },
-  );
+    it("has a node's heap, and as much memory again for buffers", () => {
+      const options = getVariables(container).NODE_OPTIONS;
+      expect(options).toBe(variables.NODE_OPTIONS);
+      const heapGibibytes = Number(options?.split('=')[1]) / 1024;
+      expect(container.resources.limits.memory).toBe(`${2 * heapGibibytes}Gi`);
+    });
+  });
 });
 
 it('every container of every pod has a /tmp that takes no memory and has no limit to be evicted for', () => {

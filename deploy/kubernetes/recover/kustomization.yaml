@@ -1,0 +1,11 @@
+# The Job that ./run starts for a claim. Stop the cluster first: see docs/guides/containers.md.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: raft
+resources:
+  - recover.yaml
+images:
+  # The same image as in ../kustomization.yaml.
+  - name: raft
+    newName: localhost/raft
+    newTag: 0.9.0
