@@ -66,7 +66,8 @@ export function wordPodStep(step: PlannedStep, pods: Pods, before: readonly stri
   const names = step.nodes.flatMap(({ url }) => pods.names.get(url) ?? []);
   if (names.length < step.nodes.length) return undefined;
   const list = joinWithAnd(names);
-  const deleteClaim = `kubectl delete ${names.map((name) => `pvc/data-${name} pod/${name}`).join(' ')}`;
+  // kubectl can wait forever for a deletion, if a new object takes the name at once.
+  const deleteClaim = `kubectl delete ${names.map((name) => `pvc/data-${name} pod/${name}`).join(' ')} --wait=false`;
   switch (step.action) {
     case 'check':
       return wordPodCheck(step, names);
@@ -90,6 +91,7 @@ export function wordPodStep(step: PlannedStep, pods: Pods, before: readonly stri
           pods.mayDeleteClaim
             ? `If ${list} stays Pending because its volume is lost, delete its data, so that it rejoins: ${deleteClaim}`
             : `Keep the claim of ${list} for now: it may have the only copy of a write.`,
+          `If the backup ran on that host, see ${POD_GUIDES.replace}`,
           rewriteForPods(
             `Only if you have scaled ${list} away for good: ${suggest('config remove', [step.nodes[0]?.id ?? list])}`,
             pods,
