@@ -26,7 +26,7 @@ export default defineConfig({
       defineProject('smoke', 1, { ...WITH_SERVERS, include: ['test/e2e/smoke.test.ts'] }),
       defineProject('unit', 1, {
         include: ['test/**/*.test.ts'],
-        exclude: ['test/{e2e,interop}/**', '**/*.{stress,integration}.test.ts'],
+        exclude: ['test/{e2e,interop,kubernetes}/**', '**/*.{stress,integration}.test.ts'],
         setupFiles: ['test/support/forbid-servers.ts'],
       }),
       defineProject('stress', 2, { include: ['test/**/*.stress.test.ts'] }),
@@ -38,6 +38,10 @@ export default defineConfig({
         exclude: ['test/e2e/smoke.test.ts', 'test/e2e/load/**'],
       }),
       defineProject('interop', 6, { ...WITH_SERVERS, include: ['test/interop/**/*.test.ts'] }),
+      // Only `.ci/check-kubernetes` has the cluster that this project needs.
+      ...(process.env.TEST_CLUSTER_DIR === undefined
+        ? []
+        : [defineProject('kubernetes', 7, { include: ['test/kubernetes/*.test.ts'], testTimeout: 900_000 })]),
     ],
     setupFiles: ['test/support/seed-properties.ts'],
     reporters: ['default', new ResultsReporter()],

@@ -13,7 +13,7 @@ function runStages(stages: readonly string[], stub = PASS_A_TEST) {
   const root = temporaryDirectory();
   const directory = join(root, '.ci');
   cpSync(join(ROOT, '.ci/run'), join(directory, 'run'));
-  for (const name of ['npm', 'npx', 'check-containers', 'check-install', 'install-programs'])
+  for (const name of ['npm', 'npx', 'check-containers', 'check-install', 'check-kubernetes', 'install-programs'])
     writeFileSync(join(directory, name), `#!/bin/sh\necho ran ${name} "$@"\n${stub}\n`, { mode: 0o755 });
   const env = { PATH: [directory, process.env.PATH].join(delimiter) };
   execFileSync('git', ['init', '--quiet', root], { env });
@@ -21,12 +21,13 @@ function runStages(stages: readonly string[], stub = PASS_A_TEST) {
   return { status, stderr, commands: stdout.match(/(?<=^ran ).*/gm) ?? [], lastLine: stdout.split('\n').at(-2) };
 }
 
-it('runs all stages but containers by default, and the workflow runs them all', () => {
+it('runs all stages but containers and kubernetes by default, and the workflow adds containers', () => {
   const { jobs } = parse(readFileSync(join(ROOT, '.github/workflows/ci.yml'), 'utf8'));
   const all = runStages([]);
   expect(all).toMatchObject({ status: 0, lastLine: '26 passed, 0 failed, 0 skipped' });
   expect(runStages(jobs.full.strategy.matrix.stage).commands).toEqual(all.commands);
   expect(all.commands).not.toContain('check-containers');
+  expect(all.commands).not.toContain('check-kubernetes');
   expect(jobs.containers.steps).toContainEqual({ run: '.ci/run containers' });
 });
 
@@ -35,6 +36,7 @@ it.each([
   ['checks', ['npm ci', 'npm run types', 'npm run lint', 'npm run dead']],
   ['stress', ['npm ci', 'npx vitest run --project stress']],
   ['containers', ['check-containers']],
+  ['kubernetes', ['npm ci', 'install-programs', 'check-kubernetes']],
   ['e2e load', ['npm ci', 'install-programs', 'npx vitest run --project load', 'npx vitest run --project e2e']],
 ])('sets up only what is needed for %s', (stages, commands) => {
   expect(runStages(stages.split(' '))).toMatchObject({ status: 0, commands });
