@@ -33,7 +33,10 @@ it('only the rollout script replaces pods: forward and back, and after failures'
   const guide = readDocument('docs/guides/upgrade.md').split('\n## Kubernetes\n')[1] ?? '';
   const [command = ''] = blocksOf(guide).map(({ text }) => text);
   const rollOut = (tag: string, env = {}) =>
-    pods.run(`sed -i 's/newTag: .*/newTag: ${tag}/' deploy/kubernetes/kustomization.yaml\n${command}`, env);
+    pods.run(
+      `sed -i 's/newTag: .*/newTag: ${tag}/' deploy/kubernetes/kustomization.yaml\nmanifests=deploy/kubernetes\n${command}`,
+      env,
+    );
   const impatient = { ROLLOUT_TIMEOUT_SECONDS: '10' };
 
   // The manifests of 0.4.0 have no partition. Changing such an installation while a pod is down replaces no pod.

@@ -6,7 +6,7 @@ import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
-import { Operator, waitUntil } from './operator.ts';
+import { Operator, readBlock, waitUntil } from './operator.ts';
 
 const NODES = 'pods -l app.kubernetes.io/name=raft';
 const BACKUP = 'pods -l app.kubernetes.io/name=raft-backup';
@@ -242,11 +242,17 @@ describe('a production installation', () => {
     await expectThreeHosts();
   });
 
-  it('recovers from two lost claims', async () => {
+  it('recovers from two lost claims, after a wrong choice and an interruption', async () => {
     await replicateAllWrites('raft-2');
     await operator.run('kubectl delete pvc/data-raft-{0,1} pod/raft-{0,1} --wait=false');
     await waitForAdvice('raft-2', RECOVER);
-    await recover('data-raft-2');
+    const apply = 'deploy/kubernetes/recover/run apply';
+    expect(await operator.follow(RECOVER, 0)).toContain(`${apply} data-raft-2`);
+    await expect(operator.run(`${apply} data-raft-0`)).rejects.toThrow('Nothing was changed.');
+    const interrupted = `${apply} data-raft-2 & kubectl wait --for=create --timeout=5m pod/raft-2; kill $!; wait $!`;
+    await expect(operator.run(interrupted)).rejects.toThrow('Do not scale up');
+    await expect(operator.follow(RECOVER, 0)).rejects.toThrow(`Finish it:\n  ${apply} data-raft-2`);
+    await operator.run(`${apply} data-raft-2`);
     await operator.follow(RECOVER, 2);
     await operator.follow(RECOVER, 3);
     await expectThreeHosts();
@@ -284,6 +290,18 @@ describe('a production installation', () => {
     expect(await operator.run('kubectl logs job/raft-restore')).not.toMatch(/tls init|node run/);
     await operator.follow('Restore', 4);
     await operator.run('kubectl rollout status deployment/raft-backup');
+    await expectThreeHosts();
+    expect(await operator.read('kubectl exec raft-0 -- raft kv get last-write')).toBe('yes');
+  });
+
+  it('restores a snapshot file', async () => {
+    await writer.stop();
+    await operator.run('kubectl exec raft-0 -- raft snapshot save - > backup.snapshot');
+    await operator.run('kubectl exec raft-0 -- raft kv delete last-write');
+    await operator.follow('Restore', 0);
+    await operator.follow('Restore a snapshot file');
+    await operator.run(readBlock('Restore', 3).replace(/.*\n/, ''));
+    await operator.follow('Restore', 4);
     await expectThreeHosts();
     expect(await operator.read('kubectl exec raft-0 -- raft kv get last-write')).toBe('yes');
   });

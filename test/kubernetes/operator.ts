@@ -39,9 +39,7 @@ export class Operator {
 
   /** Runs a block of a guide. `value` replaces the example that its first line assigns to a variable. */
   async follow(heading: string, position = 0, value?: string): Promise<string> {
-    const [file, title] = heading.includes('#') ? heading.split('#') : ['containers.md', heading];
-    const section = readDocument(`docs/guides/${file}`).split(`# ${title}\n`)[1]?.split('\n#')[0] ?? '';
-    const { text } = requirePresent(blocksOf(section)[position], `block ${position} of ${heading}`);
+    const text = readBlock(heading, position);
     return this.run(value === undefined ? text : text.replace(/(?<=^\w+=).*/, value));
   }
 
@@ -52,6 +50,13 @@ export class Operator {
   async switchHost(host: string, state: 'on' | 'off'): Promise<void> {
     await this.run(`"$ROOT/test/kubernetes/cluster" host "$TEST_CLUSTER_DIR" ${state} ${host.replace('host-', '')}`);
   }
+}
+
+/** `heading` is one of the containers guide, or `FILE#HEADING`. */
+export function readBlock(heading: string, position: number): string {
+  const [file, title] = heading.includes('#') ? heading.split('#') : ['containers.md', heading];
+  const section = readDocument(`docs/guides/${file}`).split(`# ${title}\n`)[1]?.split('\n#')[0] ?? '';
+  return requirePresent(blocksOf(section)[position], `block ${position} of ${heading}`).text;
 }
 
 /** Polls slowly, because each attempt starts processes. */
