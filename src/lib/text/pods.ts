@@ -5,6 +5,7 @@ export const POD_GUIDES = {
   replace: 'docs/guides/containers.md#replace-a-host-or-a-volume',
   recover: 'docs/guides/containers.md#recover-from-a-lost-majority',
   restore: 'docs/guides/containers.md#restore',
+  snapshot: 'docs/guides/containers.md#restore-a-snapshot-file',
   secret: 'docs/guides/containers.md#update-the-secret',
 } as const;
 

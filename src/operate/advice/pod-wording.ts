@@ -27,7 +27,7 @@ const PROCEDURES: Readonly<Record<string, string>> = {
   'node rejoin': REPLACE_AFTER_COPY,
   'recover plan': `the Jobs in ${POD_GUIDES.recover}`,
   'recover apply': `the Jobs in ${POD_GUIDES.recover}`,
-  'snapshot restore': `see ${POD_GUIDES.restore}`,
+  'snapshot restore': `for a saved file, see ${POD_GUIDES.snapshot}, and for the continuous backup, the section before it`,
 };
 
 /** Undefined if no node has the address of a pod. */
@@ -55,10 +55,13 @@ export function rewriteForPods(line: string, { runner }: Pods): string {
   const procedure = PROCEDURES[call.command];
   if (procedure !== undefined) return `${intro ?? 'In Kubernetes:'} ${procedure}`;
   if (call.scope !== 'online') return line;
-  // The pod's root is read-only, and the file must outlive the pod.
-  const args = call.command === 'snapshot save' ? ['-', '>', ...call.args] : call.args;
-  const words = [intro, 'kubectl exec', call.command === 'top' && '-it', runner, '-- raft', call.command, ...args];
-  return addReason(words.filter(Boolean).join(' '), reason);
+  const exec = `kubectl exec ${call.command === 'top' ? '-it ' : ''}${runner} -- raft ${call.command}`;
+  // The file must outlive the pod. Like the command itself, the shell must not overwrite an earlier one.
+  const words =
+    call.command === 'snapshot save'
+      ? [`(set -C; umask 077; ${exec} - >`, ...call.args, '&& sync)']
+      : [exec, ...call.args];
+  return addReason([intro ?? [], words].flat().join(' '), reason);
 }
 
 /** Undefined if the general wording fits. `before` holds the warnings of the general wording. */

@@ -58,8 +58,14 @@ it.each([
 
 it.each([
   ['raft top   # press c', 'kubectl exec -it raft-0 -- raft top   # press c'],
-  ['Save it: raft snapshot save a.snapshot', 'Save it: kubectl exec raft-0 -- raft snapshot save - > a.snapshot'],
-  ['Start again: raft snapshot restore --help', 'Start again: see docs/guides/containers.md#restore'],
+  [
+    'Save it: raft snapshot save a.snapshot',
+    'Save it: (set -C; umask 077; kubectl exec raft-0 -- raft snapshot save - > a.snapshot && sync)',
+  ],
+  [
+    'Start again: raft snapshot restore --help',
+    'Start again: for a saved file, see docs/guides/containers.md#restore-a-snapshot-file, and for the continuous backup, the section before it',
+  ],
   ['Send fewer reads.', 'Send fewer reads.'],
 ])('rewrites "%s" for a workstation', (line, expected) => {
   expect(rewriteForPods(line, PODS)).toBe(expected);

@@ -109,8 +109,12 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
       ...(isLeader && wouldTransferHelp ? [{ action: 'transfer', nodes: [node], risk: 'safe' } as const] : []),
       ...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)),
       ...suggestClientTimeout(stats.latencies.disk.recent.p50Ms ?? 0),
-      `iostat -x 1   # on ${node.name}`,
-      ...(mayLackCpu ? [`ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on the same host`] : []),
+      {
+        url: node.url,
+        forPod: (pod: string) => [`iostat -x 1   # on the host of ${pod}`],
+        otherwise: `iostat -x 1   # on ${node.name}`,
+      },
+      ...(mayLackCpu ? [suggestCpuCheck(node, status.pid, 'the same host')] : []),
     ];
     return [{ code: 'slow-disk', nodes: [node], message, suggestions, delayMs: slowWrites.tookMs }];
   });
@@ -187,7 +191,7 @@ export function findCpuStarvation(observation: Observation, diagnosed: ReadonlyS
       ? `${node.name} stalled for ${formatDuration(loopDelayMs)}: it was paused, or is short of CPU.`
       : `${node.name} is short of CPU: its timers fire up to ${loopDelayMs} ms late, and it uses ${cpuPercent}% of a core.`;
     const suggestions = [
-      `ps -o pid,ni,stat,pcpu,args -p ${status.pid}   # on ${node.name}`,
+      suggestCpuCheck(node, status.pid, node.name),
       ...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)),
     ];
     return { code: 'starved', nodes: [node], message, suggestions, delayMs: loopDelayMs };
@@ -292,4 +296,12 @@ export function findWatchOverload(observation: Observation, diagnosed: ReadonlyS
     ];
     return [{ code: 'many-watches', nodes: [node], message, suggestions }];
   });
+}
+
+function suggestCpuCheck({ url }: ObservedNode, pid: number, place: string): Suggestion {
+  return {
+    url,
+    forPod: (pod) => [`kubectl describe pod/${pod}   # shows its host, and its CPU request and limit`],
+    otherwise: `ps -o pid,ni,stat,pcpu,args -p ${pid}   # on ${place}`,
+  };
 }
