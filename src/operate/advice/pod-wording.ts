@@ -91,8 +91,9 @@ export function wordPodStep(step: PlannedStep, pods: Pods, before: readonly stri
         text: `If the host of ${list} is dead, confirm that it is off, and then release its pods`,
         command: 'kubectl delete node HOST',
         after: [
+          `If ${list} stays Pending, it may only need a free host. See why: ${formatDescribe(names)}`,
           pods.mayDeleteClaim
-            ? `If ${list} stays Pending because its volume is lost, delete its data, so that it rejoins: ${deleteClaim}`
+            ? `If its volume is lost, or was local to the dead host, delete its data, so that it rejoins: ${deleteClaim}`
             : `Keep the claim of ${list} for now: it may have the only copy of a write.`,
           `If the backup ran on that host, see ${POD_GUIDES.replace}`,
           rewriteForPods(
