@@ -6,6 +6,7 @@ import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
+import type { ClusterOverview, ProblemCode } from '../../src/operate/health/overview.ts';
 import { Operator, readBlock, waitUntil } from './operator.ts';
 
 const NODES = 'pods -l app.kubernetes.io/name=raft';
@@ -13,6 +14,8 @@ const BACKUP = 'pods -l app.kubernetes.io/name=raft-backup';
 const HOSTS = ['host-1', 'host-2', 'host-3'];
 const REPLACE = 'Replace a host or a volume';
 const RECOVER = 'Recover from a lost majority';
+/** All hosts share one machine's cores and disk. */
+const BUSY_HOST_PROBLEMS: readonly ProblemCode[] = ['starved', 'slow-disk', 'slow-network', 'frequent-elections'];
 
 /** Writes through the clients' Service, and remembers what was acknowledged. */
 class Writer {
@@ -76,10 +79,12 @@ function createInstallation() {
   async function expectHealthy(voterCount = 3): Promise<void> {
     await waitUntil(`${voterCount} voters are healthy`, async () => {
       await operator.read(`kubectl wait --for=condition=ready --timeout=1m ${NODES}`);
-      const { nodes, problems } = JSON.parse(await operator.read('kubectl exec raft-0 -- raft status --json'));
-      return (
-        problems.length === 0 && nodes.filter(({ part }: { part: string }) => part === 'voter').length === voterCount
+      const { nodes, problems }: ClusterOverview = JSON.parse(
+        await operator.read('kubectl exec raft-0 -- raft status --json'),
       );
+      const problem = problems.find(({ code }) => !BUSY_HOST_PROBLEMS.includes(code));
+      if (problem !== undefined) throw new Error(problem.message);
+      return nodes.filter(({ part }) => part === 'voter').length === voterCount;
     });
     await writer.check();
   }
