@@ -105,7 +105,7 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
       : `takes ${slowWrites.tookMs} ms`;
     const cause = `its disk is slow${isWriteStuck ? ' or hung' : ''}${mayLackCpu ? ', or it is short of CPU' : ''}`;
     const message = `fsync on ${nodeLabel} ${symptom}: ${cause}.`;
-    const suggestions = [
+    const suggestions: Suggestion[] = [
       ...(isLeader && wouldTransferHelp ? [{ action: 'transfer', nodes: [node], risk: 'safe' } as const] : []),
       ...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)),
       ...suggestClientTimeout(stats.latencies.disk.recent.p50Ms ?? 0),
@@ -190,7 +190,7 @@ export function findCpuStarvation(observation: Observation, diagnosed: ReadonlyS
     const message = wasPaused
       ? `${node.name} stalled for ${formatDuration(loopDelayMs)}: it was paused, or is short of CPU.`
       : `${node.name} is short of CPU: its timers fire up to ${loopDelayMs} ms late, and it uses ${cpuPercent}% of a core.`;
-    const suggestions = [
+    const suggestions: Suggestion[] = [
       suggestCpuCheck(node, status.pid, node.name),
       ...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)),
     ];
