@@ -114,7 +114,7 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
         forPod: (pod: string) => [`iostat -x 1   # on the host of ${pod}`],
         otherwise: `iostat -x 1   # on ${node.name}`,
       },
-      ...(mayLackCpu ? [suggestCpuCheck(node, status.pid, 'the same host')] : []),
+      ...(mayLackCpu ? ([suggestCpuCheck(node, status.pid, 'the same host')] as const) : []),
     ];
     return [{ code: 'slow-disk', nodes: [node], message, suggestions, delayMs: slowWrites.tookMs }];
   });
