@@ -10,7 +10,7 @@ import { advanceMembershipChange } from './membership-change.ts';
 import type { AppendEntriesResponse, Conflict, InstallSnapshotResponse } from './messages.ts';
 import { dropRemovedPeerIfInformed } from './peers.ts';
 import { advanceReads } from './reads.ts';
-import { replicateTo, retryLater } from './replication.ts';
+import { announceCommitTo, mayOvertakeEntry, replicateTo, retryLater } from './replication.ts';
 import { becomeFollower } from './roles.ts';
 import type { CoreState, InFlightRequest, PeerProgress } from './state.ts';
 import { advanceTransfer } from './transfer.ts';
@@ -52,6 +52,8 @@ export function receiveFollowerResponse(
   if (response.success) recordAcknowledgement(state, progress, request);
   else if (response.type === 'installSnapshotResponse')
     advanceSnapshotTransfer(state, progress, response.receivedBytes);
+  // The entries need no resend, but the peer has ignored the commit index, which a read may be waiting for.
+  else if (hasOvertakenEntries(state, progress, request, response.conflict)) announceCommitTo(draft, from, progress);
   else handleAppendRejection(state, progress, request, response.conflict);
   advanceCommitIndex(draft);
   advanceMembershipChange(draft);
@@ -97,6 +99,18 @@ function advanceSnapshotTransfer(state: CoreState, progress: PeerProgress, recei
   }
   snapshot.receivedBytes = receivedBytes;
   snapshot.progressMs = state.nowMs;
+}
+
+/** Whether the peer rejected an empty append only because the entries before it are still on their way. */
+function hasOvertakenEntries(
+  state: CoreState,
+  progress: PeerProgress,
+  { prevLogIndex, lastIndex, isPrevAcknowledged, sentAtMs }: InFlightRequest,
+  conflict: Conflict | undefined,
+): boolean {
+  const isLogTooShort = conflict !== undefined && conflict.term === undefined;
+  if (!isLogTooShort || lastIndex > prevLogIndex || isPrevAcknowledged) return false;
+  return mayOvertakeEntry(state, progress, Math.max(conflict.index, progress.matchIndex + 1), sentAtMs);
 }
 
 /** Lowers nextIndex after a mismatch at prevLogIndex (§5.3), by a whole term if the follower sent a hint. */

@@ -92,13 +92,15 @@ function estimateResponseMs({ mode, flights, roundTripMs }: PeerProgress, nowMs:
 
 /** Sends an early heartbeat to each responsive peer that has not been sent the commit index yet. */
 export function announceCommit(draft: Draft): void {
-  const { role, peers, commitIndex } = draft.state;
-  if (role !== 'leader') return;
-  for (const [peer, progress] of peers) {
-    if (progress.mode === 'probe' || progress.knownCommitIndex >= commitIndex) continue;
-    const isInFlight = [...progress.flights.values()].some(({ leaderCommit }) => leaderCommit >= commitIndex);
-    if (!isInFlight) sendHeartbeat(draft, peer, progress);
-  }
+  if (draft.state.role !== 'leader') return;
+  for (const [peer, progress] of draft.state.peers) announceCommitTo(draft, peer, progress);
+}
+
+export function announceCommitTo(draft: Draft, peer: NodeId, progress: PeerProgress): void {
+  const { commitIndex } = draft.state;
+  if (progress.mode === 'probe' || progress.knownCommitIndex >= commitIndex) return;
+  const isInFlight = [...progress.flights.values()].some(({ leaderCommit }) => leaderCommit >= commitIndex);
+  if (!isInFlight) sendHeartbeat(draft, peer, progress);
 }
 
 /** Sends an early heartbeat to every peer, to learn which of them are alive now. */
@@ -172,13 +174,31 @@ function sendHeartbeat(draft: Draft, peer: NodeId, progress: PeerProgress): void
   const maySendBare = countInFlight(progress, 'heartbeat') < HEARTBEATS_IN_FLIGHT_MAX;
   if (maySendAppend(state, progress)) {
     if (progress.nextIndex <= state.log.lastIndex) return replicateTo(draft, peer, progress);
-    if (!maySendBare || !hasDeferredEmptyAppend(progress)) return sendNextEntries(draft, peer, progress, []);
+    if (!maySendBare || !prefersBareHeartbeat(state, progress)) return sendNextEntries(draft, peer, progress, []);
   }
   if (!maySendBare) return;
   // The prevLogIndex of a bare heartbeat is matchIndex, or 0 if that entry was compacted. Either passes the peer's
   // consistency check, whether or not the entries in flight arrive.
   const prevLogIndex = progress.matchIndex < state.log.baseIndex ? INDEX_ZERO : progress.matchIndex;
   sendAppendEntries(draft, peer, progress, prevLogIndex, [], 'heartbeat');
+}
+
+/** A bare heartbeat cannot be rejected for overtaking entries, but it announces no commit beyond matchIndex. */
+function prefersBareHeartbeat(state: CoreState, progress: PeerProgress): boolean {
+  if (hasDeferredEmptyAppend(progress)) return true;
+  const { matchIndex } = progress;
+  return state.commitIndex <= matchIndex && mayOvertakeEntry(state, progress, matchIndex + 1, state.nowMs);
+}
+
+/**
+ * Whether an empty append that leaves at `atMs` may arrive before the entry at `index`, which travels on another
+ * connection. An entry that is still missing after a head start of one heartbeat interval counts as lost.
+ */
+export function mayOvertakeEntry(state: CoreState, { flights }: PeerProgress, index: number, atMs: number): boolean {
+  return [...flights.values()].some(
+    ({ prevLogIndex, lastIndex, sentAtMs }) =>
+      prevLogIndex < index && index <= lastIndex && atMs < sentAtMs + state.options.heartbeatMs,
+  );
 }
 
 /**

@@ -35,6 +35,7 @@ import {
  *   propose ID TEXT…                  commands, appended as one batch
  *   propose-marked ID TEXT…           the same, but that they begin with the mark of our own entries
  *   read ID                           a linearizable read
+ *   announce ID                       a follower waits for the commit index of this leader
  *   ask FROM->TO…                     FROM asks for a read index, in its current term; whether that confirms the read
  *   change ID voters=ID,… [learners=ID,…] [expect=INDEX] [forced=yes]
  *                                     somebody asks for other members
@@ -161,6 +162,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   propose: (box, args) => box.propose(idAt(args, 0), args.slice(1)),
   'propose-marked': (box, args) => box.proposeMarked(idAt(args, 0), args.slice(1)),
   read: (box, args) => box.read(idAt(args, 0)),
+  announce: (box, args) => box.input(idAt(args, 0), { type: 'announceCommit' }),
   change,
   transfer: (box, args) => box.transfer(idAt(args, 0), args[1] === undefined ? null : idAt(args, 1)),
   deliver,
