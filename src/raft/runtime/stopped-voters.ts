@@ -1,0 +1,47 @@
+import { sleepOnClock } from '../../lib/time.ts';
+import { getVoterIds, isQuorum } from '../core/quorum.ts';
+import type { CoreState } from '../core/state.ts';
+import type { NodeId } from '../model/brands.ts';
+import type { Clock, Connection } from '../ports.ts';
+import type { CoreDriver } from './core-driver.ts';
+
+/** Most transfers finish before the first probe. */
+const PROBE_INTERVAL_MS = 50;
+
+/** A voter counts as stopped after this many failed probes in a row. A single failure may be a broken connection. */
+const FAILED_PROBES_MIN = 2;
+
+interface StoppedVotersDeps {
+  readonly core: CoreState;
+  readonly clock: Clock;
+  readonly driver: Pick<CoreDriver, 'enqueue'>;
+  readonly connection: Pick<Connection, 'askUptime'>;
+}
+
+/**
+ * Probes the other voters until `signal` aborts, and resolves if too few still run to elect a leader. Heartbeats alone
+ * cannot show that: a leader stops sending them as soon as its successor campaigns.
+ */
+export function waitForQuorumLoss(
+  { core, clock, driver, connection }: StoppedVotersDeps,
+  signal: AbortSignal,
+): Promise<void> {
+  const failedProbes = new Map<NodeId, number>();
+  const countFailures = (id: NodeId) => failedProbes.get(id) ?? 0;
+  // A voter that refuses new connections may still answer heartbeats.
+  const mayBeRunning = (id: NodeId) =>
+    countFailures(id) < FAILED_PROBES_MIN || Number.isFinite(core.peers.get(id)?.roundTripMs);
+  return new Promise((resolve, reject) => {
+    const keepProbing = async (id: NodeId): Promise<void> => {
+      while (isQuorum(core.configuration, mayBeRunning)) {
+        await sleepOnClock(clock, PROBE_INTERVAL_MS);
+        if (signal.aborted || connection.askUptime === undefined) return;
+        const hasAnswered = (await connection.askUptime(id)) !== undefined;
+        failedProbes.set(id, hasAnswered ? 0 : countFailures(id) + 1);
+        if (countFailures(id) === 1) driver.enqueue({ type: 'sendHeartbeats' });
+      }
+      resolve();
+    };
+    for (const id of getVoterIds(core.configuration)) if (id !== core.options.id) keepProbing(id).catch(reject);
+  });
+}
