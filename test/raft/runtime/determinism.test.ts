@@ -1,9 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { toDefinedType } from '../../../src/raft/create-machine.ts';
 import { decodeResponse } from '../../../src/raft/defined/protocol.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
+import { LOCAL } from '../../../src/raft/service.ts';
+import { toMembershipRequest } from '../../../src/testing/sim/clients/operator.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import type { SimNode } from '../../../src/testing/sim/node.ts';
 import { defineShop } from '../../support/shop-machine.ts';
@@ -348,6 +350,24 @@ describe('replicas', () => {
     await shop.send('buy 1');
     await shop.wait(4_000);
     expect(shop.getStats().differences).toMatchObject([{ id: '3', isResponseOnly: true }]);
+  });
+
+  it('read locally again once the node with a different response is removed', async () => {
+    const { cluster, send, wait } = await startShop([{}, {}, { receipt: 'thanks' }]);
+    const [leader, follower] = cluster.nodes as [SimNode, SimNode];
+    await outcomeOf(cluster, serverOf(leader).transferLeadership(leader.id));
+    const forwarded = vi.spyOn(serverOf(leader), 'query');
+    const read = () => outcomeOf(cluster, serverOf(follower)[LOCAL].query(encodeUtf8('revenue'), {}));
+    await send('buy 1');
+    await wait(4_000);
+    const response = await read();
+    expect(forwarded).toHaveBeenCalledOnce();
+
+    const request = toMembershipRequest({ voters: [leader, follower], learners: [] }, null);
+    await outcomeOf(cluster, serverOf(leader).changeConfiguration(request));
+    await wait(10_000);
+    expect(await read()).toEqual(response);
+    expect(forwarded).toHaveBeenCalledOnce();
   });
 
   it.each([

@@ -6,9 +6,11 @@ import { createClientRoutes } from '../../../src/node/routes/routes.ts';
 import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { INDEX_ZERO, logIndex, TERM_ZERO } from '../../../src/raft/model/brands.ts';
 import { PeerRequests } from '../../../src/raft/runtime/peer-requests.ts';
+import { StateHashes } from '../../../src/raft/runtime/telemetry/state-hashes.ts';
 import { LOCAL } from '../../../src/raft/service.ts';
 import { PeerTransport } from '../../../src/raft/transport/peer-transport.ts';
 import { RemoteBatch } from '../../../src/testing/sim/clients/batch.ts';
+import { toMembershipRequest } from '../../../src/testing/sim/clients/operator.ts';
 import { calmCluster, outcomeOf, runUntil, serverOf } from '../../support/sim-scenario.ts';
 
 const GET = encodeUtf8('get a');
@@ -34,7 +36,8 @@ async function start() {
   await idle(1_500);
   const handlers = startTransport.mock.lastCall?.[0] ?? expect.unreachable();
   const forwarded = vi.spyOn(serverOf(leader), 'query');
-  return { cluster, leader, follower, other, service: serverOf(follower), machine, handlers, forwarded, idle, put };
+  const service = serverOf(follower);
+  return { cluster, leader, follower, other, service, createMachine, machine, handlers, forwarded, idle, put };
 }
 
 type Scenario = Awaited<ReturnType<typeof start>>;
@@ -73,11 +76,12 @@ const REASONS: Record<string, (scenario: Scenario) => Promise<void>> = {
     await runUntil(cluster, 10_000, () => service.stats().differences.length > 0);
   },
   'it has a log conflict': async ({ service, other, handlers, idle }) => {
+    const { differences } = service.stats();
     const secondLeader = { term: service.status().term, leaderId: other.id, leaderCommit: INDEX_ZERO };
     const heartbeat = { prevLogIndex: INDEX_ZERO, prevLogTerm: TERM_ZERO, entries: [] };
     handlers.request(other.id, { type: 'appendEntries', ...secondLeader, ...heartbeat }, () => {}, true);
     await idle(200);
-    expect(service.stats()).toMatchObject({ logConflict: {}, differences: [] });
+    expect(service.stats()).toMatchObject({ logConflict: {}, differences });
   },
   'it is outdated': async ({ other, handlers, idle }) => {
     handlers.compared(other.id, 'outdated');
@@ -99,6 +103,56 @@ describe.each(Object.entries(WAYS))('a follower leaves %s to the leader', (_way,
 
     expect(await outcomeOf(cluster, read(scenario).then(decodeUtf8))).toContain('stored');
     expect(forwarded).toHaveBeenCalled();
+  });
+});
+
+describe('a follower whose state differs from that of another follower', () => {
+  async function diverge() {
+    const scenario = await start();
+    const { cluster, leader, follower, other, service, createMachine, forwarded, idle, put } = scenario;
+    const otherMachine = new KvMachine();
+    createMachine.mockReturnValueOnce(otherMachine);
+    cluster.kill(other);
+    cluster.start(other);
+    await idle(1_500);
+    vi.spyOn(otherMachine, 'apply').mockReturnValueOnce(encodeUtf8('{}'));
+    await put('b skipped');
+    await runUntil(cluster, 10_000, () => service.stats().differences.length > 0);
+    const removeOther = async () => {
+      const request = toMembershipRequest({ voters: [leader, follower], learners: [] }, null);
+      expect(await outcomeOf(cluster, serverOf(leader).changeConfiguration(request))).toHaveProperty('index');
+    };
+    const readsLocally = async () => {
+      await put('c later');
+      await idle(3_000);
+      forwarded.mockClear();
+      expect(await outcomeOf(cluster, service[LOCAL].query(GET, {}).then(decodeUtf8))).toContain('stored');
+      return forwarded.mock.calls.length === 0;
+    };
+    return { scenario, removeOther, readsLocally };
+  }
+
+  it('reads locally again once that node is removed', async () => {
+    const { removeOther, readsLocally } = await diverge();
+    expect(await readsLocally()).toBe(false);
+    await removeOther();
+    expect(await readsLocally()).toBe(true);
+  });
+
+  it('still forwards until it has compared a later hash with the leader', async () => {
+    const { removeOther, readsLocally } = await diverge();
+    const compare = vi.spyOn(StateHashes.prototype, 'compare').mockReturnValue();
+    await removeOther();
+    expect(await readsLocally()).toBe(false);
+    compare.mockRestore();
+    expect(await readsLocally()).toBe(true);
+  });
+
+  it.each(['its hash differs', 'it has a log conflict'])('still forwards after the removal if %s', async (reason) => {
+    const { scenario, removeOther, readsLocally } = await diverge();
+    await removeOther();
+    await REASONS[reason]?.(scenario);
+    expect(await readsLocally()).toBe(false);
   });
 });
 

@@ -49,16 +49,16 @@ export class DeterminismCheck {
     return this.#hasDifferedFromPeer || this.replay.mismatch !== undefined;
   }
 
-  /** Whether a peer's responses differ from this node's. That can show long before the states are compared. */
-  get hasResponseDifferences(): boolean {
-    return this.#responseDifferences.size > 0;
+  /** The peers whose responses differ from this node's. That can show long before the states are compared. */
+  get responseDifferences(): readonly StateDifference[] {
+    return [...this.#responseDifferences.values()].map(({ difference }) => difference);
   }
 
   getStats(snapshotIndex: number): Pick<ServiceStats, 'differences' | 'replayMismatch' | 'unsavableState'> {
     const { differences } = this.#deps.stateHashes;
     const { mismatch } = this.replay;
     const { unsavable } = this.#hasher;
-    const ofResponses = [...this.#responseDifferences.values()].map(({ difference }) => difference);
+    const ofResponses = this.responseDifferences;
     return {
       differences: [...differences, ...ofResponses.filter(({ id }) => differences.every((each) => each.id !== id))],
       ...(mismatch && {

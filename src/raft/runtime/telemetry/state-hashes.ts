@@ -51,12 +51,13 @@ export class StateHashes {
     return this.#sentHashes;
   }
 
-  get hasDifferences(): boolean {
-    return this.#differences.size > 0;
-  }
-
   get differences(): readonly StateDifference[] {
     return [...this.#differences.values()];
+  }
+
+  /** Whether the latest comparison with a peer was at a later index than `index`, and found equal states. */
+  hasMatchedAfter(peerId: NodeId, index: number): boolean {
+    return !this.#differences.has(peerId) && (this.#lastComparedIndexes.get(peerId) ?? INDEX_ZERO) > index;
   }
 
   onEntryApplied(index: LogIndex): void {
