@@ -1,10 +1,12 @@
 import { createServer, type IncomingHttpHeaders, type RequestListener } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { HttpForwarder } from '../../src/client/forward.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../../src/lib/limits.ts';
+import { systemClock } from '../../src/raft/clock.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { decodeSessionId } from '../../src/raft/model/session-command.ts';
 import { DEFAULT_TIMING, deriveTimeouts } from '../../src/raft/model/timing.ts';
@@ -21,8 +23,10 @@ describe('a request that a follower forwards to the leader', () => {
   });
 
   /** A forward to a leader that answers as it is told, or to nobody. */
-  async function forwardTo(listener?: RequestListener) {
+  async function forwardTo(listener?: RequestListener, clock = systemClock) {
     const server = createServer(listener);
+    // Like a node, it suggests no idle timeout.
+    server.keepAliveTimeout = 0;
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const { port } = server.address() as AddressInfo;
     const stop = () => {
@@ -36,6 +40,7 @@ describe('a request that a follower forwards to the leader', () => {
       findMemberUrl: (id) => (id === LEADER ? `http://127.0.0.1:${port}` : undefined),
       clusterId: 'cluster-a',
       credentials: undefined,
+      clock,
     });
     closing.push(() => forward.close());
     return forward;
@@ -79,6 +84,40 @@ describe('a request that a follower forwards to the leader', () => {
     await forward.commands(LEADER, [COMMAND], signal);
     await forward.query(LEADER, QUERY, signal);
     expect(settledReads).toBe(0);
+  });
+
+  describe('after a pause', () => {
+    const accept = answer(200, 'ok', { 'raft-index': '7', 'raft-term': '3' });
+
+    it('uses the connection of the previous write', async () => {
+      const sockets = new Set<Socket>();
+      const forward = await forwardTo((request, response) => {
+        // A slow first response leaves the probe enough time on a busy host.
+        setTimeout(() => accept(request, response), sockets.size === 0 ? 1_000 : 0);
+        sockets.add(request.socket);
+      });
+      await forward.commands(LEADER, [COMMAND], signal);
+      await sleep(4_500);
+      await forward.commands(LEADER, [COMMAND], signal);
+      expect(sockets.size).toBe(1);
+    });
+
+    it.each(['is silent', 'is reset'])('is sent once, on a new connection, if the old one %s', async (fate) => {
+      let nowMs = 0;
+      let writes = 0;
+      const oldSockets = new Set<Socket>();
+      const listener: RequestListener = (request, response) => {
+        if (request.method === 'POST') writes++;
+        if (nowMs === 0) oldSockets.add(request.socket);
+        if (nowMs === 0 || !oldSockets.has(request.socket)) accept(request, response);
+        else if (fate === 'is reset') request.socket.resetAndDestroy();
+      };
+      const forward = await forwardTo(listener, { ...systemClock, nowMs: () => nowMs });
+      await forward.commands(LEADER, [COMMAND], signal);
+      nowMs = 4_000;
+      await Promise.all([1, 2, 3].map(() => forward.commands(LEADER, [COMMAND], signal)));
+      expect(writes).toBe(4);
+    });
   });
 
   const IN_SESSION = {

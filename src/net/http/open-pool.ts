@@ -7,7 +7,7 @@ import type { ClientCredentials } from '../tls/credentials.ts';
 import { lookUpHost } from './dns-lookup.ts';
 
 /** undici's default. */
-const IDLE_TIMEOUT_MS = 4_000;
+export const IDLE_TIMEOUT_MS = 4_000;
 
 interface PoolOptions {
   readonly connectMs: number;
