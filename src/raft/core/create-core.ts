@@ -78,6 +78,7 @@ export function createCore(options: CoreOptions, restored: RestoredCoreState): C
     termsWithoutCommit: 0,
     leaderContactMs: null,
     leaderlessSinceMs: 0,
+    expectsSuccessor: false,
     nextRequestId: options.firstRequestId,
     ballot: null,
     peers: new Map(),

@@ -25,6 +25,7 @@ import {
 /** Handles an election timeout. Starts with a pre-vote, so that a node that cannot win does not disrupt the cluster. */
 export function campaign(draft: Draft): void {
   const { state } = draft;
+  state.expectsSuccessor = false;
   if (!hasCompleteData(state) || !mayCampaign(state)) {
     resetElectionTimer(state);
     state.leaderId = null;
@@ -63,6 +64,8 @@ export function receiveRequestVote(draft: Draft, from: NodeId, requestId: number
   const hasStableLeader = !request.isTransfer && (hasRecentLeaderContact(state) || isLeaderWithQuorum(state));
   const isDisruptive = request.term > state.currentTerm && hasStableLeader;
   if (request.term > state.currentTerm && !isDisruptive) becomeFollower(draft, request.term, null, 'newer-term');
+  if (request.isTransfer && request.term === state.currentTerm && state.termLeaderId === null)
+    state.expectsSuccessor = true;
   const voteGranted = !isDisruptive && mayVoteFor(state, request);
   if (voteGranted) {
     if (state.votedFor === null) {

@@ -40,7 +40,10 @@ export function becomeFollower(draft: Draft, newTerm: Term, leaderId: NodeId | n
     state.leaderContactMs = null;
     if (leaderId !== null) draft.events.push({ type: 'leader', leaderId, term: state.currentTerm });
   }
-  if (leaderId !== null) completeTransfer(draft, leaderId);
+  if (leaderId !== null) {
+    state.expectsSuccessor = false;
+    completeTransfer(draft, leaderId);
+  }
   state.ballot = null;
   state.peers.clear();
   if (!wasLeader) return;
@@ -89,6 +92,7 @@ export function becomeCandidate(draft: Draft, reason: CampaignReason): void {
   state.leaderId = null;
   state.termLeaderId = null;
   state.leaderContactMs = null;
+  state.expectsSuccessor = reason === 'transfer';
   enterRole(
     draft,
     'candidate',
@@ -115,6 +119,7 @@ export function becomeLeader(draft: Draft): void {
   // Winning overrides any earlier sign that this node was removed, or that its newer log keeps others from winning.
   state.removalReportedMs = null;
   state.mayBeBlockingElection = false;
+  state.expectsSuccessor = false;
   abortTransfer(draft);
   resetPeers(state);
   state.quorumGraceUntilMs = state.nowMs + getElectionBackoff(state) * state.options.electionTimeoutMsMax;

@@ -263,6 +263,11 @@ export interface CoreState {
    * non-voter, or started. Moved forward by a pause of the process.
    */
   leaderlessSinceMs: number;
+  /**
+   * Whether this node knows of an election that the last leader requested. Reset by a new leader or an election
+   * timeout. It only makes reads wait: no decision of the core depends on it.
+   */
+  expectsSuccessor: boolean;
   nextRequestId: number;
 
   // Candidate state.

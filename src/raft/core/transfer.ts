@@ -91,6 +91,12 @@ export function handOverLeadership(draft: Draft): void {
   const isStillVoter = transferTarget !== undefined && isVoter(state.configuration, transferTarget);
   const successor = isStillVoter ? transferTarget : findBestTransferTarget(state, state.log.lastIndex);
   if (successor !== null) sendTimeoutNow(draft, successor);
+  state.expectsSuccessor = successor !== null;
+}
+
+/** Whether this node has no leader because a leadership transfer is in progress. */
+export function isAwaitingSuccessor(state: CoreState): boolean {
+  return state.leaderId === null && (state.expectsSuccessor || state.transfer !== null);
 }
 
 /**
