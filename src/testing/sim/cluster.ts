@@ -263,7 +263,10 @@ export class SimCluster {
           ...(node.hasMoved ? { moved: new Map([[node.id, address]]) } : {}),
         });
         const receive = filter.wrapReceive((wireMessage, reply) =>
-          transport.receive(knowsReadTerm ? wireMessage : { ...wireMessage, readTerm: undefined }, reply),
+          transport.receive(
+            knowsReadTerm ? wireMessage : { ...wireMessage, readTerm: undefined, asksTerm: false },
+            reply,
+          ),
         );
         this.#streams.listen(address, (accept) => serveStream(accept, receive));
         return {

@@ -22,6 +22,8 @@ export interface Tap {
   onReadIndexRequested?(): (index: number) => void;
   /** `redeliver` passes the peer's request for a read index to the node again. */
   onReadRequestReceived?(redeliver: () => void): void;
+  /** Called when this process tells its term, as the second follower of a read. */
+  onTermRequested?(): void;
 }
 
 /** Makes a store report its writes to the taps. `getTaps` returns an empty list once the process is dead. */
@@ -69,9 +71,13 @@ export function tapTransport(transport: Required<Transport>, getTaps: () => read
           for (const tap of getTaps()) tap.onResponseReceived?.(from, requestId, response);
           handlers.response(from, requestId, response);
         },
-        async readIndex(from, term) {
-          for (const tap of getTaps()) tap.onReadRequestReceived?.(() => void handlers.readIndex?.(from, term));
-          return await handlers.readIndex?.(from, term);
+        async readIndex(...request) {
+          for (const tap of getTaps()) tap.onReadRequestReceived?.(() => void handlers.readIndex?.(...request));
+          return await handlers.readIndex?.(...request);
+        },
+        getTerm() {
+          for (const tap of getTaps()) tap.onTermRequested?.();
+          return handlers.getTerm?.();
         },
         lost: handlers.lost.bind(handlers),
         progressed: handlers.progressed.bind(handlers),

@@ -36,7 +36,7 @@ import {
  *   propose-marked ID TEXT…           the same, but that they begin with the mark of our own entries
  *   read ID                           a linearizable read
  *   announce ID                       a follower waits for the commit index of this leader
- *   ask FROM->TO…                     FROM asks for a read index, in its current term; whether that confirms the read
+ *   ask FROM->TO[+SECOND]…            FROM asks for a read index, in its current term; whether that confirms the read
  *   change ID voters=ID,… [learners=ID,…] [expect=INDEX] [forced=yes]
  *                                     somebody asks for other members
  *   transfer ID [TARGET]              somebody asks the leader to hand over
@@ -265,12 +265,19 @@ function drop(box: Sandbox, args: readonly string[]): void {
   box.wire.splice(0, box.wire.length, ...kept);
 }
 
-function askForReadIndex(box: Sandbox, link: string): string {
+function askForReadIndex(box: Sandbox, request: string): string {
+  const [link, second] = request.split('+');
   const { from, to } = linkOf(link);
   const { currentTerm } = box.node(from).core;
   const { core } = box.node(to);
-  const verdict = isConfirmedByRequest(core, from, currentTerm) ? `read index ${core.commitIndex}` : 'not confirmed';
-  return `${from} asks ${to} in term ${currentTerm}: ${verdict}`;
+  const isConfirmed = isConfirmedByRequest(
+    core,
+    from,
+    currentTerm,
+    second === undefined ? undefined : sandboxId(second),
+  );
+  const verdict = isConfirmed ? `read index ${core.commitIndex}` : 'not confirmed';
+  return `${from} asks ${to}${second === undefined ? '' : ` and ${second}`} in term ${currentTerm}: ${verdict}`;
 }
 
 function lose(box: Sandbox, from: NodeId, to: NodeId): void {

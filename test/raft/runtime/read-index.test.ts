@@ -52,9 +52,12 @@ async function start(size: number, release: number = NEXT_RELEASE) {
 describe("a follower's request for a read index", () => {
   it.each([
     [3, 1],
-    [5, 2],
+    [4, 1],
+    [5, 1],
+    [6, 2],
   ])('travels on the stream, and with %i voters takes %i round trips', async (size, roundTrips) => {
     const { traceRead } = await start(size);
+    expect(await traceRead()).toMatchObject({ http: 0, roundTrips });
     expect(await traceRead()).toEqual({ stream: 1, http: 0, roundTrips });
   });
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { FORWARD_CONNECTIONS_MAX, PEER_REQUESTS_MAX } from '../../../src/lib/limits.ts';
+import { PEER_READS_MAX, PEER_REQUESTS_MAX } from '../../../src/lib/limits.ts';
 import { INDEX_ZERO, logIndex, nodeId, TERM_ZERO, term } from '../../../src/raft/model/brands.ts';
 import { DEFAULT_TIMING, deriveTimeouts } from '../../../src/raft/model/timing.ts';
 import { StreamWire, serveStream } from '../../../src/raft/transport/stream-wire.ts';
@@ -101,11 +101,11 @@ it('unanswered reads leave room for votes, and answered ones for more reads', as
     lastLogTerm: TERM_ZERO,
   } as const;
   for (let round = 0; round < 2; round++) {
-    for (let count = 0; count <= FORWARD_CONNECTIONS_MAX; count++) void send({ readTerm: term(1) });
+    for (let count = 0; count <= PEER_READS_MAX; count++) void send({ readTerm: term(1) });
     for (let count = 0; count <= PEER_REQUESTS_MAX; count++) void send({ message: vote });
     await deliver();
 
-    expect(received.filter(({ readTerm }) => readTerm !== undefined)).toHaveLength(FORWARD_CONNECTIONS_MAX);
+    expect(received.filter(({ readTerm }) => readTerm !== undefined)).toHaveLength(PEER_READS_MAX);
     expect(received.filter(({ message }) => message !== null)).toHaveLength(PEER_REQUESTS_MAX);
     for (const { reply } of received.splice(0)) reply(ANSWERED);
     await deliver();

@@ -24,6 +24,7 @@ export class NodeCheck implements Tap {
   durable: DurableState | undefined;
   leaderRequestCount = 0;
   readRequestCount = 0;
+  termRequestCount = 0;
   #dataLossCountAtStart = 0;
   /** Where the node's log ended before it truncated durable entries at startup. */
   #lastPositionBeforeTruncation: LogPosition | undefined;
@@ -113,6 +114,10 @@ export class NodeCheck implements Tap {
 
   onReadRequestSent(): void {
     this.readRequestCount++;
+  }
+
+  onTermRequested(): void {
+    this.termRequestCount++;
   }
 
   onResponseReceived(_from: NodeId, _requestId: number, { term }: Response): void {

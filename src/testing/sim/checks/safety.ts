@@ -75,9 +75,9 @@ export class SafetyChecks {
 
   /**
    * Records the start of a linearizable read. Call the returned function when the read succeeds: it checks that a
-   * majority has received a leader's request in between (dissertation §6.4), or that a node which is a majority
-   * together with the leader has asked for a read index. The check passes if the membership changed, because the
-   * relevant configuration is then unknown.
+   * majority has received a leader's request in between (dissertation §6.4), or that a node has asked for a read index
+   * and is a majority with the leader and at most one node that has told its term. The check passes if the membership
+   * changed, because the relevant configuration is then unknown.
    */
   beginRead(): () => void {
     const nodesAtStart = [...this.#nodeChecks].map(([{ id }, check]) => ({
@@ -85,12 +85,14 @@ export class SafetyChecks {
       check,
       requestCountAtStart: check.leaderRequestCount,
       readCountAtStart: check.readRequestCount,
+      termCountAtStart: check.termRequestCount,
       configurationIndexAtStart: check.durable?.latestConfiguration.index,
     }));
     return () => {
       const wasReached = (id: string) =>
         nodesAtStart.some((node) => node.id === id && node.check.leaderRequestCount > node.requestCountAtStart);
       const requesters = nodesAtStart.filter((node) => node.check.readRequestCount > node.readCountAtStart);
+      const secondFollowers = nodesAtStart.filter((node) => node.check.termRequestCount > node.termCountAtStart);
       const hasConfirmedLeader = nodesAtStart.some(
         ({ id: leaderId, check: { durable }, configurationIndexAtStart }) => {
           if (durable === undefined) return false;
@@ -104,7 +106,9 @@ export class SafetyChecks {
           return (
             isMembershipChanging ||
             isMajority(wasReached) ||
-            requesters.some((node) => isMajority((id) => id === node.id))
+            requesters.some((node) =>
+              [node, ...secondFollowers].some((second) => isMajority((id) => id === node.id || id === second.id)),
+            )
           );
         },
       );
