@@ -1,6 +1,6 @@
 import type { Target } from './clients.ts';
-import type { Cluster } from './compared-cluster.ts';
-import { readCpuMs } from './cpu-time.ts';
+import type { Cluster, Node } from './compared-cluster.ts';
+import { readCpuMs, readProcessCpuMs } from './cpu-time.ts';
 import type { Job, MixedResult } from './library-worker.ts';
 import { CHECKOUT } from './raft.ts';
 import { Worker } from './worker.ts';
@@ -21,10 +21,15 @@ export class LibraryLoad implements AsyncDisposable {
   }
 
   /** The client can reach only the nodes of `target`. */
-  async runAt(target: Target, mixedLoad: MixedLoad): Promise<Measurement> {
+  async runAt(leader: Node, target: Target, mixedLoad: MixedLoad): Promise<Measurement> {
     const startCpuMs = readCpuMs(this.#cluster);
+    const leaderStartCpuMs = readProcessCpuMs(leader.pid);
     const result = await this.#worker.run<MixedResult>({ target, mixedLoad });
-    return { ...result, nodeCpuMs: readCpuMs(this.#cluster) - startCpuMs };
+    return {
+      ...result,
+      nodeCpuMs: readCpuMs(this.#cluster) - startCpuMs,
+      leaderCpuMs: readProcessCpuMs(leader.pid) - leaderStartCpuMs,
+    };
   }
 
   /** Returns the milliseconds from creating a client until it has completed `count` concurrent writes. */

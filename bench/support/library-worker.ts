@@ -19,7 +19,7 @@ export type Job = { readonly target: Target } & (
   | { readonly mixedLoad: MixedLoad }
   | { readonly firstCalls: number }
 );
-export type MixedResult = Omit<Measurement, 'nodeCpuMs'>;
+export type MixedResult = Omit<Measurement, 'nodeCpuMs' | 'leaderCpuMs'>;
 
 let current: { readonly urls: readonly string[]; readonly client: Client } | undefined;
 let writes = 0;

@@ -35,6 +35,7 @@ typedef struct {
   bool is_pending, is_write;
   unsigned stream;
   int body_bytes;
+  double start;
 } Call;
 
 typedef struct {
@@ -50,16 +51,22 @@ typedef struct {
 
 typedef struct {
   long requests, paced_reads;
-  double seconds, node_cpu, own_cpu;
+  double seconds, node_cpu, leader_cpu, own_cpu;
 } Sample;
 
-static bool is_grpc, is_filling, is_stopping;
+typedef struct {
+  long count, capacity;
+  double *seconds;
+} Latencies;
+
+static bool is_grpc, is_filling, is_measuring, is_stopping;
 static int in_flight, connection_count, keys, write_percent, read_rate, poller;
 static const char *value, *token, *session_prefix, *session_opened;
 // With a read rate, the same number of paced connections follows the ordinary ones.
 static Connection *connections;
 static long sent, pending, succeeded, paced_sent, paced_succeeded, writes, errors, answered_connections;
 static double pace_start, last_response;
+static Latencies read_latencies, write_latencies;
 
 static void fail(const char *reason) {
   fprintf(stderr, "%s\n", reason);
@@ -80,14 +87,40 @@ static double read_clock(clockid_t clock) {
 
 static double read_time(void) { return read_clock(CLOCK_MONOTONIC); }
 
+static double read_node_cpu(pid_t pid) {
+  clockid_t clock;
+  if (clock_getcpuclockid(pid, &clock) != 0) fail("A node has exited.");
+  return read_clock(clock);
+}
+
 static Sample take_sample(void) {
-  Sample sample = {succeeded, paced_succeeded, read_time(), 0, read_clock(CLOCK_PROCESS_CPUTIME_ID)};
-  for (char *pids = (char *)get_setting("PIDS"); *pids != '\0';) {
-    clockid_t clock;
-    if (clock_getcpuclockid(strtol(pids, &pids, 10), &clock) != 0) fail("A node has exited.");
-    sample.node_cpu += read_clock(clock);
-  }
+  Sample sample = {.requests = succeeded, .paced_reads = paced_succeeded, .seconds = read_time()};
+  sample.own_cpu = read_clock(CLOCK_PROCESS_CPUTIME_ID);
+  sample.leader_cpu = read_node_cpu(atoi(get_setting("LEADER_PID")));
+  for (char *pids = (char *)get_setting("PIDS"); *pids != '\0';)
+    sample.node_cpu += read_node_cpu(strtol(pids, &pids, 10));
   return sample;
+}
+
+static void record_latency(Latencies *list, double seconds) {
+  if (list->count == list->capacity) {
+    list->capacity = 2 * list->capacity + 1;
+    list->seconds = realloc(list->seconds, list->capacity * sizeof(double));
+    if (list->seconds == NULL) fail("Out of memory.");
+  }
+  list->seconds[list->count++] = seconds;
+}
+
+static int compare_doubles(const void *left, const void *right) {
+  double a = *(const double *)left, b = *(const double *)right;
+  return (a > b) - (a < b);
+}
+
+static void print_latency(const char *name, Latencies *list) {
+  if (list->count == 0) return;
+  qsort(list->seconds, list->count, sizeof(double), compare_doubles);
+  printf(",\"%s\":{\"medianMs\":%f,\"p99Ms\":%f}", name, 1000 * list->seconds[list->count / 2],
+         1000 * list->seconds[list->count * 99 / 100]);
 }
 
 static void append(Connection *c, const void *bytes, int length) {
@@ -161,7 +194,7 @@ static void start_call(Connection *c, Call *call) {
   char key[24];
   sprintf(key, "key%08ld", is_filling ? sent : random() % keys);
   bool is_write = !c->is_paced && random() % 100 < write_percent;
-  *call = (Call){.is_pending = true, .is_write = is_write, .stream = 2 * c->requests++ + 1};
+  *call = (Call){.is_pending = true, .is_write = is_write, .stream = 2 * c->requests++ + 1, .start = read_time()};
   sent++;
   pending++;
   (is_grpc ? append_grpc_request : append_http_request)(c, call, key);
@@ -175,6 +208,8 @@ static void finish_call(Connection *c, Call *call, bool is_accepted) {
   last_response = read_time();
   errors += !is_success;
   writes += is_success && call->is_write;
+  if (is_success && is_measuring)
+    record_latency(call->is_write ? &write_latencies : &read_latencies, last_response - call->start);
   if (c->is_paced) {
     paced_succeeded += is_success;
     return;
@@ -317,15 +352,20 @@ int main(int argc, char **argv) {
   poll_for(LEAD_IN_SECONDS);
 
   Sample start = take_sample();
+  is_measuring = true;
   if (is_filling) while (pending > 0) poll_once();
   else poll_for(atof(get_setting("DURATION")));
   Sample end = take_sample();
 
-  // A request that hangs must not go unnoticed.
+  // A request that hangs must not go unnoticed, so these last ones count toward the latencies too.
   is_stopping = true;
   while (pending > 0) poll_once();
   printf("{\"requests\":%ld,\"pacedReads\":%ld,\"seconds\":%f,\"nodeCpuMs\":%f,\"clientCpuMs\":%f,"
-         "\"writes\":%ld,\"errors\":%ld}\n",
+         "\"leaderCpuMs\":%f,\"writes\":%ld,\"errors\":%ld",
          end.requests - start.requests, end.paced_reads - start.paced_reads, end.seconds - start.seconds,
-         1000 * (end.node_cpu - start.node_cpu), 1000 * (end.own_cpu - start.own_cpu), writes, errors);
+         1000 * (end.node_cpu - start.node_cpu), 1000 * (end.own_cpu - start.own_cpu),
+         1000 * (end.leader_cpu - start.leader_cpu), writes, errors);
+  print_latency("readLatency", &read_latencies);
+  print_latency("writeLatency", &write_latencies);
+  puts("}");
 }

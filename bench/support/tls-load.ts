@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { createDirectory, killOnExit } from './cleanup.ts';
-import type { Cluster } from './compared-cluster.ts';
+import type { Cluster, Node } from './compared-cluster.ts';
 import { type Measurement, MIXED_KEYS, type MixedLoad, STREAMS_MAX, VALUE } from './workload.ts';
 
 /** Allows for the fill, and ends a run whose handshake hangs. */
@@ -38,13 +38,14 @@ export class TlsLoad {
 
   /** Writes each key once, so that every read finds a value. */
   async fill(): Promise<void> {
-    const { url } = await this.#cluster.waitForLeader();
-    const { errors } = await this.run([url], { writePercent: 100, inFlight: 64, seconds: 'fill' });
+    const leader = await this.#cluster.waitForLeader();
+    const { errors } = await this.run(leader, [leader.url], { writePercent: 100, inFlight: 64, seconds: 'fill' });
     if (errors > 0) throw new Error(`${errors} of the first writes to ${this.#cluster.system} failed.`);
   }
 
   /** Spreads the connections evenly over `urls`. */
   async run(
+    leader: Node,
     urls: readonly string[],
     { writePercent, inFlight, seconds }: Omit<MixedLoad, 'seconds'> & { readonly seconds: number | 'fill' },
     { isMultiplexed = false, readRate = 0, sessionsOpenedAt }: TlsOptions = {},
@@ -53,6 +54,7 @@ export class TlsLoad {
     const env = {
       SYSTEM: this.#cluster.system,
       PIDS: this.#cluster.nodes.map(({ pid }) => pid).join(' '),
+      LEADER_PID: String(leader.pid),
       DURATION: String(seconds),
       IN_FLIGHT: String(inFlight),
       CONNECTIONS: String(isMultiplexed ? Math.min(inFlight, sharedConnections) : inFlight),

@@ -28,6 +28,11 @@ export interface MixedLoad extends Omit<Load, 'kind'> {
   readonly writePercent: number;
 }
 
+export interface Latency {
+  readonly medianMs: number;
+  readonly p99Ms: number;
+}
+
 /** The result of a `MixedLoad`. */
 export interface Measurement {
   /** Those that succeeded, without the paced reads. */
@@ -36,7 +41,11 @@ export interface Measurement {
   readonly seconds: number;
   /** Of all nodes together. */
   readonly nodeCpuMs: number;
+  readonly leaderCpuMs: number;
   readonly clientCpuMs: number;
+  /** Includes the paced reads. A latency is missing if a library sent the load, or if no such request succeeded. */
+  readonly readLatency?: Latency;
+  readonly writeLatency?: Latency;
   /** Acknowledged writes, including those before and after the measured time. */
   readonly writes: number;
   /** Failed requests, including those before and after the measured time. */
