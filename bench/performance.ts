@@ -1,29 +1,24 @@
 /**
  * Compares raft with etcd over gRPC. Prints tables for `docs/reference/performance.md`, and asserts nothing.
  *
- *   npx tsx bench/performance.ts [section…] [--rounds N] [--seconds S] [--warm-up S] [--chart]
+ *   npx tsx bench/performance.ts [section…] [--rounds N] [--seconds S] [--warm-up S]
  */
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { drawBars } from './support/bars.ts';
 import { Cluster, PROBE_INTERVAL_MS } from './support/compared-cluster.ts';
-import { compareThroughput, type Point, printSetup, warmUp, withClusters } from './support/comparison.ts';
+import { compareThroughput, printSetup, warmUp, withClusters } from './support/comparison.ts';
 import { readCpuMs } from './support/cpu-time.ts';
 import { LibraryLoad } from './support/library-load.ts';
 import { importRaft } from './support/raft.ts';
 import { alternate, computeMedian, formatMedians, parseSettings, printHeader, printRow } from './support/rounds.ts';
-import { runServerLoad, SERVER_LOAD_METHOD, timeNewConnections } from './support/server-load.ts';
-import { KIND_TITLES, KINDS } from './support/workload.ts';
+import { runServerLoad, timeNewConnections } from './support/server-load.ts';
 
-const PICTURE = join(import.meta.dirname, '../docs/images/performance.svg');
 const LEVELS = [1, 16, 64, 256];
 const FIRST_CALLS = 500;
 const NEW_CONNECTIONS = 256;
 const COLD_SECONDS = 5;
 
 const SECTIONS = new Map([
-  ['server', compareServers],
   ['connect', measureNewConnections],
   ['library', compareLibraries],
   ['tls', compareTls],
@@ -40,28 +35,6 @@ const sections = (positionals.length === 0 ? [...SECTIONS.keys()] : positionals)
 });
 printSetup(settings);
 for (const section of sections) await section();
-
-function compareServers(): Promise<void> {
-  console.log(`\n## Server\n\nAll requests go to the leader. ${SERVER_LOAD_METHOD}`);
-  return withClusters({}, async (clusters) => {
-    const points = await compareThroughput((system, load) => runServerLoad(clusters[system], load), LEVELS, settings);
-    if (settings.chart) writeFileSync(PICTURE, drawThroughput(points));
-  });
-}
-
-function drawThroughput(points: readonly Point[]): string {
-  const plots = KINDS.map((kind) => ({
-    title: `${KIND_TITLES[kind]} in flight`,
-    labels: LEVELS.map(String),
-    series: (['raft', 'etcd'] as const).map((name) => ({
-      name,
-      values: points
-        .filter((point) => point.kind === kind)
-        .map(({ rounds }) => computeMedian(rounds.map((round) => round[name].perSecond))),
-    })),
-  }));
-  return drawBars('Requests per second', plots);
-}
 
 /** etcd is left out, because its clients share a few connections. */
 function measureNewConnections(): Promise<void> {

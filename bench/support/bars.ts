@@ -11,6 +11,7 @@ const WIDTH = 860;
 const PLOT_HEIGHT = 150;
 const TOP = 40;
 const LEFT = 46;
+const NAME_WIDTH = 110;
 
 /** Draws plots beside each other, with one scale, as an SVG. */
 export function drawBars(title: string, plots: readonly Bars[]): string {
@@ -24,7 +25,9 @@ export function drawBars(title: string, plots: readonly Bars[]): string {
       `<path d="M${LEFT} ${y(value)}H${WIDTH}" stroke="${GREY}" stroke-opacity="0.3"/>` +
       label(String(value), LEFT - 6, y(value) + 4, 'end'),
   );
-  const names = (plots[0]?.series ?? []).map(({ name }, i) => label(name, WIDTH - 60 * (1 - i), 14, 'end', COLOURS[i]));
+  const names = (plots[0]?.series ?? []).map(({ name }, i, all) =>
+    label(name, WIDTH - NAME_WIDTH * (all.length - i), 14, 'start', COLOURS[i]),
+  );
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${TOP + PLOT_HEIGHT + 44}" font-family="system-ui, sans-serif" font-size="12">`,
     `<title>${title}</title>`,

@@ -4,15 +4,9 @@ import { availableParallelism } from 'node:os';
 import { Cluster, type ClusterOptions } from './compared-cluster.ts';
 import { raft } from './raft.ts';
 import { alternate, formatMedians, type Pair, printHeader, printRow, type Settings, type System } from './rounds.ts';
-import { KIND_TITLES, KINDS, type Kind, type Load, type Throughput, VALUE } from './workload.ts';
+import { KIND_TITLES, KINDS, type Load, type Throughput, VALUE } from './workload.ts';
 
 export type RunLoad = (system: System, load: Load) => Promise<Throughput>;
-
-export interface Point {
-  readonly kind: Kind;
-  readonly inFlight: number;
-  readonly rounds: readonly Pair<Throughput>[];
-}
 
 export function printSetup({ rounds, seconds, warmUpSeconds }: Settings): void {
   const etcdVersion = /Version: (\S+)/.exec(execFileSync('etcd', ['--version'], { encoding: 'utf8' }))?.[1];
@@ -47,17 +41,14 @@ export async function warmUp(run: RunLoad, { warmUpSeconds }: Settings): Promise
 }
 
 /** Warms both systems up, and prints a table of writes and reads. */
-export async function compareThroughput(run: RunLoad, levels: readonly number[], settings: Settings): Promise<Point[]> {
+export async function compareThroughput(run: RunLoad, levels: readonly number[], settings: Settings): Promise<void> {
   await warmUp(run, settings);
   printHeader(['', 'in flight', 'raft/s', 'etcd/s', 'raft ÷ etcd', 'raft p99 ms', 'etcd p99 ms']);
-  const points: Point[] = [];
   for (const kind of KINDS)
     for (const inFlight of levels) {
       const load = { kind, inFlight, seconds: settings.seconds };
       const rounds = await alternate(settings.rounds, (system) => run(system, load));
       const latencies = formatMedians(rounds, ({ p99Ms }) => p99Ms, 1).slice(0, 2);
       printRow([KIND_TITLES[kind], inFlight, ...formatMedians(rounds, ({ perSecond }) => perSecond), ...latencies]);
-      points.push({ kind, inFlight, rounds });
     }
-  return points;
 }

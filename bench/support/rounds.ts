@@ -18,7 +18,6 @@ export interface Settings {
   readonly seconds: number;
   readonly idleSeconds: number;
   readonly warmUpSeconds: number;
-  readonly chart: boolean;
 }
 
 export function parseSettings(): { settings: Settings; positionals: string[] } {
@@ -28,7 +27,6 @@ export function parseSettings(): { settings: Settings; positionals: string[] } {
       rounds: { type: 'string' },
       seconds: { type: 'string' },
       'warm-up': { type: 'string' },
-      chart: { type: 'boolean' },
     },
   });
   const settings = {
@@ -36,7 +34,6 @@ export function parseSettings(): { settings: Settings; positionals: string[] } {
     seconds: parseCount('--seconds', values.seconds ?? '2'),
     idleSeconds: parseCount('--seconds', values.seconds ?? '10'),
     warmUpSeconds: parseCount('--warm-up', values['warm-up'] ?? '8'),
-    chart: values.chart ?? false,
   };
   return { settings, positionals };
 }
