@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster, PROBE_INTERVAL_MS } from './support/compared-cluster.ts';
-import { compareThroughput, printSetup, warmUp, withClusters } from './support/comparison.ts';
+import { compareThroughput, printSetup, warmUp, warmUpCluster, withClusters } from './support/comparison.ts';
 import { readCpuMs } from './support/cpu-time.ts';
 import { LibraryLoad } from './support/library-load.ts';
 import { importRaft } from './support/raft.ts';
@@ -17,6 +17,8 @@ const LEVELS = [1, 16, 64, 256];
 const FIRST_CALLS = 500;
 const NEW_CONNECTIONS = 256;
 const COLD_SECONDS = 5;
+/** The timeout of `deploy/`, and etcd's default. */
+const ELECTION_TIMEOUT_MS = 1_000;
 
 const SECTIONS = new Map([
   ['connect', measureNewConnections],
@@ -78,29 +80,39 @@ function compareTls(): Promise<void> {
   });
 }
 
-function compareIdle(): Promise<void> {
-  const { rounds, seconds, idleSeconds } = settings;
-  console.log(`\n## Idle\n\nA new cluster idles for ${idleSeconds} s a round. The load is 64 writes in flight.`);
-  return withClusters({}, async (clusters) => {
-    const idle = await alternate(rounds, async (system) => {
-      const cluster = clusters[system];
-      const leader = await cluster.waitForLeader();
-      const startCpuMs = readCpuMs(cluster);
-      const startMs = performance.now();
-      await sleep(idleSeconds * 1000);
-      const cpuPercent = (100 * (readCpuMs(cluster) - startCpuMs)) / (performance.now() - startMs);
-      return { cpuPercent, rssMib: readRssMib(leader.pid) };
-    });
-    await warmUp((system, load) => runServerLoad(clusters[system], load), settings);
-    const loaded = await alternate(rounds, async (system) => {
-      await runServerLoad(clusters[system], { kind: 'write', inFlight: 64, seconds });
-      return readRssMib((await clusters[system].waitForLeader()).pid);
-    });
-    printHeader();
-    printRow(['CPU of three idle nodes (% of a core)', ...formatMedians(idle, ({ cpuPercent }) => cpuPercent, 1)]);
-    printRow(['RSS of the idle leader (MiB)', ...formatMedians(idle, ({ rssMib }) => rssMib)]);
-    printRow(['RSS of the leader after load (MiB)', ...formatMedians(loaded, (rssMib) => rssMib)]);
-  });
+async function compareIdle(): Promise<void> {
+  const { DEFAULT_TIMING } = await importRaft();
+  console.log(
+    `\n## Idle\n\nThree clusters of three nodes idle together for ${settings.idleSeconds} s a round, first when new ` +
+      `and then after the warm-up. The election timeout is ${ELECTION_TIMEOUT_MS} ms, except in the last column.`,
+  );
+  await using raft = await Cluster.create('raft', { flags: [`--election-timeout-ms=${ELECTION_TIMEOUT_MS}`] });
+  await raft.start();
+  await using etcd = await Cluster.create('etcd', { flags: [`--election-timeout=${ELECTION_TIMEOUT_MS}`] });
+  await etcd.start();
+  await using raftDefault = await Cluster.create('raft');
+  await raftDefault.start();
+  const clusters = [raft, etcd, raftDefault];
+  const printIdle = async (state: string): Promise<void> => {
+    const results = await Promise.all(clusters.map(measureIdle));
+    printRow([`CPU of all nodes, ${state} (% of a core)`, ...results.map(({ cpuPercent }) => cpuPercent.toFixed(1))]);
+    printRow([`RSS of the leader, ${state} (MiB)`, ...results.map(({ rssMib }) => rssMib.toFixed(0))]);
+  };
+  printHeader(['', 'raft', 'etcd', `raft at its default of ${DEFAULT_TIMING.electionTimeoutMsMin} ms`]);
+  await printIdle('new');
+  for (const cluster of clusters) await warmUpCluster((load) => runServerLoad(cluster, load), settings);
+  await printIdle('warmed up');
+}
+
+async function measureIdle(cluster: Cluster): Promise<{ cpuPercent: number; rssMib: number }> {
+  const leader = await cluster.waitForLeader();
+  const percents: number[] = [];
+  for (let round = 0; round < settings.rounds; round++) {
+    const startCpuMs = readCpuMs(cluster);
+    const elapsedMs = await time(() => sleep(settings.idleSeconds * 1000));
+    percents.push((100 * (readCpuMs(cluster) - startCpuMs)) / elapsedMs);
+  }
+  return { cpuPercent: computeMedian(percents), rssMib: readRssMib(leader.pid) };
 }
 
 function readRssMib(pid: number | undefined): number {

@@ -30,14 +30,19 @@ export async function withClusters(
   await use({ raft, etcd });
 }
 
+export async function warmUp(run: RunLoad, settings: Settings): Promise<void> {
+  await alternate(1, (system) => warmUpCluster((load) => run(system, load), settings));
+}
+
 /** Most of the time goes to writes, because Node has more code to compile for them. A lone write runs other code. */
-export async function warmUp(run: RunLoad, { warmUpSeconds }: Settings): Promise<void> {
+export async function warmUpCluster(
+  run: (load: Load) => Promise<Throughput>,
+  { warmUpSeconds }: Settings,
+): Promise<void> {
   const readSeconds = Math.floor(warmUpSeconds / 4);
-  await alternate(1, async (system) => {
-    await run(system, { kind: 'write', inFlight: 64, seconds: warmUpSeconds - readSeconds });
-    await run(system, { kind: 'write', inFlight: 1, seconds: warmUpSeconds - readSeconds });
-    if (readSeconds > 0) await run(system, { kind: 'read', inFlight: 64, seconds: readSeconds });
-  });
+  await run({ kind: 'write', inFlight: 64, seconds: warmUpSeconds - readSeconds });
+  await run({ kind: 'write', inFlight: 1, seconds: warmUpSeconds - readSeconds });
+  if (readSeconds > 0) await run({ kind: 'read', inFlight: 64, seconds: readSeconds });
 }
 
 /** Warms both systems up, and prints a table of writes and reads. */
