@@ -11,13 +11,20 @@ const SETTLE_MS = 1_000;
 const rounds = await alternate(parseSettings().settings.rounds, async (system) => {
   await using cluster = await Cluster.create(system);
   await cluster.start();
-  const empty = readUsage(await cluster.waitForLeader()).rssMib;
+  const empty = readUsage(await cluster.waitForLeader());
   await fill(cluster, SIZE);
   const leader = await cluster.waitForLeader();
   const follower = cluster.nodes.find((node) => node !== leader) ?? leader;
   await sleep(SETTLE_MS);
-  return { empty, leader: readUsage(leader).rssMib, follower: readUsage(follower).rssMib };
+  return { empty, leader: readUsage(leader), follower: readUsage(follower) };
 });
-printHeader([`RSS (MiB), Node ${process.version}`, 'raft', 'etcd', 'raft ÷ etcd']);
+console.log(
+  `Node ${process.version}. Private memory is RssAnon: it excludes mapped files, such as binaries and etcd's database.`,
+);
+printHeader(['MiB', ...['RSS', 'private'].flatMap((title) => [`raft ${title}`, `etcd ${title}`, 'raft ÷ etcd'])]);
 for (const row of ['empty', 'leader', 'follower'] as const)
-  printRow([row, ...formatMedians(rounds, (each) => each[row])]);
+  printRow([
+    row,
+    ...formatMedians(rounds, (each) => each[row].rssMib),
+    ...formatMedians(rounds, (each) => each[row].privateMib),
+  ]);

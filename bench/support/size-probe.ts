@@ -43,12 +43,16 @@ export async function takeLongestPauseMs({ pid }: Node): Promise<number> {
   return Number(readFileSync(path, 'utf8'));
 }
 
-export function readUsage({ pid }: Node): { rssMib: number; peakMib: number; cpuSeconds: number } {
+/**
+ * Private memory is `RssAnon`. The `Private_*` fields of smaps would also count etcd's mapped database, and a binary's
+ * pages whenever only one process maps them.
+ */
+export function readUsage({ pid }: Node): { rssMib: number; privateMib: number; peakMib: number; cpuSeconds: number } {
   const status = readFileSync(`/proc/${pid}/status`, 'utf8');
   const readMib = (name: string) => Number(new RegExp(`${name}:\\s*(\\d+)`).exec(status)?.[1]) / 1024;
   const [userTicks, systemTicks] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(' ').slice(13);
   const cpuSeconds = (Number(userTicks) + Number(systemTicks)) / TICKS_PER_SECOND;
-  return { rssMib: readMib('VmRSS'), peakMib: readMib('VmHWM'), cpuSeconds };
+  return { rssMib: readMib('VmRSS'), privateMib: readMib('RssAnon'), peakMib: readMib('VmHWM'), cpuSeconds };
 }
 
 export function resetPeak({ pid }: Node): void {
