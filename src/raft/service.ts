@@ -28,7 +28,7 @@ export interface RequestOptions {
   readonly signal?: AbortSignal;
   /** How long to wait for the result. Default: 10 s, or five maximum election timeouts if that is longer. */
   readonly timeoutMs?: number;
-  /** Whether another node forwarded the request. If so, a non-leader throws `no-leader` and does not forward it. */
+  /** Whether another node forwarded the request. If so, a non-leader rejects it instead of forwarding it. */
   readonly forwarded?: boolean;
   /** The client's name, which is recorded in the log entries of its commands. */
   readonly caller?: string | undefined;
