@@ -145,6 +145,13 @@ it('the leader does not count a process that only the reader has reached', async
   expect((await world.read()).index).toBe(AFTER_ROUND);
 });
 
+it('the reader accepts no term from the successor of a process that the leader still counts', async () => {
+  const world = await World.start('3');
+  for (const link of ['1,3', '3,1']) world.roundTripsMs.set(link, Number.POSITIVE_INFINITY);
+  world.startNode(helloOf('3', { startCount: 2, run: 'again' }), memoryOf(helloOf('2')));
+  expect((await world.read()).index).toBe(AFTER_ROUND);
+});
+
 it.each([200, Number.POSITIVE_INFINITY])('two followers that move %d ms away delay one read', async (ms) => {
   const world = await World.start('3', '4', '5');
   await world.read();
