@@ -29,19 +29,14 @@ export async function transferLeadership(
   const clusterStatus =
     (view.unresponsiveLeaderId === undefined ? undefined : view.membersSource) ?? requireLeader(view);
   const targetId = nodeNameOrId === undefined ? null : nodeId(requireKnownNode(view, nodeNameOrId).id);
-  if (targetId !== null) assertCanLead(view, clusterStatus, targetId, targetCluster);
+  if (targetId !== null) assertCanLead(view, clusterStatus, targetId);
   using client = createLightClient({ ...toClientOptions(view), timeoutMs }, targetCluster.choice);
   await client.transferLeadership(targetId);
   return await client.leader();
 }
 
 /** Throws if the node is not a voter, or if it responds to neither the leader (`isHeard`) nor this client. */
-function assertCanLead(
-  view: ClusterView,
-  clusterStatus: NodeStatus,
-  id: string,
-  { localCluster }: TargetCluster,
-): void {
+function assertCanLead(view: ClusterView, clusterStatus: NodeStatus, id: string): void {
   const name = getNodeNameOrId(view, id);
   const member = clusterStatus.members.find((each) => each.id === id);
   if (member === undefined || member.part === 'learner') {
@@ -51,10 +46,6 @@ function assertCanLead(
   }
   if (member.isHeard !== false || view.answers.some(({ status }) => status?.id === id)) return;
   throw new RaftError('unreachable', `${name} cannot become the leader: it does not answer. Nothing was changed.`, {
-    suggestions: [
-      localCluster === undefined
-        ? suggest('status', [], 'shows the cause')
-        : `Start it: ${suggest('cluster start', [name])}`,
-    ],
+    suggestions: [suggest('status', [], 'shows the cause')],
   });
 }

@@ -106,7 +106,7 @@ describe('the members of a cluster', () => {
     expect(forced).toMatchObject({ code: 0, stdout: expect.stringContaining('That is not a majority.') });
     expect(transfer.code).toBe(69);
     expect(transfer.stderr).toContain(`${dead} cannot become the leader: it does not answer.`);
-    expect(transfer.stderr).toContain(`raft cluster start ${dead} --dir`);
+    expect(transfer.stderr).toContain('raft status --dir');
     expect((await cluster.leader()).configuration).toMatchObject({ index, phase: 'stable' });
     await cluster.do(`cluster start ${dead}`);
   });
