@@ -76,11 +76,7 @@ export interface Step {
   readonly nodes: readonly string[];
   /** Where to take the step: `here`, like the command that printed it, or on the `host` of each of `nodes`. */
   readonly place: 'here' | 'host';
-  /**
-   * - `none`: it only reads, or leaves it to you whether anything should change.
-   * - `safe`: after the checks before it, it costs no acknowledged write or quorum, and creates no second cluster.
-   * - `decision`: it may.
-   */
+  /** What the step may cost. */
   readonly risk: Risk;
   /** Whether the step is only for when those before it turn out to be impossible. */
   readonly isFallback: boolean;
