@@ -57,7 +57,7 @@ async function start(voterCount: number) {
   await run(1_500);
   expect(await outcomeOf(cluster, setVoters(voters))).toHaveProperty('index');
   await run(1_500);
-  return { cluster, leader, voters, run, setVoters, expectReadsDuring, startElection, readWithin };
+  return { cluster, leader, target, voters, run, setVoters, expectReadsDuring, startElection, readWithin };
 }
 
 describe.each([3, 5])('a read with %i voters and a learner', (size) => {
@@ -99,4 +99,19 @@ describe.each([3, 5])('a read with %i voters and a learner', (size) => {
 
     expect(await readWithin(1)).toEqual(['no-leader']);
   });
+});
+
+it('a read in flight waits for the next election if the target of a transfer dies', async () => {
+  const { cluster, leader, target, voters, run } = await start(5);
+  cluster.network = { delayMsMin: 20, delayMsMax: 20, lossProbability: 0 };
+  serverOf(leader)
+    .transferLeadership(target.id)
+    .catch(() => {});
+  await run(5_000, () => serverOf(target).status().role === 'candidate');
+  await run(10);
+  const outcomes = read(voters.filter((node) => node !== target));
+  await run(15);
+  cluster.kill(target);
+
+  expect(await outcomeOf(cluster, outcomes)).toEqual(['ok']);
 });
