@@ -3,7 +3,6 @@ import { getVoterIds, isQuorum } from '../core/quorum.ts';
 import type { CoreState } from '../core/state.ts';
 import type { NodeId } from '../model/brands.ts';
 import type { Clock, Connection } from '../ports.ts';
-import type { CoreDriver } from './core-driver.ts';
 
 /** Most transfers finish before the first probe. */
 const PROBE_INTERVAL_MS = 50;
@@ -14,8 +13,7 @@ const FAILED_PROBES_MIN = 2;
 interface StoppedVotersDeps {
   readonly core: CoreState;
   readonly clock: Clock;
-  readonly driver: Pick<CoreDriver, 'enqueue'>;
-  readonly connection: Pick<Connection, 'askUptime'>;
+  readonly connection: Pick<Connection, 'transport'>;
 }
 
 /**
@@ -23,22 +21,19 @@ interface StoppedVotersDeps {
  * cannot show that: a leader stops sending them as soon as its successor campaigns.
  */
 export function waitForQuorumLoss(
-  { core, clock, driver, connection }: StoppedVotersDeps,
+  { core, clock, connection: { transport } }: StoppedVotersDeps,
   signal: AbortSignal,
 ): Promise<void> {
   const failedProbes = new Map<NodeId, number>();
   const countFailures = (id: NodeId) => failedProbes.get(id) ?? 0;
-  // A voter that refuses new connections may still answer heartbeats.
-  const mayBeRunning = (id: NodeId) =>
-    countFailures(id) < FAILED_PROBES_MIN || Number.isFinite(core.peers.get(id)?.roundTripMs);
+  const mayBeRunning = (id: NodeId) => countFailures(id) < FAILED_PROBES_MIN;
   return new Promise((resolve, reject) => {
     const keepProbing = async (id: NodeId): Promise<void> => {
       while (isQuorum(core.configuration, mayBeRunning)) {
         await sleepOnClock(clock, PROBE_INTERVAL_MS);
-        if (signal.aborted || connection.askUptime === undefined) return;
-        const hasAnswered = (await connection.askUptime(id)) !== undefined;
+        if (signal.aborted || transport.probe === undefined) return;
+        const hasAnswered = await transport.probe(id);
         failedProbes.set(id, hasAnswered ? 0 : countFailures(id) + 1);
-        if (countFailures(id) === 1) driver.enqueue({ type: 'sendHeartbeats' });
       }
       resolve();
     };

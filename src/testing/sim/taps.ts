@@ -43,6 +43,7 @@ export function tapTransport(transport: Required<Transport>, getTaps: () => read
   return {
     links: () => transport.links(),
     findDispute: (node) => transport.findDispute(node),
+    probe: (id) => transport.probe(id),
     async requestReadIndex(leader, term) {
       const answerHooks = getTaps().map((tap) => tap.onReadIndexRequested?.());
       const answer = await transport.requestReadIndex(leader, term);

@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
+import { PeerTransport } from '../../../src/raft/transport/peer-transport.ts';
 import { calmCluster, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
 
 async function start(size: number) {
@@ -75,12 +76,12 @@ describe.each([3, 5])('a stopping leader of %i nodes', (size) => {
   });
 
   it('hands over although one probe of each follower fails', async () => {
-    const { server, followers, run, write, setDelay, expectHandOver } = await start(size);
+    const { followers, write, setDelay, expectHandOver } = await start(size);
     await write();
     setDelay(70);
-    void server.stop();
-    await run(1_000, () => server.status().role !== 'leader');
-    for (const node of followers) vi.spyOn(serverOf(node), 'isRunning', 'get').mockReturnValueOnce(false);
+    using probe = vi.spyOn(PeerTransport.prototype, 'probe');
+    for (const _ of followers) probe.mockResolvedValueOnce(false);
     await expectHandOver();
+    expect(probe.mock.calls.length).toBeGreaterThan(followers.length);
   });
 });
