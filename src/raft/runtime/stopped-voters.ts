@@ -32,8 +32,8 @@ export function waitForQuorumLoss(
       while (isQuorum(core.configuration, mayBeRunning)) {
         await sleepOnClock(clock, PROBE_INTERVAL_MS);
         if (signal.aborted || transport.probe === undefined) return;
-        const hasAnswered = await transport.probe(id);
-        failedProbes.set(id, hasAnswered ? 0 : countFailures(id) + 1);
+        const isConnected = await transport.probe(id);
+        failedProbes.set(id, isConnected ? 0 : countFailures(id) + 1);
       }
       resolve();
     };

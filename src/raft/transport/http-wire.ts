@@ -35,6 +35,7 @@ import {
   type RequestType,
 } from './message-json.ts';
 import {
+  BUSY_REPLY,
   LOST_REPLY,
   type Wire,
   type WireMessage,
@@ -70,7 +71,7 @@ export class HttpWire implements Wire {
   send({ url }: PeerAddress, { hello, message }: WireMessage, onReply: (reply: WireReply) => void): void {
     const peerPool = url === undefined ? undefined : this.#getPool(url);
     if (peerPool === undefined || peerPool.inFlightCount >= PEER_REQUESTS_MAX) {
-      setImmediate(() => onReply(LOST_REPLY));
+      setImmediate(() => onReply(peerPool === undefined ? LOST_REPLY : BUSY_REPLY));
       return;
     }
     peerPool.inFlightCount++;

@@ -4,6 +4,7 @@ import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import type { Hello, PeerMemory } from '../../../src/raft/ports.ts';
 import { LocalNetwork } from '../../../src/raft/transport/local-wire.ts';
 import { PeerTransport, type PeerTransportOptions } from '../../../src/raft/transport/peer-transport.ts';
+import { BUSY_REPLY, LOST_REPLY, type Wire } from '../../../src/raft/transport/wire.ts';
 import { SimClock } from '../../../src/testing/sim/world/clock.ts';
 import { helloOf, memoryOf } from './hellos.ts';
 
@@ -35,7 +36,7 @@ class World {
     memory: PeerMemory = memoryOf(),
     address = `http://${hello.id}`,
     level = 0,
-    more: Partial<Pick<PeerTransportOptions, 'moved' | 'members' | 'dataDir' | 'isQuorum' | 'isRefused'>> = {},
+    more: Partial<Pick<PeerTransportOptions, 'moved' | 'members' | 'dataDir' | 'isQuorum' | 'isRefused' | 'wire'>> = {},
   ): Process {
     const heard: string[] = [];
     const members = ['1', '2', '3'].map((id) => ({ id: nodeId(id), url: `http://${id}`, incarnation: null }));
@@ -486,4 +487,13 @@ describe('a member that comes back at another address', () => {
     await world.pass(10);
     expect(later.heard.at(-1)).toContain('raft config add 2=http://HOST:7');
   });
+});
+
+it.each([
+  ['fails if the connection does', LOST_REPLY, false],
+  ['does not fail if the connection has no room for it', BUSY_REPLY, true],
+])('a probe %s', async (_, reply, isConnected) => {
+  const wire: Wire = { send: (_to, _message, onReply) => onReply(reply), retain() {}, async stop() {} };
+  const { transport } = new World().start(helloOf('1'), memoryOf(), 'http://1', 0, { wire });
+  expect(await transport.probe(nodeId('2'))).toBe(isConnected);
 });

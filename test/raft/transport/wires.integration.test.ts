@@ -146,7 +146,7 @@ describe.each(WIRES)('$name', ({ createWire }) => {
     const two = await start({ answer: () => undefined });
     const wire = createWire();
     const waiting = Array.from({ length: PEER_REQUESTS_MAX }, () => send(two.url, VOTE, wire));
-    expect(await send(two.url, VOTE, wire)).toEqual({ type: 'lost', hello: undefined });
+    expect(await send(two.url, VOTE, wire)).toEqual({ type: 'lost', hello: undefined, isBusy: true });
     for (const reply of await Promise.all(waiting)) expect(reply.type).toBe('lost');
     expect(two.received).toHaveLength(PEER_REQUESTS_MAX);
   });
