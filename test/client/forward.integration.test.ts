@@ -89,17 +89,20 @@ describe('a request that a follower forwards to the leader', () => {
   describe('after a pause', () => {
     const accept = answer(200, 'ok', { 'raft-index': '7', 'raft-term': '3' });
 
-    it('uses the connection of the previous write', async () => {
+    it('uses the connection of the previous write, and keeps it on the fast path', async () => {
+      const probes: unknown[] = [];
       const sockets = new Set<Socket>();
       const forward = await forwardTo((request, response) => {
         // A slow first response leaves the probe enough time on a busy host.
         setTimeout(() => accept(request, response), sockets.size === 0 ? 1_000 : 0);
         sockets.add(request.socket);
+        if (request.method === 'GET') probes.push(request.url);
       });
       await forward.commands(LEADER, [COMMAND], signal);
       await sleep(4_500);
       await forward.commands(LEADER, [COMMAND], signal);
       expect(sockets.size).toBe(1);
+      expect(probes).toEqual(['/raft/status']);
     });
 
     it.each(['is silent', 'is reset'])('is sent once, on a new connection, if the old one %s', async (fate) => {

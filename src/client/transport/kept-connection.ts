@@ -5,7 +5,8 @@ import { IDLE_TIMEOUT_MS } from '../../net/http/open-pool.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import type { Clock } from '../../raft/ports.ts';
 
-const PROBE = { method: 'GET', path: PATHS.live, headers: {}, responseBytesMax: RESPONSE_BYTES_MAX } as const;
+/** The route must be on the leader's fast path. Any other would hand the connection to `node:http` for good. */
+const PROBE = { method: 'GET', path: PATHS.status, headers: {}, responseBytesMax: RESPONSE_BYTES_MAX } as const;
 
 /** How much longer than the fastest response a probe may take. Giving up too early costs only a new connection. */
 const PROBE_MARGIN_MS = 25;
