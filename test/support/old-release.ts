@@ -23,6 +23,7 @@ const COMMITS = {
   '0.6.0': '9f61a70a',
   '0.7.0': '726273f0',
   '0.8.0': '4a4e73f7',
+  '0.9.0': '97499d43',
 } as const;
 
 export type Release = keyof typeof COMMITS;
