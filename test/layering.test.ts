@@ -16,7 +16,7 @@ const FOLDERS = LAYERS.split(' < ');
 /** Rule 4. Folders of one layer do not import each other. */
 const INSPECT_LAYERS = [['model'], ['log'], ['etcd', 'hashicorp'], ['open'], ['tools']];
 
-/** Rules 3 to 5: what a part must not reach, directly or through other files. */
+/** Rules 3 to 5, and 8: what a part must not reach, directly or through other files. */
 const OUT_OF_REACH: Readonly<Record<string, RegExp>> = {
   'index.ts': /^(inspect|operate|testing|cli|commands)\//,
   'inspect/': /^(net|client|node)\//,
@@ -24,6 +24,7 @@ const OUT_OF_REACH: Readonly<Record<string, RegExp>> = {
   'raft/core/': /^(?!lib\/|raft\/(model|core)\/|node:)/,
   'raft/runtime/': /^(net|raft\/(storage|transport|kv|defined))\/|^node:(fs|net|https?|tls)\b/,
   'raft/defined/': /^raft\/runtime\//,
+  'operate/advice/': /^operate\/(?!advice\/)/,
 };
 
 /** Rule 6. */
@@ -202,6 +203,7 @@ describe('the layering check', () => {
     ['the key-value store in the runtime', { 'raft/runtime/x.ts': "import { a } from '../kv/y.ts';" }],
     ['a defined machine in the runtime', { 'raft/runtime/x.ts': "import { a } from '../defined/y.ts';" }],
     ['the runtime in a defined machine', { 'raft/defined/x.ts': "import { a } from '../runtime/y.ts';" }],
+    ['a health rule in the advice', { 'operate/advice/x.ts': "import { a } from '../health/y.ts';" }],
     ['the clock in pure code', { 'raft/core/x.ts': 'export const a = Date.now();' }],
     ['the current date in pure code', { 'lib/x.ts': 'export const a = new Date();' }],
     ['a local date in pure code', { 'lib/x.ts': 'export const a = new Date(2000, 1);' }],

@@ -71,9 +71,15 @@ export function findLeaderNamedByQuorum(statuses: readonly NodeStatus[]): string
 }
 
 function hasQuorum(members: readonly MemberStatus[], isSupporter: (id: string) => boolean): boolean {
-  return getVoterSets(members).every(
-    (voters) => voters.filter(({ id }) => isSupporter(id)).length >= getQuorumSize(voters.length),
-  );
+  return findVoterSetWithoutQuorum(members, ({ id }) => isSupporter(id)) === undefined;
+}
+
+/** A joint configuration (§6) needs a majority of both C_old and C_new. Returns the first set without a majority. */
+export function findVoterSetWithoutQuorum(
+  members: readonly MemberStatus[],
+  isCounted: (voter: MemberStatus) => boolean,
+): readonly MemberStatus[] | undefined {
+  return getVoterSets(members).find((voters) => voters.filter(isCounted).length < getQuorumSize(voters.length));
 }
 
 /**

@@ -7,3 +7,8 @@ export function pluralize(count: number | bigint, singular: string, plural = `${
 export function pluralizeNoun(count: number | bigint, singular: string, plural = `${singular}s`): string {
   return Number(count) === 1 ? singular : plural;
 }
+
+/** Joins names for a sentence: `node1, node2 and node3`. */
+export function joinWithAnd(names: readonly string[]): string {
+  return names.length < 2 ? (names[0] ?? '') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+}

@@ -1,8 +1,8 @@
 // Decides what to do about a cluster, from all the evidence at once (docs/internals/decisions/0037-advice.md).
 // What loses nothing comes first, what is not known is not lost, and no safe step helps a second cluster to a quorum.
 
+import { findVoterSetWithoutQuorum } from '../../client/protocol/leadership.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
-import { findVoterSetWithoutQuorum } from '../health/voter-groups.ts';
 import type { Condition, DirectoryState, Examination, NodeFacts, NodeRef, Situation } from './situation.ts';
 import type { Action, Check, PlannedStep, Stake } from './steps.ts';
 

@@ -1,11 +1,9 @@
 // The advice for nodes in the pods of deploy/kubernetes. It is pasted at a workstation, because the image has no shell.
 // Kubernetes restarts the nodes, and they run with --auto-join.
 
-import { findPodName, POD_GUIDES } from '../../lib/text/pods.ts';
+import { joinWithAnd } from '../../lib/text/pluralize.ts';
+import { POD_GUIDES } from '../../lib/text/pods.ts';
 import { addReason, parseSuggestion, suggest } from '../../lib/text/suggestion.ts';
-import { type Finding, joinWithAnd } from '../health/finding.ts';
-import type { Observation } from '../health/observation.ts';
-import type { ProblemCode } from '../health/overview.ts';
 import type { Check, PlannedStep, Wording } from './steps.ts';
 
 export interface Pods {
@@ -17,7 +15,6 @@ export interface Pods {
   readonly mayDeleteClaim: boolean;
 }
 
-const DATA_RISKS: readonly ProblemCode[] = ['no-quorum', 'log-lost', 'log-conflict', 'states-differ', 'replay-differs'];
 const DNS_NOTICE = 'After a restart, a pod is unreachable for up to 30 s, until cluster DNS has its new address.';
 const LIST_PODS = { command: 'kubectl get pods -o wide', reason: 'shows the state and host of each pod' };
 const REPLACE_AFTER_COPY = `copy or retain the volume, which may have the only copy of a write, and then follow ${POD_GUIDES.replace}`;
@@ -29,24 +26,6 @@ const PROCEDURES: Readonly<Record<string, string>> = {
   'recover apply': `the Jobs in ${POD_GUIDES.recover}`,
   'snapshot restore': `for a saved file, see ${POD_GUIDES.snapshot}, and for the continuous backup, the section before it`,
 };
-
-/** Undefined if no node has the address of a pod. */
-export function findPods(
-  { nodes, leader, membershipSource }: Observation,
-  found: readonly Finding[],
-): Pods | undefined {
-  const pods = nodes.flatMap(({ id, url, report }) => {
-    const name = findPodName(url) ?? findPodName(membershipSource?.members.find((each) => each.id === id)?.url);
-    return name === undefined ? [] : { url, name, report };
-  });
-  const runner = pods.find(({ report }) => report !== null) ?? pods[0];
-  if (runner === undefined) return undefined;
-  return {
-    names: new Map(pods.map(({ url, name }) => [url, name])),
-    runner: runner.name,
-    mayDeleteClaim: leader !== null && !found.some(({ code }) => DATA_RISKS.includes(code)),
-  };
-}
 
 /** Rewrites a suggestion with one raft command for a workstation, which has only kubectl. */
 export function rewriteForPods(line: string, { runner }: Pods): string {

@@ -1,9 +1,9 @@
 // Turns a step into the command or sentence that fits the place where its nodes run.
 
 import { assertNever } from '../../lib/assert.ts';
+import { joinWithAnd } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { addReason, suggest } from '../../lib/text/suggestion.ts';
-import { joinWithAnd } from '../health/finding.ts';
 import { type Pods, rewriteForPods, wordPodRecoveryStep, wordPodStep } from './pod-wording.ts';
 import type { DirectoryState, NodeRef } from './situation.ts';
 import type { Check, PlannedStep, Step, Wording } from './steps.ts';

@@ -1,5 +1,5 @@
+import { joinWithAnd } from '../../lib/text/pluralize.ts';
 import { getNodeLabel } from './describe-overview.ts';
-import { joinWithAnd } from './finding.ts';
 import type { ClusterOverview, NodeOverview, Problem } from './overview.ts';
 
 /**

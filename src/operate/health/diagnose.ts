@@ -1,7 +1,6 @@
-import { advise } from '../advice/advise.ts';
-import { findPods } from '../advice/pod-wording.ts';
 import type { Step } from '../advice/steps.ts';
 import { type Surroundings, wordStep } from '../advice/wording.ts';
+import { advise, findPods } from './advise.ts';
 import type { HealthRule } from './finding.ts';
 import type { Observation } from './observation.ts';
 import type { Problem } from './overview.ts';

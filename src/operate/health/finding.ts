@@ -3,6 +3,7 @@
 import type { Denial } from '../../lib/denial.ts';
 import { stripScheme } from '../../lib/node-url.ts';
 import { parseLegacyDenial } from '../../lib/text/legacy-messages.ts';
+import { joinWithAnd } from '../../lib/text/pluralize.ts';
 import type { PlannedStep } from '../advice/steps.ts';
 import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
 import { hasProbeFailure } from './observation.ts';
@@ -114,9 +115,4 @@ function joinFailureReasons(nodes: readonly ObservedNode[]): string {
 
 export function formatNodeNames(nodes: readonly ObservedNode[]): string {
   return joinWithAnd(nodes.map(({ name }) => name));
-}
-
-/** Joins names for a sentence: `node1, node2 and node3`. */
-export function joinWithAnd(names: readonly string[]): string {
-  return names.length < 2 ? (names[0] ?? '') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }

@@ -1,8 +1,7 @@
 // Determines which nodes can vote, and whether enough of them reach each other to elect a leader.
 
-import { getVoterSets } from '../../client/protocol/leadership.ts';
+import { findVoterSetWithoutQuorum } from '../../client/protocol/leadership.ts';
 import type { MemberStatus } from '../../client/protocol/schema.ts';
-import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { isAcceptedBy } from './links.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 
@@ -62,12 +61,4 @@ export function findLargestVoterGroup(observation: Observation): readonly Observ
 
 export function isMajority(group: readonly ObservedNode[], members: readonly MemberStatus[]): boolean {
   return findVoterSetWithoutQuorum(members, ({ id }) => group.some((node) => node.id === id)) === undefined;
-}
-
-/** A joint configuration (§6) needs a majority of both C_old and C_new. Returns the first set without a majority. */
-export function findVoterSetWithoutQuorum(
-  members: readonly MemberStatus[],
-  isCounted: (voter: MemberStatus) => boolean,
-): readonly MemberStatus[] | undefined {
-  return getVoterSets(members).find((voters) => voters.filter(isCounted).length < getQuorumSize(voters.length));
 }

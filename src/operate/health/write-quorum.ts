@@ -1,11 +1,12 @@
 // Decides whether the leader has a quorum of voters that can acknowledge writes.
 
+import { findVoterSetWithoutQuorum } from '../../client/protocol/leadership.ts';
 import type { MemberStatus, NodeReport } from '../../client/protocol/schema.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { isLinkCut } from './links.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import { STUCK_WRITE_MS } from './slow-writes.ts';
-import { canVote, findVoterSetWithoutQuorum } from './voter-groups.ts';
+import { canVote } from './voter-groups.ts';
 
 /** A leader that is short of CPU reads messages late, so a healthy follower may seem silent for this long. */
 const CONTACT_GRACE_MS = 2_000;

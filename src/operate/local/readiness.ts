@@ -6,8 +6,8 @@ import { findNewestLeader, findUnanimousLeader } from '../../client/protocol/lea
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { joinWithAnd } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { joinWithAnd } from '../health/finding.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { EarlyExitError } from './early-exit.ts';
 import type { LaunchedNode, ProcessExit } from './launch.ts';

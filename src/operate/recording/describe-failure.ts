@@ -1,7 +1,7 @@
 import { sum } from '../../lib/math.ts';
 import { formatDuration } from '../../lib/text/format.ts';
+import { joinWithAnd } from '../../lib/text/pluralize.ts';
 import { isKind } from '../health/event-kind.ts';
-import { joinWithAnd } from '../health/finding.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterEvent } from '../health/overview.ts';
 import type { NodeFailure } from './failures.ts';

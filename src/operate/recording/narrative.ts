@@ -4,11 +4,10 @@
 
 import { sum } from '../../lib/math.ts';
 import { formatDuration } from '../../lib/text/format.ts';
-import { pluralize } from '../../lib/text/pluralize.ts';
+import { joinWithAnd, pluralize } from '../../lib/text/pluralize.ts';
 import { mergeBusyHosts } from '../health/busy-hosts.ts';
 import { describeWriteAvailability, getNodeLabel } from '../health/describe-overview.ts';
 import { isKind } from '../health/event-kind.ts';
-import { joinWithAnd } from '../health/finding.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview, Problem, ProblemCode } from '../health/overview.ts';
 import { classifyPhase } from '../monitor/timeline/phase.ts';

@@ -1,6 +1,6 @@
 import { formatBytes, formatCount } from '../../../lib/text/format.ts';
+import { joinWithAnd } from '../../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
-import { joinWithAnd } from '../../../operate/health/finding.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { fitLine, type Line, line, type Style, span, wrapToLines } from '../screen/line.ts';
 

@@ -3,7 +3,7 @@
 // earlier rule has reported. `membershipSource` is the node status that supplies the member list. `isCutByUser`
 // means that `raft cluster partition` is blocking links.
 
-import { getVoterSets } from '../../../client/protocol/leadership.ts';
+import { findVoterSetWithoutQuorum, getVoterSets } from '../../../client/protocol/leadership.ts';
 import type { MemberStatus, NodeReport } from '../../../client/protocol/schema.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
@@ -33,7 +33,7 @@ import {
 } from '../observation.ts';
 import { detectSlowWrites } from '../slow-writes.ts';
 import { isTransferTerm } from '../transfers.ts';
-import { canVote, findLargestVoterGroup, findVoterSetWithoutQuorum, isMajority } from '../voter-groups.ts';
+import { canVote, findLargestVoterGroup, isMajority } from '../voter-groups.ts';
 import { isNewlyElected } from '../write-quorum.ts';
 import { findOutdatedMajority } from './data-integrity-rules.ts';
 

@@ -1,12 +1,16 @@
 // Connects the planner with a diagnosis: gathers the facts from one poll, and files each step under its problem.
 
-import { type Finding, PLANNED_STEPS } from '../health/finding.ts';
-import { hasKnownLeader, type Observation, type ObservedNode } from '../health/observation.ts';
-import type { ProblemCode } from '../health/overview.ts';
-import { findLargestVoterGroup, hasLostData, isMajority } from '../health/voter-groups.ts';
-import { planSteps } from './planner.ts';
-import type { Condition, Situation } from './situation.ts';
-import type { PlannedStep } from './steps.ts';
+import { findPodName } from '../../lib/text/pods.ts';
+import { planSteps } from '../advice/planner.ts';
+import type { Pods } from '../advice/pod-wording.ts';
+import type { Condition, Situation } from '../advice/situation.ts';
+import type { PlannedStep } from '../advice/steps.ts';
+import { type Finding, PLANNED_STEPS } from './finding.ts';
+import { hasKnownLeader, type Observation, type ObservedNode } from './observation.ts';
+import type { ProblemCode } from './overview.ts';
+import { findLargestVoterGroup, hasLostData, isMajority } from './voter-groups.ts';
+
+const DATA_RISKS: readonly ProblemCode[] = ['no-quorum', 'log-lost', 'log-conflict', 'states-differ', 'replay-differs'];
 
 /** Returns the findings with the planned steps among their suggestions, and the steps that belong to no finding. */
 export function advise(
@@ -30,6 +34,24 @@ export function advise(
     return { ...finding, suggestions: finding.suggestions.flatMap((each) => (each === PLANNED_STEPS ? steps : each)) };
   };
   return { findings: findings.map(fillIn), otherSteps: plan.outsiders };
+}
+
+/** Undefined if no node has the address of a pod. */
+export function findPods(
+  { nodes, leader, membershipSource }: Observation,
+  found: readonly Finding[],
+): Pods | undefined {
+  const pods = nodes.flatMap(({ id, url, report }) => {
+    const name = findPodName(url) ?? findPodName(membershipSource?.members.find((each) => each.id === id)?.url);
+    return name === undefined ? [] : { url, name, report };
+  });
+  const runner = pods.find(({ report }) => report !== null) ?? pods[0];
+  if (runner === undefined) return undefined;
+  return {
+    names: new Map(pods.map(({ url, name }) => [url, name])),
+    runner: runner.name,
+    mayDeleteClaim: leader !== null && !found.some(({ code }) => DATA_RISKS.includes(code)),
+  };
 }
 
 function buildSituation(observation: Observation, findings: readonly Finding[], isLocal: boolean): Situation {
