@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { createUsageError } from '../../lib/errors.ts';
 import { detectPod } from '../../lib/sys/container.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { planRecoverySteps } from '../../operate/advice/planner.ts';
+import { planRecoverySteps } from '../../operate/advice/recovery-planner.ts';
 import type { Step } from '../../operate/advice/steps.ts';
 import { wordStep } from '../../operate/advice/wording.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
@@ -152,7 +152,12 @@ export async function listRecoverySteps(
   operands: readonly string[],
 ): Promise<readonly Step[]> {
   const isInPod = cluster === undefined && isPodData(plan.survivors[0]);
-  const surroundings = { isLocal: cluster !== undefined, isInPod, recovery: { operands, machine } };
+  const surroundings = {
+    isLocal: cluster !== undefined,
+    isInPod,
+    isDataAtRisk: plan.differences.conflicts > 0,
+    recovery: { operands, machine },
+  };
   return planRecoverySteps(await buildExamination(plan, cluster)).map((step) => wordStep(step, surroundings));
 }
 

@@ -18,6 +18,7 @@ import type { ClusterOverview, NodeOverview, Problem } from '../../operate/healt
 import { describeUpgrade } from '../../operate/health/upgrade.ts';
 import { alignRight, type Column, renderTable } from '../io/table.ts';
 import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
+import { renderSteps } from './advice-lines.ts';
 
 const COLUMNS: readonly Column[] = [
   { title: 'node' },
@@ -42,14 +43,12 @@ export function renderClusterStatus(overview: ClusterOverview, render: Suggestio
     describeWriteAvailability(overview),
     ...(overview.canWrite ? [describeFaultTolerance(overview)] : []),
   ].join(' ');
-  const problems = mergeBusyHosts(overview).flatMap((problem) => renderProblem(problem, render));
+  const problems = mergeBusyHosts(overview).flatMap((problem) => renderProblem(problem, overview, render));
   const notes = [...describeUpgrade(overview), ...(overview.system?.notes ?? [])].map((note) => render(note));
   const healings = overview.events
     .filter(({ type }) => type === 'healed')
     .map(({ atMs, node, message }) => `${formatDuration(Math.max(0, overview.atMs - atMs))} ago, ${node} ${message}.`);
-  const otherSteps = (overview.steps ?? [])
-    .filter(({ problem }) => problem === undefined)
-    .flatMap(({ suggestions }) => ['', ...suggestions.map((line) => render(line))]);
+  const otherSteps = renderOtherSteps(overview, render);
   const details = [...renderConfiguration(overview), ...notes, ...healings, ...problems, ...otherSteps];
   const title = overview.system === undefined ? [] : [overview.system.title];
   return [...title, renderTable(COLUMNS, rows), health, ...details].join('\n');
@@ -75,8 +74,27 @@ export function rewriteSteps(steps: readonly Step[], rewrite: (text: string) => 
   }));
 }
 
-function renderProblem({ message, suggestions }: Problem, render: SuggestionRenderer): readonly string[] {
-  return ['', message, ...suggestions.map((suggestion) => render(`  ${suggestion}`))];
+function renderProblem(
+  problem: Problem,
+  { problems, steps = [] }: ClusterOverview,
+  render: SuggestionRenderer,
+): readonly string[] {
+  const own = steps.filter((step) => step.problem === problems.indexOf(problem));
+  return ['', problem.message, ...renderSteps(own, render, problem.suggestions)];
+}
+
+/** Renders the steps about nodes that are not members. A check introduces the steps after it. */
+function renderOtherSteps({ steps = [] }: ClusterOverview, render: SuggestionRenderer): readonly string[] {
+  const groups: Step[][] = [];
+  for (const step of steps.filter(({ problem }) => problem === undefined)) {
+    const group = groups.at(-1);
+    if (step.action !== 'check' && group?.[0]?.action === 'check') group.push(step);
+    else groups.push([step]);
+  }
+  return groups.flatMap((group) => {
+    const [heading = '', ...rest] = group.flatMap(({ suggestions }) => suggestions);
+    return ['', render(heading), ...renderSteps(group, render, rest)];
+  });
 }
 
 function renderConfiguration({ configuration, nodes }: ClusterOverview): readonly string[] {

@@ -3,8 +3,8 @@
 
 import { findVoterSetWithoutQuorum } from '../../client/protocol/leadership.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
-import type { Condition, DirectoryState, Examination, NodeFacts, NodeRef, Situation } from './situation.ts';
-import type { Action, Check, PlannedStep, Stake } from './steps.ts';
+import type { Condition, DirectoryState, NodeFacts, NodeRef, Situation } from './situation.ts';
+import { type PlannedStep, planCheck, planStep, type Stake } from './steps.ts';
 
 /** The steps for each goal, in order. The goals are in order too. */
 export interface Plan {
@@ -25,63 +25,99 @@ export function planSteps(situation: Situation): Plan {
     unity: planUnity(situation),
     quorum: hasQuorum ? [] : planQuorum(memberNodes, situation),
     members: nodes.flatMap((node) => [
-      ...(is(node, 'displaced') ? check([node], { check: 'port' }) : []),
+      ...(is(node, 'displaced') ? planCheck([node], { check: 'port' }) : []),
       ...(hasQuorum && isMember(node) ? planMember(node, situation) : []),
     ]),
     outsiders: planOutsiders(outsiders, memberNodes, situation),
   };
 }
 
-function planUnity({ nodes, leader, isLocal }: Situation): readonly PlannedStep[] {
+function planUnity(situation: Situation): readonly PlannedStep[] {
+  return [...planForReplacedCluster(situation), ...planForRivalCluster(situation)];
+}
+
+/** A recovery's record shows which cluster was given up. Each write that it still accepts is one more to salvage. */
+function planForReplacedCluster({ nodes, leader }: Situation): readonly PlannedStep[] {
   const foreign = listForeignNodes(nodes);
+  if (leader !== undefined && foreign.some(({ relation, hasLeader }) => relation === 'successor' && hasLeader))
+    return planStep(select(nodes, 'running', 'outdated'), { action: 'stop', stake: 'old-cluster' });
   const former = foreign.filter(({ relation }) => relation === 'predecessor');
-  const rivals = foreign.filter((each) => !former.includes(each));
-  const own = nodes.filter((node) => is(node, 'running', 'outdated'));
-  // A local cluster is always the one to keep.
-  const rivalLeader = isLocal ? undefined : rivals.find(({ hasLeader }) => hasLeader)?.node;
-  const rivalNodes = rivals.map(({ node }) => node);
-  const leaderless = leader === undefined ? own : rivalLeader === undefined ? rivalNodes : [];
-  // Neither size nor index shows which to keep: a recovered node is alone, and a restore raises the index.
-  const isChoice = !isLocal && (leader ?? rivalLeader) !== undefined;
+  const formerNodes = former.map(({ node }) => node);
+  const isServing = former.some(({ hasLeader }) => hasLeader);
+  const stop = isServing ? planStep(formerNodes, { action: 'stop', stake: 'old-cluster' }) : [];
+  if (leader === undefined) return stop;
   return [
-    ...former.flatMap(({ node, hasLeader, isCovered }) =>
-      leader === undefined ? [] : rejoin(node, leader, isCovered && !hasLeader ? undefined : 'old-cluster'),
+    ...stop,
+    ...former.flatMap(({ node, isCovered }) =>
+      planStep([node], {
+        action: 'rejoin',
+        target: leader,
+        stake: isCovered && !isServing ? undefined : 'old-cluster',
+      }),
     ),
-    ...check(rivalNodes.slice(0, 1), { check: 'port' }),
-    ...(isChoice ? check(rivalNodes, { check: 'which-cluster', leaderless }) : []),
-    ...(leader === undefined ? [] : rivalNodes.flatMap((node) => rejoin(node, leader, 'other-cluster'))),
-    ...(rivalLeader === undefined ? [] : own.flatMap((node) => rejoin(node, rivalLeader, 'other-cluster'))),
   ];
 }
 
-function planQuorum(memberNodes: readonly NodeFacts[], situation: Situation): readonly PlannedStep[] {
-  const { members, unfinished, isElectionBlocked } = situation;
-  if (unfinished !== undefined) return safe(memberNodes, { action: 'finish', cause: unfinished });
-  const select = (...types: readonly Condition['type'][]) => memberNodes.filter((node) => is(node, ...types));
-  const remote = select('stopped').filter((node) => getDirectory(node) === undefined);
-  const lost = [...select('outdated', 'rebuilding'), ...withDirectory(memberNodes, ...UNUSABLE_DIRECTORIES)];
+/** Neither size nor index shows which cluster to keep: a recovered node is alone, and a restore raises the index. */
+function planForRivalCluster({ nodes, leader, isLocal }: Situation): readonly PlannedStep[] {
+  const rivals = listForeignNodes(nodes).filter(({ relation }) => relation !== 'predecessor');
+  const [own, rivalNodes] = [select(nodes, 'running', 'outdated'), rivals.map(({ node }) => node)];
+  const rivalLeader = rivals.find(({ hasLeader }) => hasLeader)?.node;
+  const checkPort = planCheck(rivalNodes.slice(0, 1), { check: 'port' });
+  const compare = (leaderless: readonly NodeRef[]) => planCheck(rivalNodes, { check: 'which-cluster', leaderless });
+  const giveUp = (group: readonly NodeRef[], target: NodeRef | undefined) =>
+    target === undefined
+      ? []
+      : group.flatMap((node) =>
+          planStep([node], { action: 'rejoin', target, stake: 'other-cluster', isFallback: true }),
+        );
+  // The nodes of a local cluster can rejoin no other.
+  const choices = [...giveUp(rivalNodes, leader), ...giveUp(isLocal ? [] : own, rivalLeader)];
+  if (leader !== undefined && rivalLeader !== undefined) return [...compare([]), ...checkPort, ...choices];
+  if (isLocal || choices.length === 0) return [...checkPort, ...choices];
+  return [...checkPort, ...compare(leader === undefined ? own : rivalNodes), ...choices];
+}
+
+function planQuorum(nodes: readonly NodeFacts[], situation: Situation): readonly PlannedStep[] {
+  const { members, unfinished, isElectionBlocked, isLocal } = situation;
+  if (unfinished !== undefined) return planStep(nodes, { action: 'finish', cause: unfinished });
+  const stake = isContested(situation) ? 'other-cluster' : undefined;
+  const reconnect = [
+    ...heal(nodes, situation, stake),
+    ...planStep(select(nodes, 'paused'), { action: 'resume', stake }),
+  ];
+  const checks = [
+    ...checkNodes(nodes),
+    ...planCheck(isLocal ? [] : select(nodes, 'starting'), { check: 'mount' }),
+    ...planCheck(isElectionBlocked ? [] : select(nodes, 'outdated'), { check: 'missing-data' }),
+  ];
+  const absent = nodes.filter((node) => !is(node, 'running', 'refusing'));
+  const examine = (isFallback: boolean) =>
+    planStep(absent.length > 0 ? absent : nodes, { action: 'examine', isFallback });
   // Whatever is not known to be lost may come back. If even that is too little, a start would only delay the recovery.
-  const mayRegain = isQuorum(memberNodes, lost, situation) && !isElectionBlocked;
-  const risk = isContested(situation) ? 'decision' : 'safe';
-  const start = (nodes: readonly NodeFacts[], isRemote = false) =>
-    mayRegain ? create(nodes, { action: 'start', risk, isRemote }) : [];
-  const absent = memberNodes.filter((node) => !is(node, 'running', 'refusing'));
+  const lost = [...select(nodes, 'outdated', 'rebuilding'), ...withDirectory(nodes, ...UNUSABLE_DIRECTORIES)];
+  if (!isQuorum(nodes, lost, situation) || isElectionBlocked) return [...reconnect, ...checks, ...examine(false)];
+
+  const [ready, full] = [withDirectory(nodes, 'usable', 'new'), withDirectory(nodes, 'full')];
+  const remote = select(nodes, 'stopped').filter((node) => getDirectory(node) === undefined);
+  // The others may be old copies. Once they have a leader, a damaged node gives up its log for theirs.
+  const hasDamage = select(nodes, 'rebuilding').length + withDirectory(nodes, 'damaged').length > 0;
+  if (hasDamage && ready.length + full.length + remote.length > 0) {
+    const start = { action: 'start', stake: stake ?? 'unexamined', isFallback: true } as const;
+    const starts = [...planStep([...ready, ...full], start), ...planStep(remote, { ...start, isRemote: true })];
+    return [...reconnect, ...checks, ...examine(false), ...starts];
+  }
   // If no member answers, only a host that could not be examined gives reason to fear for data.
-  const suspects = members === undefined ? [...remote, ...select('unreachable')] : absent;
-  const mayBeLost = !mayRegain || suspects.length > 0;
+  const suspects = members === undefined ? [...remote, ...select(nodes, 'unreachable')] : absent;
   return [
-    ...heal(memberNodes, situation),
-    ...create(select('paused'), { action: 'resume', risk }),
-    ...start(withDirectory(memberNodes, 'usable', 'new')),
-    ...checkNodes(memberNodes),
-    ...start(withDirectory(memberNodes, 'full')),
-    ...(isElectionBlocked ? [] : check(select('outdated'), { check: 'missing-data' })),
-    ...(mayRegain ? check(remote, { check: 'before-start' }) : []),
-    ...start(remote, true),
-    ...(mayRegain ? checkOutput(remote) : []),
-    ...(mayBeLost
-      ? create(absent.length > 0 ? absent : memberNodes, { action: 'examine', risk: 'none', isFallback: mayRegain })
-      : []),
+    ...reconnect,
+    ...planStep(ready, { action: 'start', stake }),
+    ...checks,
+    ...planStep(full, { action: 'start', stake }),
+    ...planCheck(remote, { check: 'before-start' }),
+    ...planStep(remote, { action: 'start', stake, isRemote: true }),
+    ...checkOutput(remote),
+    ...(suspects.length > 0 ? examine(true) : []),
   ];
 }
 
@@ -94,32 +130,31 @@ function isQuorum(nodes: readonly NodeRef[], lost: readonly NodeRef[], { members
   return findVoterSetWithoutQuorum(members, ({ id }) => lost.every((node) => node.id !== id)) === undefined;
 }
 
-/** Whether one of our members runs in another cluster, which may have replaced ours. */
+/** Whether a quorum here may make two clusters accept writes: another has replaced ours, or ours one that still leads. */
 function isContested({ nodes, members = [] }: Situation): boolean {
-  return listForeignNodes(nodes).some(
-    ({ id, relation }) =>
-      relation === 'successor' || (relation === 'unknown' && members.some((each) => each.id === id)),
+  return listForeignNodes(nodes).some(({ id, relation, hasLeader }) =>
+    relation === 'unknown' ? members.some((each) => each.id === id) : relation === 'successor' || hasLeader,
   );
 }
 
-/** The others have a quorum without this member, and so every acknowledged write. */
+/** The others have a quorum without this member, and so every acknowledged write, unless data is at risk. */
 function planMember(node: NodeFacts, situation: Situation): readonly PlannedStep[] {
-  const { leader, isLocal, isChangingMembers, hasDiverged } = situation;
+  const { leader, isLocal, isChangingMembers } = situation;
   const directory = getDirectory(node);
   const checks = checkNodes([node]);
   // The leader accepts one change of members at a time.
-  const change = (steps: readonly PlannedStep[], isFallback: boolean) =>
-    isChangingMembers ? [] : steps.map((step) => ({ ...step, isFallback }));
-  const remove = change(safe([node], { action: 'remove' }), true);
-  if (is(node, 'paused')) return safe([node], { action: 'resume' });
+  const changeable = isChangingMembers ? [] : [node];
+  const remove = planStep(changeable, { action: 'remove', isFallback: true });
+  if (is(node, 'paused')) return planStep([node], { action: 'resume' });
   if (is(node, 'silent', 'unreachable', 'unresolved')) return [...checks, ...(isLocal ? [] : remove)];
   if (is(node, 'stopped') && directory === undefined)
-    return [...create([node], { action: 'start', risk: 'safe', isRemote: true }), ...checkOutput([node]), ...remove];
+    return [...planStep([node], { action: 'start', isRemote: true }), ...checkOutput([node]), ...remove];
   if (is(node, 'outdated') || UNUSABLE_DIRECTORIES.some((type) => type === directory?.type)) {
-    const stake = hasDiverged ? 'divergence' : directory?.type === 'other-cluster' ? 'other-cluster' : undefined;
-    return [...checks, ...change([...heal([node], situation), ...rejoin(node, leader, stake)], checks.length > 0)];
+    const stake = directory?.type === 'other-cluster' ? 'other-cluster' : undefined;
+    const rejoin = planStep(changeable, { action: 'rejoin', target: leader, stake, isFallback: checks.length > 0 });
+    return [...checks, ...heal(changeable, situation), ...rejoin];
   }
-  return directory === undefined ? [] : [...checks, ...safe([node], { action: 'start' })];
+  return directory === undefined ? [] : [...checks, ...planStep([node], { action: 'start' })];
 }
 
 /** Without a leader, or during a change, the list of members may be outdated. */
@@ -130,88 +165,67 @@ function planOutsiders(
 ): readonly PlannedStep[] {
   const { leader, isChangingMembers, formerMembers } = situation;
   if (leader === undefined || isChangingMembers) return [];
-  const offer = (group: readonly NodeRef[], directory?: DirectoryState['type']) =>
-    check(group, { check: 'former-member', leader, directory });
+  const choice = { stake: 'membership', isFallback: true } as const;
+  const rejoin = { action: 'rejoin', target: leader, stake: 'unexamined', isFallback: true } as const;
+  const unjoined = withDirectory(nodes, 'new');
+  const [usable, empty] = [withDirectory(nodes, 'usable', 'full', 'unreadable'), withDirectory(nodes, 'empty')];
+  const unusable = withDirectory(nodes, 'damaged', 'misplaced', 'other-cluster');
+  const removed = [...usable, ...empty, ...unusable];
   // An address that does not answer may be another name for a member that is down.
   const areMembersUp = memberNodes.every((each) => is(each, 'running'));
-  const hosts = nodes.filter(
-    (node) => areMembersUp && is(node, 'stopped', 'unreachable', 'unresolved') && getDirectory(node) === undefined,
-  );
+  const hosts = select(nodes, 'stopped', 'unreachable', 'unresolved')
+    .filter((node) => areMembersUp && getDirectory(node) === undefined)
+    .map((node) => ({ ...node, id: node.id ?? formerMembers.find(({ url }) => url === node.url)?.id ?? null }));
+  const wereGivenUp = hosts.some((node) => formerMembers.some(({ url }) => url === node.url));
   return [
-    ...heal(
-      nodes.filter((node) => is(node, 'starting')),
-      situation,
-    ),
-    ...withDirectory(nodes, 'pending').flatMap((node) => safe([node], { action: 'finish', cause: 'rejoin' })),
-    ...offer(withDirectory(nodes, 'new'), 'new'),
-    ...offer(withDirectory(nodes, 'usable', 'full', 'unreadable'), 'usable'),
-    ...withDirectory(nodes, 'empty', 'damaged', 'misplaced', 'other-cluster').flatMap((node) =>
-      offer([node], 'damaged'),
-    ),
-    ...hosts.flatMap((node) =>
-      offer([{ ...node, id: node.id ?? formerMembers.find(({ url }) => url === node.url)?.id ?? null }]),
-    ),
+    ...heal(select(nodes, 'starting'), situation),
+    ...withDirectory(nodes, 'pending').flatMap((node) => planStep([node], { action: 'finish', cause: 'rejoin' })),
+    ...planCheck(unjoined, { check: 'former-member', directory: 'new' }),
+    ...planStep(unjoined, { action: 'start' }),
+    ...planStep(unjoined, { action: 'remove', ...choice }),
+    ...planCheck(removed, { check: 'former-member', directory: 'used' }),
+    ...planStep(usable, { action: 'add', ...choice }),
+    ...empty.flatMap((node) => planStep([node], { ...rejoin, ...choice })),
+    ...unusable.flatMap((node) => planStep([node], rejoin)),
+    ...planStep(removed, { action: 'remove', ...choice }),
+    ...planCheck(hosts, { check: 'former-member', directory: undefined }),
+    ...planStep(hosts, { ...rejoin, stake: wereGivenUp ? 'old-cluster' : 'unexamined', isRemote: true }),
+    ...hosts.flatMap((node) => planStep([node], { action: 'add', target: leader, ...choice, isRemote: true })),
   ];
 }
 
 /** Returns what a person can check to bring nodes back with their data. */
 function checkNodes(nodes: readonly NodeFacts[]): readonly PlannedStep[] {
-  const select = (type: Condition['type']) => nodes.filter((node) => is(node, type));
   return [
     ...nodes.flatMap((node) => {
       const directory = getDirectory(node);
       const canHelp = directory !== undefined && ['empty', 'misplaced', 'unreadable', 'full'].includes(directory.type);
-      return canHelp ? check([node], { check: 'directory', directory }) : [];
+      return canHelp ? planCheck([node], { check: 'directory', directory }) : [];
     }),
-    ...check(select('silent'), { check: 'process' }),
-    ...check(select('unreachable'), { check: 'network' }),
-    ...check(select('unresolved'), { check: 'address' }),
+    ...planCheck(select(nodes, 'silent'), { check: 'process' }),
+    ...planCheck(select(nodes, 'unreachable'), { check: 'network' }),
+    ...planCheck(select(nodes, 'unresolved'), { check: 'address' }),
   ];
 }
 
 /** A node can neither vote nor join across a partition. Until it runs, no rule sees that it is cut off. */
-function heal(nodes: readonly NodeRef[], { cutUrls }: Situation): readonly PlannedStep[] {
-  return safe(
+function heal(nodes: readonly NodeRef[], { cutUrls }: Situation, stake?: Stake): readonly PlannedStep[] {
+  return planStep(
     nodes.filter(({ url }) => cutUrls.includes(url)),
-    { action: 'heal' },
+    { action: 'heal', stake },
   );
 }
 
 function checkOutput(nodes: readonly NodeRef[]): readonly PlannedStep[] {
-  return create(nodes, { action: 'check', check: 'output', risk: 'none', isFallback: true });
-}
-
-/** Returns the steps that follow `raft recover plan`, which has read the logs. */
-export function planRecoverySteps(examination: Examination): readonly PlannedStep[] {
-  const { isLocal, best, canRegainQuorum, voting, repairable, damaged, lost, missing, running } = examination;
-  const findMissing = check(missing, { check: 'missing-data' });
-  const isFallback = missing.length > 0;
-  if (best === undefined) {
-    const previews = damaged.flatMap((node) => check([node], { check: 'repair', directory: node.directory }));
-    return [...findMissing, ...previews, { action: 'restore', nodes: [], risk: 'decision', isFallback: true }];
-  }
-  const stop: readonly PlannedStep[] = isLocal ? [{ action: 'stop', nodes: running, risk: 'safe' }] : [];
-  const repairs = repairable.flatMap((node) =>
-    safe([node], { action: 'repair', directory: node.directory, donor: best }),
-  );
-  if (canRegainQuorum) {
-    const stopped = voting.filter(({ id }) => repairs.length > 0 || running.every((node) => node.id !== id));
-    const steps = [
-      // A directory that was not examined may be where the cluster was recovered.
-      ...(isLocal ? [] : check(missing.length > 0 ? [...stopped, ...repairable] : [], { check: 'before-start' })),
-      ...(repairs.length > 0 ? [...stop, ...repairs] : []),
-      ...safe([...stopped, ...repairable], { action: 'start' }),
-      ...lost.flatMap((node) => rejoin(node, undefined, undefined)),
-    ];
-    return steps.length > 0 ? steps : check(voting, { check: 'status' });
-  }
-  if (repairs.length > 0) return [...stop, ...repairs, ...create(repairable, { action: 'examine', risk: 'none' })];
-  const recovery = [...stop, ...create([best], { action: 'recover', risk: 'decision' })];
-  return [...findMissing, ...recovery.map((step) => ({ ...step, isFallback }))];
+  return planStep(nodes, { action: 'check', check: 'output', isFallback: true });
 }
 
 function is({ condition }: NodeFacts, ...types: readonly Condition['type'][]): boolean {
   return types.includes(condition.type);
+}
+
+function select(nodes: readonly NodeFacts[], ...types: readonly Condition['type'][]): readonly NodeFacts[] {
+  return nodes.filter((node) => is(node, ...types));
 }
 
 function getDirectory({ condition }: NodeFacts): DirectoryState | undefined {
@@ -224,24 +238,4 @@ function withDirectory(nodes: readonly NodeFacts[], ...types: readonly Directory
 
 function listForeignNodes(nodes: readonly NodeFacts[]) {
   return nodes.flatMap((node) => (node.condition.type === 'foreign' ? { ...node.condition.responder, node } : []));
-}
-
-/** Returns one step, or none if there are no nodes to take it for. */
-function create(
-  nodes: readonly NodeRef[],
-  step: Action & Pick<PlannedStep, 'risk' | 'isFallback' | 'isRemote'>,
-): readonly PlannedStep[] {
-  return nodes.length === 0 ? [] : [{ ...step, nodes }];
-}
-
-function check(nodes: readonly NodeRef[], what: Check): readonly PlannedStep[] {
-  return create(nodes, { action: 'check', ...what, risk: 'none' });
-}
-
-function safe(nodes: readonly NodeRef[], action: Action): readonly PlannedStep[] {
-  return create(nodes, { ...action, risk: 'safe' });
-}
-
-function rejoin(node: NodeRef, target: NodeRef | undefined, stake: Stake | undefined): readonly PlannedStep[] {
-  return create([node], { action: 'rejoin', target, stake, risk: stake === undefined ? 'safe' : 'decision' });
 }

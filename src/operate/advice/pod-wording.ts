@@ -43,8 +43,8 @@ export function rewriteForPods(line: string, { runner }: Pods): string {
   return addReason([intro ?? [], words].flat().join(' '), reason);
 }
 
-/** Undefined if the general wording fits. `before` holds the warnings of the general wording. */
-export function wordPodStep(step: PlannedStep, pods: Pods, before: readonly string[] = []): Wording | undefined {
+/** Undefined if the general wording fits. */
+export function wordPodStep(step: PlannedStep, pods: Pods): Wording | undefined {
   const names = step.nodes.flatMap(({ url }) => pods.names.get(url) ?? []);
   if (names.length < step.nodes.length) return undefined;
   const list = joinWithAnd(names);
@@ -55,7 +55,7 @@ export function wordPodStep(step: PlannedStep, pods: Pods, before: readonly stri
       return wordPodCheck(step, names);
     case 'start':
       return {
-        before: [...before, DNS_NOTICE],
+        before: [DNS_NOTICE],
         command: formatDescribe(names),
         reason: 'shows why a pod is not running',
       };
@@ -65,7 +65,12 @@ export function wordPodStep(step: PlannedStep, pods: Pods, before: readonly stri
         reason: 'where you keep the certificate authority',
         after: [`Then follow ${POD_GUIDES.secret}`],
       };
+    case 'stop':
+      return { text: `Kubernetes would restart ${list}, so stop all pods now, and go on with ${POD_GUIDES.recover}` };
+    case 'add':
+      return step.target && { text: `If ${list} has an empty volume, it joins by itself once its pod runs.` };
     case 'remove':
+      if (step.replacement !== undefined) return undefined;
       return {
         text: `If the host of ${list} is dead, confirm that it is off, and then release its pods`,
         command: 'kubectl delete node HOST',
@@ -87,14 +92,10 @@ export function wordPodStep(step: PlannedStep, pods: Pods, before: readonly stri
           text: `If ${list} does not rejoin by itself, delete its data, which the leader has too`,
           command: deleteClaim,
         };
-      return {
-        // The warning about an old cluster promises a copy in before-rejoin-N.
-        before: step.stake === 'old-cluster' ? [`${list} may have writes that the recovered cluster lacks.`] : before,
-        text: `To give up the data of ${list}, ${REPLACE_AFTER_COPY}`,
-      };
+      return { text: `To give up the data of ${list}, ${REPLACE_AFTER_COPY}` };
     case 'examine':
       return {
-        text: `Delete no claim yet. ${step.isFallback ? 'If their data is permanently lost' : 'To restore quorum'}, follow ${POD_GUIDES.recover}`,
+        text: `Delete no claim yet. ${step.isFallback ? 'If the pods cannot be brought back, or do not stay up' : 'To restore quorum'}, follow ${POD_GUIDES.recover}`,
       };
     default:
       return undefined;
@@ -119,13 +120,13 @@ function wordPodCheck({ check }: Check, names: readonly string[]): Wording | und
       };
     case 'before-start':
       return { text: 'If this cluster was recovered or restored elsewhere, do not bring its pods back.' };
+    case 'mount':
     case 'missing-data':
       return { text: `If an earlier volume of ${list} still exists, bind it to its claim again. That loses nothing.` };
     case 'former-member':
       return {
-        before: [`${list} does not answer, and is not a member. It joins by itself once its pod runs.`],
+        before: [`Not a member, and not answering: ${list}. Drop what you no longer need from your list of servers.`],
         ...LIST_PODS,
-        after: ['If you no longer need it, drop it from your list of servers.'],
       };
     default:
       return undefined;

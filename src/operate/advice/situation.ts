@@ -72,8 +72,6 @@ export interface Situation {
   readonly isChangingMembers: boolean;
   /** The addresses at either end of a link that `raft cluster partition` blocks. */
   readonly cutUrls: readonly string[];
-  /** Whether nodes have different logs or states, so that the leader's data may be the wrong one. */
-  readonly hasDiverged: boolean;
   /** An interrupted command that was replacing the files of all local nodes. */
   readonly unfinished: 'recovery' | 'restore' | undefined;
   /** The members of the cluster that this one was recovered from. */
@@ -83,24 +81,4 @@ export interface Situation {
 /** A data directory that `raft recover plan` has read. */
 export interface ExaminedNode extends NodeRef {
   readonly directory: string;
-}
-
-/** What the logs of a cluster without a quorum allow. */
-export interface Examination {
-  readonly isLocal: boolean;
-  /** The node with the best log. Undefined if even that one is damaged. */
-  readonly best: ExaminedNode | undefined;
-  /** Whether `voting` and `repairable` together can elect a leader. */
-  readonly canRegainQuorum: boolean;
-  readonly voting: readonly ExaminedNode[];
-  /** The best log has all that these lack. They would restore the quorum, or else have a longer log. */
-  readonly repairable: readonly ExaminedNode[];
-  /** All that have a damaged log. */
-  readonly damaged: readonly ExaminedNode[];
-  /** The nodes of a local cluster that are known to need a new copy of the data. */
-  readonly lost: readonly NodeRef[];
-  /** The voters whose data may still exist, but was not found or not given. */
-  readonly missing: readonly NodeRef[];
-  /** The local nodes that have a process. */
-  readonly running: readonly NodeRef[];
 }

@@ -3,10 +3,10 @@
 import type { DirectoryState, ExaminedNode, NodeRef } from './situation.ts';
 
 /**
- * - `none`: the step only reads, or leaves it to the operator whether anything should change.
+ * - `none`: the step only reads, or asks a person to check something.
  * - `safe`: on the evidence, and after the checks before it, it costs no acknowledged write and no quorum, and creates
  *   no second cluster.
- * - `decision`: it may. Its text says what would be lost.
+ * - `decision`: it may, or it changes which nodes you keep. Its text says what would be lost.
  */
 export type Risk = 'none' | 'safe' | 'decision';
 
@@ -18,11 +18,7 @@ export type Check =
   /** `leaderless` are the nodes of the cluster that has no leader, if one has none. */
   | { readonly check: 'which-cluster'; readonly leaderless: readonly NodeRef[] }
   /** Whether a node that is not a member should be one. A local node has a `directory`. */
-  | {
-      readonly check: 'former-member';
-      readonly leader: NodeRef;
-      readonly directory: DirectoryState['type'] | undefined;
-    }
+  | { readonly check: 'former-member'; readonly directory: 'new' | 'used' | undefined }
   | {
       readonly check:
         | 'before-start'
@@ -32,34 +28,56 @@ export type Check =
         | 'address'
         | 'port'
         | 'missing-data'
+        | 'mount'
         | 'status';
     };
 
-/** What a rejoin may give up. */
-export type Stake = 'other-cluster' | 'old-cluster' | 'divergence';
+/**
+ * What a step acts against, as far as its action does not show that.
+ * - `old-cluster`: the cluster that a recovery replaced, which may have writes that its successor lacks.
+ * - `other-cluster`: an unrelated cluster.
+ * - `unexamined`: a log that nobody has compared with the others.
+ * - `membership`: somebody's choice to add or remove a node.
+ */
+export type Stake = 'old-cluster' | 'other-cluster' | 'unexamined' | 'membership';
 
 export type Action =
   | ({ readonly action: 'check' } & Check)
-  | { readonly action: 'start' | 'stop' | 'resume' | 'heal' | 'remove' | 'transfer' | 'renew' }
+  | { readonly action: 'start' | 'stop' | 'resume' | 'heal' | 'renew' }
   | { readonly action: 'examine' | 'recover' | 'restore' }
-  | { readonly action: 'add'; readonly url: string; readonly needsServer?: boolean }
-  | { readonly action: 'rejoin'; readonly target: NodeRef | undefined; readonly stake?: Stake | undefined }
+  | { readonly action: 'transfer'; readonly reason?: string }
+  | { readonly action: 'remove'; readonly replacement?: NodeRef }
+  /** Adds a node that runs at `url`, or else a stopped one, which on another host joins through `target`. */
+  | { readonly action: 'add'; readonly url?: string; readonly needsServer?: boolean; readonly target?: NodeRef }
+  | { readonly action: 'rejoin'; readonly target: NodeRef | undefined }
   | { readonly action: 'repair'; readonly directory: string; readonly donor: ExaminedNode }
   | { readonly action: 'finish'; readonly cause: 'recovery' | 'restore' | 'rejoin' };
 
-export type PlannedStep = Action & {
-  readonly nodes: readonly NodeRef[];
-  readonly risk: Risk;
-  /** Whether the step is only for when those before it turn out to be impossible. */
+interface Circumstances {
+  readonly stake?: Stake | undefined;
+  /** Whether the step is only an alternative to those before it. */
   readonly isFallback?: boolean;
-  /** Set for a member on another host, which the commands of a local cluster do not reach. */
+  /** Set for a node on another host, which the commands of a local cluster do not reach. */
   readonly isRemote?: boolean;
-};
+}
+
+/** What to do. It has no risk: only `judgeRisk` says what it may cost. */
+export type PlannedStep = Action & Circumstances & { readonly nodes: readonly NodeRef[] };
+
+/** Returns one step, or none if there are no nodes to take it for. */
+export function planStep(nodes: readonly NodeRef[], step: Action & Circumstances): readonly PlannedStep[] {
+  return nodes.length === 0 ? [] : [{ ...step, nodes }];
+}
+
+export function planCheck(nodes: readonly NodeRef[], check: Check): readonly PlannedStep[] {
+  return planStep(nodes, { action: 'check', ...check });
+}
 
 export interface Wording {
-  /** A sentence of its own, or the words that lead to `command`. */
+  /** A sentence of its own, or the words that lead to `command`, such as its condition. */
   readonly text?: string | undefined;
   readonly command?: string;
+  /** Printed below `command`, and so never a condition. */
   readonly reason?: string | undefined;
   readonly before?: readonly string[];
   readonly after?: readonly string[];
@@ -78,7 +96,7 @@ export interface Step {
   readonly place: 'here' | 'host';
   /** What the step may cost. */
   readonly risk: Risk;
-  /** Whether the step is only for when those before it turn out to be impossible. */
+  /** Whether the step is only an alternative, for when those before it are impossible or not what you want. */
   readonly isFallback: boolean;
   /** The command, or null if there is none. A word in capitals, such as `DIR`, is for you to fill in. */
   readonly command: string | null;

@@ -1,10 +1,11 @@
 // Turns a step into the command or sentence that fits the place where its nodes run.
 
-import { assertNever } from '../../lib/assert.ts';
+import { assertNever, requirePresent } from '../../lib/assert.ts';
 import { joinWithAnd } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { addReason, suggest } from '../../lib/text/suggestion.ts';
 import { type Pods, rewriteForPods, wordPodRecoveryStep, wordPodStep } from './pod-wording.ts';
+import { judgeRisk } from './risk.ts';
 import type { DirectoryState, NodeRef } from './situation.ts';
 import type { Check, PlannedStep, Step, Wording } from './steps.ts';
 
@@ -21,20 +22,27 @@ export interface Surroundings {
   readonly recovery?: { readonly operands: readonly string[]; readonly machine: string | undefined };
 }
 
+export interface StepContext extends Surroundings {
+  /** See `judgeRisk`. */
+  readonly isDataAtRisk: boolean;
+}
+
 /** The commands still lack the flags that select the cluster. */
-export function wordStep(step: PlannedStep, surroundings: Surroundings): Step {
-  const isLocal = surroundings.isLocal && step.isRemote !== true;
-  const { text, command, reason, before = [], after = [], isOnHost } = wordForPlace(step, { ...surroundings, isLocal });
+export function wordStep(step: PlannedStep, context: StepContext): Step {
+  const isLocal = context.isLocal && step.isRemote !== true;
+  const risk = judgeRisk(step, context.isDataAtRisk);
+  const warning = risk === 'decision' ? describeCost(step) : undefined;
+  const { text, command, reason, before = [], after = [], isOnHost } = wordForPlace(step, { ...context, isLocal });
   const line = command === undefined ? text : addReason(text === undefined ? command : `${text}: ${command}`, reason);
   return {
     action: step.action,
     ...(step.action === 'check' && { check: step.check }),
     nodes: step.nodes.map(({ name }) => name),
     place: isOnHost === true && !isLocal ? 'host' : 'here',
-    risk: step.risk,
+    risk,
     isFallback: step.isFallback === true,
     command: command ?? null,
-    suggestions: [...before, line ?? '', ...after],
+    suggestions: [warning, ...before, line, ...after].filter((each) => each !== undefined),
   };
 }
 
@@ -43,50 +51,87 @@ function wordForPlace(step: PlannedStep, surroundings: Surroundings): Wording {
   const general = wordAction(step, surroundings);
   if (isInPod && recovery !== undefined) return wordPodRecoveryStep(step) ?? general;
   if (pods === undefined) return general;
-  if ((step.action === 'add' || step.action === 'transfer') && general.command !== undefined)
-    return { ...general, command: rewriteForPods(general.command, pods) };
-  return wordPodStep(step, pods, general.before) ?? general;
+  const specific = wordPodStep(step, pods);
+  if (specific !== undefined) return specific;
+  if (!['add', 'remove', 'transfer'].includes(step.action) || general.command === undefined) return general;
+  return { ...general, command: rewriteForPods(general.command, pods) };
 }
 
-const SECOND_CLUSTER_WARNING =
-  'Only if you give up the other cluster: once this one has a quorum again, both accept writes.';
+export const STOP_WARNING = 'First save the data that is at risk: a node that stops may lose writes that only it has.';
+
+/** Says what a decision may lose. Undefined if the step's own text does, or the plan around it. */
+function describeCost(step: PlannedStep): string | undefined {
+  const { action, stake, nodes } = step;
+  const list = formatNames(nodes);
+  switch (stake) {
+    case 'membership':
+      return undefined;
+    case 'old-cluster':
+      return action === 'stop'
+        ? `Writes to the old cluster never reach the recovered one. Once it stops, they are only on the disks of ${list}.`
+        : `${list} may have writes that the recovered cluster lacks.`;
+    case 'other-cluster':
+      return action === 'rejoin'
+        ? undefined
+        : 'Only if you give up the other cluster: once this one has a quorum again, both accept writes.';
+    case 'unexamined':
+      return action === 'rejoin'
+        ? `${list} may have writes that the cluster lacks.`
+        : 'A start without the plan loses any write that only a damaged node has.';
+    case undefined:
+      if (judgeRisk(step, false) === 'decision') return undefined;
+      if (action === 'stop') return STOP_WARNING;
+      return action === 'transfer'
+        ? 'First save the data that is at risk: another leader may lack writes that this one has.'
+        : `First save the data that is at risk: ${list} may have writes that the others lack.`;
+    default:
+      return assertNever(stake, 'stake');
+  }
+}
 
 function wordAction(step: PlannedStep, { isLocal, tlsDirectory, recovery }: Surroundings): Wording {
-  const { nodes, isFallback } = step;
+  const { nodes, stake } = step;
   const [names, list] = [nodes.map(({ name }) => name), formatNames(nodes)];
-  const before = step.risk === 'decision' ? [SECOND_CLUSTER_WARNING] : [];
   const ids = nodes.map(({ id, url }) => id ?? url);
   switch (step.action) {
     case 'check':
       return wordCheck(step, recovery !== undefined);
     case 'start': {
-      if (isLocal) return { before, command: suggest('cluster start', names) };
+      if (isLocal) return { command: suggest('cluster start', names) };
       // If nothing listens at an address, the process may have exited or may listen elsewhere.
       const [address, itIs] = nodes.length === 1 ? ['its address', 'it is'] : ['their addresses', 'they are'];
       const otherwise =
         recovery === undefined ? `, or correct ${address} if ${itIs} running` : `, unless ${itIs} running`;
-      return { before, text: `Start ${list} again${otherwise}.`, isOnHost: true };
+      return { text: `Start ${list} again${otherwise}.`, isOnHost: true };
     }
     case 'stop':
-      return { command: suggest('cluster down') };
+      if (stake === undefined) return { command: suggest('cluster down') };
+      if (isLocal) return { text: 'Stop it now', command: suggest('cluster stop', names) };
+      return { text: `Stop ${list} now, and disable automatic restarts.`, isOnHost: true };
     case 'resume':
-      if (isLocal) return { before, command: suggest('cluster resume', names) };
-      return { before, command: 'kill -CONT PID', reason: `on ${list}`, isOnHost: true };
+      if (isLocal) return { command: suggest('cluster resume', names) };
+      return { command: 'kill -CONT PID', reason: `on ${list}`, isOnHost: true };
     case 'heal':
       return { command: suggest('cluster heal') };
     case 'transfer':
-      return { command: suggest('leader transfer') };
+      return { command: suggest('leader transfer'), reason: step.reason };
     case 'renew': {
       if (tlsDirectory !== undefined) return { command: suggest('tls renew', [tlsDirectory]) };
       const files = nodes.length === 1 ? `file of ${list} to its host` : 'files over the old ones on each host';
       return { command: suggest('tls renew'), reason: `then copy the new ${files}` };
     }
     case 'add': {
+      if (step.target !== undefined) return wordEmptyHost(step.nodes, step.target);
+      if (step.url === undefined) return { text: `To add ${list} again`, command: suggest('config add', names) };
       const server = step.needsServer === true ? 'URL' : undefined;
       const command = suggest('config add', [`${ids[0]}=${step.url}`, { server }]);
       return { command, reason: server && 'the address of a member' };
     }
     case 'remove':
+      if (stake === 'membership')
+        return { text: `To drop ${list} from the cluster directory`, command: suggest('cluster remove', names) };
+      if (step.replacement !== undefined)
+        return { text: `If ${step.replacement.name} has replaced it`, command: suggest('config remove', ids) };
       return {
         text: `If ${list} is gone for good, remove it, and then add a new node`,
         command: suggest('config remove', ids),
@@ -104,21 +149,13 @@ function wordAction(step: PlannedStep, { isLocal, tlsDirectory, recovery }: Surr
         restore: suggest('cluster up', [{ restore: 'FILE' }]),
         rejoin: suggest('node rejoin', names),
       };
+      const reason = step.cause === 'rejoin' ? undefined : 'moves the old data aside, with any newer writes';
       const subject = step.cause === 'rejoin' ? `The rejoin of ${list}` : `A ${step.cause}`;
-      return { text: `${subject} was interrupted. Finish it`, command: commands[step.cause] };
+      return { text: `${subject} was interrupted. Finish it`, command: commands[step.cause], reason };
     }
-    case 'examine': {
-      if (recovery !== undefined)
-        return { command: suggest('recover plan', [...recovery.operands, { machine: recovery.machine }]) };
-      const purpose = isFallback
-        ? 'if their data is permanently lost'
-        : 'compares the logs, and shows how to restore quorum';
-      if (isLocal) return { command: suggest('recover plan'), reason: purpose };
-      return {
-        command: suggest('recover plan', ['DIR', 'DIR']),
-        reason: `${purpose}; give it copies of all data directories`,
-      };
-    }
+    case 'examine':
+      if (recovery === undefined) return wordExamination(step, isLocal);
+      return { command: suggest('recover plan', [...recovery.operands, { machine: recovery.machine }]) };
     case 'recover':
       return {
         command: suggest('recover apply', [...(recovery?.operands ?? []), { machine: recovery?.machine }]),
@@ -126,39 +163,46 @@ function wordAction(step: PlannedStep, { isLocal, tlsDirectory, recovery }: Surr
       };
     case 'restore':
       return {
+        text: 'If nothing else helps',
         command: suggest('snapshot restore', [{ help: true }]),
-        reason: 'if nothing else helps: starts a new cluster from a backup, without the writes since',
+        reason: 'starts a new cluster from a backup, without the writes since',
       };
     default:
       return assertNever(step, 'action');
   }
 }
 
+function wordExamination({ nodes, isFallback }: PlannedStep, isLocal: boolean): Wording {
+  const doNot = nodes.length === 1 ? 'does not' : 'do not';
+  const condition = `If ${formatNames(nodes)} cannot be brought back, or ${doNot} stay up`;
+  const reason = 'compares the logs, and shows how to restore quorum';
+  if (isLocal) return { text: isFallback ? condition : undefined, command: suggest('recover plan'), reason };
+  const text = `${isFallback ? `${condition}, copy` : 'Copy'} all remaining data directories to one host, and run`;
+  return { text, command: suggest('recover plan', ['DIR', 'DIR']), reason };
+}
+
 function wordRejoin(step: Extract<PlannedStep, { action: 'rejoin' }>, isLocal: boolean): Wording {
   const { nodes, target, stake, isFallback } = step;
   const name = formatNames(nodes);
-  const before = {
-    divergence: [
-      'First follow the steps for the nodes that have diverged: a rejoin keeps only the side of the leader.',
-    ],
-    'old-cluster': [
-      `${name} may have writes that the recovered cluster lacks. Read them first, with only its address in --server: a rejoin leaves them only in before-rejoin-N.`,
-    ],
-    'other-cluster': [],
-    none: [],
-  }[stake ?? 'none'];
   if (isLocal) {
-    const condition =
-      stake === 'other-cluster' ? 'if nobody needs the data of the other cluster: moves it aside' : undefined;
-    return { before, command: suggest('node rejoin', [name]), reason: isFallback ? 'if its data is gone' : condition };
+    const command = suggest('node rejoin', [name]);
+    const reason = stake === undefined || stake === 'membership' ? undefined : 'moves its data aside';
+    if (stake === 'other-cluster') return { text: 'If nobody needs the writes of the other cluster', command, reason };
+    if (!isFallback) return { command, reason };
+    return { text: stake === undefined ? 'If its data is gone' : `To add ${name} again`, command, reason };
   }
-  const purpose = stake === 'other-cluster' ? `to keep the data of ${target?.name}: ` : '';
-  return {
-    before,
+  const wording = {
     command: suggest('node rejoin', [{ 'data-dir': 'DIR', server: target?.url }]),
-    reason: `${purpose}stop ${name} and run this on its host, which moves its data aside`,
+    reason: `on ${name}: moves the stopped node's data aside${stake === 'old-cluster' ? ', and says how to read those writes' : ''}`,
     isOnHost: true,
   };
+  if (stake === 'other-cluster')
+    return {
+      ...wording,
+      text: `To keep the data of ${target?.name}, and give up the writes of ${name}, stop ${name} and run`,
+    };
+  if (isFallback) return { ...wording, text: 'If a host still has its old data, keep its node stopped, and run' };
+  return { ...wording, text: `Stop ${name}, and run` };
 }
 
 function wordCheck(step: PlannedStep & Check, isInRecoveryPlan: boolean): Wording {
@@ -169,7 +213,7 @@ function wordCheck(step: PlannedStep & Check, isInRecoveryPlan: boolean): Wordin
       return wordDirectoryCheck(list, step.directory);
     case 'before-start':
       return {
-        text: 'First check that each disk is mounted, and that this cluster was not recovered or restored elsewhere. Do not start a node without its data, or one of a cluster that was given up.',
+        text: 'First check that each disk is mounted, and that this cluster was not recovered or restored elsewhere. Do not start a node without its data, on an older copy of it, or in a cluster that was given up.',
         isOnHost: true,
       };
     case 'missing-data':
@@ -177,13 +221,18 @@ function wordCheck(step: PlannedStep & Check, isInRecoveryPlan: boolean): Wordin
         text: `If the data of ${list} still exists, for example on a disk that is not mounted, put it back ${isInRecoveryPlan ? 'and plan again with it' : 'while the node is stopped'}. That loses nothing.`,
         isOnHost: true,
       };
+    case 'mount':
+      return {
+        text: `On ${list}, check that the disk is mounted. If it is not, stop the node, mount it, and start the node again.`,
+        isOnHost: true,
+      };
     case 'repair':
       return { command: suggest('log repair', [step.directory]), reason: 'shows what a repair would keep' };
     case 'output':
       return {
-        before: ["If a start fails, read the node's output."],
+        text: "If a start fails, read the node's output",
         command: 'journalctl -u raft -n 50',
-        reason: `on ${step.nodes.length === 1 ? list : 'its host'}, if it runs under systemd`,
+        reason: `on ${step.nodes.length === 1 ? list : 'its host'}, with systemd`,
         isOnHost: true,
       };
     case 'process':
@@ -207,7 +256,7 @@ function wordCheck(step: PlannedStep & Check, isInRecoveryPlan: boolean): Wordin
     case 'which-cluster': {
       const leaderless = formatNames(step.leaderless);
       return {
-        text: 'Find out which cluster has your data: read from each with --stale, and only one address in --server.',
+        text: 'Find out which cluster has your data. To compare them, read from each with --stale, and only one address in --server.',
         after:
           leaderless === ''
             ? []
@@ -215,9 +264,7 @@ function wordCheck(step: PlannedStep & Check, isInRecoveryPlan: boolean): Wordin
       };
     }
     case 'former-member':
-      return step.directory === undefined
-        ? wordFormerHost(node, step.leader)
-        : wordFormerLocalNodes(step.nodes, step.directory);
+      return { text: describeNonMembers(step.nodes, step.directory) };
     case 'status':
       return { command: suggest('status') };
     default:
@@ -239,37 +286,22 @@ function wordDirectoryCheck(name: string, directory: DirectoryState): Wording {
   }
 }
 
-function wordFormerLocalNodes(nodes: readonly NodeRef[], directory: DirectoryState['type']): Wording {
-  const names = nodes.map(({ name }) => name);
-  const [it, was, has] = names.length === 1 ? ['it', 'was', 'has'] : ['them', 'were', 'have'];
-  const removal = suggest('cluster remove', names);
-  if (directory === 'new')
-    return {
-      before: [`${formatNames(nodes)} ${has} not joined the cluster yet.`],
-      text: `Unless a command is starting ${it}`,
-      command: suggest('cluster start', names),
-      after: [`To give ${it} up: ${removal}`],
-    };
-  return {
-    before: [`${names.join(', ')} ${was} removed from the cluster.`],
-    text: `To add ${it} again`,
-    command: suggest(directory === 'usable' ? 'config add' : 'node rejoin', names),
-    after: [`To remove ${it} from the cluster directory too: ${removal}`],
-  };
+function describeNonMembers(nodes: readonly NodeRef[], directory: 'new' | 'used' | undefined): string {
+  const list = formatNames(nodes);
+  const [it, was, has] = nodes.length === 1 ? ['it', 'was', 'has'] : ['them', 'were', 'have'];
+  if (directory === 'new') return `${list} ${has} not joined the cluster yet. Unless a command is starting ${it}:`;
+  if (directory === 'used') return `${list} ${was} removed from the cluster.`;
+  const state = nodes.length === 1 ? 'does not answer, and is not a member' : 'do not answer, and are not members';
+  return `${list} ${state}. If you no longer need ${it}, drop ${it} from your list of servers.`;
 }
 
-function wordFormerHost({ id, name, url }: NodeRef, leader: NodeRef): Wording {
+function wordEmptyHost(nodes: readonly NodeRef[], { url: join }: NodeRef): Wording {
+  const { id, name, url } = requirePresent(nodes[0], 'a node');
   const tls = url.startsWith('https:') && 'FILE';
-  const [host, join] = [new URL(url).host, leader.url];
-  const start = suggest('node run', [{ id: id ?? 'ID', 'data-dir': 'DIR', listen: host, tls, join }], `on ${name}`);
   return {
-    before: [
-      `${name} does not answer, and is not a member. If you no longer need it, drop it from your list of servers.`,
-    ],
-    text: 'If that host should return with its data',
-    command: suggest('node rejoin', [{ 'data-dir': 'DIR', server: leader.url }]),
-    reason: `on ${name}, while its node is stopped; moves its data aside`,
-    after: [`With an empty disk, or on a new host at that address: ${start}`],
+    text: `If ${name} has an empty disk, or a new host has its address`,
+    command: suggest('node run', [{ id: id ?? 'ID', 'data-dir': 'DIR', listen: new URL(url).host, tls, join }]),
+    reason: `on ${name}; add the settings of the other nodes, such as --deny-file`,
     isOnHost: true,
   };
 }

@@ -54,8 +54,8 @@ export function diagnoseEtcd(
   observation: EtcdObservation,
   context: Omit<EtcdRuleContext, 'diagnosed'>,
 ): readonly Problem[] {
-  // `isLocal` is false because `raft cluster` cannot start or stop etcd members.
+  // `isLocal` is false because `raft cluster` cannot start or stop etcd members. These rules give no step to judge.
   return runRules(RULES, (rule, diagnosed) => rule(observation, { ...context, diagnosed })).map((finding) =>
-    toProblem(finding, { isLocal: false }),
+    toProblem(finding, { isLocal: false, isDataAtRisk: false }),
   );
 }

@@ -10,8 +10,6 @@ import { hasKnownLeader, type Observation, type ObservedNode } from './observati
 import type { ProblemCode } from './overview.ts';
 import { findLargestVoterGroup, hasLostData, isMajority } from './voter-groups.ts';
 
-const DATA_RISKS: readonly ProblemCode[] = ['no-quorum', 'log-lost', 'log-conflict', 'states-differ', 'replay-differs'];
-
 /** Returns the findings with the planned steps among their suggestions, and the steps that belong to no finding. */
 export function advise(
   observation: Observation,
@@ -37,10 +35,7 @@ export function advise(
 }
 
 /** Undefined if no node has the address of a pod. */
-export function findPods(
-  { nodes, leader, membershipSource }: Observation,
-  found: readonly Finding[],
-): Pods | undefined {
+export function findPods({ nodes, leader, membershipSource }: Observation, isDataAtRisk: boolean): Pods | undefined {
   const pods = nodes.flatMap(({ id, url, report }) => {
     const name = findPodName(url) ?? findPodName(membershipSource?.members.find((each) => each.id === id)?.url);
     return name === undefined ? [] : { url, name, report };
@@ -50,7 +45,7 @@ export function findPods(
   return {
     names: new Map(pods.map(({ url, name }) => [url, name])),
     runner: runner.name,
-    mayDeleteClaim: leader !== null && !found.some(({ code }) => DATA_RISKS.includes(code)),
+    mayDeleteClaim: leader !== null && !isDataAtRisk,
   };
 }
 
@@ -85,7 +80,6 @@ function buildSituation(observation: Observation, findings: readonly Finding[], 
     isElectionBlocked,
     isChangingMembers: membershipSource !== null && membershipSource.configuration.phase !== 'stable',
     cutUrls: observation.userCuts.flatMap(({ from, to }) => [from, to]),
-    hasDiverged: listNodesWith('log-conflict', 'states-differ').length > 0,
     unfinished,
     formerMembers: predecessor?.members ?? [],
   };

@@ -1,7 +1,7 @@
 import type { Step } from '../advice/steps.ts';
 import { type Surroundings, wordStep } from '../advice/wording.ts';
 import { advise, findPods } from './advise.ts';
-import type { HealthRule } from './finding.ts';
+import { type HealthRule, hasDataAtRisk } from './finding.ts';
 import type { Observation } from './observation.ts';
 import type { Problem } from './overview.ts';
 import * as addressRules from './rules/address-and-tls-rules.ts';
@@ -81,8 +81,9 @@ export function diagnose(
   context: Surroundings,
 ): { readonly problems: readonly Problem[]; readonly steps: readonly Step[] } {
   const found = runRules(RULES, (rule, diagnosed) => rule(observation, diagnosed));
-  const pods = context.isInPod && !context.isLocal ? findPods(observation, found) : undefined;
-  const surroundings = { ...context, pods };
+  const isDataAtRisk = hasDataAtRisk(found);
+  const pods = context.isInPod && !context.isLocal ? findPods(observation, isDataAtRisk) : undefined;
+  const surroundings = { ...context, pods, isDataAtRisk };
   const { findings, otherSteps } = advise(observation, found, surroundings.isLocal);
   const problems = findings.map((finding) => toProblem(finding, surroundings));
   return {

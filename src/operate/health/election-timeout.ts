@@ -32,12 +32,11 @@ export function proposeElectionTimeoutMs(delayMs: number): number {
 export function suggestElectionTimeout(timeoutMs: number | undefined): readonly Suggestion[] {
   if (timeoutMs === undefined) return [];
   const start = suggest('cluster up', [{ detach: true, 'election-timeout-ms': timeoutMs }]);
-  return [
-    {
-      localCommand: `${suggest('cluster down')} && ${start}`,
-      fallbackText: `If their hosts stay this slow, start all nodes with --election-timeout-ms ${timeoutMs}, one at a time.`,
-    },
-  ];
+  const restart = {
+    localCommand: `${suggest('cluster down')} && ${start}`,
+    fallbackText: `If their hosts stay this slow, start all nodes with --election-timeout-ms ${timeoutMs}, one at a time.`,
+  };
+  return [{ restart }];
 }
 
 /** Returns how long a node's syncs or stalls take, if that is too long for its election timeout. */

@@ -7,7 +7,7 @@ import { joinWithAnd } from '../../lib/text/pluralize.ts';
 import type { PlannedStep } from '../advice/steps.ts';
 import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
 import { hasProbeFailure } from './observation.ts';
-import type { Problem } from './overview.ts';
+import type { Problem, ProblemCode } from './overview.ts';
 
 /** Finds one kind of problem. `diagnosed` holds the nodes that earlier rules reported, to avoid duplicate findings. */
 export type HealthRule = (observation: Observation, diagnosed: ReadonlySet<ObservedNode>) => readonly Finding[];
@@ -22,16 +22,24 @@ export interface Finding extends Omit<Problem, 'nodes' | 'suggestions'> {
 export const PLANNED_STEPS: unique symbol = Symbol('planned steps');
 
 /**
- * Something to do next. A rule may give a step that is right whatever else is wrong. Any other that changes the cluster
+ * Something to do next. A rule may give a step that depends on its problem alone. Any other that changes the cluster
  * comes from the planner. `localCommand` needs a local cluster, and `fallbackText` replaces it elsewhere.
- * `forPod` replaces `otherwise` if the node at `url` runs in a pod.
+ * `forPod` replaces `otherwise` if the node at `url` runs in a pod. A `restart` gets a warning while data is at risk.
  */
 export type Suggestion =
   | string
   | { readonly localCommand: string; readonly fallbackText: string }
   | { readonly url: string; readonly forPod: (pod: string) => readonly string[]; readonly otherwise: Suggestion }
+  | { readonly restart: Suggestion }
   | PlannedStep
   | typeof PLANNED_STEPS;
+
+const DATA_RISKS: readonly ProblemCode[] = ['log-lost', 'log-conflict', 'states-differ', 'replay-differs'];
+
+/** Whether any node may hold the only copy of an acknowledged write, even while there is a leader. */
+export function hasDataAtRisk(problems: readonly Pick<Problem, 'code'>[]): boolean {
+  return problems.some(({ code }) => DATA_RISKS.includes(code));
+}
 
 /** Returns why TLS, a certificate or a token was rejected. Releases up to 0.2.0 send the cause only as text. */
 export function findDenial(failure: ProbeFailure | undefined): Denial | undefined {

@@ -1,7 +1,8 @@
 // Restates a recovery plan as the facts from which the planner works, and accounts for every voter.
 
 import { getVoterGroups } from '../../raft/model/configuration.ts';
-import type { Examination, ExaminedNode, NodeRef } from '../advice/situation.ts';
+import type { Examination } from '../advice/recovery-planner.ts';
+import type { ExaminedNode, NodeRef } from '../advice/situation.ts';
 import type { Cluster } from '../local/cluster-format.ts';
 import { listLiveNodes } from '../local/node-process.ts';
 import { listKnownMembers, type Survivor } from './read-survivor.ts';

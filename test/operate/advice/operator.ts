@@ -2,7 +2,7 @@
 
 import { renderClusterStatus } from '../../../src/cli/cluster/status-report.ts';
 import { renderSuggestions } from '../../../src/cli/render-suggestions.ts';
-import { planRecoverySteps } from '../../../src/operate/advice/planner.ts';
+import { planRecoverySteps } from '../../../src/operate/advice/recovery-planner.ts';
 import type { Step } from '../../../src/operate/advice/steps.ts';
 import { wordStep } from '../../../src/operate/advice/wording.ts';
 import type { Cluster, ModelNode, World } from './world.ts';
@@ -72,7 +72,11 @@ export class Operator {
   /** Pastes the whole list, unless a check before it finds something to put right. */
   #followPlan(): boolean {
     const { isLocal, nodes } = this.#world;
-    const surroundings = { isLocal, recovery: { operands: isLocal ? [] : ['DIR'], machine: undefined } };
+    const surroundings = {
+      isLocal,
+      isDataAtRisk: false,
+      recovery: { operands: isLocal ? [] : ['DIR'], machine: undefined },
+    };
     const steps = this.#distort(planRecoverySteps(this.#world.examine()).map((step) => wordStep(step, surroundings)));
     this.#transcript.push(
       () => `$ raft recover plan\n...\n${renderSuggestions(steps.flatMap((step) => step.suggestions).join('\n'))}`,

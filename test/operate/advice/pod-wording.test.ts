@@ -45,12 +45,12 @@ it('local nodes and ordinary hosts do not become pods because the command runs i
 it.each([
   [{ action: 'remove' }, false],
   [{ action: 'rejoin', target: undefined }, false],
-  [{ action: 'rejoin', target: undefined, stake: 'divergence' }, true],
+  [{ action: 'rejoin', target: undefined, stake: 'old-cluster' }, true],
   [{ action: 'rejoin', target: undefined, stake: 'other-cluster' }, true],
 ] as const)('%j keeps a claim that may be the only copy', (action, mayDeleteClaim) => {
   const step = wordStep(
-    { ...action, nodes: [NODE], risk: 'safe' },
-    { isLocal: false, pods: { ...PODS, mayDeleteClaim } },
+    { ...action, nodes: [NODE] },
+    { isLocal: false, isDataAtRisk: !mayDeleteClaim, pods: { ...PODS, mayDeleteClaim } },
   );
   expect(step.suggestions.join()).toContain('only copy');
   expect(step.suggestions.join()).not.toContain('delete pvc');

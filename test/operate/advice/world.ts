@@ -3,7 +3,8 @@
 
 import type { NodeReport } from '../../../src/client/protocol/schema.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import type { DirectoryState, Examination } from '../../../src/operate/advice/situation.ts';
+import type { Examination } from '../../../src/operate/advice/recovery-planner.ts';
+import type { DirectoryState } from '../../../src/operate/advice/situation.ts';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { buildObservation, type ProbeResult } from '../../../src/operate/health/observation.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';

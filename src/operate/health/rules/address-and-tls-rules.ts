@@ -88,18 +88,21 @@ export function findMovedNodes({ leader, nodes, peerProbes }: Observation): read
     const expectation = isOnlyVoter(node) ? 'the configuration lists' : 'the others expect';
     const addressText = `${node.name} is running at ${getUrl(node)}, but ${expectation} it at ${configuredUrl}`;
     if (leader !== null) {
-      const correction = { action: 'add', nodes: [node], url: getUrl(node), risk: 'safe' } as const;
+      const correction = { action: 'add', nodes: [node], url: getUrl(node) } as const;
       if (!isOnlyVoter(node) && !isCutOffFromLeader(node, leader)) return [];
       return [{ code: 'node-moved', nodes: [node], message: `${addressText}.`, suggestions: [correction] }];
     }
     const message = `${addressText}${isOnlyVoter(node) ? '' : ', and do not vote for it'}.`;
     const machine = isUserMachine(node.report?.status.machine ?? 'kv') && 'FILE';
-    const suggestion = suggest(
-      'node run',
-      [{ 'data-dir': 'DIR', machine, moved: movedFlagValue }],
-      'on its host, after you have stopped it',
-    );
-    return [{ code: 'node-moved', nodes: [node], message, suggestions: [suggestion] }];
+    const suggestion = suggest('node run', [{ 'data-dir': 'DIR', machine, moved: movedFlagValue }], 'on its host');
+    return [
+      {
+        code: 'node-moved',
+        nodes: [node],
+        message,
+        suggestions: [{ restart: `Stop ${node.name}, and run: ${suggestion}` }],
+      },
+    ];
   });
 }
 
@@ -145,7 +148,7 @@ function suggestIfReplaced(node: ObservedNode, nodes: readonly ObservedNode[]): 
   // The responder has a different address of its own, so the hostname of `node` may resolve to the wrong host.
   if (responder.url !== node.url)
     return [`getent hosts ${quoteShellArg(new URL(node.url).hostname)}   # is this the host of ${node.name}?`];
-  return [suggest('config remove', [node.id], `if ${responder.name} has replaced it`)];
+  return [{ action: 'remove', nodes: [node], replacement: responder }];
 }
 
 /** Reports nodes whose configuration has the wrong address for the leader. They accept no messages from it. */
@@ -201,16 +204,16 @@ function suggestCertificateFix(
   cause: DenialCause | undefined,
   suspectRejecterName: string | undefined,
 ): Suggestion {
-  if (cause === 'server-without-tls') return `Restart ${node.name} with --tls FILE.`;
+  if (cause === 'server-without-tls') return { restart: `Restart ${node.name} with --tls FILE.` };
   if (cause === 'client-without-tls')
-    return `Restart ${node.name} with --accept-plain, until all nodes and clients use TLS.`;
+    return { restart: `Restart ${node.name} with --accept-plain, until all nodes and clients use TLS.` };
   if (suspectRejecterName !== undefined && (cause === 'server-untrusted' || cause === 'client-untrusted'))
     return suggest(
       'tls show',
       ['FILE'],
       `compare the certificates of ${node.name} and ${suspectRejecterName}: they need the same authority`,
     );
-  return { action: 'renew', nodes: [node], risk: 'safe' };
+  return { action: 'renew', nodes: [node] };
 }
 
 /** Reports nodes that other members reach but this host does not. The cluster itself is not affected. */
@@ -243,7 +246,7 @@ export function findExpiringCertificates({ nodes }: Observation): readonly Findi
       authority === undefined
         ? `The ${affected.length === 1 ? 'certificate' : 'certificates'} of ${names} ${describeExpiry(remainingMs)}.`
         : `The certificate of the CA ${authority}, used by ${names}, ${describeExpiry([Math.min(...remainingMs)])}.`;
-    const renewal = { action: 'renew', nodes: affected, risk: 'safe' } as const;
+    const renewal = { action: 'renew', nodes: affected } as const;
     const suggestions = [authority === undefined ? renewal : RENEW_AUTHORITY_SUGGESTION];
     return { code: 'certificate-expires', nodes: affected, message, suggestions };
   });

@@ -159,7 +159,7 @@ export function suggestReconnection(
   [to]: readonly ObservedNode[],
   isCutByUser = false,
 ): PlannedStep {
-  if (isCutByUser) return { action: 'heal', nodes: senders, risk: 'safe' };
+  if (isCutByUser) return { action: 'heal', nodes: senders };
   // Test the address in the source node's own configuration: it may be a name that does not resolve there.
   const member = senders[0]?.report?.status.members.find(({ id }) => id === to?.id);
   return {
@@ -167,7 +167,6 @@ export function suggestReconnection(
     check: 'link',
     nodes: senders.slice(0, 1),
     url: member?.url ?? to?.url ?? '',
-    risk: 'none',
   };
 }
 
@@ -333,11 +332,11 @@ export function findUnresponsiveLeader(
       : `curl -m 2 ${node.url.startsWith('https:') ? '-k ' : ''}${quoteShellArg(`${node.url}/raft/id`)}   # from here: is there a firewall in between?`;
   const otherVoters = nodes.filter((other) => other !== node && canVote(other) && !other.awaitsConfiguration);
   const suggestions: Suggestion[] = [
-    { action: 'transfer', nodes: [node], risk: 'safe' },
+    { action: 'transfer', nodes: [node] },
     { url: node.url, forPod: (pod) => [`kubectl describe pod/${pod}`], otherwise: checkSuggestion },
   ];
   if (isMajority(otherVoters, membershipSource?.members ?? []))
-    suggestions.push(`If neither helps, restart ${node.name}: the others then elect another leader.`);
+    suggestions.push({ restart: `If neither helps, restart ${node.name}: the others then elect another leader.` });
   return [{ code: 'leader-silent', nodes: [node], message, suggestions }];
 }
 
@@ -408,8 +407,6 @@ export function findNodesNotAdded({ nodes, leader, membershipSource }: Observati
       code: 'not-added',
       nodes: [node],
       message: `${node.name} is running, but has not been added to the cluster.`,
-      suggestions: [
-        { action: 'add', nodes: [node], url: node.url, needsServer: membershipSource === null, risk: 'safe' },
-      ],
+      suggestions: [{ action: 'add', nodes: [node], url: node.url, needsServer: membershipSource === null }],
     }));
 }

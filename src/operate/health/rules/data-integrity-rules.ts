@@ -8,7 +8,7 @@ import { canVote, hasLostData, isMajority } from '../voter-groups.ts';
 
 /** The advice if the nodes with an intact log are not a majority. */
 const SAVE_AND_RESTORE_SUGGESTIONS: readonly Suggestion[] = [
-  suggest('snapshot save', ['backup.snapshot'], 'before you stop any of them'),
+  `Before you stop any of them: ${suggest('snapshot save', ['backup.snapshot'])}`,
   `If the files do not come back, start a new cluster from the backup: ${suggest('snapshot restore', [{ help: true }])}`,
 ];
 
@@ -52,8 +52,8 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
   const have = outdated.length === 1 ? 'has' : 'have';
   const message = `Writes are not possible: ${formatNodeNames(outdated)} ${have} lost data and cannot vote. The loss was detected by ${witnesses}.`;
   const suggestions: readonly Suggestion[] = [
-    PLANNED_STEPS,
     `Stop all nodes first. Include the data of ${witnesses} in the plan, unless the cluster was bootstrapped again on purpose.`,
+    PLANNED_STEPS,
   ];
   return [{ code: 'no-quorum', nodes: outdated, message, suggestions }];
 }
@@ -141,9 +141,9 @@ function suggestRestartToCopyLog(
   const [conditionPrefix, conditionSuffix] =
     nodesToStart.length === 0
       ? ['', '']
-      : [`once ${formatNodeNames(nodesToStart)} can vote: `, ` once ${formatNodeNames(nodesToStart)} can vote`];
+      : [`Once ${formatNodeNames(nodesToStart)} can vote: `, ` once ${formatNodeNames(nodesToStart)} can vote`];
   return {
-    localCommand: `${suggest('cluster stop', nodeArguments)} && ${suggest('cluster start', nodeArguments, `${conditionPrefix}copies the log from the others`)}`,
+    localCommand: `${conditionPrefix}${suggest('cluster stop', nodeArguments)} && ${suggest('cluster start', nodeArguments, 'copies the log from the others')}`,
     fallbackText:
       nodesWithoutLog.length === 1
         ? `Restart ${formatNodeNames(nodesWithoutLog)}${conditionSuffix}: it copies the log from the others.`

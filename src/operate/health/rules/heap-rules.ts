@@ -13,8 +13,10 @@ export function findFillingHeaps(observation: Observation): readonly Finding[] {
   const setting = `NODE_OPTIONS=${suggestDoubleHeap(Math.max(...heaps.map(({ bytesMax }) => bytesMax)))}`;
   const suggestions = [
     {
-      localCommand: `${suggest('cluster down')} && ${setting} ${suggest('cluster start', [], 'gives all nodes more memory')}`,
-      fallbackText: `Restart one node at a time with more memory: ${setting}`,
+      restart: {
+        localCommand: `${suggest('cluster down')} && ${setting} ${suggest('cluster start', [], 'gives all nodes more memory')}`,
+        fallbackText: `Restart one node at a time with more memory: ${setting}`,
+      },
     },
     'Or delete data. Then restart each node that is still listed: a quiet node rarely collects garbage.',
   ];

@@ -106,7 +106,7 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     const cause = `its disk is slow${isWriteStuck ? ' or hung' : ''}${mayLackCpu ? ', or it is short of CPU' : ''}`;
     const message = `fsync on ${nodeLabel} ${symptom}: ${cause}.`;
     const suggestions: Suggestion[] = [
-      ...(isLeader && wouldTransferHelp ? [{ action: 'transfer', nodes: [node], risk: 'safe' } as const] : []),
+      ...(isLeader && wouldTransferHelp ? [{ action: 'transfer', nodes: [node] } as const] : []),
       ...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)),
       ...suggestClientTimeout(stats.latencies.disk.recent.p50Ms ?? 0),
       {
@@ -252,7 +252,11 @@ function suggestMoreMemory(bytesMax: number): readonly Suggestion[] {
   const heapOption = suggestLargerHeap(bytesMax);
   if (heapOption === undefined) return [];
   const localCommand = `${suggest('cluster down')} && NODE_OPTIONS=${heapOption} ${suggest('cluster start', [], 'gives all nodes more memory')}`;
-  return [{ localCommand, fallbackText: `Or start all nodes again with more memory: NODE_OPTIONS=${heapOption}` }];
+  return [
+    {
+      restart: { localCommand, fallbackText: `Or start all nodes again with more memory: NODE_OPTIONS=${heapOption}` },
+    },
+  ];
 }
 
 /** Reports writes that are slow because of large commands. All nodes write the same commands, so it is one finding. */
@@ -290,7 +294,7 @@ export function findWatchOverload(observation: Observation, diagnosed: ReadonlyS
       `it uses ${Math.round(100 * coreFraction)}% of a core, and its timers fire up to ${loopDelayMs} ms late.`;
     const suggestions = [
       ...(status.role === 'leader' && canTransferLeadership(observation)
-        ? [suggest('leader transfer', [], `the watches stay on ${node.name}`)]
+        ? [{ action: 'transfer', nodes: [node], reason: `the watches stay on ${node.name}` } as const]
         : []),
       'Watch a prefix instead of many keys, or open watches on other nodes.',
     ];

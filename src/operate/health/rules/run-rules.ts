@@ -1,6 +1,6 @@
 import { rewriteForPods } from '../../advice/pod-wording.ts';
 import type { PlannedStep, Step } from '../../advice/steps.ts';
-import { type Surroundings, wordStep } from '../../advice/wording.ts';
+import { STOP_WARNING, type StepContext, wordStep } from '../../advice/wording.ts';
 import { type Finding, PLANNED_STEPS, type Suggestion } from '../finding.ts';
 import type { ObservedNode } from '../observation.ts';
 import type { Problem } from '../overview.ts';
@@ -23,36 +23,35 @@ export function runRules<Rule>(
   return findings;
 }
 
-export function toProblem(
-  { code, nodes, message, suggestions, delayMs }: Finding,
-  surroundings: Surroundings,
-): Problem {
+export function toProblem({ code, nodes, message, suggestions, delayMs }: Finding, context: StepContext): Problem {
   return {
     code,
     message,
     nodes: nodes.map(({ name }) => name),
-    suggestions: suggestions.flatMap((each) => formatSuggestion(each, surroundings)),
+    suggestions: suggestions.flatMap((each) => formatSuggestion(each, context)),
     ...(delayMs === undefined ? {} : { delayMs }),
   };
 }
 
 /** Lists the steps among the suggestions of `findings`, in the order in which they are shown. */
-export function listSteps(findings: readonly Finding[], surroundings: Surroundings): readonly Step[] {
+export function listSteps(findings: readonly Finding[], context: StepContext): readonly Step[] {
   return findings.flatMap(({ suggestions }, problem) =>
-    suggestions.filter(isStep).map((step) => ({ ...wordStep(step, surroundings), problem })),
+    suggestions.filter(isStep).map((step) => ({ ...wordStep(step, context), problem })),
   );
 }
 
-function formatSuggestion(suggestion: Suggestion, surroundings: Surroundings): readonly string[] {
+function formatSuggestion(suggestion: Suggestion, context: StepContext): readonly string[] {
   if (suggestion === PLANNED_STEPS) return [];
-  const { pods } = surroundings;
+  const { pods } = context;
   if (typeof suggestion === 'string') return [pods === undefined ? suggestion : rewriteForPods(suggestion, pods)];
   if ('forPod' in suggestion) {
     const pod = pods?.names.get(suggestion.url);
-    return pod === undefined ? formatSuggestion(suggestion.otherwise, surroundings) : suggestion.forPod(pod);
+    return pod === undefined ? formatSuggestion(suggestion.otherwise, context) : suggestion.forPod(pod);
   }
-  if (isStep(suggestion)) return wordStep(suggestion, surroundings).suggestions;
-  return [surroundings.isLocal ? suggestion.localCommand : suggestion.fallbackText];
+  if ('restart' in suggestion)
+    return [...(context.isDataAtRisk ? [STOP_WARNING] : []), ...formatSuggestion(suggestion.restart, context)];
+  if (isStep(suggestion)) return wordStep(suggestion, context).suggestions;
+  return [context.isLocal ? suggestion.localCommand : suggestion.fallbackText];
 }
 
 function isStep(suggestion: Suggestion): suggestion is PlannedStep {
