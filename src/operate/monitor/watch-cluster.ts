@@ -239,18 +239,23 @@ class NativeClusterPoller implements ClusterPoller {
     const node = cluster?.nodes.find((each) => each.url === url);
     // Report a pause only if the probe fails too. Some tools limit CPU time by pausing a process repeatedly, and such a
     // process still responds.
-    const checkPaused = async () => node && (await findNodeProcess(node).catch(() => undefined))?.state === 'paused';
-    const wasPaused = await checkPaused();
+    const readState = async () => node && (await findNodeProcess(node).catch(() => undefined))?.state;
+    const stateBefore = await readState();
     const sentAtMs = performance.now();
     const response = await this.#probeClient.fetchReport(url, { timeoutMs: RESPONSE_TIMEOUT_MS });
     if (response.type === 'report') {
       const clockOffset = estimateClockOffset(response.report.stats.atMs, sentAtMs, performance.now());
       return { url, response, clock: clockOffset };
     }
-    if (wasPaused || (response.type === 'silent' && (await checkPaused())))
+    const stateAfter = await readState();
+    const isStopped = stateBefore === 'stopped' && stateAfter === 'stopped';
+    if (isStopped && mayBeOtherProgram(response))
+      return { url, response: { type: 'stranger', reason: 'no process holds its directory, but its port is in use' } };
+    if (stateBefore === 'paused' || (response.type === 'silent' && stateAfter === 'paused'))
       return { url, response: { type: 'paused', reason: 'its process is paused' } };
     // `refused` means that nothing listens at the address.
-    if ((response.type !== 'refused' && response.type !== 'starting') || !cluster || !node) return { url, response };
+    const isAbsent = response.type === 'refused' || (isStopped && response.type === 'unreachable');
+    if ((!isAbsent && response.type !== 'starting') || !cluster || !node) return { url, response };
     const nodeProcess = await findNodeProcess(node).catch(toRaftError);
     // If the lock cannot be read, the disk may be gone. That must not fail the poll: the other nodes can still serve.
     if (nodeProcess instanceof RaftError || nodeProcess.state === 'stopped')
@@ -295,6 +300,11 @@ class NativeClusterPoller implements ClusterPoller {
     }
     return { lastErrors, requestedStops };
   }
+}
+
+/** Whether something has accepted the connection, and has not shown itself to be a node. */
+function mayBeOtherProgram({ type, denial }: ProbeFailure): boolean {
+  return type === 'silent' || denial?.cause === 'server-without-tls';
 }
 
 /** The directory shows what is wrong now. The last error is only history, and never keeps a node from being started. */

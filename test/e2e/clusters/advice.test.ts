@@ -1,9 +1,11 @@
 // Breaks real clusters, and follows the steps in the JSON of `raft status` and `raft recover plan`. It confirms the
 // model in test/operate/advice, which tries far more incidents.
 
+import { once } from 'node:events';
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import type { Step } from '../../../src/operate/advice/steps.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
@@ -195,14 +197,30 @@ it('after a recovery, the steps bring the other hosts back, and never start the 
   expect(problems[0]?.message).toMatch(/The cluster of node1 was recovered from that of /);
   expect(steps.map(({ action, check, place }) => [check ?? action, place])).toEqual([
     ['rejoin', 'host'],
-    ['former-member', 'host'],
+    ['former-member', 'here'],
+    ['rejoin', 'host'],
+    ['add', 'host'],
   ]);
-  expect(steps[1]?.suggestions.join()).toContain(`--id ${away.id}`);
+  expect(steps[3]?.command).toContain(`--id ${away.id}`);
+  const rejoins = steps.filter(({ action }) => action === 'rejoin');
+  expect(rejoins[1]?.risk).toBe('decision');
 
   await cluster.kill(returning);
   for (const [i, { dataDir }] of [returning, away].entries()) {
-    const [, ...args] = requirePresent(steps[i]?.command, 'a command').split(' ');
+    const [, ...args] = requirePresent(rejoins[i]?.command, 'a command').split(' ');
     await startInTest(args.map((arg) => (arg === 'DIR' ? dataDir : arg))).line(/is now a voter/);
   }
   await eventually('three voters run', async () => (await readStatus()).toleratedFailures === 1);
+});
+
+it('leads to the port of a stopped node if a silent program has taken it', async () => {
+  await using cluster = await TestCluster.up(1, TIMING);
+  const readStatus = async (): Promise<ClusterOverview> => JSON.parse((await cluster.run('status', '--json')).stdout);
+  const { port } = new URL(requirePresent((await readStatus()).nodes[0], 'a node').url);
+  await cluster.do('cluster down');
+  const squatter = createServer((socket) => socket.on('error', () => {}).resume());
+  onTestFinished(() => void squatter.close());
+  await once(squatter.listen(Number(port), '127.0.0.1'), 'listening');
+
+  expect(await readStatus()).toMatchObject({ problems: [{ code: 'other-program' }], steps: [{ check: 'port' }] });
 });
