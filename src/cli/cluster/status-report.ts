@@ -7,6 +7,7 @@ import { pluralize } from '../../lib/text/pluralize.ts';
 import type { Step } from '../../operate/advice/steps.ts';
 import { mergeBusyHosts } from '../../operate/health/busy-hosts.ts';
 import {
+  describeDanger,
   describeFaultTolerance,
   describeWriteAvailability,
   formatNodeRole,
@@ -14,6 +15,7 @@ import {
   getNodeLabelById,
   hideZeroLag,
 } from '../../operate/health/describe-overview.ts';
+import { hasDataAtRisk } from '../../operate/health/finding.ts';
 import type { ClusterOverview, NodeOverview, Problem } from '../../operate/health/overview.ts';
 import { describeUpgrade } from '../../operate/health/upgrade.ts';
 import { alignRight, type Column, renderTable } from '../io/table.ts';
@@ -43,7 +45,7 @@ export function renderClusterStatus(overview: ClusterOverview, render: Suggestio
     describeWriteAvailability(overview),
     ...(overview.canWrite ? [describeFaultTolerance(overview)] : []),
   ].join(' ');
-  const problems = mergeBusyHosts(overview).flatMap((problem) => renderProblem(problem, overview, render));
+  const problems = listWorstFirst(overview).flatMap((problem) => renderProblem(problem, overview, render));
   const notes = [...describeUpgrade(overview), ...(overview.system?.notes ?? [])].map((note) => render(note));
   const healings = overview.events
     .filter(({ type }) => type === 'healed')
@@ -51,7 +53,15 @@ export function renderClusterStatus(overview: ClusterOverview, render: Suggestio
   const otherSteps = renderOtherSteps(overview, render);
   const details = [...renderConfiguration(overview), ...notes, ...healings, ...problems, ...otherSteps];
   const title = overview.system === undefined ? [] : [overview.system.title];
-  return [...title, renderTable(COLUMNS, rows), health, ...details].join('\n');
+  return [...title, renderTable(COLUMNS, rows), describeDanger(overview) ?? [], health, ...details].flat().join('\n');
+}
+
+/** The steps for any other problem say to save the data first, so the way to do that comes before them. */
+function listWorstFirst(overview: ClusterOverview): readonly Problem[] {
+  const problems = mergeBusyHosts(overview);
+  if (overview.system !== undefined) return problems;
+  const worst = problems.filter((problem) => problem.code === 'other-cluster' || hasDataAtRisk([problem]));
+  return [...worst, ...problems.filter((problem) => !worst.includes(problem))];
 }
 
 /** Whether an etcd member answers, but not as a part of the cluster that is shown. */

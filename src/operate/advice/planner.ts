@@ -88,7 +88,7 @@ function planQuorum(nodes: readonly NodeFacts[], situation: Situation): readonly
   ];
   const checks = [
     ...checkNodes(nodes),
-    ...planCheck(isLocal ? [] : select(nodes, 'starting'), { check: 'mount' }),
+    ...planCheck(isLocal || members === undefined ? [] : select(nodes, 'starting'), { check: 'mount' }),
     ...planCheck(isElectionBlocked ? [] : select(nodes, 'outdated'), { check: 'missing-data' }),
   ];
   const absent = nodes.filter((node) => !is(node, 'running', 'refusing'));

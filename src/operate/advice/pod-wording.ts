@@ -66,7 +66,7 @@ export function wordPodStep(step: PlannedStep, pods: Pods): Wording | undefined 
         after: [`Then follow ${POD_GUIDES.secret}`],
       };
     case 'stop':
-      return { text: `Kubernetes would restart ${list}, so stop all pods now, and go on with ${POD_GUIDES.recover}` };
+      return { text: `Kubernetes would restart ${list}, so stop all clients now, until only one cluster is left.` };
     case 'add':
       return step.target && { text: `If ${list} has an empty volume, it joins by itself once its pod runs.` };
     case 'remove':
@@ -115,6 +115,7 @@ function wordPodCheck({ check }: Check, names: readonly string[]): Wording | und
       return { before: [DNS_NOTICE], command: formatDescribe(names), reason: 'shows the host, and failed probes' };
     case 'output':
       return {
+        text: 'If a pod keeps crashing, read its output',
         command: names.map((name) => `kubectl logs ${name} --tail 50`).join('; '),
         reason: 'add --previous for the run before a crash',
       };

@@ -223,7 +223,7 @@ function wordCheck(step: PlannedStep & Check, isInRecoveryPlan: boolean): Wordin
       };
     case 'mount':
       return {
-        text: `On ${list}, check that the disk is mounted. If it is not, stop the node, mount it, and start the node again.`,
+        text: `If a disk is not mounted on ${list}, stop that node, mount the disk, and start the node again.`,
         isOnHost: true,
       };
     case 'repair':

@@ -6,7 +6,7 @@ import type { Pods } from '../advice/pod-wording.ts';
 import type { Condition, Situation } from '../advice/situation.ts';
 import type { PlannedStep } from '../advice/steps.ts';
 import { type Finding, PLANNED_STEPS } from './finding.ts';
-import { hasKnownLeader, type Observation, type ObservedNode } from './observation.ts';
+import { findForeignReport, hasKnownLeader, type Observation, type ObservedNode } from './observation.ts';
 import type { ProblemCode } from './overview.ts';
 import { findLargestVoterGroup, hasLostData, isMajority } from './voter-groups.ts';
 
@@ -86,7 +86,7 @@ function buildSituation(observation: Observation, findings: readonly Finding[], 
 }
 
 function classify(node: ObservedNode, { membershipSource, predecessor }: Observation): Condition {
-  const { id, report, probeFailure } = node;
+  const { report, probeFailure } = node;
   if (report !== null || probeFailure === undefined) {
     if (!hasLostData(node)) return { type: 'running' };
     // A node that knows no members has lost its data only if somebody else counts it as one.
@@ -103,8 +103,8 @@ function classify(node: ObservedNode, { membershipSource, predecessor }: Observa
       return { type: 'refusing' };
     case 'stranger':
     case 'foreign': {
-      const status = probeFailure.foreignReport?.status;
-      if (status === undefined || (id !== null && status.id !== id)) return { type: 'displaced' };
+      const status = findForeignReport(node)?.status;
+      if (status === undefined) return { type: 'displaced' };
       const isPredecessor = status.clusterId === predecessor?.clusterId;
       const isSuccessor = probeFailure.foreignReport?.recoveredFrom?.clusterId === (membershipSource?.clusterId ?? '');
       const relation = isPredecessor ? 'predecessor' : isSuccessor ? 'successor' : 'unknown';

@@ -7,7 +7,7 @@ import { countToleratedFailures } from './fault-tolerance.ts';
 import { findAdvertisedUrl } from './indirect-nodes.ts';
 import { listLeaderships } from './leaderships.ts';
 import { listCutLinks } from './links.ts';
-import { hasProbeFailure, isRunning, type Observation, type ObservedNode } from './observation.ts';
+import { findForeignReport, hasProbeFailure, isRunning, type Observation, type ObservedNode } from './observation.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
 import { countFrequentElections, listUnreachableMajority } from './rules/availability-rules.ts';
 import { markLostLogsAsDown } from './rules/data-integrity-rules.ts';
@@ -85,6 +85,8 @@ function buildNodeOverview(
       : Math.min(report.status.lastIndex, Math.max(report.status.commitIndex, matchIndex ?? 0));
   // A local node at another address has moved.
   const advertisedUrl = isLocal ? undefined : findAdvertisedUrl(node);
+  // With a relayed report, only this host's way to the node leads elsewhere.
+  const foreign = report === null ? findForeignReport(node)?.status : undefined;
   const stopCause = probeFailure?.stopCause;
   const { disk, loopDelay } = report?.stats.latencies ?? {};
   const startedAtMs = report === null ? Number.POSITIVE_INFINITY : report.stats.atMs - report.stats.uptimeMs;
@@ -102,6 +104,7 @@ function buildNodeOverview(
     reachable: probeFailure === undefined,
     reason: probeFailure?.reason ?? null,
     ...(stopCause === undefined ? {} : { stopCause, reason: `it ${stopCause}` }),
+    ...(foreign && { otherCluster: { id: foreign.clusterId, hasLeader: foreign.leaderId !== null } }),
     answeredAtMs,
     ...(lastHeardAtMs === undefined ? {} : { lastHeardAtMs }),
     ...(pastContacts.length === 0 ? {} : { pastContacts }),

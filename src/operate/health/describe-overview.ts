@@ -3,6 +3,7 @@
 import { assertNever } from '../../lib/assert.ts';
 import { stripScheme } from '../../lib/node-url.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
+import { hasDataAtRisk } from './finding.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
 
 export function getNodeLabel({ name, id, url }: NodeOverview): string {
@@ -17,6 +18,7 @@ export function getNodeLabelById({ nodes }: Pick<ClusterOverview, 'nodes'>, id: 
 /** Labels a node with its role, or with its state if it is not running. `leaderId` is the leader with a quorum. */
 export function formatNodeRole(node: NodeOverview, leaderId: string | null): string {
   const { state, role, part, id } = node;
+  if (node.otherCluster !== undefined) return 'other cluster';
   if (part === 'removed') return part;
   if (node.isUnobserved) return 'unknown';
   switch (state) {
@@ -51,6 +53,14 @@ export function formatNodeRole(node: NodeOverview, leaderId: string | null): str
     default:
       return assertNever(role, 'role');
   }
+}
+
+/** Returns what is worse than any outage, and so opens the verdict. Undefined if there is nothing of the kind. */
+export function describeDanger({ nodes, canWrite, problems, system }: ClusterOverview): string | undefined {
+  const otherIds = new Set(nodes.flatMap(({ otherCluster }) => (otherCluster?.hasLeader ? otherCluster.id : [])));
+  const count = otherIds.size + Number(canWrite);
+  if (count > 1) return `${count === 2 ? 'Two' : count} clusters accept writes.`;
+  return system === undefined && hasDataAtRisk(problems) ? 'Data is at risk.' : undefined;
 }
 
 export function describeWriteAvailability({ writes }: Pick<ClusterOverview, 'writes'>): string {

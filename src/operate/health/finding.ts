@@ -69,11 +69,11 @@ export function listNodeNames(nodes: readonly ObservedNode[]): readonly string[]
 
 /** Describes nodes that sent no status, grouped by failure: `node1 is paused; node2 and node3 are down`. */
 export function describeMissingNodes(nodes: readonly ObservedNode[], { isTotalOutage = false } = {}): string {
-  // A node with an error message of its own gets its own group.
-  const getGroupKey = ({ probeFailure, name }: ObservedNode): string | undefined =>
-    probeFailure?.reason !== '' && (probeFailure?.type === 'stopped' || probeFailure?.type === 'starting')
-      ? name
-      : probeFailure?.type;
+  const getGroupKey = ({ probeFailure, name }: ObservedNode): string | undefined => {
+    if (probeFailure?.type === 'starting') return `starting ${probeFailure.reason}`;
+    // A node with an error message of its own gets its own group.
+    return probeFailure?.type === 'stopped' && probeFailure.reason !== '' ? name : probeFailure?.type;
+  };
   return [...new Set(nodes.map(getGroupKey))]
     .map((key) => {
       const group = nodes.filter((node) => getGroupKey(node) === key);
@@ -97,7 +97,8 @@ export function describeProbeFailure(nodes: readonly ObservedNode[], { isInList 
     case 'paused':
       return `${are} paused`;
     case 'starting':
-      return `${are} starting${isSingular ? detail : ''}`;
+      if (isSingular) return `is starting${detail}`;
+      return isInList && reason !== '' ? `are starting (for each: ${reason})` : 'are starting';
     case 'incompatible':
       return `${isSingular ? 'runs' : 'run'} the first release`;
     case 'silent':

@@ -110,6 +110,11 @@ export function hasProbeFailure({ probeFailure }: ObservedNode, ...types: readon
   return probeFailure !== undefined && types.includes(probeFailure.type);
 }
 
+/** The node's report, if it runs in another cluster. Undefined if a different node has merely taken its address. */
+export function findForeignReport({ id, probeFailure }: ObservedNode): NodeReport | undefined {
+  return id === null || probeFailure?.responderId === id ? probeFailure?.foreignReport : undefined;
+}
+
 /** The state of all nodes at one point in time. */
 export interface Observation {
   readonly atMs: number;

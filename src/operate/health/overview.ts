@@ -92,6 +92,8 @@ export interface NodeOverview {
   readonly isUnobserved?: true;
   /** Why this host gets no response from the node, as a clause; else null. A peer may still relay the node's report. */
   readonly reason: string | null;
+  /** Present if the node answers as a member of another cluster. `state` is then `unreachable`. */
+  readonly otherCluster?: { readonly id: string; readonly hasLeader: boolean };
   /** Present if a command stopped this node of a local cluster: `was killed with raft cluster kill`. */
   readonly stopCause?: string;
   /** When the node last responded to this host, in milliseconds since 1970; null if it never has. */

@@ -140,9 +140,9 @@ describe('a node that does not answer', () => {
       message:
         'Writes are not possible: node1 and node2 have lost data and cannot vote. The loss was detected by node 4 (not a member).',
       suggestions: [
+        expect.stringMatching(/^Stop all nodes first\. Include the data of node 4 .* unless .* bootstrapped again/),
         expect.stringMatching(/^If the data of node1 and node2 still exists/),
         expect.stringMatching(/^raft recover plan /),
-        expect.stringMatching(/^Stop all nodes first\. Include the data of node 4 .* unless .* bootstrapped again/),
       ],
     });
   });
@@ -172,7 +172,7 @@ describe('a node that does not answer', () => {
         suggestions: [
           'raft cluster start node1',
           expect.stringMatching(/^If the data of node2 still exists/),
-          'raft recover plan   # if their data is permanently lost',
+          'If node1 and node2 cannot be brought back, or do not stay up: raft recover plan   # compares the logs, and shows how to restore quorum',
         ],
       },
     ]);

@@ -6,6 +6,7 @@ import { pluralize, pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
 import { mergeBusyHosts } from '../../../operate/health/busy-hosts.ts';
 import {
+  describeDanger,
   describeFaultTolerance,
   describeWriteAvailability,
   getNodeLabel,
@@ -39,6 +40,8 @@ export function renderWriteStatus(overview: ClusterOverview): Line {
   const toleranceStyle = isVoterOut ? 'warning' : toleratedFailures === 0 ? 'note' : 'plain';
   // Good news must not be louder than a failure.
   const accepted = span('Writes are accepted.', isVoterOut || problems.length > 0 ? 'plain' : 'healthy');
+  const danger = describeDanger(overview);
+  if (canWrite && danger !== undefined) return [span(danger, 'alarm'), accepted];
   if (canWrite) return [accepted, span(describeFaultTolerance(overview), toleranceStyle)];
   if (overview.writes === 'unknown') return line(describeWriteAvailability(overview), 'note');
   const reason = leader === null ? 'no leader' : `${getNodeLabelById(overview, leader)} cannot commit them`;

@@ -13,7 +13,14 @@ import { isDueForRenewal, RENEW_AUTHORITY_SUGGESTION } from '../../../net/tls/va
 import { isUserMachine } from '../../../raft/machine/machine-name.ts';
 import { type Finding, findDenial, formatNodeNames, PLANNED_STEPS, type Suggestion } from '../finding.ts';
 import { isTunnelled, mayBeLinkFailure } from '../indirect-nodes.ts';
-import { hasProbeFailure, isRunning, type Observation, type ObservedNode, type ProbeFailure } from '../observation.ts';
+import {
+  findForeignReport,
+  hasProbeFailure,
+  isRunning,
+  type Observation,
+  type ObservedNode,
+  type ProbeFailure,
+} from '../observation.ts';
 import { isCutOffFromLeader } from './availability-rules.ts';
 
 /** Reports nodes of another cluster at this cluster's addresses. */
@@ -36,9 +43,7 @@ export function findOtherClusters({ nodes, leader, predecessor }: Observation): 
     return [{ code: 'other-cluster', nodes, message, suggestions: [advice] }];
   }
   // If the responder has another id than the member at that address, `findOtherPrograms` reports it instead.
-  const otherClusterNodes = foreignNodes.filter(
-    ({ id, probeFailure }) => id === null || probeFailure?.responderId === id,
-  );
+  const otherClusterNodes = foreignNodes.filter((node) => findForeignReport(node) !== undefined);
   if (otherClusterNodes.length === 0) return [];
   const [own, others] = [formatNodeNames(respondingNodes), formatNodeNames(otherClusterNodes)];
   const reports = otherClusterNodes.flatMap(({ probeFailure }) => probeFailure?.foreignReport ?? []);

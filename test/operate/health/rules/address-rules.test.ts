@@ -130,11 +130,11 @@ describe('a node of another cluster at its own address', () => {
       code: 'other-cluster',
       nodes: ['node3'],
       suggestions: [
-        expect.stringMatching(/^ss -ltnp /),
         expect.stringMatching(/^Find out which cluster has your data/),
-        expect.stringMatching(/^raft node rejoin --data-dir DIR --server http:\/\/node-1 /),
-        expect.stringMatching(/^raft node rejoin --data-dir DIR --server http:\/\/node-3 /),
-        expect.stringMatching(/^raft node rejoin --data-dir DIR --server http:\/\/node-3 /),
+        expect.stringMatching(/^ss -ltnp /),
+        expect.stringMatching(/: raft node rejoin --data-dir DIR --server http:\/\/node-1 /),
+        expect.stringMatching(/: raft node rejoin --data-dir DIR --server http:\/\/node-3 /),
+        expect.stringMatching(/: raft node rejoin --data-dir DIR --server http:\/\/node-3 /),
       ],
     });
   });
@@ -142,7 +142,7 @@ describe('a node of another cluster at its own address', () => {
   /** Returns each suggested rejoin as `NODE > TARGET`. */
   function listRejoins(changes: Parameters<typeof threeNodes>[0]): readonly string[] {
     const [problem] = findProblems(buildObservation(threeNodes(changes), { knownNodes: KNOWN }, 0), { isLocal: false });
-    const pattern = /--server http:\/\/node-(\d) .* to keep the data of node\1: stop node(\d)/;
+    const pattern = /^To keep the data of node(\d).* stop node(\d) .*--server http:\/\/node-\1 /;
     return (problem?.suggestions ?? []).flatMap((line) => {
       const [, target, node] = pattern.exec(line) ?? [];
       return node === undefined ? [] : `${node} > ${target}`;
@@ -173,7 +173,7 @@ describe('a node of another cluster at its own address', () => {
 
   it('is never joined by the nodes of a local cluster', () => {
     const [problem] = findProblems(buildObservation(threeNodes(other), { knownNodes: KNOWN }, 0), { isLocal: true });
-    expect(problem?.suggestions.slice(1)).toEqual([expect.stringMatching(/^raft node rejoin node3 /)]);
+    expect(problem?.suggestions.slice(2)).toEqual([expect.stringMatching(/: raft node rejoin node3 /)]);
   });
 
   it('was started with other --peers, if none of them ever had a leader', () => {
@@ -226,7 +226,7 @@ describe('an address at which somebody else answers', () => {
       buildOverview(buildObservation(all, { knownNodes: KNOWN }, 0), { isLocal: false });
     expect(overviewOf(answers).problems[0]).toMatchObject({
       code: 'other-program',
-      suggestions: ['raft config remove 3   # if new has replaced it', expect.stringContaining('ss -ltnp')],
+      suggestions: ['If new has replaced it: raft config remove 3', expect.stringContaining('ss -ltnp')],
     });
     // If the new one stops, there still are four voters.
     const stopped = answers.with(2, { url: 'http://node-3', response: { type: 'refused', reason: '' } });

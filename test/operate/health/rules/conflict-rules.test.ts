@@ -41,5 +41,7 @@ it('puts the conflict before the rejoin of the restored node', () => {
   const stats = { logConflict: { leaderId: nodeId('1'), term: term(4), index: logIndex(5) } };
   const reports = threeNodes({ 2: { stats }, 3: { status: { isOutdated: true } } });
   const { problems } = buildOverview(buildObservation(reports, { knownNodes: KNOWN }, 0), { isLocal: true });
-  expect(problems.find(({ code }) => code === 'node-outdated')?.suggestions.join()).toMatch(/have diverged.*rejoin/);
+  expect(problems.find(({ code }) => code === 'node-outdated')?.suggestions.join()).toMatch(
+    /^First save the data.*rejoin/,
+  );
 });

@@ -43,7 +43,7 @@ describe('a node whose log was deleted', () => {
           nodes: ['node1', 'node3'],
           message: expect.stringContaining('Data files of node1 and node3 were'),
           suggestions: [
-            'raft snapshot save backup.snapshot   # before you stop any of them',
+            'Before you stop any of them: raft snapshot save backup.snapshot',
             'If the files do not come back, start a new cluster from the backup: raft snapshot restore --help',
           ],
         },
@@ -55,7 +55,7 @@ describe('a node whose log was deleted', () => {
     const [, problem] = overviewWith({ 2: lost, 3: null }).problems;
 
     expect(problem?.suggestions).toEqual([
-      'raft cluster stop node2 && raft cluster start node2   # once node3 can vote: copies the log from the others',
+      'Once node3 can vote: raft cluster stop node2 && raft cluster start node2   # copies the log from the others',
     ]);
   });
 });

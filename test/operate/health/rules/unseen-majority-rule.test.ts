@@ -33,7 +33,7 @@ describe('a majority that nobody who answers can see', () => {
           suggestions: [
             'raft status --server http://node-1   # on node1: is it running?',
             'Check the host and network of node1 and node2.',
-            expect.stringMatching(/^raft recover plan .* permanently lost/),
+            expect.stringMatching(/^If .* cannot be brought back.*: raft recover plan /),
           ],
         },
       ],
