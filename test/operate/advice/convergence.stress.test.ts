@@ -12,7 +12,13 @@ function* listIncidents(isLocal: boolean): Generator<string> {
       for (const second of faults) for (const ids of ['1', '2', '23']) yield `${prefix}${first}.1 ${second}.${ids}`;
     }
   // The old cluster has taken writes of its own, or had some that the survivor lacked.
-  if (!isLocal) yield* ['recover.1 start.2345', 'kill.1 kill.5 recover.1 start.2', 'recover.1 kill.1 start.2'];
+  if (!isLocal)
+    yield* [
+      'recover.1 start.2345',
+      'kill.3 recover.3 start.2',
+      'kill.1 kill.5 recover.1 start.2',
+      'recover.1 kill.1 start.2',
+    ];
 }
 
 function* listFailures(isLocal: boolean, size: number, distort?: (steps: readonly Step[]) => readonly Step[]) {
@@ -27,13 +33,23 @@ function* listFailures(isLocal: boolean, size: number, distort?: (steps: readonl
   }
 }
 
+/**
+ * The limit of advice that scans no log: a majority are old copies, and nothing shows that the only newer log is
+ * damaged. Its node then rebuilds itself from the others. With five voters, two copies are no majority.
+ */
+function listBlindSpots(size: number, ...unseenDamage: readonly string[]): readonly string[] {
+  return (size === 3 ? ['', 'kill.12345 '] : []).flatMap((prefix) =>
+    unseenDamage.map((fault) => `${prefix}${fault}.1 hidden-copy.23: Error: start loses a write`),
+  );
+}
+
 describe.each([3, 5])('with %i voters, the advice leads from any two faults to a healthy cluster', (size) => {
   it('in a local cluster', () => {
-    expect([...listFailures(true, size)]).toEqual([]);
+    expect([...listFailures(true, size)]).toEqual(listBlindSpots(size, 'flip-log'));
   });
 
   it('on hosts', () => {
-    expect([...listFailures(false, size)]).toEqual([]);
+    expect([...listFailures(false, size)]).toEqual(listBlindSpots(size, 'flip-log', 'flip-state'));
   });
 });
 
@@ -44,7 +60,7 @@ const WRONG_RULES: Record<string, readonly [(steps: readonly Step[]) => readonly
   ],
   'every rejoin is safe': [
     (steps) => steps.map((step) => (step.action === 'rejoin' ? { ...step, risk: 'safe' } : step)),
-    'loses a write',
+    'rejoin loses a write',
   ],
   'a dead host has no second choice': [(steps) => steps.filter(({ action }) => action !== 'remove'), 'No step helps'],
   'a recovery comes first': [

@@ -26,13 +26,15 @@ it.each([
   await expect(`$ raft status\n${text}\n`).toMatchFileSnapshot(`transcripts/${name}.txt`);
 });
 
-it('no pair of faults leads to a command for a host, or deletes a claim without a leader', () => {
+it('no pair of faults leads to a command for a host, or deletes a claim that may be the only copy', () => {
   const faults = listFaults(false);
   for (const incident of faults.flatMap((first) => faults.map((second) => `${first}.1 ${second}.2`))) {
-    const overview = breakPods(incident).poll(true);
+    const world = breakPods(incident);
+    const overview = world.poll(true);
     const text = renderClusterStatus(overview);
-    expect(text, incident).not.toMatch(/^ +(raft|journalctl|kill|ss|curl) |on its host/m);
-    if (overview.leader === null) expect(text, incident).not.toContain('delete pvc');
+    // After a divergence, the log tools read copies of the volumes.
+    expect(text, incident).not.toMatch(/^ +(raft(?! log (diff|dump) DIR)|journalctl|kill|ss|curl) |on its host/m);
+    if (overview.leader === null || world.isDataAtRisk) expect(text, incident).not.toContain('delete pvc');
   }
 });
 

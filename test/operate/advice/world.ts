@@ -9,7 +9,7 @@ import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { buildObservation, type ProbeResult } from '../../../src/operate/health/observation.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { planPeerProbes } from '../../../src/operate/health/peer-probes.ts';
-import { nodeId } from '../../../src/raft/model/brands.ts';
+import { logIndex, nodeId } from '../../../src/raft/model/brands.ts';
 import { member, statusOf } from '../../cli/statuses.ts';
 import { latency, statsWith } from '../health/reports.ts';
 
@@ -22,6 +22,10 @@ export interface Data {
   damage?: 'log' | 'state' | undefined;
   isDamageReported?: boolean;
   isOutdated?: boolean;
+  /** Acknowledged writes that only this side of a divergence has. */
+  divergent?: readonly number[] | undefined;
+  /** The files were deleted under the running node, so its writes are only in memory. */
+  isLogLost?: boolean | undefined;
   readonly recoveredFrom?: NodeReport['recoveredFrom'];
 }
 
@@ -82,8 +86,23 @@ export class World {
     }
   }
 
+  /** A node that follows a leader acknowledges a write that the others never get. */
+  diverge(node: ModelNode): void {
+    const { data } = node;
+    if (data?.cluster.leader === undefined) return;
+    const voting = this.#listVoting(data.cluster);
+    if (!voting.includes(node) || voting.length === 1) return;
+    data.divergent = [++this.#writeCount];
+    data.cluster.acknowledged = [...data.cluster.acknowledged, this.#writeCount];
+  }
+
+  get isDataAtRisk(): boolean {
+    return this.nodes.some(({ data }) => data?.divergent !== undefined || data?.isLogLost === true);
+  }
+
   /** Lets the running nodes do what they do by themselves. */
   settle(): void {
+    for (const node of this.nodes) if (node.process === 'stopped' && node.data?.isLogLost) node.data = undefined;
     for (const cluster of this.clusters) this.#elect(cluster);
     for (const node of this.nodes.filter(({ process }) => process === 'running')) {
       const cluster = node.data?.cluster ?? this.newest;
@@ -106,9 +125,14 @@ export class World {
     if (2 * voting.length <= cluster.members.length) cluster.leader = undefined;
     else {
       if (!wasLeading) cluster.leader = voting[0];
-      const [newest] = data.toSorted((a, b) => b.writes.length - a.writes.length);
+      const [longest] = data.toSorted((a, b) => b.writes.length - a.writes.length);
+      const writes = (wasLeading ? cluster.leader?.data : longest)?.writes ?? [];
       const term = Math.max(...data.map((each) => each.term)) + (wasLeading ? 0 : 1);
-      for (const each of data) Object.assign(each, { writes: newest?.writes, term });
+      for (const each of data) {
+        // A follower reports a leader that lacks its committed entries, and keeps them.
+        const missing = each.writes.filter((write) => !writes.includes(write));
+        Object.assign(each, { writes, term }, missing.length > 0 && { divergent: missing });
+      }
     }
   }
 
@@ -210,7 +234,10 @@ export class World {
     return obstacle === 'full' ? [{ type: obstacle, path }, 'its disk is full'] : [{ type: 'usable', path }, ''];
   }
 
-  #report(node: ModelNode, { cluster, writes, term, isOutdated = false, recoveredFrom }: Data): NodeReport {
+  #report(
+    node: ModelNode,
+    { cluster, writes, term, isOutdated = false, isLogLost = false, recoveredFrom }: Data,
+  ): NodeReport {
     const isHeard = ({ process, isCut, data }: ModelNode) =>
       process === 'running' && !isCut && data?.cluster === cluster;
     const memberNodes = this.nodes.filter(({ id }) => cluster.members.includes(id));
@@ -233,7 +260,11 @@ export class World {
         const lastContactMs = isHeard(each) && !node.isCut ? 5 : 60_000;
         return { id: nodeId(each.id), lastContactMs, roundTrip: latency(1).recent, lagMs: 0, snapshotBytes: null };
       });
-    return { status, stats: statsWith({ peers }), recoveredFrom };
+    const differences = memberNodes
+      .filter((each) => each !== node && (each.data?.divergent ?? node.data?.divergent) !== undefined)
+      .map(({ id }) => ({ id: nodeId(id), after: logIndex(0), through: logIndex(1) }));
+    const stats = statsWith({ peers, differences });
+    return { status, stats: { ...stats, disk: { ...stats.disk, isLogLost } }, recoveredFrom };
   }
 
   /** What `raft recover plan` finds in the directories of the newest cluster. */
@@ -248,9 +279,10 @@ export class World {
     const [best] = read.filter(({ data }) => data?.damage !== 'log').toSorted((a, b) => getLength(b) - getLength(a));
     const voting = read.filter(({ data }) => canVote(data, cluster));
     const mendable = read.filter(({ data }) => best !== undefined && data?.damage === 'log' && !data.isOutdated);
-    const isQuorum = (count: number) => 2 * count > members.length;
-    const isRepairEnough = isQuorum(voting.length + mendable.length);
-    const repairable = isQuorum(voting.length)
+    const canElect = (group: readonly ModelNode[]) =>
+      2 * group.length > members.length && Math.max(...group.map(getLength)) === Math.max(...read.map(getLength));
+    const isRepairEnough = canElect([...voting, ...mendable]);
+    const repairable = canElect(voting)
       ? []
       : mendable.filter((node) => isRepairEnough || getLength(node) > getLength(best ?? node));
     return {
@@ -281,6 +313,7 @@ const whileDown =
   (fault: Fault): Fault =>
   (node, world) => {
     stop(node);
+    if (node.data?.isLogLost) node.data = undefined;
     fault(node, world);
   };
 
@@ -300,6 +333,10 @@ const COMMON_FAULTS = {
     if (node.data && node.data.cluster.members.length > 1) Object.assign(node.data, { writes: [], isOutdated: true });
     world.start(node);
   }),
+  /** An old copy that no peer recognizes. */
+  'hidden-copy': whileDown(({ data }) => data && Object.assign(data, { writes: [], divergent: undefined })),
+  diverge: (node, world) => world.diverge(node),
+  'lose-log': ({ process, data }) => process === 'running' && data && Object.assign(data, { isLogLost: true }),
   swap: whileDown((node, { nodes }) => {
     const other = requirePresent(nodes.at(node === nodes.at(-1) ? -2 : -1), 'another node');
     stop(other);
@@ -317,16 +354,24 @@ const LOCAL_FAULTS = { forbid: whileDown((node) => Object.assign(node, { obstacl
   Fault
 >;
 
+/** Somebody gives up the others, and recovers this node. */
+function recover(node: ModelNode, world: World): void {
+  if (node.data?.isLogLost) return;
+  if (node.data?.owner !== node.id || node.data.damage === 'log' || world.clusters.length > 1) return;
+  for (const each of world.nodes) stop(each);
+  world.settle();
+  world.recover(node);
+  world.start(node);
+}
+
 const HOST_FAULTS = {
   die: (node) => Object.assign(node, { process: 'dead', data: undefined, unmounted: undefined }),
-  /** Somebody gives up the others, and recovers this node. */
-  recover: (node, world) => {
-    if (node.data?.owner !== node.id || node.data.damage === 'log' || world.clusters.length > 1) return;
-    for (const each of world.nodes) stop(each);
+  recover,
+  'recover-behind': whileDown((node, world) => {
     world.settle();
-    world.recover(node);
-    world.start(node);
-  },
+    world.write();
+    recover(node, world);
+  }),
 } satisfies Record<string, Fault>;
 
 const FAULTS: Readonly<Record<string, Fault>> = { ...COMMON_FAULTS, ...LOCAL_FAULTS, ...HOST_FAULTS };
