@@ -30,7 +30,8 @@ export interface ClientOptions {
   readonly timeoutMs?: number;
   /**
    * How long to wait for one server before trying another, in milliseconds. Default: 500 for a status request, 1,500
-   * for a command. These defaults grow while the latest answers show that the network is slow.
+   * for a command. These defaults grow while the latest answers show that the network is slow. While no server
+   * answers at all, the client waits longer, within the timeout of the call.
    */
   readonly serverTimeoutMs?: number;
   /** Ignored: commands are always sent in sessions, and applied at most once. */
@@ -102,7 +103,10 @@ export interface RaftClient extends Coordination {
   query(query: Uint8Array | string, options?: QueryOptions): Promise<Uint8Array>;
   /** Fetches the status of one server. Errors: `unreachable`, or the error that the server returns. */
   status(server: string, options?: CallOptions): Promise<NodeStatus>;
-  /** Fetches the status of every server, in the order of `servers`. Works without a leader. Never rejects. */
+  /**
+   * Fetches the status of every server, in the order of `servers`. Works without a leader. Never rejects. If no server
+   * answered the last time, it waits up to 5 seconds for the first one, or `timeoutMs` if that is less.
+   */
   statusAll(): Promise<readonly ServerReport[]>;
   /**
    * Changes the members of the cluster. Default timeout: `MEMBERSHIP_CHANGE_TIMEOUT_MS`. Errors: those of

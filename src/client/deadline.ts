@@ -69,6 +69,12 @@ export class Deadline {
     return this.isCancelled ? undefined : await promise;
   }
 
+  /** Resolves like `promise`, or with undefined as soon as the call is cancelled or its time is up. */
+  async raceExpiry<T>(promise: Promise<T>): Promise<T | undefined> {
+    await this.sleep(this.getRemainingMs(), (wake) => void promise.then(wake, wake));
+    return this.isCancelled ? undefined : await Promise.race([promise, undefined]);
+  }
+
   /** Waits for `ms`, or until the call is cancelled. `registerWake` receives a function that ends the wait early. */
   async sleep(ms: number, registerWake: (wake: () => void) => void = () => {}): Promise<void> {
     await new Promise<void>((resolve) => {

@@ -3,7 +3,7 @@ import { requirePresent } from '../lib/assert.ts';
 import { encodeUtf8 } from '../lib/bytes.ts';
 import { getErrorMessage, RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { getSystemErrorCode } from '../lib/fs-errors.ts';
-import { WATCH_HEARTBEAT_MS, WATCH_IDLE_TIMEOUT_MS, WATCH_STALE_MS } from '../lib/limits.ts';
+import { REQUEST_TIMEOUT_MS, WATCH_HEARTBEAT_MS, WATCH_IDLE_TIMEOUT_MS, WATCH_STALE_MS } from '../lib/limits.ts';
 import { readNumber, readTimeoutMs } from '../lib/number-option.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import { suggest } from '../lib/text/suggestion.ts';
@@ -13,6 +13,7 @@ import { getField, tryParseJsonBytes } from '../net/http/json.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { ClusterChoice } from './cluster-choice.ts';
 import { createDeadlineError } from './deadline.ts';
+import { type FetchReport, Link } from './link.ts';
 import type { WatchEvent, WatchLine } from './protocol/schema.ts';
 import { fetchServerReport, findReportedMemberUrls, getFirstContactGraceMs, surveyServers } from './survey.ts';
 import { openStream, type StreamResponse } from './transport/http-stream.ts';
@@ -336,9 +337,39 @@ class ResumableWatch {
     if (this.#leaderHint !== undefined || this.#passFailures.length < this.#listCandidateServers().length) return;
     const pauseMs = RECONNECT_BACKOFF_MS[Math.min(this.#failedPassCount++, RECONNECT_BACKOFF_MS.length - 1)] ?? 0;
     this.#throwIfPassIsFatal(pauseMs);
+    const wasUnanswered = this.#passFailures.every((each) => each.error.code === 'unreachable');
+    if (wasUnanswered && this.#getMsSinceProgress() >= WATCH_IDLE_TIMEOUT_MS) {
+      await this.#waitForAnyServer();
+      if (this.#signal.aborted) return;
+      this.#notifyIfStalled(error);
+      if (this.#phase === 'starting') this.#throwIfPassIsFatal(pauseMs);
+    }
     this.#passFailures.length = 0;
     // An abort cuts the pause short. The caller checks the signal.
     await sleep(pauseMs, this.#signal);
+  }
+
+  /**
+   * Connecting may take longer than an attempt, but longer attempts would also wait longer for a hung server. So this
+   * asks all servers at once. The next attempt uses the connection of the first one that returns its status.
+   */
+  async #waitForAnyServer(): Promise<void> {
+    const servers = this.#listCandidateServers();
+    const remainingMs = this.#phase === 'waiting' ? REQUEST_TIMEOUT_MS : this.#timeoutMs - this.#getMsSinceProgress();
+    const contactMs = Math.min(REQUEST_TIMEOUT_MS, remainingMs);
+    const done = new AbortController();
+    const unlink = linkSignals(done, this.#signal);
+    const fetchReport: FetchReport = async (server, timeoutMs) => {
+      const report = await fetchServerReport(this.#client.agents, server, timeoutMs, done.signal);
+      if (report.type === 'status') this.#nextServerPosition = servers.indexOf(server);
+      if (report.type !== 'silent') done.abort();
+      return report;
+    };
+    // A client may have hundreds of watches, which must not flood a busy node.
+    const limits = { timeoutMs: 0, contactMs, repeatMs: WATCH_IDLE_TIMEOUT_MS };
+    await new Link().survey(fetchReport, (ask) => Promise.all(servers.map(ask)), limits);
+    done.abort();
+    unlink();
   }
 
   /** Returns the leader's URL, if the watch needs the leader for its start index and has not tried it in this pass. */

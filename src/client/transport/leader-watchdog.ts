@@ -8,9 +8,17 @@ const WATCHDOG_INTERVAL_MS = 300;
 /** A faster answer is no sign that the node is busy. */
 const SLOW_ANSWER_MS = 100;
 
+/** How often an overdue request checks whether any server has answered. */
+const CONTACT_POLL_MS = 20;
+
+/** An overdue request leaves its call this long for a survey, so that the error can say which nodes answered. */
+const SURVEY_RESERVE_MS = 1_000;
+
 interface PendingRequest {
   readonly server: string;
   readonly startedMs: number;
+  /** Up to this time, the request stays if no server answers: a new connection could be just as slow. */
+  readonly patientUntilMs: number;
   readonly abortController: AbortController;
   /** Up to this time, the node's other answers explain why this request has none. */
   busyUntilMs: number;
@@ -24,6 +32,7 @@ interface PendingRequest {
 export class LeaderWatchdog {
   readonly #isReplaced: (server: string) => Promise<boolean>;
   readonly #onAnswer: ((server: string, waitedMs: number) => void) | undefined;
+  readonly #isClusterSilent: ((sinceMs: number) => boolean) | undefined;
   /** Requests in flight, oldest first. */
   readonly #pending = new Set<PendingRequest>();
   /** Controllers are reused, because creating one is slow. */
@@ -31,14 +40,19 @@ export class LeaderWatchdog {
   #timer: NodeJS.Timeout | undefined;
 
   /** `isReplaced` checks whether another node has replaced `server` as the leader. It must not reject. */
-  constructor(isReplaced: (server: string) => Promise<boolean>, onAnswer?: (server: string, waitedMs: number) => void) {
+  constructor(
+    isReplaced: (server: string) => Promise<boolean>,
+    onAnswer?: (server: string, waitedMs: number) => void,
+    isClusterSilent?: (sinceMs: number) => boolean,
+  ) {
     this.#isReplaced = isReplaced;
     this.#onAnswer = onAnswer;
+    this.#isClusterSilent = isClusterSilent;
   }
 
   /**
    * Calls `send`, which must not reject. Aborts it with `callSignal`, if `server` hangs and is replaced as the leader,
-   * or after `silenceMs` without a sign that `server` is only busy.
+   * or after `silenceMs` without a sign that `server` is only busy. While no server answers, it waits up to twice as long.
    */
   async guard(
     server: string,
@@ -49,7 +63,15 @@ export class LeaderWatchdog {
     const abortController = this.#spareControllers.pop() ?? new AbortController();
     const unlink = linkSignals(abortController, callSignal);
     const startedMs = performance.now();
-    const request: PendingRequest = { server, startedMs, abortController, busyUntilMs: startedMs, timer: undefined };
+    const patientUntilMs = startedMs + Math.min(2 * silenceMs, timeoutMs - SURVEY_RESERVE_MS);
+    const request: PendingRequest = {
+      server,
+      startedMs,
+      patientUntilMs,
+      abortController,
+      busyUntilMs: startedMs,
+      timer: undefined,
+    };
     this.#pending.add(request);
     this.#timer ??= this.#scheduleCheck();
     if (silenceMs < timeoutMs) this.#abortAfterSilence(request, silenceMs, silenceMs);
@@ -69,6 +91,8 @@ export class LeaderWatchdog {
       if (!this.#pending.has(request)) return;
       const remainingMs = request.busyUntilMs + silenceMs - performance.now();
       if (remainingMs > 0) this.#abortAfterSilence(request, silenceMs, remainingMs);
+      else if (performance.now() < request.patientUntilMs && this.#isClusterSilent?.(request.startedMs))
+        this.#abortAfterSilence(request, silenceMs, CONTACT_POLL_MS);
       else request.abortController.abort();
     };
     // If this process was busy, answers are waiting in its sockets. Read them first.
