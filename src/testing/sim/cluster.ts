@@ -474,7 +474,9 @@ class HelloFilter {
       stop: () => wire.stop(),
       send: (to, wireMessage, onReply) => {
         if (wireMessage.readTerm !== undefined) for (const tap of this.#getTaps()) tap.onReadRequestSent?.();
+        const replyHooks = this.#getTaps().map((tap) => tap.onMessageSent?.(wireMessage));
         wire.send(to, this.#stripNewFields(wireMessage), (reply) => {
+          for (const hook of replyHooks) hook?.(reply);
           if (reply.type === 'refused' && isDataLoss(reply.problem))
             for (const tap of this.#getTaps()) tap.onDataLossReported?.(reply.hello.id, reply.problem);
           onReply(this.#stripNewFields(reply));

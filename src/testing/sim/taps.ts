@@ -1,7 +1,8 @@
 import type { Finding } from '../../raft/core/inputs.ts';
 import type { Envelope, Request, Response } from '../../raft/core/messages.ts';
-import type { NodeId } from '../../raft/model/brands.ts';
-import type { LogStore, OpenedStore, Transport } from '../../raft/ports.ts';
+import type { NodeId, Term } from '../../raft/model/brands.ts';
+import type { LogStore, OpenedStore, ReadIndexAnswer, Transport } from '../../raft/ports.ts';
+import type { WireMessage, WireReply } from '../../raft/transport/wire.ts';
 
 export type PersistBatch = Parameters<LogStore['persist']>[0];
 
@@ -18,8 +19,10 @@ export interface Tap {
   onResponseReceived?(from: NodeId, requestId: number, response: Response): void;
   /** Called when this process asks for a read index on a peer stream. */
   onReadRequestSent?(): void;
-  /** The returned function is called with the index that the leader answers. */
-  onReadIndexRequested?(): (index: number) => void;
+  /** The returned function is called with the transport's answer. */
+  onReadIndexRequested?(term: Term): (answer: ReadIndexAnswer | undefined) => void;
+  /** Called for every message to a peer, including greetings. The returned function is called with the reply. */
+  onMessageSent?(message: WireMessage): ((reply: WireReply) => void) | undefined;
   /** `redeliver` passes the peer's request for a read index to the node again. */
   onReadRequestReceived?(redeliver: () => void): void;
   /** Called when this process tells its term, as the second follower of a read. */
@@ -45,9 +48,9 @@ export function tapTransport(transport: Required<Transport>, getTaps: () => read
     findDispute: (node) => transport.findDispute(node),
     probe: (id) => transport.probe(id),
     async requestReadIndex(leader, term) {
-      const answerHooks = getTaps().map((tap) => tap.onReadIndexRequested?.());
+      const answerHooks = getTaps().map((tap) => tap.onReadIndexRequested?.(term));
       const answer = await transport.requestReadIndex(leader, term);
-      if (typeof answer === 'number') for (const onAnswer of answerHooks) onAnswer?.(answer);
+      for (const onAnswer of answerHooks) onAnswer?.(answer);
       return answer;
     },
     stop: () => transport.stop(),

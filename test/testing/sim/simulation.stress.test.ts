@@ -48,10 +48,10 @@ describe('production nodes under random faults', () => {
     [2_248, 'a learner is far behind', 'restarted'],
     [2_393, 'only the newest log has a change of members', 'restarted'],
   ])('overcome the disaster of seed %i, which once failed: %s', async (seed, _, disaster) => {
-    // These seeds reach their situations without slow hosts and cut batches.
+    // These seeds reach their situations without slow hosts, cut batches and unnoticed elections.
     const plan = planFaults(seed, 8_000, generateRunConfig(seed, 5).hasUpgrades);
     const faults = plan
-      .filter(({ kind }) => !(kind in SLOW_FAULTS) && kind !== 'cut-batch')
+      .filter(({ kind }) => !(kind in SLOW_FAULTS) && kind !== 'cut-batch' && kind !== 'unnoticed-election')
       .map(({ number }) => number);
     const report = await simulate({ seed, nodes: 5, durationMs: 8_000, hasDisaster: true, faults });
 

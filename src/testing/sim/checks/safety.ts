@@ -5,6 +5,7 @@ import { AppliedCheck } from './applied-check.ts';
 import { collectLoggedConfigurations, hasJointMajority } from './durable-state.ts';
 import { LostDataCheck } from './lost-data-check.ts';
 import { NodeCheck } from './node-check.ts';
+import { ReadIndexCheck } from './read-index-check.ts';
 import { RequestCheck } from './request-check.ts';
 import { StoreModel } from './store-model.ts';
 import { type ReportViolation, TermCheck } from './term-check.ts';
@@ -19,22 +20,10 @@ export class SafetyChecks {
   readonly #termCheck: TermCheck;
   readonly #nodeChecks = new Map<SimNode, NodeCheck>();
   readonly #lostDataChecks = new Map<SimNode, LostDataCheck>();
+  readonly #readIndexChecks = new Map<SimNode, ReadIndexCheck>();
   /** The highest index at which any node has applied a command. */
   lastApplied = 0;
   #highestLevel = 0;
-  /** A read index that is too low shows in the history only if a client reads a key of the entries that it misses. */
-  readonly #readIndexCheck: Tap = {
-    onReadIndexRequested: () => {
-      const appliedIndex = this.lastApplied;
-      return (index) => {
-        if (index < appliedIndex)
-          this.#fail(
-            'reads',
-            `a follower gets the read index ${index}, but entry ${appliedIndex} was applied before it asked`,
-          );
-      };
-    },
-  };
 
   constructor(fail: ReportViolation, isKvStore: boolean) {
     this.#fail = fail;
@@ -55,7 +44,13 @@ export class SafetyChecks {
 
   /** Returns the checks that observe a node's disk writes and messages. */
   getTaps(node: SimNode): readonly Tap[] {
-    return [this.getNodeCheck(node), this.getLostDataCheck(node), this.#readIndexCheck];
+    return [this.getNodeCheck(node), this.getLostDataCheck(node), this.#getReadIndexCheck(node)];
+  }
+
+  #getReadIndexCheck(node: SimNode): ReadIndexCheck {
+    const check = this.#readIndexChecks.get(node) ?? new ReadIndexCheck(() => this.lastApplied, this.#fail);
+    this.#readIndexChecks.set(node, check);
+    return check;
   }
 
   getLostDataCheck(node: SimNode): LostDataCheck {

@@ -54,6 +54,13 @@ export class EdgeCaseClient {
     this.#sendWithoutWaiting(node, command);
   }
 
+  /** Asks `node` for a read index, as a linearizable read does with any state machine. */
+  requestReadIndex(node: SimNode): void {
+    this.#request(node, (server) => server.readIndex({}))
+      .catch(classifyFailure)
+      .catch(this.#options.onUnexpectedError);
+  }
+
   /** Creates a lease and renews it just as it expires. If that succeeds, the lease must last for another TTL. */
   renewLeaseLate(node: SimNode): void {
     this.#createAndRenewLease(node).catch(classifyFailure).catch(this.#options.onUnexpectedError);

@@ -20,6 +20,8 @@ export interface FaultDefinition {
   readonly description: string;
   /** If set, the fault always waits until a node reaches this point in its work, such as just after a vote. */
   readonly moment?: CriticalMoment;
+  /** For one of `INDEPENDENT_FAULTS`, the share of the plans that include it. */
+  readonly probability?: number;
   /** Whether the fault can hit this node now. By default it always can. */
   readonly isPossible?: (injector: FaultInjector, node: SimNode) => boolean;
   readonly inject: (injector: FaultInjector, node: SimNode, params: FaultParameters) => void;

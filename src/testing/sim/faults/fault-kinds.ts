@@ -11,6 +11,9 @@ import { SLOW_FAULTS } from './slow-faults.ts';
 /** How long the `successor` fault blocks links: enough for the membership change and for the leader to step down. */
 const SUCCESSION_MS = 4_000;
 
+/** About as long as a leader stays without a quorum. */
+const UNNOTICED_ELECTION_MS = 600;
+
 /** The faults that any run can have: crashes, network and disk problems, membership changes and data loss. */
 export const BASIC_FAULTS = {
   'power-loss': {
@@ -273,6 +276,29 @@ export const INDEPENDENT_FAULTS = {
         injector.edgeCaseClient.flood(node, 3);
         injector.blockLinksFor(durationMs / 4, (_, to) => to === node);
       });
+    },
+  },
+  // The follower can still ask the other followers for their term, which must not confirm its reads.
+  'unnoticed-election': {
+    description: 'serves reads, while it and the leader miss an election',
+    // Few runs have enough voters to need a second follower.
+    probability: 0.5,
+    isPossible: ({ cluster, operator: { members } }, node) =>
+      members.voters.length > 3 && getNodeStatus(node)?.role === 'follower' && cluster.findLeader() !== undefined,
+    inject: (injector, node) => {
+      const leader = injector.cluster.findLeader();
+      const term = getNodeStatus(node)?.term ?? 0;
+      injector.blockLinksFor(UNNOTICED_ELECTION_MS, (from, to) => {
+        const sender = to === leader || to === node ? getNodeStatus(from) : undefined;
+        return sender !== undefined && sender.term > term && (to === leader || sender.role !== 'follower');
+      });
+      // A transfer starts the election before the leader can miss its quorum.
+      const successor = injector.operator.members.voters.find(
+        (each) => each !== node && getNodeStatus(each)?.role === 'follower',
+      );
+      if (successor !== undefined) tryTransferLeadership(injector, successor);
+      for (let atMs = 0; atMs < UNNOTICED_ELECTION_MS; atMs += 30)
+        injector.after(atMs, () => injector.edgeCaseClient.requestReadIndex(node));
     },
   },
   // The old voters get the configuration that removes them, but cannot commit it without the sole remaining member.

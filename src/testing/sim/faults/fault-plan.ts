@@ -56,7 +56,9 @@ export function planFaults(seed: number, durationMs: number, hasUpgrades: boolea
     ...(Object.keys(INDEPENDENT_FAULTS) as FaultKind[]).flatMap((kind) => {
       // Each of these kinds has its own generator, so that adding a kind does not change the other faults of a seed.
       const ownPrng = createPrng(`${kind} ${seed}`);
-      return nextChance(ownPrng, 0.05) ? drawFaults(ownPrng, [kind], 5_000, durationMs) : [];
+      return nextChance(ownPrng, ALL_FAULTS[kind].probability ?? 0.05)
+        ? drawFaults(ownPrng, [kind], 5_000, durationMs)
+        : [];
     }),
   ]
     .sort((a, b) => a.atMs - b.atMs)
