@@ -23,7 +23,7 @@ import { INITIAL_MEMBERS_MAX } from './auto-join/decide.ts';
 import { isLoopback } from './host-addresses.ts';
 import type { NodeOptions } from './open-node.ts';
 import { chooseOwnUrl } from './own-address.ts';
-import type { StartupSettings } from './startup-settings.ts';
+import type { EverySetting, StartupSettings } from './startup-settings.ts';
 
 /** The resolved settings of a node. `advertise`, the URL at which peers reach it, may still be undefined. */
 type NodeSettings = StartupSettings & Pick<NodeOptions, 'peers'>;
@@ -84,7 +84,7 @@ export function resolveNodeSettings(
     allowedHosts: flags.allowedHosts ?? savedSettings?.allowedHosts,
     denyFile: resolveDenyFile(flags.denyFile ?? savedSettings?.denyFile, tls !== undefined, format),
     ...resolveTiming(flags, savedSettings, format),
-  };
+  } satisfies EverySetting<'advertise' | 'join'>;
   // `join` stays in the saved settings until the node has joined. Until then, it overrides `--peers`.
   const join = flags.join ?? savedSettings?.join;
   const getReachableUrl = () => selfUrl ?? deriveAdvertiseUrl(listen, tls !== undefined, format);
@@ -160,6 +160,10 @@ function resolveDenyFile(file: NodeFlags['denyFile'], usesTls: boolean, format: 
   ]);
 }
 
+export function getDefaultHeartbeatMs(electionTimeoutMs: number): number {
+  return Math.max(1, Math.floor(electionTimeoutMs / 10));
+}
+
 function resolveTiming(
   flags: NodeFlags,
   saved: StartupSettings | undefined,
@@ -168,11 +172,11 @@ function resolveTiming(
   const electionTimeoutMs = flags.electionTimeoutMs ?? saved?.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;
   // A new election timeout discards the saved heartbeat interval, which may not fit it.
   const savedHeartbeatMs = flags.electionTimeoutMs === undefined ? saved?.heartbeatMs : undefined;
-  const heartbeatMs = flags.heartbeatMs ?? savedHeartbeatMs ?? Math.max(1, Math.floor(electionTimeoutMs / 10));
+  const heartbeatMs = flags.heartbeatMs ?? savedHeartbeatMs ?? getDefaultHeartbeatMs(electionTimeoutMs);
   if (heartbeatMs < electionTimeoutMs) return { electionTimeoutMs, heartbeatMs };
   throw createUsageError(
     `The heartbeat interval (${heartbeatMs} ms) must be shorter than the election timeout (${electionTimeoutMs} ms).`,
-    [`Use a tenth of the election timeout: ${format('heartbeat-ms', Math.max(1, Math.floor(electionTimeoutMs / 10)))}`],
+    [`Use a tenth of the election timeout: ${format('heartbeat-ms', getDefaultHeartbeatMs(electionTimeoutMs))}`],
   );
 }
 

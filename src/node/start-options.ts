@@ -34,7 +34,7 @@ import {
   type SettingFormatter,
 } from './node-settings.ts';
 import type { NodeOptions } from './open-node.ts';
-import { readStartupSettings } from './startup-settings.ts';
+import { type EverySetting, readStartupSettings } from './startup-settings.ts';
 
 /** The data directory stores most options, so a restart needs only `dataDir`, the machine and any `autoJoin` with its `peers`. */
 export interface StartNodeOptions {
@@ -143,7 +143,7 @@ export async function resolveStartOptions(
     denyFile: options.denyFile === '' ? undefined : options.denyFile,
     electionTimeoutMs: readInteger('electionTimeoutMs', options.electionTimeoutMs, 1),
     heartbeatMs: readInteger('heartbeatMs', options.heartbeatMs, 1),
-  };
+  } satisfies EverySetting<'id'> & NodeFlags;
   const seeds = options.autoJoin === true ? toSeeds(options, flags) : undefined;
   const id =
     mapPresent(options.id, (given) => requireNodeId(String(given))) ??

@@ -38,6 +38,12 @@ export interface StartupSettings {
   readonly heartbeatMs: number;
 }
 
+/** Use with `satisfies` wherever settings are copied one by one, so that the compiler asks for the optional ones too. */
+export type EverySetting<Except extends keyof StartupSettings = never, Value = unknown> = Record<
+  Exclude<keyof StartupSettings, 'hasJoinedAsLearner' | Except>,
+  Value
+>;
+
 /** Returns undefined if the file is missing or unreadable. Errors: `not-permitted`; `configuration` if damaged. */
 export async function readStartupSettings(directory: string): Promise<StartupSettings | undefined> {
   const path = join(directory, STARTUP_FILE);

@@ -15,8 +15,8 @@ import { READD_ADVICE } from '../../operate/local/names.ts';
 import { rotateOutputIfFull } from '../../operate/local/output.ts';
 import { LostDirectoryError } from '../../raft/storage/identity.ts';
 import { loadOptionalMachine } from '../flags/machine-flag.ts';
-import { planNodeRun, type RunFlags } from './run-plan.ts';
-import { suggestJoinCommand, suggestRejoinCommand, suggestReplacement } from './suggest-start.ts';
+import { planNodeRun, type RunFlags, toNodeFlags } from './run-plan.ts';
+import { listJoinFlags, OTHER_FLAGS_REASON, suggestRejoinCommand, suggestReplacement } from './suggest-start.ts';
 import { checkTlsMismatch } from './tls-mismatch.ts';
 
 const STDOUT_FD = 1;
@@ -40,7 +40,7 @@ export async function runForegroundNode(flags: RunFlags, host: Host): Promise<vo
     return undefined;
   });
   const lacksIdOrAddress = flags.id === undefined || (flags.listen ?? flags.advertise ?? flags.peers) === undefined;
-  if (flags.established && savedSettings === undefined && lacksIdOrAddress) await requireNodeFiles(dataDir);
+  if (flags.established && savedSettings === undefined && lacksIdOrAddress) await requireNodeFiles(dataDir, flags);
   const { settings, policy } = planNodeRun(flags, machine?.name, savedSettings);
   const plaintextWarning = checkTlsMismatch({
     settings,
@@ -77,7 +77,7 @@ export async function runForegroundNode(flags: RunFlags, host: Host): Promise<vo
     },
   });
   if (stopError instanceof LostDirectoryError && !isLocal)
-    throw new RaftError(stopError.code, stopError.message, { suggestions: suggestReplacement(options, flags.machine) });
+    throw new RaftError(stopError.code, stopError.message, { suggestions: suggestReplacement(options, flags) });
   if (stopError !== null && stopError.code !== 'removed') throw stopError;
   // The node was removed from the cluster, which is not a failure.
   if (stopError !== null) await logRemoval(options, stopError);
@@ -97,13 +97,14 @@ function createLogger(format: 'json' | 'text', outputFile: string | undefined): 
 }
 
 /** Reports lost data before any missing flag, which would make the node look new. */
-async function requireNodeFiles(dataDir: string): Promise<void> {
+async function requireNodeFiles(dataDir: string, flags: RunFlags): Promise<void> {
   if (!(await hasNoNodeFiles(dataDir))) return;
+  const server = flags.join?.join(',') ?? 'URL-OF-A-MEMBER';
   throw new RaftError('usage', `${dataDir} is empty or missing, but --established requires the node's data.`, {
     suggestions: [
       'Check that this is the right directory, and that its disk is mounted. If the data is lost:',
-      suggest('config remove', ['ID'], 'on another node'),
-      suggestJoinCommand(undefined, dataDir),
+      suggest('config remove', [flags.id ?? 'ID'], 'on another node'),
+      suggest('node run', listJoinFlags(toNodeFlags(flags, undefined), flags, server), OTHER_FLAGS_REASON),
     ],
   });
 }

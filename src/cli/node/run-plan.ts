@@ -4,7 +4,7 @@ import type { Policy } from '../../node/decide-next.ts';
 import type { JoinOptions } from '../../node/join/decide-step.ts';
 import { type NodeFlags, resolveAutoJoinSettings, resolveNodeSettings } from '../../node/node-settings.ts';
 import type { NodeOptions } from '../../node/open-node.ts';
-import type { StartupSettings } from '../../node/startup-settings.ts';
+import type { EverySetting, StartupSettings } from '../../node/startup-settings.ts';
 
 type Optional<Name extends string, Value> = { readonly [Key in Name]?: Value | undefined };
 
@@ -27,24 +27,11 @@ export function planNodeRun(
   saved: StartupSettings | undefined,
 ): { readonly settings: Omit<NodeOptions, 'logger'>; readonly policy: Policy } {
   const dataDir = resolve(flags['data-dir']);
-  const flagSettings = {
-    ...flags,
-    machine,
-    join: flags.join === undefined ? undefined : { servers: flags.join, part: getJoinMode(flags) },
-    tls:
-      flags.tls === undefined
-        ? undefined
-        : { files: flags.tls.map(resolvePemPath), acceptsPlain: flags['accept-plain'] },
-    allowedHosts: flags['allowed-hosts'],
-    denyFile: flags['no-deny-file'] ? (false as const) : flags['deny-file'],
-    electionTimeoutMs: flags['election-timeout-ms'],
-    heartbeatMs: flags['heartbeat-ms'],
-  };
   const resolveSettings = flags['auto-join'] ? resolveAutoJoinSettings : resolveNodeSettings;
   const seeds = flags['auto-join'] ? { peers: flags.peers ?? [], services: flags.join ?? [] } : undefined;
   return {
     settings: {
-      ...resolveSettings(flagSettings, saved, dataDir),
+      ...resolveSettings(toNodeFlags(flags, machine), saved, dataDir),
       dataDir,
       clusterId: flags['cluster-id'],
       networkFile: flags['network-file'],
@@ -55,6 +42,24 @@ export function planNodeRun(
     },
     policy: { seeds, keepsDamagedData: flags['keep-damaged'] === true },
   };
+}
+
+export function toNodeFlags(flags: RunFlags, machine: string | undefined): NodeFlags {
+  return {
+    id: flags.id,
+    name: flags.name,
+    machine,
+    listen: flags.listen,
+    advertise: flags.advertise,
+    peers: flags.peers,
+    join: flags.join && { servers: flags.join, part: getJoinMode(flags) },
+    tls: flags.tls && { files: flags.tls.map(resolvePemPath), acceptsPlain: flags['accept-plain'] },
+    insecure: flags.insecure,
+    allowedHosts: flags['allowed-hosts'],
+    denyFile: flags['no-deny-file'] ? false : flags['deny-file'],
+    electionTimeoutMs: flags['election-timeout-ms'],
+    heartbeatMs: flags['heartbeat-ms'],
+  } satisfies EverySetting & NodeFlags;
 }
 
 /** `none` means that the node waits until an operator adds it. */

@@ -3,10 +3,18 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { toHostPort } from '../../client/addresses.ts';
-import { suggest } from '../../lib/text/suggestion.ts';
+import { type SuggestedFlags, suggest } from '../../lib/text/suggestion.ts';
 import { isLoopback } from '../../node/host-addresses.ts';
+import { getDefaultHeartbeatMs, type NodeFlags } from '../../node/node-settings.ts';
 import type { NodeOptions } from '../../node/open-node.ts';
+import type { EverySetting } from '../../node/startup-settings.ts';
+import { MACHINE_NAMES } from '../../raft/machine/machine-name.ts';
+import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 import { resolveCaDirectory } from './certificates.ts';
+import type { RunFlags } from './run-plan.ts';
+
+/** For a command that replaces a node whose settings were lost with its directory. */
+export const OTHER_FLAGS_REASON = 'add any other flags that it had, such as --deny-file';
 
 export interface UnstartedNode {
   readonly id: string;
@@ -35,31 +43,58 @@ function formatListenAddress({ host, port }: NodeOptions['listen']): string {
 }
 
 /** Returns the steps for a member with an empty directory. A rejoin would need the settings that were in it. */
-export function suggestReplacement(options: NodeOptions, machine: string | undefined): readonly string[] {
-  const { id, dataDir, listen, advertise, peers = [] } = options;
+export function suggestReplacement(settings: NodeFlags, flags: RunFlags): readonly string[] {
+  const { id = 'ID', peers = [] } = settings;
   const others = [
     ...peers.flatMap((peer) => (peer.id === id ? [] : (peer.url ?? []))),
-    ...(options.join?.servers ?? []),
+    ...(settings.join?.servers ?? []),
   ];
-  const [server, tls] = [others.join(',') || 'URL-OF-A-MEMBER', options.tls?.files.join(',')];
-  const insecure = tls === undefined && !isLoopback(listen.host);
-  const address = formatListenAddress(listen);
+  const [server, tls] = [others.join(',') || 'URL-OF-A-MEMBER', settings.tls?.files.join(',')];
   return [
     'Check that its disk is mounted. If the data is gone, and the other nodes have a leader, remove this one and let it join:',
     suggest('config remove', [id, { server, tls }], 'on another node'),
     suggest(
       'node run',
-      [{ id, 'data-dir': dataDir, listen: address, advertise, tls, insecure, machine, join: server }],
+      listJoinFlags(settings, flags, server),
       'in a service, --join replaces --peers and --established',
     ),
     suggest('status', [{ server, tls }], 'if they have no leader'),
   ];
 }
 
+/** Returns the flags with which a node joins through `server`, and keeps its settings. Defaults are left out. */
+export function listJoinFlags(settings: NodeFlags, flags: RunFlags, server: string): readonly SuggestedFlags[] {
+  const defaultMs = DEFAULT_TIMING.electionTimeoutMsMin;
+  const { id = 'ID', name, listen, tls, allowedHosts, electionTimeoutMs = defaultMs, heartbeatMs } = settings;
+  const part = settings.join?.part;
+  const flagsBySetting: EverySetting<never, SuggestedFlags> = {
+    id: { id, 'data-dir': resolve(flags['data-dir']) },
+    listen: { listen: listen === undefined ? 'HOST:PORT' : formatListenAddress(listen) },
+    advertise: { advertise: settings.advertise },
+    name: { name: name !== `node-${id}` && name },
+    tls: { tls: tls?.files.join(','), 'accept-plain': tls?.acceptsPlain },
+    insecure: { insecure: settings.insecure },
+    // A flag cannot hold an empty list. `localhost` means the same, because it is always allowed.
+    allowedHosts: { 'allowed-hosts': allowedHosts && (allowedHosts.join(',') || 'localhost') },
+    denyFile: { 'deny-file': settings.denyFile },
+    electionTimeoutMs: { 'election-timeout-ms': electionTimeoutMs !== defaultMs && electionTimeoutMs },
+    heartbeatMs: { 'heartbeat-ms': heartbeatMs !== getDefaultHeartbeatMs(electionTimeoutMs) && heartbeatMs },
+    // The settings have only the machine's name, but the flag may be its file.
+    machine: { machine: flags.machine ?? (settings.machine !== MACHINE_NAMES[0] && settings.machine) },
+    join: { join: server, learner: part === 'learner', standby: part === 'none' },
+  };
+  const unsavedFlags = { 'keep-damaged': flags['keep-damaged'], 'no-quick-http': flags['no-quick-http'] };
+  return [...Object.values(flagsBySetting), unsavedFlags];
+}
+
 /** Returns the command with which a node without data joins a cluster. The user fills in the placeholders. */
 export function suggestJoinCommand(server = 'URL-OF-A-MEMBER', dataDir = 'DIR', machine?: string): string {
   const tls = isHttpsUrl(server) && 'FILE';
-  return suggest('node run', [{ id: 'ID', 'data-dir': dataDir, listen: 'HOST:PORT', tls, join: server, machine }]);
+  return suggest(
+    'node run',
+    [{ id: 'ID', 'data-dir': dataDir, listen: 'HOST:PORT', tls, join: server, machine }],
+    OTHER_FLAGS_REASON,
+  );
 }
 
 /** Returns the command that adds a removed node again, with `--server` if the data directory lists no peers. */
