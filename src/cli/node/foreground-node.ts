@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { writeSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { RaftError } from '../../lib/errors.ts';
+import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { createSafeLogger, type Logger } from '../../lib/logger.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
@@ -33,10 +33,14 @@ interface Host {
 export async function runForegroundNode(flags: RunFlags, host: Host): Promise<void> {
   const dataDir = resolve(flags['data-dir']);
   const machine = await loadOptionalMachine(flags.machine);
+  const logger = createSafeLogger(createLogger(host.format, flags['output-file']));
   // With these flags the node can start without its saved settings, so an unreadable settings file is tolerated.
   const hasRequiredFlags = flags.id !== undefined && flags.listen !== undefined && flags.machine !== undefined;
   const savedSettings = await readStartupSettings(dataDir).catch((error) => {
     if (!hasRequiredFlags) throw error;
+    logger.warn(
+      `${getErrorMessage(error)} The saved settings are ignored. If the node had other flags, such as --tls or --deny-file, restart it with them.`,
+    );
     return undefined;
   });
   const lacksIdOrAddress = flags.id === undefined || (flags.listen ?? flags.advertise ?? flags.peers) === undefined;
@@ -49,7 +53,6 @@ export async function runForegroundNode(flags: RunFlags, host: Host): Promise<vo
     hasStartedBefore: savedSettings !== undefined,
     command: ['raft node run', ...host.argv.map(quoteShellArg)].join(' '),
   });
-  const logger = createSafeLogger(createLogger(host.format, flags['output-file']));
   if (plaintextWarning !== undefined) logger.warn(plaintextWarning);
   for (const warning of machine?.warnings ?? []) logger.warn(warning);
   for (const name of host.unknownVariables) logger.warn(`${name} is not a setting, and is ignored.`);

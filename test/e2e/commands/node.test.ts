@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -67,6 +67,13 @@ describe('a cluster of one node', () => {
         message: expect.any(String),
       });
     }
+  });
+
+  it('warns if it starts without its damaged settings', async () => {
+    writeFileSync(join(node.dataDir, 'startup.json'), '{}');
+    await node.start('--id', '18446744073709551615', '--listen', new URL(node.url).host, '--machine', 'kv');
+
+    expect((await node.stop('SIGTERM')).stdout).toContain('startup.json is damaged. The saved settings are ignored.');
   });
 });
 
