@@ -2,14 +2,10 @@ import { RaftError } from '../../lib/errors.ts';
 import { editCluster, markEstablished } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { saveMachineFile } from '../../operate/local/cluster-machine.ts';
+import type { ClusterSettings } from '../../operate/local/cluster-settings.ts';
 import { clearLinkFaults } from '../../operate/local/link-faults.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
-import {
-  CLUSTER_DEFAULTS,
-  findRunningCluster,
-  prepareCluster,
-  saveElectionTimeout,
-} from '../../operate/local/prepare.ts';
+import { CLUSTER_DEFAULTS, findRunningCluster, prepareCluster, saveSettings } from '../../operate/local/prepare.ts';
 import { describeMachine } from '../../raft/machine/machine-name.ts';
 import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { nodeId } from '../../raft/model/brands.ts';
@@ -40,13 +36,17 @@ export async function setUpCluster(
       ? undefined
       : await loadSnapshotArgument(flags.restore, flags, note, command).catch(askForMachineIfNeeded);
   if (snapshot !== undefined) requireRestorable(snapshot, machine ?? CLUSTER_DEFAULTS.machine);
+  const settings: Required<ClusterSettings> = {
+    electionTimeoutMs: flags['election-timeout-ms'],
+    allowedHosts: undefined,
+  };
   const options = {
     dir: flags.dir ?? DEFAULT_CLUSTER_DIR,
     count: flags.nodes,
     basePort: flags['base-port'],
     machine,
     machineFile,
-    electionTimeoutMs: flags['election-timeout-ms'],
+    ...settings,
     tls: flags.tls === true,
     isRestore: snapshot !== undefined,
   };
@@ -54,7 +54,7 @@ export async function setUpCluster(
   if (running !== undefined) return { cluster: running, isRunning: true };
   const preparedCluster = await prepareCluster(options);
   await requireLoadableMachine(await saveMachineFile(preparedCluster, machineFile));
-  await saveElectionTimeout(preparedCluster, flags['election-timeout-ms']);
+  await saveSettings(preparedCluster, settings);
   note(describeIgnoredFlags(preparedCluster, options));
   if (snapshot !== undefined) await restoreAllNodes(preparedCluster, snapshot);
   // Mark the nodes that have data as "established", so that an empty data directory is later recognized as data loss.

@@ -8,6 +8,7 @@ import { describeInvalidJson } from '../../lib/text/error-place.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
+import { type ClusterSettings, findInvalidSetting, pickSettings } from './cluster-settings.ts';
 import { CLUSTER_FILE } from './names.ts';
 
 const FORMAT_VERSION = 1;
@@ -16,17 +17,13 @@ const FORMAT_VERSION = 1;
 export const RANDOM_ID_MIN: bigint = 1n << 63n;
 
 /** A cluster that `raft cluster` runs on this host: the content of `cluster.json`, with absolute paths. */
-export interface Cluster {
+export interface Cluster extends ClusterSettings {
   readonly dir: string;
   readonly clusterId: string;
   /** The name of the state machine that the nodes run. */
   readonly machine: string;
   /** The absolute path of the state machine's source file. Undefined for a built-in machine. */
   readonly machineFile?: string | undefined;
-  /** The minimum election timeout of all nodes. Undefined if the user has not chosen one. */
-  readonly electionTimeoutMs?: number | undefined;
-  /** The `--allowed-hosts` of all nodes. Undefined for a cluster from before that flag, which may be behind a proxy. */
-  readonly allowedHosts?: readonly string[] | undefined;
   /**
    * The members at creation, including any that were removed since. The initial nodes always get this list as
    * `--peers`, because a node refuses to start if the list has changed since its data directory was created.
@@ -103,13 +100,13 @@ export function decodeClusterFile(bytes: Uint8Array, dir: string): Cluster {
       suggestions: ['Restore the file from a copy, or choose another directory: --dir DIR'],
     });
   }
-  const { clusterId, machine, machineFile, electionTimeoutMs, allowedHosts, initialPeers, removed = [] } = stored;
+  const { clusterId, machine, machineFile, initialPeers, removed = [] } = stored;
   const nodes = stored.nodes.map(({ joins = null, ...node }) => ({
     ...node,
     joins,
     ...getNodePaths(dir, node.name, node.dataDir),
   }));
-  const settings = { machine, machineFile, electionTimeoutMs, allowedHosts };
+  const settings = { machine, machineFile, ...pickSettings(stored) };
   return { dir, clusterId, ...settings, initialPeers, nodes, removed, unfinished: stored.unfinished };
 }
 
@@ -140,8 +137,7 @@ function isStoredCluster(value: unknown): value is StoredCluster {
     typeof clusterId === 'string' &&
     typeof machine === 'string' &&
     typeof machineFile === 'string' &&
-    (value.electionTimeoutMs === undefined || Number.isInteger(value.electionTimeoutMs)) &&
-    (value.allowedHosts === undefined || isHostList(value.allowedHosts)) &&
+    findInvalidSetting(value) === undefined &&
     Array.isArray(initialPeers) &&
     initialPeers.every(isClusterPeer) &&
     Array.isArray(nodes) &&
@@ -151,10 +147,6 @@ function isStoredCluster(value: unknown): value is StoredCluster {
     Array.isArray(removed) &&
     removed.every((node) => isObjectOrArray(node) && typeof node.id === 'string' && typeof node.name === 'string')
   );
-}
-
-function isHostList(value: unknown): boolean {
-  return Array.isArray(value) && value.length > 0 && value.every((host) => typeof host === 'string');
 }
 
 function isStoredNode(value: unknown): value is StoredNode {

@@ -10,6 +10,7 @@ import { findWorkingDirectory } from '../../lib/sys/working-directory.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { requireMachineArgument } from './cluster-machine.ts';
+import { toSettingFlags } from './cluster-settings.ts';
 import { getLocalCertificatePath, isTlsNode } from './cluster-tls.ts';
 import { JOB_VARIABLE, NETWORK_FILE, NO_JOB } from './names.ts';
 import { STOP_GRACE_MS } from './stop-nodes.ts';
@@ -61,7 +62,7 @@ export async function launchNodes(
       const args = [
         ...programArgs,
         ...buildNodeArgs(cluster, output.node, mode),
-        ...buildHostArgs(cluster, programArgs),
+        ...buildSettingArgs(cluster, programArgs),
       ];
       return { ...spawnNode(execa, output, args, mode), credentials: cluster.credentials };
     });
@@ -166,16 +167,16 @@ function buildNodeArgs(cluster: Cluster, node: ClusterNode, mode: LaunchMode): r
     `--network-file=${join(cluster.dir, NETWORK_FILE)}`,
     ...(isTlsNode(node) ? ['--tls', getLocalCertificatePath(cluster, node)] : []),
     ...buildMembershipArgs(cluster, node),
-    ...(cluster.electionTimeoutMs === undefined ? [] : [`--election-timeout-ms=${cluster.electionTimeoutMs}`]),
     ...(node.established ? ['--established'] : []),
     ...(mode === 'supervised' ? ['--supervised'] : []),
   ];
 }
 
 /** Another program may be a release without `--allowed-hosts`. If it has the flag, it uses its saved setting. */
-function buildHostArgs({ allowedHosts }: Cluster, programArgs: readonly string[]): readonly string[] {
+function buildSettingArgs(cluster: Cluster, programArgs: readonly string[]): readonly string[] {
   const isThisProgram = programArgs.at(-1) === process.argv[1];
-  return isThisProgram && allowedHosts !== undefined ? [`--allowed-hosts=${allowedHosts.join(',')}`] : [];
+  const flags = toSettingFlags(isThisProgram ? cluster : { ...cluster, allowedHosts: undefined });
+  return Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
 }
 
 /** Returns `--listen`, plus `--peers` for an initial member or `--join` for a node that was added later. */

@@ -1,11 +1,12 @@
+import { isDeepStrictEqual } from 'node:util';
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { STATUS_TIMEOUT_MS } from '../../lib/limits.ts';
 import { type SuggestedFlags, suggest } from '../../lib/text/suggestion.ts';
-import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 import { createCluster, editCluster, readCluster } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { requireSameMachine } from './cluster-machine.ts';
+import { type ClusterSettings, pickSettings, toSettingFlags } from './cluster-settings.ts';
 import { isTlsNode } from './cluster-tls.ts';
 import { isShadowed } from './copied-cluster.ts';
 import { findFreePorts, isPortFree, PORT_MAX } from './free-ports.ts';
@@ -13,7 +14,7 @@ import { listLiveNodes, type ProcessLookup } from './node-process.ts';
 import { canResumeRestore } from './unfinished.ts';
 
 /** The flags of `raft cluster up`. `count` and `basePort` are ignored if the cluster already exists. */
-export interface ClusterUpOptions {
+export interface ClusterUpOptions extends ClusterSettings {
   readonly dir: string;
   /** Number of nodes, 1 to `MEMBERS_MAX`. */
   readonly count: number | undefined;
@@ -22,7 +23,6 @@ export interface ClusterUpOptions {
   /** The name of the state machine that the nodes run. */
   readonly machine: string | undefined;
   readonly machineFile?: string | undefined;
-  readonly electionTimeoutMs?: number | undefined;
   readonly tls?: boolean;
   /** A restore needs a new cluster, or one whose restore was interrupted. */
   readonly isRestore?: boolean;
@@ -65,11 +65,11 @@ export async function findRunningCluster(options: ClusterUpOptions): Promise<Clu
 
 export function requireSameSettings(cluster: Cluster, options: ClusterUpOptions, isRunning: boolean): void {
   assertFlagsMatchCluster(cluster, options);
-  const savedMs = cluster.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;
-  const { electionTimeoutMs = savedMs, machineFile = cluster.machineFile } = options;
+  const { machineFile = cluster.machineFile } = options;
+  const changedFlags = Object.entries(toSettingFlags(options, cluster)).map(([flag, value]) => `--${flag} ${value}`);
   const differing = [
     ...compareLayout(cluster, options).differing,
-    ...(isRunning && electionTimeoutMs !== savedMs ? [`--election-timeout-ms ${electionTimeoutMs}`] : []),
+    ...(isRunning ? changedFlags : []),
     ...(isRunning && machineFile !== cluster.machineFile ? [`--machine ${machineFile}`] : []),
   ];
   if (differing.length === 0) return;
@@ -99,10 +99,12 @@ export function compareLayout(
   return { hasOtherSize, hasOtherPorts, firstPort, differing };
 }
 
-/** Saves the election timeout that each node gets at its next start. Does nothing without a timeout. */
-export async function saveElectionTimeout(cluster: Cluster, electionTimeoutMs: number | undefined): Promise<void> {
-  if (electionTimeoutMs === undefined || electionTimeoutMs === cluster.electionTimeoutMs) return;
-  await editCluster(cluster, async (current) => ({ ...current, electionTimeoutMs }));
+/** Saves the given settings, which each node gets at its next start, and keeps the others. */
+export async function saveSettings(cluster: Cluster, settings: ClusterSettings): Promise<void> {
+  await editCluster(cluster, async (current) => {
+    const updated = { ...current, ...pickSettings(settings) };
+    return isDeepStrictEqual(updated, current) ? current : updated;
+  });
 }
 
 async function createNewCluster(options: ClusterUpOptions): Promise<Cluster> {
@@ -137,11 +139,12 @@ function assertFlagsMatchCluster(cluster: Cluster, { machine, machineFile, tls }
 
 async function assertNoNodeRunning(
   cluster: Cluster,
-  { machineFile, electionTimeoutMs }: ClusterUpOptions,
+  { machineFile, ...settings }: ClusterUpOptions,
   processLookup: ProcessLookup | undefined,
 ): Promise<void> {
   const running = await listLiveNodes(cluster, processLookup);
   if (running.length === 0) return;
+  const changedFlags = toSettingFlags(settings, cluster);
   const names = running.map((node) => node.name).join(', ');
   throw new RaftError('already-running', `The cluster in ${cluster.dir} is already running: ${names}.`, {
     suggestions: [
@@ -149,9 +152,9 @@ async function assertNoNodeRunning(
       ...(machineFile === undefined
         ? []
         : [`Upgrade it node by node: ${suggest('cluster restart', [{ machine: machineFile }])}`]),
-      electionTimeoutMs === undefined || electionTimeoutMs === cluster.electionTimeoutMs
+      Object.keys(changedFlags).length === 0
         ? `Stop it: ${suggest('cluster down')}`
-        : `To change its timeout: ${suggest('cluster down')} && ${suggest('cluster up', [{ 'election-timeout-ms': electionTimeoutMs }])}`,
+        : `To change its settings: ${suggest('cluster down')} && ${suggest('cluster up', [changedFlags])}`,
     ],
   });
 }
@@ -180,7 +183,12 @@ export function getNodePort(node: Pick<ClusterNode, 'url'>): number {
   return Number(new URL(node.url).port);
 }
 
-/** Returns the `raft cluster up` flags that give a new cluster the same TLS setting and state machine as this one. */
-export function getInheritedFlags({ nodes, machine, machineFile }: Cluster): SuggestedFlags {
-  return { tls: nodes.some(isTlsNode), machine: machine !== CLUSTER_DEFAULTS.machine && (machineFile ?? machine) };
+/** Returns the `raft cluster up` flags that give a new cluster the same settings and state machine as this one. */
+export function getInheritedFlags({ nodes, machine, machineFile, ...settings }: Cluster): SuggestedFlags {
+  return {
+    tls: nodes.some(isTlsNode),
+    machine: machine !== CLUSTER_DEFAULTS.machine && (machineFile ?? machine),
+    // `raft cluster up` has no flag for the allowed hosts.
+    ...toSettingFlags({ ...settings, allowedHosts: undefined }, {}),
+  };
 }

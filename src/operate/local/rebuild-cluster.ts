@@ -9,6 +9,7 @@ import { readStartupSettings, type StartupSettings } from '../../node/startup-se
 import { LOG_DIRECTORY, listOldDataDirectories, NODE_FILE, STAGING_DIRECTORY } from '../../raft/storage/layout.ts';
 import { readPredecessorIn } from '../recovery/read-survivor.ts';
 import { type Cluster, type ClusterNode, type ClusterPeer, getNodePaths, RANDOM_ID_MIN } from './cluster-format.ts';
+import { pickSettings } from './cluster-settings.ts';
 import { readLastLines } from './output.ts';
 
 /** What a node prints at each start. Only this identifies one whose directory is gone. */
@@ -47,8 +48,7 @@ export async function rebuildCluster(dir: string): Promise<Cluster | undefined> 
     const established = hasPeers || identity !== undefined || !(await hasNoNodeFiles(paths.dataDir));
     nodes.push({ ...address, name, ...paths, established, joins: isInitial ? null : part });
   }
-  const { machine, electionTimeoutMs, allowedHosts } = settings;
-  return { dir, clusterId, machine, electionTimeoutMs, allowedHosts, initialPeers, nodes, removed: [] };
+  return { dir, clusterId, machine: settings.machine, ...pickSettings(settings), initialPeers, nodes, removed: [] };
 }
 
 async function readNodeFiles(dir: string, name: string) {

@@ -42,7 +42,7 @@ it.concurrent('the election timeout is remembered, also for added nodes, until i
   await cluster.do(`${UP.join(' ')} -n 1 --election-timeout-ms 1200`, 'cluster down', 'cluster up -d', 'cluster add');
   expect(await fetchTimeouts()).toEqual([1_200, 1_200]);
 
-  expect((await cluster.run(...UP, '--election-timeout-ms', '900')).stderr).toContain('To change its timeout');
+  expect((await cluster.run(...UP, '--election-timeout-ms', '900')).stderr).toContain('To change its settings');
   await cluster.do('cluster down', 'cluster up -d --election-timeout-ms 900');
   expect(await fetchTimeouts()).toEqual([900, 900]);
 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
-import { type ClusterUpOptions, requireSameSettings } from '../../../src/operate/local/prepare.ts';
+import { type ClusterUpOptions, getInheritedFlags, requireSameSettings } from '../../../src/operate/local/prepare.ts';
 import { DEFAULT_TIMING } from '../../../src/raft/model/timing.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
@@ -22,4 +22,13 @@ it.each<[Partial<ClusterUpOptions>, running: boolean, stopped: boolean]>([
     if (isAccepted) check();
     else expect(check).toThrow(expect.objectContaining({ code: 'configuration' }));
   }
+});
+
+it('suggests another cluster with the same settings', async () => {
+  const cluster = await createCluster(temporaryDirectory(), { machine: 'echo', ports: [7000] });
+  expect(getInheritedFlags({ ...cluster, electionTimeoutMs: 999 })).toEqual({
+    tls: false,
+    machine: 'echo',
+    'election-timeout-ms': '999',
+  });
 });
