@@ -116,6 +116,11 @@ export function hasOtherFormat(bytes: Uint8Array): boolean {
   return isObjectOrArray(stored) && Number(stored.formatVersion) > FORMAT_VERSION;
 }
 
+/** Returns an id or an address that several nodes have. */
+export function findRepeat(nodes: readonly ClusterPeer[]): string | undefined {
+  return nodes.flatMap(({ id, url }) => [id, url]).find((value, position, all) => all.indexOf(value) < position);
+}
+
 export function getNodePaths(
   dir: string,
   name: string,

@@ -1,28 +1,29 @@
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { openDataDirectory, openDataDisk } from '../../../src/node/data-directory.ts';
 import { saveStartupSettings } from '../../../src/node/startup-settings.ts';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
+import { READD_ADVICE } from '../../../src/operate/local/names.ts';
 import { rebuildCluster } from '../../../src/operate/local/rebuild-cluster.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-/** Creates the files that three nodes leave after one run. */
-async function createFiles(allowedHosts = ['localhost']) {
-  const { dir, clusterId, nodes } = await createCluster(temporaryDirectory(), { machine: 'kv', ports: [1, 2, 3] });
-  const peers = nodes.map(({ id, url }) => ({ id: nodeId(id), url }));
+/** Creates the files that nodes leave after one run. Only the last three are members. */
+async function createFiles(allowedHosts = ['localhost'], ports = [1, 2, 3]) {
+  const { dir, clusterId, nodes } = await createCluster(temporaryDirectory(), { machine: 'kv', ports });
+  const peers = nodes.slice(-3).map(({ id, url }) => ({ id: nodeId(id), url }));
   for (const [i, { name, url, dataDir: directory, outputPath, ...node }] of nodes.entries()) {
     const [id, disk] = [nodeId(node.id), await openDataDisk(directory)];
     await (
       await openDataDirectory({ disk, directory, id, name, clusterId, blankDirectory: 'initialize' }, peers)
     ).store.close();
-    const timing = { electionTimeoutMs: 250, heartbeatMs: 50 };
+    const timing = { electionTimeoutMs: 250 + i, heartbeatMs: 50 };
     await saveStartupSettings(disk, {
       id,
       name,
       machine: 'kv',
-      listen: { host: '127.0.0.1', port: i + 1 },
+      listen: { host: '127.0.0.1', port: Number(new URL(url).port) },
       allowedHosts,
       ...timing,
     });
@@ -58,4 +59,44 @@ it('refuses if it cannot identify a log, and for nodes that were started by hand
   remove('node1.out', 'node1/node.json', 'node1/startup.json');
   expect(await rebuildCluster(dir)).toBeUndefined();
   expect(await rebuildCluster((await createFiles([])).dir)).toBeUndefined();
+});
+
+it('ignores copies and stray outputs, unless a member is missing', async () => {
+  const { dir, nodes, remove } = await createFiles();
+  for (const name of ['crash.out', 'copy.out']) cpSync(join(dir, 'node1.out'), join(dir, name));
+  cpSync(join(dir, 'node1'), join(dir, 'copy'), { recursive: true });
+  writeFileSync(join(dir, 'nohup.out'), 'text\n');
+  expect((await rebuildCluster(dir))?.nodes).toEqual(nodes);
+  remove('node1');
+  expect((await rebuildCluster(dir))?.nodes).toEqual(nodes);
+  renameSync(join(dir, 'node1.out'), join(dir, 'crash.out'));
+  remove('copy');
+  expect(await rebuildCluster(dir)).toBeUndefined();
+});
+
+it.each([
+  [[3, 1, 2, 3], []],
+  [[3, 1, 2, 3], ['node1']],
+  [[3, 1, 2, 3], ['node4']],
+  [[4, 4, 1, 2, 3], []],
+])('drops the removed nodes that share one of the ports %j, without %j', async (ports, paths) => {
+  const { dir, nodes, remove } = await createFiles(undefined, ports);
+  remove(...paths);
+  const removed = nodes.slice(0, -3).map(({ id, name }) => ({ id, name }));
+  expect(await rebuildCluster(dir)).toMatchObject({ nodes: nodes.slice(-3), removed });
+});
+
+it('does not let the logs of a minority decide who has a port', async () => {
+  const { dir, remove } = await createFiles(undefined, [3, 1, 2, 3]);
+  remove('node2', 'node3');
+  expect(await rebuildCluster(dir)).toBeUndefined();
+  appendFileSync(join(dir, 'node1.out'), `TIME info ${READD_ADVICE} raft node rejoin\nTIME info node1 has stopped\n`);
+  expect(await rebuildCluster(dir)).toMatchObject({ removed: [{ name: 'node1' }] });
+});
+
+it('does not take the outdated settings of a removed node', async () => {
+  const { dir } = await createFiles(undefined, [1, 2, 3, 4]);
+  utimesSync(join(dir, 'node1/startup.json'), 1, 1);
+  const cluster = await rebuildCluster(dir);
+  expect(cluster?.electionTimeoutMs).toBeGreaterThan(250);
 });
