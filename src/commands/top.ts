@@ -10,6 +10,7 @@ import { createLocalNodeFiles } from '../cli/node/local-node-files.ts';
 import type { TopExit } from '../cli/tui/top/run-top.ts';
 import { createUsageError } from '../lib/errors.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
+import { holdFileWarnings } from '../operate/local/file-warnings.ts';
 import { createRemoteActions, createTopActions } from '../operate/local/node-actions.ts';
 import { type WatchClusterOptions, watchCluster } from '../operate/monitor/watch-cluster.ts';
 import { readRecording } from '../operate/recording/read-recording.ts';
@@ -78,6 +79,7 @@ addresses, but no keys or values.`;
           const actions = foreignPoller || flags['read-only'] ? undefined : allActions;
           const nodeFiles = localCluster && createLocalNodeFiles(localCluster);
           const serverFlags = foreignPoller ? undefined : { server: servers, tls: flags.tls };
+          using _warnings = holdFileWarnings();
           exitReason = await runTop({ samples: overviews, intervalMs, actions, nodeFiles, serverFlags });
         } else if (isRecording && !this.jsonEnabled()) {
           this.note('Recording until Ctrl-C.');

@@ -28,8 +28,6 @@ type Access = 'read' | 'change';
 export async function findCluster(flags: RequestFlags, access: Access = 'change'): Promise<TargetCluster> {
   const cluster = await resolveCluster(flags);
   const local = cluster.localCluster && { ...cluster.localCluster, credentials: cluster.credentials };
-  if (local?.fileProblem !== undefined)
-    printWarning(`${local.fileProblem} The nodes were found by their own files. raft cluster start writes it anew.`);
   if (local && access === 'change') await rejectShadowed(local, { timeoutMs: flags.timeout });
   else if (local && (await isShadowed(local, STATUS_TIMEOUT_MS)))
     printWarning(`${describeShadowed(local)} This command reads from the running nodes, as with --server.`);

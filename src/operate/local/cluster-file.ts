@@ -23,12 +23,15 @@ import {
   type ClusterNode,
   decodeClusterFile,
   encodeClusterFile,
+  findRepeat,
   getNodePaths,
   hasOtherFormat,
+  listUnknownKeys,
   RANDOM_ID_MIN,
 } from './cluster-format.ts';
 import { ensureClusterCredentials } from './cluster-tls.ts';
 import { rejectShadowed } from './copied-cluster.ts';
+import { warnOfClusterFile } from './file-warnings.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR } from './names.ts';
 
 /** How long to wait for another command that is editing `cluster.json`. */
@@ -55,8 +58,8 @@ export interface ClusterPlan extends Pick<Cluster, 'machine' | 'machineFile'> {
  */
 export async function readCluster(directory: string): Promise<Cluster | undefined> {
   const dir = resolve(directory);
-  const cluster = await loadCluster(dir);
-  if (cluster !== undefined) return cluster;
+  const loaded = await loadCluster(dir);
+  if (loaded !== undefined) return loaded.cluster;
   const names = await readdir(dir).catch((error) => throwUnlessMissing(error, dir));
   // Other hidden files count here: a home directory or a checkout may have no others.
   const unrelatedFile = names?.find((name) => !PLACEHOLDER_FILES.includes(name) && !TEMPORARY_FILE_PATTERN.test(name));
@@ -68,15 +71,24 @@ export async function readCluster(directory: string): Promise<Cluster | undefine
   );
 }
 
+interface LoadedCluster {
+  readonly cluster: Cluster;
+  readonly isRebuilt: boolean;
+  /** Whether the file may have an edit that `cluster` lacks. */
+  readonly needsCopy: boolean;
+}
+
 /** Reads `cluster.json` or, if that is lost or damaged, what the nodes have saved. */
-async function loadCluster(dir: string): Promise<Cluster | undefined> {
+async function loadCluster(dir: string): Promise<LoadedCluster | undefined> {
   const path = join(dir, CLUSTER_FILE);
   const bytes = await readFile(path).catch((error) => throwUnlessMissing(error, dir));
   const rebuild = async (fileProblem: string) => {
     if (bytes === undefined && !(await readdir(dir).catch(() => [])).some((name) => name.endsWith('.out')))
       return undefined;
     const cluster = await (await import('./rebuild-cluster.ts')).rebuildCluster(dir);
-    return cluster && (await ensureClusterCredentials({ ...cluster, fileProblem }));
+    if (cluster === undefined) return undefined;
+    warnOfClusterFile(`${fileProblem} The nodes were found by their own files. raft cluster start writes it anew.`);
+    return { cluster: await ensureClusterCredentials(cluster), isRebuilt: true, needsCopy: bytes !== undefined };
   };
   if (bytes === undefined) return await rebuild(`${path} is missing.`);
   let cluster: Cluster;
@@ -85,7 +97,11 @@ async function loadCluster(dir: string): Promise<Cluster | undefined> {
   } catch (error) {
     return (hasOtherFormat(bytes) ? undefined : await rebuild(toRaftError(error).message)) ?? Promise.reject(error);
   }
-  return await ensureClusterCredentials(cluster);
+  const [unknownKeys, repeat] = [listUnknownKeys(bytes), findRepeat(cluster.nodes)];
+  for (const key of unknownKeys) warnOfClusterFile(`${path} has the unknown key "${key}", which is ignored.`);
+  if (repeat !== undefined)
+    warnOfClusterFile(`${path} lists ${repeat} for several nodes. Edit it, and keep only the member.`);
+  return { cluster: await ensureClusterCredentials(cluster), isRebuilt: false, needsCopy: unknownKeys.length > 0 };
 }
 
 /** Reads `cluster.json` without issuing missing certificates. Returns undefined if it cannot be read. */
@@ -128,17 +144,24 @@ export async function editCluster(
   try {
     const loaded = await loadCluster(dir);
     if (loaded === undefined) throw new MissingClusterError('no-such-file', `There is no cluster in ${dir}.`);
-    const { fileProblem, ...before } = loaded;
-    const after = await edit(before);
-    if (after === before && fileProblem === undefined) return before;
-    // The file may have been edited by hand, and have what the nodes do not know.
-    if (fileProblem !== undefined && existsSync(join(dir, CLUSTER_FILE)))
-      await copyFile(join(dir, CLUSTER_FILE), join(dir, `${CLUSTER_FILE}.damaged`));
-    await writeFileAtomic(join(dir, CLUSTER_FILE), [encodeClusterFile(after)], { overwrite: true });
+    const after = await edit(loaded.cluster);
+    if (after === loaded.cluster && !loaded.isRebuilt) return after;
+    const path = join(dir, CLUSTER_FILE);
+    const copy = loaded.needsCopy ? await keepCopy(path) : undefined;
+    await writeFileAtomic(path, [encodeClusterFile(after)], { overwrite: true });
+    if (copy !== undefined) warnOfClusterFile(`Replaced ${path}. The old file, with any edits, is now ${copy}.`);
     return await ensureClusterCredentials(after);
   } finally {
     await lock.release();
   }
+}
+
+/** Returns the path of the copy. An earlier copy stays, because it may hold another edit. */
+async function keepCopy(path: string): Promise<string> {
+  let copy = `${path}.damaged`;
+  for (let number = 2; existsSync(copy); number++) copy = `${path}.damaged-${number}`;
+  await copyFile(path, copy);
+  return copy;
 }
 
 /** Marks the nodes that have data as `established`. From then on, an empty data directory means data loss. */

@@ -8,7 +8,7 @@ import { describeInvalidJson } from '../../lib/text/error-place.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
-import { type ClusterSettings, findInvalidSetting, pickSettings } from './cluster-settings.ts';
+import { type ClusterSettings, findInvalidSetting, pickSettings, SETTING_KEYS } from './cluster-settings.ts';
 import { CLUSTER_FILE } from './names.ts';
 
 const FORMAT_VERSION = 1;
@@ -35,8 +35,6 @@ export interface Cluster extends ClusterSettings {
   readonly removed: readonly Pick<ClusterNode, 'id' | 'name'>[];
   /** The command that is replacing the nodes' files, or was interrupted. */
   readonly unfinished?: { readonly type: 'restore' } | UnfinishedRecovery | undefined;
-  /** Set if the cluster was rebuilt from its nodes' files: what is wrong with `cluster.json`. Not stored in the file. */
-  readonly fileProblem?: string | undefined;
   /** The admin certificate that CLI commands use. Undefined for a cluster without TLS. Not stored in the file. */
   readonly credentials?: Credentials | undefined;
 }
@@ -75,12 +73,12 @@ interface StoredNode extends Omit<ClusterNode, 'outputPath' | 'joins'> {
   readonly joins?: ClusterNode['joins'];
 }
 
-interface StoredCluster extends Omit<Cluster, 'dir' | 'nodes' | 'removed' | 'credentials' | 'fileProblem'> {
+interface StoredCluster extends Omit<Cluster, 'dir' | 'nodes' | 'removed' | 'credentials'> {
   readonly nodes: readonly StoredNode[];
   readonly removed?: Cluster['removed'];
 }
 
-export function encodeClusterFile({ dir, nodes, credentials: _, fileProblem: _problem, ...cluster }: Cluster): string {
+export function encodeClusterFile({ dir, nodes, credentials: _, ...cluster }: Cluster): string {
   const stored: StoredCluster = {
     ...cluster,
     nodes: nodes.map(({ outputPath: _, ...node }) => ({ ...node, dataDir: relative(dir, node.dataDir) })),
@@ -90,16 +88,14 @@ export function encodeClusterFile({ dir, nodes, credentials: _, fileProblem: _pr
 
 /** Decodes and validates the `cluster.json` of `dir`, which users may have edited by hand. Throws `configuration`. */
 export function decodeClusterFile(bytes: Uint8Array, dir: string): Cluster {
-  const stored = tryParseJson(decodeTextFile(bytes));
-  if (!isStoredCluster(stored)) {
-    const reason =
-      stored === undefined
-        ? `it is not JSON: ${describeInvalidJson(bytes)}`
-        : 'it is damaged, or from another version of raft';
+  const json = tryParseJson(decodeTextFile(bytes));
+  const reason = json === undefined ? `it is not JSON: ${describeInvalidJson(bytes)}` : describeInvalidContent(json);
+  if (reason !== undefined) {
     throw new RaftError('configuration', `Could not use ${join(dir, CLUSTER_FILE)}: ${reason}.`, {
-      suggestions: ['Restore the file from a copy, or choose another directory: --dir DIR'],
+      suggestions: ['Correct the file, restore it from a copy, or choose another directory: --dir DIR'],
     });
   }
+  const stored = json as unknown as StoredCluster;
   const { clusterId, machine, machineFile, initialPeers, removed = [] } = stored;
   const nodes = stored.nodes.map(({ joins = null, ...node }) => ({
     ...node,
@@ -108,6 +104,12 @@ export function decodeClusterFile(bytes: Uint8Array, dir: string): Cluster {
   }));
   const settings = { machine, machineFile, ...pickSettings(stored) };
   return { dir, clusterId, ...settings, initialPeers, nodes, removed, unfinished: stored.unfinished };
+}
+
+/** Lists the keys of a valid file that decoding ignores, such as a misspelled setting. */
+export function listUnknownKeys(bytes: Uint8Array): readonly string[] {
+  const known = [...Object.keys(CLUSTER_CHECKS), ...SETTING_KEYS];
+  return Object.keys(tryParseJson(decodeTextFile(bytes)) ?? {}).filter((key) => !known.includes(key));
 }
 
 /** Whether a file that cannot be decoded may be the intact file of a later release. */
@@ -134,41 +136,52 @@ export function isNodeName(text: string): boolean {
   return /^[\w.-]+$/.test(text);
 }
 
-function isStoredCluster(value: unknown): value is StoredCluster {
-  if (!isObjectOrArray(value)) return false;
-  const { formatVersion, clusterId, machine, machineFile = '', initialPeers, nodes, removed = [] } = value;
-  return (
-    formatVersion === FORMAT_VERSION &&
-    typeof clusterId === 'string' &&
-    typeof machine === 'string' &&
-    typeof machineFile === 'string' &&
-    findInvalidSetting(value) === undefined &&
-    Array.isArray(initialPeers) &&
-    initialPeers.every(isClusterPeer) &&
-    Array.isArray(nodes) &&
-    nodes.length > 0 &&
-    nodes.length <= MEMBERS_MAX &&
-    nodes.every(isStoredNode) &&
-    Array.isArray(removed) &&
-    removed.every((node) => isObjectOrArray(node) && typeof node.id === 'string' && typeof node.name === 'string')
-  );
+type Checks<Key extends string = string> = Readonly<Record<Key, (value: unknown) => boolean>>;
+
+const isString = (value: unknown) => typeof value === 'string';
+
+const CLUSTER_CHECKS: Checks<'formatVersion' | Exclude<keyof StoredCluster, keyof ClusterSettings>> = {
+  formatVersion: (version) => version === FORMAT_VERSION,
+  clusterId: isString,
+  machine: isString,
+  machineFile: (path = '') => isString(path),
+  initialPeers: Array.isArray,
+  nodes: (nodes) => Array.isArray(nodes) && nodes.length > 0 && nodes.length <= MEMBERS_MAX,
+  removed: (nodes = []) => Array.isArray(nodes),
+  unfinished: () => true,
+};
+
+const PEER_CHECKS: Checks<keyof ClusterPeer> = {
+  id: (id) => isString(id) && parseNodeId(id) !== undefined,
+  url: (url) => isString(url) && URL.canParse(url),
+};
+
+const NODE_CHECKS: Checks<keyof StoredNode> = {
+  ...PEER_CHECKS,
+  name: (name) => isString(name) && isNodeName(name),
+  dataDir: isString,
+  established: (value) => typeof value === 'boolean',
+  joins: (part = null) => part === null || part === 'voter' || part === 'learner',
+};
+
+/** Returns a clause that names the first wrong key. Undefined if the value is a `StoredCluster`. */
+function describeInvalidContent(json: unknown): string | undefined {
+  if (!isObjectOrArray(json)) return 'it is not a JSON object';
+  if (Number(json.formatVersion) > FORMAT_VERSION) return 'its formatVersion is from a later version of raft';
+  const listInvalidItems = (key: string, checks: Checks) =>
+    (Array.isArray(json[key]) ? json[key] : []).flatMap((item, position) =>
+      listInvalidKeys(item, checks).map((itemKey) => `${key}[${position}].${itemKey}`),
+    );
+  const [key] = [
+    ...listInvalidKeys(json, CLUSTER_CHECKS),
+    ...listInvalidItems('initialPeers', PEER_CHECKS),
+    ...listInvalidItems('nodes', NODE_CHECKS),
+    ...listInvalidItems('removed', { id: isString, name: isString }),
+    findInvalidSetting(json),
+  ];
+  return key && `it has no valid value for ${key}`;
 }
 
-function isStoredNode(value: unknown): value is StoredNode {
-  if (!isObjectOrArray(value)) return false;
-  const { name, dataDir, established, joins = null } = value;
-  return (
-    isClusterPeer(value) &&
-    typeof name === 'string' &&
-    isNodeName(name) &&
-    typeof dataDir === 'string' &&
-    typeof established === 'boolean' &&
-    (joins === null || joins === 'voter' || joins === 'learner')
-  );
-}
-
-function isClusterPeer(value: unknown): value is ClusterPeer {
-  if (!isObjectOrArray(value)) return false;
-  const { id, url } = value;
-  return typeof id === 'string' && parseNodeId(id) !== undefined && typeof url === 'string' && URL.canParse(url);
+function listInvalidKeys(value: unknown, checks: Checks): readonly string[] {
+  return Object.entries(checks).flatMap(([key, isValid]) => (isObjectOrArray(value) && isValid(value[key]) ? [] : key));
 }

@@ -31,7 +31,7 @@ const SETTINGS: Record<SharedKey, Setting> = {
   },
 };
 
-const SETTING_KEYS = Object.keys(SETTINGS) as readonly SharedKey[];
+export const SETTING_KEYS = Object.keys(SETTINGS) as readonly SharedKey[];
 
 function listGivenKeys(source: Partial<Record<SharedKey, unknown>>): readonly SharedKey[] {
   return SETTING_KEYS.filter((key) => source[key] !== undefined);

@@ -19,6 +19,11 @@ it('a new local cluster refuses other hosts, also on a node that is added later'
   expect(await cluster.run('cluster', 'up', '-n', '1', '--base-port', '0', '-d')).toMatchObject({ code: 0 });
   expect(await cluster.run('cluster', 'add')).toMatchObject({ code: 0 });
   expect(await askForOtherHost(cluster)).toEqual([403, 403]);
+
+  const file = join(cluster.dir, 'cluster.json');
+  writeFileSync(file, readFileSync(file, 'utf8').replace('"localhost"', '"localhost", "other.example",'));
+  const { stderr } = await cluster.run('cluster', 'start');
+  expect(stderr).toMatch(/^Warning: .* line 7, column 3\..*\nWarning: Replaced .*cluster\.json\.damaged\.\n$/);
 });
 
 it('a local cluster of an earlier release still serves them', async () => {

@@ -1,9 +1,19 @@
-import { appendFileSync, cpSync, mkdirSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { openDataDirectory, openDataDisk } from '../../../src/node/data-directory.ts';
 import { saveStartupSettings } from '../../../src/node/startup-settings.ts';
-import { createCluster } from '../../../src/operate/local/cluster-file.ts';
+import { createCluster, markEstablished, readCluster } from '../../../src/operate/local/cluster-file.ts';
+import { setFileWarningListener } from '../../../src/operate/local/file-warnings.ts';
 import { READD_ADVICE } from '../../../src/operate/local/names.ts';
 import { rebuildCluster } from '../../../src/operate/local/rebuild-cluster.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
@@ -99,4 +109,37 @@ it('does not take the outdated settings of a removed node', async () => {
   utimesSync(join(dir, 'node1/startup.json'), 1, 1);
   const cluster = await rebuildCluster(dir);
   expect(cluster?.electionTimeoutMs).toBeGreaterThan(250);
+});
+
+it('reports each mistake in cluster.json once, and keeps each edit in a copy that it names', async () => {
+  const { dir } = await createFiles();
+  const path = join(dir, 'cluster.json');
+  const text = readFileSync(path, 'utf8');
+  const mistakes = [
+    ['"localhost"', '"localhost",', 'line 7, column 3'],
+    ['"localhost"', "'localhost'", 'line 6, column 5'],
+    ['"localhost"', '"localhost" // comment', 'line 6, column 17'],
+    ['"localhost"', '"localhost', 'line 6, column 15'],
+    ['"localhost"', '"local\\host"', 'line 6, column 12'],
+    ['"kv",', '"kv"', 'line 5, column 3'],
+    ['"kv"', 'kv', 'line 4, column 14'],
+    [text, '', 'line 1, column 1'],
+    ['"localhost"', '1', 'no valid value for allowedHosts'],
+    ['"name": "node2"', '"name": 2', 'no valid value for nodes[1].name'],
+    ['allowedHosts', 'allowedHost', 'unknown key "allowedHost"'],
+  ] as const;
+  onTestFinished(() => setFileWarningListener(undefined));
+  for (const [position, [from, to, expected]] of mistakes.entries()) {
+    const warnings: string[] = [];
+    setFileWarningListener((message) => warnings.push(message));
+    writeFileSync(path, text.replace(from, to));
+    await readCluster(dir);
+    expect(warnings).toEqual([expect.stringContaining(expected)]);
+
+    await markEstablished({ dir });
+    await readCluster(dir);
+    const copy = `${path}.damaged${position === 0 ? '' : `-${position + 1}`}`;
+    expect(warnings.slice(1)).toEqual([`Replaced ${path}. The old file, with any edits, is now ${copy}.`]);
+    expect(readFileSync(copy, 'utf8')).toBe(text.replace(from, to));
+  }
 });
