@@ -21,6 +21,7 @@ import { readNodeIdentity } from '../../node/data-directory.ts';
 import type { JoinSuffrage } from '../../node/join/decide-step.ts';
 import { requireSavedMachine } from '../../node/node-settings.ts';
 import { findClusterToRejoin, readRecordedPeers } from '../../node/recovery/find-cluster.ts';
+import { describeMissingWrites, type MissingWrites } from '../../node/recovery/missing-writes.ts';
 import { prepareRejoin } from '../../node/recovery/rejoin.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
 import { editCluster, readCluster, requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
@@ -84,7 +85,7 @@ runs in the foreground.`;
     if (name === LEADER_ALIAS && node.name !== name)
       await rejectFormerLeaderName(await fetchClusterView(targetCluster, CLIENT_TIMEOUT_MS), [name]);
     const certificate = await loadCredentials(isTlsNode(node) ? [getLocalCertificatePath(cluster, node)] : undefined);
-    const { oldDataDir, join } = await prepareRejoin({
+    const { oldDataDir, missingWrites, join } = await prepareRejoin({
       dataDir: node.dataDir,
       id: node.id,
       machine: cluster.machine,
@@ -96,7 +97,7 @@ runs in the foreground.`;
       withProgress: this.withProgress,
       warn: this.noteText,
     });
-    this.note(`The old data is in ${oldDataDir}.`);
+    this.#noteOldData(oldDataDir, missingWrites);
     const memberKind: JoinSuffrage = join.part === 'learner' ? 'learner' : 'voter';
     // If `established` stayed true, the empty data directory would count as data loss.
     const resetNode = { ...node, joins: memberKind, established: false };
@@ -110,7 +111,9 @@ runs in the foreground.`;
       withProgress: this.withProgress,
     });
     const status = await readLocalClusterStatus(updatedCluster, [resetNode]);
-    this.printResult(status, () => renderClusterTable(status, new Map([[node.id, memberKind]]), 'membership'));
+    this.printResult({ ...status, oldDataDir, missingWrites }, () =>
+      renderClusterTable(status, new Map([[node.id, memberKind]]), 'membership'),
+    );
     if (memberKind === 'voter') await this.noteFaultTolerance(targetCluster);
   }
 
@@ -163,7 +166,7 @@ runs in the foreground.`;
       this.note(`Joining cluster ${clusterId} at ${leaderUrl}. The data here is from ${origin}.`);
     }
     const { withProgress } = this;
-    const { oldDataDir } = await prepareRejoin({
+    const { oldDataDir, missingWrites } = await prepareRejoin({
       dataDir,
       id: startupSettings.id,
       machine: startupSettings.machine,
@@ -173,16 +176,23 @@ runs in the foreground.`;
       withProgress,
       warn: this.noteText,
     });
-    this.note(`The old data is in ${oldDataDir}.`);
+    this.#noteOldData(oldDataDir, missingWrites);
     if (flags.machine === undefined && !isBuiltInName(startupSettings.machine)) {
       const message = 'Now start the node as before. It will rejoin and copy the data from the other nodes.';
-      return this.printResult({ oldDataDir }, () => message);
+      return this.printResult({ oldDataDir, missingWrites }, () => message);
     }
     const machineFlags = flags.machine === undefined ? [] : ['--machine', flags.machine];
     // From here on `raft node run` handles signals. This command must not exit before the node has stopped.
     this.setSignalHandler(() => {});
     clearVariables();
     await NodeRun.run(['--data-dir', dataDir, ...machineFlags], this.config);
+  }
+
+  #noteOldData(oldDataDir: string, missingWrites: MissingWrites): void {
+    this.note(`The old data is in ${oldDataDir}.`);
+    if (missingWrites.verdict === 'unknown') this.note("It could not be compared with the leader's log.");
+    const warning = describeMissingWrites(missingWrites);
+    if (warning.length > 0) this.note(`Warning: ${warning.join('\n')}`);
   }
 }
 

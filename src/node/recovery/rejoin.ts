@@ -35,6 +35,7 @@ import { chooseRejoinSuffrage, type JoinOptions, type JoinSuffrage } from '../jo
 import { chooseOwnUrl } from '../own-address.ts';
 import { readStartupSettings, type StartupSettings } from '../startup-settings.ts';
 import { checkLinkedData } from './linked-data.ts';
+import { findMissingWrites, type MissingWrites } from './missing-writes.ts';
 import { moveDataAside } from './move-data-aside.ts';
 
 const LEADER_POLL_MS = 100;
@@ -57,13 +58,18 @@ export interface RejoinOptions extends RejoiningNode {
   readonly lock?: HeldLock;
 }
 
+interface PreparedRejoin {
+  readonly oldDataDir: string;
+  readonly missingWrites: MissingWrites;
+  readonly join: JoinOptions;
+  readonly advertise: string | undefined;
+}
+
 /**
- * Removes a stopped node from the members and moves its data into a subdirectory, so that it can join again. Returns
- * that subdirectory and the options with which to join. Errors: those of `requireCanRejoin` and `checkLinkedData`.
+ * Removes a stopped node from the members and moves its data into a subdirectory, so that it can join again. Errors:
+ * those of `requireCanRejoin` and `checkLinkedData`.
  */
-export async function prepareRejoin(
-  options: RejoinOptions,
-): Promise<{ readonly oldDataDir: string; readonly join: JoinOptions; readonly advertise: string | undefined }> {
+export async function prepareRejoin(options: RejoinOptions): Promise<PreparedRejoin> {
   const { dataDir, id, startup, formerPart, targetCluster, withProgress, lock } = options;
   await requireCanRejoin(targetCluster, options);
   for (const warning of await checkLinkedData(dataDir)) options.warn(warning);
@@ -81,7 +87,8 @@ export async function prepareRejoin(
   // `moveDataAside` saves the join options before the node leaves, so that the next start resumes an interrupted rejoin.
   const settings = startup && { startup: { ...startup, join: joinOptions, advertise }, beforeMoving: leave };
   const oldDataDir = await moveDataAside(dataDir, id, { ...settings, lock });
-  return { oldDataDir, join: joinOptions, advertise };
+  const missingWrites = await findMissingWrites(oldDataDir, options.machine, targetCluster);
+  return { oldDataDir, missingWrites, join: joinOptions, advertise };
 }
 
 /**

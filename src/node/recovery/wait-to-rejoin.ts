@@ -21,6 +21,7 @@ import {
   type RecordedPeers,
   readRecordedPeers,
 } from './find-cluster.ts';
+import { describeMissingWrites } from './missing-writes.ts';
 import { prepareRejoin } from './rejoin.ts';
 
 const POLL_MS = 250;
@@ -138,7 +139,7 @@ async function resetVolume(
   const { machine, logger } = options;
   const startup = toStartupSettings(options);
   const node = { dataDir, id, machine, startup, certificate: tls?.credentials };
-  const { oldDataDir, ...rejoin } = await prepareRejoin({
+  const { oldDataDir, missingWrites, ...rejoin } = await prepareRejoin({
     ...node,
     targetCluster,
     lock,
@@ -146,6 +147,7 @@ async function resetVolume(
     warn: (message) => logger.warn(message),
   });
   logger.info(`joining as a new member${state === 'empty' ? '' : `; the old data is in ${oldDataDir}`}`);
+  for (const line of describeMissingWrites(missingWrites)) logger.warn(line);
   if (rejoin.join.part === 'learner' && options.join?.part === 'voter')
     logger.warn(`Node ${id} was a learner, and stays one. To let it vote: ${suggest('config promote', [id])}`);
   const healed = state === 'damaged' && { healed: { atMs: Date.now(), oldDataDir } };

@@ -144,35 +144,42 @@ async function scanSegment(disk: Disk, context: SegmentScanContext): Promise<Sca
 /** Returns the members of the last readable configuration in a possibly damaged log, or an empty list. */
 export async function readLastMembers(disk: Disk): Promise<readonly Member[]> {
   let members: readonly Member[] = [];
-  const visitor: ScanVisitor = {
-    frame: (_offset, _index, _term, commandBytes, bytes, frameStart) => {
-      const commandStart = frameStart + FRAME_HEADER_BYTES;
-      const configuration = decodeConfigurationEntry(bytes.subarray(commandStart, commandStart + commandBytes));
-      if (configuration !== undefined) members = listAllMembers(configuration);
-    },
-  };
   try {
-    const firstIndexes = await listSegmentFirstIndexes(disk);
-    for (const index of firstIndexes) {
-      const file = requirePresent(
-        await disk.open(getSegmentPath(index), { create: false, isReadOnly: true }),
-        'the segment',
-      );
-      try {
-        const segmentPosition = index === firstIndexes.at(-1) ? 'last' : 'earlier';
-        const options = { fileBytes: await file.size(), segmentPosition, firstIndex: BigInt(index) } as const;
-        await runScan(scanLog(options, visitor), file);
-      } finally {
-        await file.close();
-      }
-    }
+    for (const firstIndex of await listSegmentFirstIndexes(disk))
+      await visitReadableEntries(disk, firstIndex, (command) => {
+        const configuration = decodeConfigurationEntry(command);
+        if (configuration !== undefined) members = listAllMembers(configuration);
+      });
   } catch {
     // Return what was found before the error.
   }
   return members;
 }
 
-async function listSegmentFirstIndexes(disk: Disk): Promise<readonly LogIndex[]> {
+/** Visits the valid entries of a possibly damaged segment. The bytes of `command` may be reused afterwards. */
+export async function visitReadableEntries(
+  disk: Disk,
+  firstIndex: LogIndex,
+  visit: (command: Uint8Array, index: number, term: number) => void,
+): Promise<void> {
+  const visitor: ScanVisitor = {
+    frame: (_offset, index, frameTerm, commandBytes, bytes, frameStart) => {
+      const commandStart = frameStart + FRAME_HEADER_BYTES;
+      visit(bytes.subarray(commandStart, commandStart + commandBytes), index, frameTerm);
+    },
+  };
+  const path = getSegmentPath(firstIndex);
+  const file = requirePresent(await disk.open(path, { create: false, isReadOnly: true }), path);
+  try {
+    // The position only decides how problems are classified.
+    const options = { fileBytes: await file.size(), segmentPosition: 'last', firstIndex: BigInt(firstIndex) } as const;
+    await runScan(scanLog(options, visitor), file);
+  } finally {
+    await file.close();
+  }
+}
+
+export async function listSegmentFirstIndexes(disk: Disk): Promise<readonly LogIndex[]> {
   return (await disk.list(LOG_DIRECTORY)).map(parseSegmentName).filter((index) => index !== undefined);
 }
 

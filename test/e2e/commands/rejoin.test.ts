@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
@@ -34,6 +34,32 @@ it('a node of a local cluster that has lost its data rejoins with one command', 
     async () => (await cluster.status('node3'))?.lastApplied === (await cluster.leader()).lastApplied,
   );
   expect((await cluster.run('kv', 'get', 'color')).stdout).toBe('blue');
+});
+
+it('a rejoin shows the writes that a rolled-back cluster lacks, and warns of no others', async () => {
+  await using cluster = await TestCluster.up(1);
+  const { dataDir } = await cluster.node('node1');
+  await cluster.do('cluster add --learner', 'kv put color blue', 'cluster stop node1');
+  cpSync(dataDir, `${dataDir}.copy`, { recursive: true });
+  await cluster.do('cluster start node1');
+  await cluster.put({ color: 'green' });
+  const { commitIndex } = await cluster.leader();
+  await eventually('node2 has the write', async () => (await cluster.status('node2'))?.lastApplied === commitIndex);
+  await cluster.do('cluster stop node2', 'cluster stop node1');
+  rmSync(dataDir, { recursive: true });
+  renameSync(`${dataDir}.copy`, dataDir);
+  rmSync(join((await cluster.node('node2')).dataDir, 'state'));
+  await cluster.do('cluster start node1');
+
+  const { stdout, stderr } = await cluster.run('node', 'rejoin', 'node2', '--json');
+
+  expect(stderr).toContain('has committed writes that the cluster lacks');
+  expect(JSON.parse(stdout).missingWrites.verdict).toBe('certain');
+  const dump = await raft(/raft (log dump .*)/.exec(stderr)?.[1]?.split(' ') ?? []);
+  expect(dump).toMatchObject({ code: 0, stdout: expect.stringContaining('green') });
+  expect(dump.stdout).not.toContain('blue');
+  const again = await cluster.run('node', 'rejoin', 'node2', '--json');
+  expect(JSON.parse(again.stdout).missingWrites).toEqual({ verdict: 'none', commands: [] });
 });
 
 it('a learner of a local cluster rejoins as a learner, unless it was on its way to a vote', async () => {
