@@ -10,9 +10,9 @@ export class WaitReason {
     this.#logger = logger;
   }
 
-  /** Sets the reason, and logs it if it has changed. */
-  report(text: string, level: keyof Logger = 'info'): void {
-    if (text !== this.text) this.#logger[level](`This node is not ready: ${text}.`);
+  /** Sets the reason, and logs it if it has changed. `advice` is only logged, because `raft status` has its own. */
+  report(text: string, level: keyof Logger = 'info', advice?: string): void {
+    if (text !== this.text) this.#logger[level](`This node is not ready: ${text}.${advice ? ` ${advice}` : ''}`);
     this.text = text;
   }
 }

@@ -49,7 +49,7 @@ async function waitToBootstrap(life: Life, seeds: Seeds, node: WaitingNode): Pro
     const decision = decideBootstrap(self, await fetchAnswers(seeds, tls?.credentials));
     if (decision.type === 'cluster-exists') return;
     if (decision.type === 'wait') {
-      waitReason.report(decision.reason);
+      waitReason.report(decision.reason, 'info', decision.advice);
       continue;
     }
     const { clusterId } = decision;

@@ -54,7 +54,7 @@ export function decideBootstrap(
   const clusters = groupByCluster(answers);
   const own = clusters.find(({ clusterId }) => listsToken(clusterId, self));
   if (own !== undefined && clusters.length > 1)
-    return { type: 'wait', reason: `it has no data, and ${describeConflict(clusters)}` };
+    return { type: 'wait', reason: `it has no data, and ${describeConflict(clusters)}`, advice: CONFLICT_ADVICE };
   if (own !== undefined) return { type: 'bootstrap', clusterId: own.clusterId };
   if (clusters.length > 0) return { type: 'cluster-exists' };
   const unknown = answers.find((each) => each.type === 'unknown');
@@ -118,11 +118,18 @@ const VOLUME_CLAUSES = {
   damaged: 'its data is damaged, and ',
 };
 
-const NO_LEADER_ADVICE =
-  ' (start the other nodes; if most have lost their data, restore a backup or run raft recover plan)';
+const CONFLICT_ADVICE =
+  'Stop the nodes of the wrong cluster. Then delete their volumes, or run on each: raft node rejoin --data-dir DIR --server URL';
 
-function waitToJoin({ state }: Volume, obstacle: string): Wait {
-  return { type: 'wait', reason: `${VOLUME_CLAUSES[state]}${obstacle}` };
+function waitToJoin({ state }: Volume, obstacle: string, advice?: string): Wait {
+  return { type: 'wait', reason: `${VOLUME_CLAUSES[state]}${obstacle}`, advice };
+}
+
+function adviseWithoutLeader({ state }: Volume): string | undefined {
+  // A running node has no leader at every start of the cluster.
+  if (state === 'running') return undefined;
+  const condition = `${state === 'empty' ? 'its disk is mounted, and ' : ''}the other nodes cannot elect a leader`;
+  return `If ${condition}, stop all nodes, copy their data directories to one host, and run: ${suggest('recover plan', ['DIRS'])}`;
 }
 
 /**
@@ -136,14 +143,11 @@ export function chooseLeader(
 ): FoundLeader | Wait {
   const leaders = clusters.flatMap(({ leader }) => leader ?? []);
   const leader = leaders.find(({ clusterId }) => clusterId === volume.clusterId) ?? leaders[0];
-  // A running node passes through this at every start of the cluster.
-  if (leader === undefined)
-    return waitToJoin(volume, `its cluster has no leader${volume.state === 'running' ? '' : NO_LEADER_ADVICE}`);
-  if (volume.clusterId !== undefined && volume.clusterId !== leader.clusterId)
-    return waitToJoin(volume, describeOtherCluster(volume, leader));
+  if (leader === undefined) return waitToJoin(volume, 'its cluster has no leader', adviseWithoutLeader(volume));
+  if (volume.clusterId !== undefined && volume.clusterId !== leader.clusterId) return waitForOwnCluster(volume, leader);
   const isOnlyChoice = volume.state === 'empty' && leaders.length === 1 && agreesWithPeers(leader, peers);
   if (volume.clusterId === undefined && clusters.length > 1 && !isOnlyChoice)
-    return waitToJoin(volume, describeConflict(clusters));
+    return waitToJoin(volume, describeConflict(clusters), CONFLICT_ADVICE);
   return { type: 'leader', status: leader };
 }
 
@@ -154,11 +158,13 @@ function agreesWithPeers({ members }: NodeStatus, peers: readonly PeerAddress[])
   );
 }
 
-function describeOtherCluster({ id, dataDir, clusterId }: Volume, leader: NodeStatus): string {
+function waitForOwnCluster(volume: Volume, leader: NodeStatus): Wait {
+  const { id, dataDir, clusterId } = volume;
   const rejoin = suggest('node rejoin', [{ 'data-dir': dataDir, server: leader.leaderUrl ?? 'URL' }]);
-  return (
-    `its volume belongs to cluster ${clusterId}, which has no leader, while node ${leader.id} leads another cluster ` +
-    `(if that one has your data, stop node ${id}, and delete its volume or run: ${rejoin})`
+  return waitToJoin(
+    volume,
+    `its volume belongs to cluster ${clusterId}, which has no leader, while node ${leader.id} leads another cluster`,
+    `If that one has your data, stop node ${id}, and delete its volume or run: ${rejoin}`,
   );
 }
 
@@ -168,10 +174,7 @@ function describeConflict(clusters: readonly SeenCluster[]): string {
     const distinct = nodes.filter((node) => nodes.find(({ id }) => id === node.id) === node);
     return `${distinct.map(({ id, url }) => `node ${id} at ${url}`).join(', ')} to ${clusterId}`;
   });
-  return (
-    `the other volumes belong to different clusters: ${descriptions.join('; ')} (stop the nodes of the wrong cluster, ` +
-    'and delete their volumes or run on each: raft node rejoin --data-dir DIR --server URL)'
-  );
+  return `the other volumes belong to different clusters: ${descriptions.join('; ')}`;
 }
 
 /**

@@ -12,8 +12,8 @@ export interface JoinOptions {
   readonly part: JoinSuffrage | 'none';
 }
 
-/** `reason` is a clause about the node, as `raft status` shows it. */
-export type Wait = { readonly type: 'wait'; readonly reason: string };
+/** `reason` is a clause about the node, as `raft status` shows it. `advice` is for the node's own log. */
+export type Wait = { readonly type: 'wait'; readonly reason: string; readonly advice?: string | undefined };
 
 export type FoundLeader = { readonly type: 'leader'; readonly status: NodeStatus };
 

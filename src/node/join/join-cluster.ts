@@ -88,7 +88,7 @@ export class ClusterJoin {
         const result = await this.#advance();
         if (result?.type !== 'wait') return result;
         // After the run has ended, the reason belongs to whatever the node does next.
-        if (server.isRunning) waitReason.report(result.reason);
+        if (server.isRunning) waitReason.report(result.reason, 'info', result.advice);
       } catch (thrown) {
         const { code, message } = toRaftError(thrown);
         if (!server.isRunning || (seeds === undefined && !TRANSIENT_CODES.has(code))) throw thrown;

@@ -78,7 +78,7 @@ export async function findClusterToRejoin(search: ClusterSearch): Promise<FoundC
     throw new RaftError('configuration', 'The other nodes belong to another cluster.', {
       suggestions: [
         // Do not suggest `--server` here: it lets a rejoin evict the other cluster's member with this ID.
-        'Rejoin only if they were recovered or restored. Otherwise, an unrelated cluster has reused their addresses.',
+        `An unrelated cluster may have reused their addresses. Only if they were recovered or restored: ${suggest('node rejoin', [{ 'data-dir': search.dataDir }])}`,
       ],
     });
   await requireNoForeignMember(targetCluster, search);

@@ -187,7 +187,7 @@ async function requireQuorumWithout(targetCluster: ClusterEndpoints, id: string)
     {
       suggestions: [
         suggest('status', [], 'shows which nodes to start first'),
-        suggest('recover plan', [], 'if most nodes have lost their data'),
+        `If they do not stay up: ${suggest('recover plan', [], 'changes nothing')}`,
       ],
     },
   );

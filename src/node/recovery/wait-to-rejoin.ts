@@ -1,9 +1,9 @@
 // Waits until a node that cannot run on its volume can become a member again.
 
+import { dirname } from 'node:path';
 import type { ProgressRunner } from '../../client/admin/change-members.ts';
 import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { hasRepairSuggestion } from '../../lib/text/legacy-messages.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { decideRejoin, type Seeds, type Volume } from '../auto-join/decide.ts';
 import { findLeader } from '../auto-join/survey.ts';
@@ -29,7 +29,7 @@ const POLL_MS = 250;
 /** How long a node without `--auto-join` waits for the other nodes to elect a leader: they may be starting too. */
 const LEADER_WAIT_MS = 30_000;
 
-/** A rejoin fails with these codes if too few peers are running. With any other, starting more would not help. */
+/** A rejoin fails with these codes if too few peers are running. */
 const PEERS_DOWN_CODES: readonly RaftErrorCode[] = ['unreachable', 'no-leader', 'outcome-unknown', 'stopping'];
 
 /** `raft status` reads this text from the lock file (`waits`), and shows it until the node can copy its data. */
@@ -70,7 +70,7 @@ export async function waitToRejoin(life: Life, cause: RejoinCause): Promise<Star
     try {
       const plan = await (seeds === undefined ? planFromData(life, recorded) : planFromSeeds(life, seeds, volume));
       if (plan.type === 'wait') {
-        waitReason.report(plan.reason);
+        waitReason.report(plan.reason, 'info', plan.advice);
         continue;
       }
       const isRemovedByAdmin = cause.wasListed && !mayHaveLeft && findMember(plan.leader, id) === undefined;
@@ -81,7 +81,8 @@ export async function waitToRejoin(life: Life, cause: RejoinCause): Promise<Star
       const error = toRaftError(thrown);
       // `unsupported` means that the leader refuses this node for good, so a retry cannot help.
       const isHopeless = performance.now() > deadlineAtMs || error.code === 'unsupported';
-      if (seeds === undefined && damage !== undefined && isHopeless) throw createReplacementError(damage, error);
+      if (seeds === undefined && damage !== undefined && isHopeless)
+        throw createReplacementError(damage, error, options);
       waitReason.report(`${damage ? 'its data is damaged, and ' : ''}${describeFailedAttempt(error.message)}`);
     }
   }
@@ -114,7 +115,10 @@ async function planFromData({ options, tls }: Life, recorded: RecordedPeers): Pr
   });
   if (options.join !== undefined || findMember(found.leader, options.id) !== undefined)
     return { ...found, type: 'rejoin' };
-  throw new RaftError('removed', 'This node was removed from the cluster.');
+  const rejoin = suggest('node rejoin', [{ 'data-dir': options.dataDir, server: found.leader.leaderUrl ?? 'URL' }]);
+  throw new RaftError('removed', 'This node was removed from the cluster.', {
+    suggestions: [`If it should be a member again: ${rejoin}`],
+  });
 }
 
 async function planFromSeeds({ tls }: Life, seeds: Seeds, volume: Volume): Promise<Plan> {
@@ -155,17 +159,23 @@ async function resetVolume(
 }
 
 /** Creates the error with which a damaged node exits when `rejoinError` has kept it from copying its peers' data. */
-export function createReplacementError(damageError: RaftError, rejoinError: RaftError): RaftError {
+export function createReplacementError(damageError: RaftError, rejoinError: RaftError, node: NodePaths): RaftError {
   const { code, message, suggestions } = rejoinError;
-  const firstSteps = PEERS_DOWN_CODES.includes(code)
-    ? ['Start the other nodes first, and then this one.']
-    : suggestions;
+  const steps = PEERS_DOWN_CODES.includes(code) ? [suggestPlan(node)] : suggestions;
   return new RaftError(
     damageError.code,
     `${damageError.message} The data cannot be copied from the other nodes: ${message}`,
-    {
-      suggestions: hasRepairSuggestion(suggestions) ? suggestions : [...firstSteps, ...damageError.suggestions],
-      cause: damageError,
-    },
+    { suggestions: steps.length > 0 ? steps : damageError.suggestions, cause: damageError },
   );
+}
+
+type NodePaths = Pick<NodeOptions, 'dataDir' | 'networkFile'>;
+
+/** The other nodes may be damaged too, so advice to start them could go in a circle. The plan reads every log. */
+function suggestPlan({ dataDir, networkFile }: NodePaths): string {
+  const reason = 'finds the next step, and changes nothing';
+  const isLocal = networkFile !== undefined;
+  if (isLocal) return suggest('recover plan', [{ dir: dirname(networkFile) }], reason);
+  const plan = suggest('recover plan', [dataDir, 'OTHER-DIRS'], reason);
+  return `If the other nodes cannot elect a leader, stop them, copy their data directories here, and run: ${plan}`;
 }

@@ -50,7 +50,7 @@ describe('a node with an unused token', () => {
     ['another process is running as node 1', [empty('1', 'other'), empty('2'), empty('3')]],
     ['different clusters', [empty('1'), withData('2', clusterId), withData('3', 'other')]],
   ])('waits: %s', (reason, answers) => {
-    expect(decideBootstrap(node('1'), answers)).toEqual(waiting(reason));
+    expect(decideBootstrap(node('1'), answers)).toMatchObject(waiting(reason));
   });
 
   it('follows a bootstrap that lists its token, even if another member has gone since', () => {
@@ -117,16 +117,21 @@ describe('a node that cannot bootstrap', () => {
 
   it.each(['empty', 'removed', 'damaged'] as const)('waits for a leader and stable members if %s', (state) => {
     const configuration = { index: 5, phase: 'joint', waitsFor: [] } as const;
-    expect(chooseLeader(volumeOf(state), [leaderless('c', '1')], PEERS)).toEqual(waiting('raft recover plan'));
+    expect(chooseLeader(volumeOf(state), [leaderless('c', '1')], PEERS)).toEqual({
+      type: 'wait',
+      reason: expect.stringMatching(/its cluster has no leader$/),
+      advice: expect.stringContaining('raft recover plan'),
+    });
     expect(decideRejoin(volumeOf(state), statusOf('1', { configuration }))).toEqual(waiting('membership change'));
   });
 
   it.each(['running', 'removed', 'outdated', 'damaged'] as const)(
     'never gives up %s data for another cluster',
     (state) => {
-      expect(chooseLeader(volumeOf(state, 'old'), [led('new', '1')], PEERS)).toEqual(
-        waiting('raft node rejoin --data-dir /data --server http://n1:1'),
-      );
+      expect(chooseLeader(volumeOf(state, 'old'), [led('new', '1')], PEERS)).toEqual({
+        ...waiting('leads another cluster'),
+        advice: expect.stringContaining('raft node rejoin --data-dir /data --server http://n1:1'),
+      });
       expect(chooseLeader(volumeOf(state, 'old'), [led('new', '1'), led('old', '3')], PEERS)).toMatchObject({
         status: { clusterId: 'old' },
       });
@@ -144,8 +149,9 @@ describe('a node that cannot bootstrap', () => {
     ['its data could be from either', 'damaged', [led('a', '1'), leaderless('b', '3')]],
     ['the leader has other members than --peers', 'empty', [led('a', '1', [member('2')]), leaderless('b', '3')]],
   ] as const)('names the volumes of two clusters if %s', (_name, state, clusters) => {
-    expect(chooseLeader(volumeOf(state), clusters, PEERS)).toEqual(
-      waiting('node 1 at http://n1:1 to a; node 3 at http://n3:1 to b'),
-    );
+    expect(chooseLeader(volumeOf(state), clusters, PEERS)).toEqual({
+      ...waiting('node 1 at http://n1:1 to a; node 3 at http://n3:1 to b'),
+      advice: expect.stringContaining('raft node rejoin'),
+    });
   });
 });

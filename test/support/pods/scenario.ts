@@ -84,7 +84,8 @@ async function loseTwoVolumes(): Promise<void> {
   for (const ordinal of [0, 1]) await set.loseVolume(ordinal);
   await createPods(0, 1);
   for (const ordinal of [0, 1]) {
-    await expectWaiting(ordinal, /it has no data, and its cluster has no leader.*raft recover plan/);
+    await expectWaiting(ordinal, /it has no data, and its cluster has no leader/);
+    await waitForLog(ordinal, /its cluster has no leader.*raft recover plan/);
     assert(!existsSync(join(getDataDir(ordinal), 'node.json')));
   }
   assert.match((await set.exec('status')).output, /its cluster has no leader/);
