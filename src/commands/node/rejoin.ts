@@ -9,7 +9,7 @@ import { createMachineFlag, loadMachine } from '../../cli/flags/machine-flag.ts'
 import { rejectFormerLeaderName } from '../../cli/members/arguments.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { requireLoadableMachine } from '../../cli/node/machine-checks.ts';
-import { suggestJoinCommand } from '../../cli/node/suggest-start.ts';
+import { createNoSettingsError } from '../../cli/node/suggest-fresh-join.ts';
 import { clearVariables } from '../../cli/node/variables.ts';
 import { fetchClusterView } from '../../client/admin/cluster-view.ts';
 import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
@@ -17,7 +17,6 @@ import { LEADER_ALIAS } from '../../lib/find-node.ts';
 import { CLIENT_TIMEOUT_MS, MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { suggestContainerStop } from '../../lib/sys/container.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { readNodeIdentity } from '../../node/data-directory.ts';
 import type { JoinSuffrage } from '../../node/join/decide-step.ts';
 import { requireSavedMachine } from '../../node/node-settings.ts';
 import { findClusterToRejoin, readRecordedPeers } from '../../node/recovery/find-cluster.ts';
@@ -194,20 +193,6 @@ runs in the foreground.`;
     const warning = describeMissingWrites(missingWrites);
     if (warning.length > 0) this.note(`Warning: ${warning.join('\n')}`);
   }
-}
-
-async function createNoSettingsError(dataDir: string, flags: ServerFlags): Promise<RaftError> {
-  const identity = await readNodeIdentity(dataDir);
-  if (identity === undefined)
-    return createUsageError(`${dataDir} has no data from a previous run of a node.`, [
-      suggest('config remove', ['ID'], 'on another node'),
-      suggestJoinCommand(flags.server?.[0], dataDir),
-    ]);
-  return createUsageError(`${dataDir} has no saved settings. It may belong to a server from createServer.`, [
-    suggest('config remove', [identity.id], 'on another node'),
-    'Then start it with an empty data directory: startNode({ machine, dataDir, listen, join })',
-    `Or, for the key-value store: ${suggestJoinCommand(flags.server?.[0])}`,
-  ]);
 }
 
 /** Finds members from `--server` or the cluster directory, for a node that has no initial peers to contact. */

@@ -13,7 +13,7 @@ import { raft, startRaft } from './runner.ts';
 it('a node of a local cluster that has lost its data rejoins with one command', async () => {
   await using cluster = await TestCluster.up(3);
   await cluster.put({ color: 'blue' });
-  const { dataDir } = await cluster.node('node3');
+  const { dataDir, id } = await cluster.node('node3');
   await cluster.kill('node3');
   rmSync(dataDir, { recursive: true });
   expect(await cluster.run('cluster', 'start', 'node3')).toMatchObject({
@@ -21,11 +21,18 @@ it('a node of a local cluster that has lost its data rejoins with one command', 
     stderr: expect.stringMatching(/is mounted.*\n +raft node rejoin node3 /),
   });
 
-  expect(await cluster.run('node', 'rejoin', 'node3', '--server', (await cluster.node('node1')).url)).toMatchObject({
+  // On a host, an empty directory does not show whose it was.
+  const { url } = await cluster.node('node1');
+  const rejoinEmptyHost = () => raft(['node', 'rejoin', '--data-dir', temporaryDirectory(), '--server', url]);
+  await cluster.leader();
+  expect((await rejoinEmptyHost()).stderr).toContain(`raft config remove ${id} --server ${url}`);
+
+  expect(await cluster.run('node', 'rejoin', 'node3', '--server', url)).toMatchObject({
     code: 0,
     stderr: expect.stringContaining('--server is ignored'),
   });
 
+  expect((await rejoinEmptyHost()).stderr).not.toContain('config remove');
   const { members } = await cluster.leader();
   expect(members.map(({ part }) => part)).toEqual(['voter', 'voter', 'voter']);
   await cluster.do('cluster stop node3', 'cluster start node3');
