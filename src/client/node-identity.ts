@@ -24,6 +24,7 @@ export async function fetchNodeIdentity(
   url: string,
   credentials: Credentials | undefined,
   timeoutMs: number = PEER_TIMEOUT_MS,
+  signal?: AbortSignal,
 ): Promise<RemoteNodeIdentity> {
   const agents = new HttpAgents({}, credentials);
   const exchange = await sendHttpRequest(agents, url, {
@@ -31,6 +32,7 @@ export async function fetchNodeIdentity(
     path: PATHS.id,
     headers: {},
     timeoutMs,
+    signal,
     responseBytesMax: PEER_RESPONSE_BYTES_MAX,
   });
   agents.destroy();

@@ -31,6 +31,7 @@ import { reportLoopbackName, skipOwnAddresses } from './host-addresses.ts';
 import { HttpNetwork } from './http-network.ts';
 import { fetchClusterStatus } from './join/cluster-status.ts';
 import { findPendingJoin, type Obstacle } from './join/decide-step.ts';
+import { reportIgnoredJoin } from './join/ignored-join.ts';
 import { ClusterJoin, type JoinContext } from './join/join-cluster.ts';
 import { readAddedAt, removeJoinMark, saveJoinMark } from './join/join-mark.ts';
 import { upgradeScheme } from './own-address.ts';
@@ -151,6 +152,8 @@ export async function openNode(options: NodeOptions, life: Life): Promise<Runnin
     if (life.seeds === undefined) reportLoopbackName(options, memberUrls).catch(() => {});
     const ownUrl = upgradeScheme(options.advertise ?? url, options.tls);
     const joining = await startJoin(options, life, { server, url: ownUrl, credentials: tls?.credentials, hadEntries });
+    const joinCheck = { ...options, credentials: tls?.credentials, predecessorId: recoveredFrom?.clusterId };
+    reportIgnoredJoin(joinCheck, server.stopped).catch(() => {});
     if (tls !== undefined) scheduleTransferBeforeExpiry(server, tls.credentials, logger);
     if (movedUrls.size > 0) void commitMovedAddresses(server, movedUrls, logger);
     return { ...joining, id: options.id, server, url, waitReason, stopped: server.stopped };

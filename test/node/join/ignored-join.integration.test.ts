@@ -1,0 +1,32 @@
+import { expect, it } from 'vitest';
+import { toHostPort } from '../../../src/client/addresses.ts';
+import { fetchNodeIdentity } from '../../../src/client/node-identity.ts';
+import { startNode } from '../../../src/index.ts';
+import { reportIgnoredJoin } from '../../../src/node/join/ignored-join.ts';
+import { eventually } from '../../support/eventually.ts';
+import { reservePorts } from '../../support/reserve-ports.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+it('a node warns if only another cluster answers at its join addresses, also if that starts later', async () => {
+  const [own = '', peer = '', foreign = ''] = (await reservePorts(3)).map((port) => `http://127.0.0.1:${port}`);
+  const warnings: string[] = [];
+  const logger = { info: () => {}, warn: (text: string) => text.includes('does not join') && warnings.push(text) };
+  const dataDir = temporaryDirectory();
+  const place = (url: string) => ({ listen: new URL(url).host, dataDir: temporaryDirectory(), logger });
+  await using founder = await startNode({ ...place(own), dataDir });
+  await using _peer = await startNode({ ...place(peer), join: own });
+  await founder.stop();
+
+  await using restarted = await startNode({ dataDir, logger, join: [own, foreign] });
+  await using _stranger = await startNode(place(foreign));
+  await eventually('it warns', () => warnings.length > 0);
+
+  const check = (servers: string[], predecessorId?: string) => {
+    const node = { dataDir, logger, listen: toHostPort(own), credentials: undefined, predecessorId };
+    return reportIgnoredJoin({ ...node, join: { servers, part: 'voter' } }, restarted.stopped);
+  };
+  await check([foreign, peer]);
+  await check([foreign], (await fetchNodeIdentity(foreign, undefined)).clusterId ?? '');
+  await Promise.all([check([own]), restarted.stop()]);
+  expect(warnings).toEqual([expect.stringContaining(`raft node rejoin --data-dir ${dataDir} --server ${foreign}`)]);
+});
