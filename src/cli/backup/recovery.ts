@@ -14,13 +14,15 @@ import { readCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { requireFinished } from '../../operate/local/unfinished.ts';
+import { describeDataLoss } from '../../operate/recovery/data-loss.ts';
 import { buildExamination, listUnexaminedNodes, type UnexaminedNode } from '../../operate/recovery/examination.ts';
 import { listKnownMembers, type Survivor } from '../../operate/recovery/read-survivor.ts';
 import type { NamedDirectory } from '../../operate/recovery/read-survivors.ts';
 import { finishClusterRecovery } from '../../operate/recovery/recover-cluster.ts';
 import { finishRecovery, type Recovery } from '../../operate/recovery/recover-node.ts';
-import { planRecovery, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
+import { addUnnamed, planRecovery, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
 import { nodeId } from '../../raft/model/brands.ts';
+import { LOG_DIRECTORY, NODE_FILE } from '../../raft/storage/layout.ts';
 import { getMachineFlagValue, loadOptionalMachine } from '../flags/machine-flag.ts';
 import { parseDirectory } from '../flags/parse-values.ts';
 import { alignRight, renderTable } from '../io/table.ts';
@@ -47,24 +49,24 @@ export async function loadRecoveryPlan(
     throw createUsageError('Name the data directories of the surviving nodes, or a local cluster with --dir DIR.', [
       suggest('recover plan', ['DIR']),
     ]);
-  const named =
-    namesOrPaths.length > 0
-      ? await resolveDirectories(namesOrPaths, cluster)
-      : (cluster?.nodes ?? [])
-          .filter(({ established, dataDir }) => established || existsSync(join(dataDir, 'node.json')))
-          .map(({ name, dataDir }) => ({ name, directory: dataDir }));
-  const directories = named.map((each) => ({
+  const identify = (each: NamedDirectory) => ({
     ...each,
     expected: cluster && findExpectedIdentity(each.directory, cluster),
-  }));
-  if (
-    cluster &&
-    (namesOrPaths.length === 0 || directories.some(({ directory }) => isNodeDirectory(directory, cluster)))
-  )
-    await requireFinished(cluster);
-  const plan = await planRecovery(directories, (await loadOptionalMachine(machine))?.name);
+  });
+  const local = (cluster?.nodes ?? [])
+    .filter(
+      ({ established, dataDir }) =>
+        established || [NODE_FILE, LOG_DIRECTORY].some((name) => existsSync(join(dataDir, name))),
+    )
+    .map(({ name, dataDir }) => identify({ name, directory: dataDir }));
+  const named = namesOrPaths.length > 0 ? (await resolveDirectories(namesOrPaths, cluster)).map(identify) : local;
+  const unnamed = local.filter((each) => named.every(({ expected }) => expected?.id !== each.expected?.id));
+  const hasLocalNode = namesOrPaths.length === 0 || named.some(({ expected }) => expected !== undefined);
+  if (cluster && hasLocalNode) await requireFinished(cluster);
+  const hasUnnamed = hasLocalNode && unnamed.length > 0;
+  const plan = await planRecovery(named, (await loadOptionalMachine(machine))?.name, { hasUnnamed });
   const isLocal = cluster !== undefined && (namesOrPaths.length === 0 || isLocalNode(plan.survivors[0], cluster));
-  return { plan, cluster: isLocal ? cluster : undefined, machine };
+  return isLocal ? { plan: await addUnnamed(plan, unnamed), cluster, machine } : { plan, cluster: undefined, machine };
 }
 
 /** Finishes an interrupted recovery that these arguments refer to. Undefined if there is none. */
@@ -119,25 +121,39 @@ function isSameDirectory(first: string, second: string): boolean {
 
 /** Returns the output of `raft recover plan --json`. Every uint64 is a decimal string. */
 export function toRecoveryPlanJson({ plan, cluster }: LoadedRecoveryPlan, steps: readonly Step[]): object {
-  const { survivors, safeThrough, isMajority, repairable, strayed, differences } = plan;
+  const { survivors, unnamed, safeThrough, isMajority, repairable, strayed, differences } = plan;
   return {
     startFrom: survivors[0].name,
     safeThrough: String(safeThrough),
     isMajority,
     repairable: repairable.map(({ name }) => name),
     strayed: strayed.map(({ name }) => name),
-    survivors: survivors.map(({ name, directory, identity, lastIndex, lastTerm, committedThrough, damage }) => ({
-      name,
-      directory,
-      clusterId: identity.clusterId,
-      lastIndex: String(lastIndex),
-      lastTerm: String(lastTerm),
-      committedThrough: String(committedThrough),
-      damage: damage ?? null,
-    })),
+    survivors: survivors.filter((each) => !unnamed.includes(each)).map(toSurvivorJson),
+    unnamed: unnamed.map(toSurvivorJson),
+    dataLoss: describeDataLoss(plan) ?? null,
     notExamined: listUnexaminedNodes(plan, cluster).map(({ url: _, ...node }) => node),
     differences,
     steps,
+  };
+}
+
+function toSurvivorJson({
+  name,
+  directory,
+  identity,
+  lastIndex,
+  lastTerm,
+  committedThrough,
+  damage,
+}: Survivor): object {
+  return {
+    name,
+    directory,
+    clusterId: identity.clusterId,
+    lastIndex: String(lastIndex),
+    lastTerm: String(lastTerm),
+    committedThrough: String(committedThrough),
+    damage: damage ?? null,
   };
 }
 
@@ -230,24 +246,23 @@ function formatSurvivorNames(survivors: readonly Survivor[]): string {
   return survivors.map(({ name }) => name).join(', ');
 }
 
-function explainBestSurvivor(
-  { survivors: [best, ...others], strayed }: RecoveryPlan,
-  unexamined: readonly UnexaminedNode[],
-): readonly string[] {
+function explainBestSurvivor(plan: RecoveryPlan, unexamined: readonly UnexaminedNode[]): readonly string[] {
+  const [best, ...others] = plan.survivors;
+  const loss = describeDataLoss(plan);
   if (best.damage !== undefined) return [];
   const longerDamagedLogs = others.filter(
     ({ damage, lastIndex }) => damage !== undefined && lastIndex > best.lastIndex,
   );
-  return [
-    ...strayed.map(
-      ({ name }) => `${name} is excluded: it lost the cluster's data, and may have accepted other writes since.`,
-    ),
+  const choice =
     unexamined.length === 0
       ? `Start from ${best.name}: no other intact log has newer entries.`
-      : `Otherwise, start from ${best.name}: of the logs that were examined, no intact one has newer entries.`,
-    ...unexamined.flatMap(({ name, mayBeNewer }) =>
-      mayBeNewer ? `${name} may have newer ones, so the recovery needs --force.` : [],
-    ),
+      : `Otherwise, start from ${best.name}: of the logs that were examined, no intact one has newer entries.`;
+  return [
+    ...others
+      .filter((each) => plan.strayed.includes(each))
+      .map(({ name }) => `${name} is excluded: it lost the cluster's data, and may have accepted other writes since.`),
+    ...(loss !== undefined && plan.unnamed.length > 0 ? [] : [choice]),
+    ...(loss === undefined ? [] : [loss, `A recovery from ${best.name} therefore needs --force.`]),
     ...longerDamagedLogs.map(
       ({ name, lastIndex, directory }) =>
         `The log of ${name} has entries up to ${lastIndex}, but is damaged. See what a repair would keep: ${suggest('log repair', [directory, { from: best.directory }])}`,
@@ -257,12 +272,14 @@ function explainBestSurvivor(
 
 /** Describes which writes a recovery keeps. The best log certainly has all committed entries up to `safeThrough`. */
 function describePreservedWrites(plan: RecoveryPlan, machine: string | undefined): readonly string[] {
-  const { survivors, safeThrough, committedThrough, strayed } = plan;
+  const { survivors, safeThrough, strayed } = plan;
   const [best] = survivors;
   const { name, lastIndex, damage } = best;
   if (damage !== undefined)
     return [
-      `${name} has the best log, but it is damaged and cannot start a new cluster. Unless a repair helps, use a backup.`,
+      plan.unnamed.length > 0
+        ? `The log of ${name} is damaged, and cannot start a new cluster.`
+        : `${name} has the best log, but it is damaged and cannot start a new cluster. Unless a repair helps, use a backup.`,
       ...suggestSalvageCommands(best, machine).map((command) => `  ${command}`),
     ];
   return [
@@ -271,18 +288,13 @@ function describePreservedWrites(plan: RecoveryPlan, machine: string | undefined
       : safeThrough === 0n
         ? 'The logs do not show which acknowledged writes are preserved.'
         : `All acknowledged writes up to entry ${safeThrough} are preserved.`,
-    ...(plan.differences.conflicts > 0 && strayed.length > 0
+    ...(plan.differences.conflicts > 0 && strayed.length > 0 && !strayed.includes(best)
       ? [
           `To keep the writes of ${formatSurvivorNames(strayed)} instead (if you recreated the cluster on purpose):`,
           `  ${suggest(
             'recover plan',
             strayed.map((each) => each.name),
           )}`,
-        ]
-      : []),
-    ...(committedThrough > safeThrough
-      ? [
-          `${name} ${lastIndex > safeThrough ? 'may lack' : 'lacks'} entries ${safeThrough + 1n} to ${committedThrough}, which were committed.`,
         ]
       : []),
     ...(lastIndex > safeThrough
@@ -292,6 +304,6 @@ function describePreservedWrites(plan: RecoveryPlan, machine: string | undefined
             : `Entries ${safeThrough + 1n} to ${lastIndex} in ${name}'s log are kept, acknowledged or not.`,
         ]
       : []),
-    `Writes after entry ${lastIndex} are lost, unless another log has them.`,
+    `Writes after entry ${lastIndex} are lost${plan.unnamed.length > 0 ? '' : ', unless another log has them'}.`,
   ];
 }

@@ -53,7 +53,7 @@ async function resetOtherNodes(cluster: Cluster, recovery: Recovery): Promise<Re
   return recovery;
 }
 
-async function requireAllNodesStopped({ nodes }: Cluster): Promise<void> {
+export async function requireAllNodesStopped({ nodes }: Cluster): Promise<void> {
   for (const node of nodes) {
     if ((await findNodeProcess(node)).state === 'stopped') continue;
     throw new RaftError('already-running', `${node.name} is running. Nothing was changed.`, {

@@ -2,17 +2,21 @@
 // directories, and picks the one to recover from.
 
 import { type DiffSummary, diffLogs } from '../../inspect/tools/report/diff.ts';
+import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { compareBigInts, maxBigInt, minBigInt } from '../../lib/math.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { canMachinesMix, describeMachine, isDefinedName, WrongMachineError } from '../../raft/machine/machine-name.ts';
 import { readPredecessorIn, type Survivor } from './read-survivor.ts';
 import { type LeftOutDirectory, type NamedDirectory, readSurvivors } from './read-survivors.ts';
+import { readUnnamed } from './read-unnamed.ts';
 import { canVote, canVoteAfterRepair, canWinElection, isOutdated, mayHaveRunAlone } from './vote-eligibility.ts';
 
 export interface RecoveryPlan {
-  /** All survivors, the best one first. */
+  /** All survivors, the best of the named ones first. */
   readonly survivors: readonly [Survivor, ...Survivor[]];
+  /** The survivors that were read only because a recovery would reset them. */
+  readonly unnamed: readonly Survivor[];
   /**
    * The index up to which the best survivor certainly has every committed entry. Its later entries may never have
    * been committed, and committed ones may be missing.
@@ -45,23 +49,53 @@ export interface RecoveryPlan {
 export async function planRecovery(
   directories: readonly NamedDirectory[],
   machineName?: string,
+  { hasUnnamed = false } = {},
 ): Promise<RecoveryPlan> {
   const { survivors, leftOut } = await readSurvivors(directories);
   const [first] = survivors;
   if (first === undefined)
     throw new RaftError(
       'no-such-file',
-      ['No node has any usable data left.', ...leftOut.map(({ name, reason }) => `${name}: ${reason}.`)].join('\n'),
+      [
+        `No ${hasUnnamed ? 'named ' : ''}node has any usable data left.`,
+        ...leftOut.map(({ name, reason }) => `${name}: ${reason}.`),
+      ].join('\n'),
       {
         suggestions: [
           'If a disk is not mounted, or a directory was moved, put it back. Otherwise:',
-          suggest('snapshot restore', [{ help: true }], 'starts a new cluster from a backup'),
+          hasUnnamed
+            ? suggest('recover plan', [], 'examines all nodes')
+            : suggest('snapshot restore', [{ help: true }], 'starts a new cluster from a backup'),
         ],
       },
     );
   requireOneMachine(survivors, machineName);
   const fromOtherCluster = survivors.find(({ identity }) => identity.clusterId !== first.identity.clusterId);
   if (fromOtherCluster !== undefined) throw await createMixedError(survivors, [first, fromOtherCluster]);
+  return await compareSurvivors(survivors, leftOut);
+}
+
+/** Adds the other directories that a recovery resets. They show what it would lose, but never replace its survivor. */
+export async function addUnnamed(plan: RecoveryPlan, directories: readonly NamedDirectory[]): Promise<RecoveryPlan> {
+  if (directories.length === 0) return plan;
+  const [chosen] = plan.survivors;
+  const { survivors: unnamed, leftOut } = await readUnnamed(directories, chosen);
+  const whole = await compareSurvivors([...plan.survivors, ...unnamed], [...plan.leftOut, ...leftOut], chosen);
+  // Unnamed nodes can disprove that a start or a repair loses nothing, but are no reason to demand one.
+  return {
+    ...whole,
+    unnamed,
+    isMajority: plan.isMajority && whole.isMajority,
+    repairable: whole.isMajority || whole.repairable.length > 0 ? plan.repairable : [],
+    improvable: plan.improvable,
+  };
+}
+
+async function compareSurvivors(
+  survivors: readonly Survivor[],
+  leftOut: readonly LeftOutDirectory[],
+  chosen?: Survivor,
+): Promise<RecoveryPlan> {
   const differences = await diffSurvivorLogs(rankSurvivors(survivors));
   // If the logs conflict, suspect every outdated survivor. Otherwise suspect only those that could commit alone.
   const possiblyDiverged = survivors.filter((each) =>
@@ -71,7 +105,9 @@ export async function planRecovery(
   const strayed = possiblyDiverged.length < survivors.length ? possiblyDiverged : [];
   const trusted = survivors.filter((each) => !strayed.includes(each));
   const mostCommitted = findMostCommitted(trusted);
-  const [best = first, ...others] = rankSurvivors(trusted);
+  const ranked = rankSurvivors(trusted);
+  const best = chosen ?? requirePresent(ranked[0], 'a trusted survivor');
+  const others = ranked.filter((each) => each !== best);
   // Removed members with old logs could elect a leader among themselves, so require the committed entries too.
   const canElectLeader = (voting: readonly Survivor[]) =>
     voting.some((candidate) => !lacksCommittedEntries(candidate, mostCommitted) && canWinElection(candidate, voting));
@@ -81,7 +117,8 @@ export async function planRecovery(
     for (const survivor of others) if (await canVoteAfterRepair(survivor, best, survivors)) repairable.push(survivor);
   const isRepairEnough = canElectLeader([...voting, ...repairable]);
   return {
-    survivors: [best, ...others, ...strayed],
+    survivors: [best, ...others, ...strayed.filter((each) => each !== best)],
+    unnamed: [],
     safeThrough: computeSafeIndex(best, trusted),
     committedThrough: mostCommitted.committedThrough,
     voting,
@@ -134,11 +171,6 @@ function requireOneMachine(survivors: readonly Survivor[], givenName: string | u
   throw new WrongMachineError(
     `${other.name} has the data of ${describeMachine(other.machine)}, but ${expected.name} has the data of ${describeMachine(expected.machine)}.`,
   );
-}
-
-/** Whether trusted logs have conflicting committed entries, so that any choice loses acknowledged writes. */
-export function hasCommittedConflict({ differences, strayed }: RecoveryPlan): boolean {
-  return differences.conflicts > 0 && strayed.length === 0;
 }
 
 function findMostCommitted(survivors: readonly Survivor[]): Survivor {

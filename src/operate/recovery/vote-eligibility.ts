@@ -154,7 +154,7 @@ function coversTruncatedEntries(candidate: Survivor, { state }: Survivor): boole
 }
 
 /** Whether the log of `survivor` is more up to date than that of `other` (§5.4.1). */
-function hasNewerLog(survivor: Pick<Survivor, 'lastTerm' | 'lastIndex'>, other: Survivor): boolean {
+export function hasNewerLog(survivor: Pick<Survivor, 'lastTerm' | 'lastIndex'>, other: Survivor): boolean {
   return survivor.lastTerm === other.lastTerm
     ? survivor.lastIndex > other.lastIndex
     : survivor.lastTerm > other.lastTerm;

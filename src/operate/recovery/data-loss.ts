@@ -1,0 +1,36 @@
+import { joinWithAnd } from '../../lib/text/pluralize.ts';
+import type { Survivor } from './read-survivor.ts';
+import type { RecoveryPlan } from './recovery-plan.ts';
+import { hasNewerLog } from './vote-eligibility.ts';
+
+/** Says why a recovery may give up acknowledged writes that still exist, and so needs `--force`. Undefined if not. */
+export function describeDataLoss(plan: RecoveryPlan): string | undefined {
+  const { survivors, unnamed, strayed, safeThrough, committedThrough } = plan;
+  const [best] = survivors;
+  const { name, lastIndex, lastTerm } = best;
+  const trusted = survivors.filter((each) => !strayed.includes(each));
+  if (strayed.includes(best)) return `${name} lost the cluster's data, and may lack writes of ${formatNames(trusted)}.`;
+  if (plan.differences.conflicts > 0 && strayed.length === 0)
+    return `The logs contradict each other, so ${name} lacks entries that were committed.`;
+  if (committedThrough > safeThrough) {
+    const witnesses = trusted.filter((each) => each.committedThrough > safeThrough);
+    return `${name} ${lastIndex > safeThrough ? 'may lack' : 'lacks'} entries that were committed: ${safeThrough + 1n} to ${committedThrough}, on ${formatNames(witnesses)}.`;
+  }
+  const unread = plan.leftOut.find(({ mayBeNewer }) => mayBeNewer);
+  if (unread !== undefined)
+    return `${unread.name} was not examined, and may have entries that ${name} lacks: ${unread.reason}.`;
+  // A log records a commit later than the client hears of it, so these entries may have been acknowledged.
+  const longer = trusted.find((each) =>
+    each.damage === undefined
+      ? unnamed.includes(each) && hasNewerLog(each, best)
+      : each.lastTerm >= lastTerm && each.lastIndex > lastIndex,
+  );
+  return (
+    longer &&
+    `The ${longer.damage === undefined ? '' : 'damaged '}log of ${longer.name} has entries that ${name} lacks.`
+  );
+}
+
+function formatNames(survivors: readonly Survivor[]): string {
+  return joinWithAnd(survivors.map(({ name }) => name));
+}

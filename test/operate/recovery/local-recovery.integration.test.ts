@@ -1,0 +1,69 @@
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { loadRecoveryPlan } from '../../../src/cli/backup/recovery.ts';
+import { requireClusterFiles } from '../../../src/operate/local/cluster-file.ts';
+import { type Cluster, encodeClusterFile, getNodePaths } from '../../../src/operate/local/cluster-format.ts';
+import { describeDataLoss } from '../../../src/operate/recovery/data-loss.ts';
+import { readSurvivor } from '../../../src/operate/recovery/read-survivor.ts';
+import { recoverNode } from '../../../src/operate/recovery/recover-node.ts';
+import { createLog } from '../../support/survivor-log.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+type Log = readonly [terms: Parameters<typeof createLog>[2], committed: number];
+
+/** Creates a stopped local cluster of five. Nodes without a log have lost their directory. */
+async function createLocalCluster(...logs: readonly Log[]): Promise<Cluster> {
+  const dir = temporaryDirectory();
+  for (const [i, log] of logs.entries()) await createLog(dir, String(i + 1), ...log);
+  const initialPeers = ['1', '2', '3', '4', '5'].map((id) => ({ id, url: `http://127.0.0.1:${id}` }));
+  const nodes = initialPeers.map(({ id, url }) => {
+    return { id, url, name: `node${id}`, ...getNodePaths(dir, id), established: true, joins: null };
+  });
+  const cluster = { dir, clusterId: 'cluster', machine: 'kv', initialPeers, nodes, removed: [] };
+  await writeFile(join(dir, 'cluster.json'), encodeClusterFile(cluster));
+  return await requireClusterFiles(dir);
+}
+
+const OLD: Log = [[1, 1], 2];
+const NEW: Log = [[1, 1, 1, 1], 4];
+
+describe('a node that is not named', () => {
+  const findLoss = async (dir: string, name = 'node1') => describeDataLoss((await loadRecoveryPlan([name], dir)).plan);
+
+  it.for<readonly [string, Log, string]>([
+    ['committed entries', NEW, 'committed: 3 to 4, on node2'],
+    ['entries whose commit it has not recorded', [[1, 1, 1], 2], 'The log of node2 has entries'],
+    ['other committed entries', [[1, 2], 2], 'contradict'],
+  ])('makes the recovery a loss if it has %s', async ([, log, loss]) => {
+    const { dir } = await createLocalCluster(OLD, log);
+    for (const name of ['node1', join(dir, '1')]) expect(await findLoss(dir, name)).toContain(loss);
+  });
+
+  it.for(['state', 'node.json', 'log/00000000000000000001.log'])('counts despite damage to %s', async (file) => {
+    const { dir } = await createLocalCluster(OLD, NEW);
+    const path = join(dir, '2', file);
+    await writeFile(path, (await readFile(path)).fill(0xff, 30, 32));
+    expect(await findLoss(dir)).toContain('node2');
+  });
+
+  it('is no obstacle if it is behind, has an overwritten tail, or completes a majority', async () => {
+    const { dir } = await createLocalCluster([[1, 1, 2], 2], [[1, 1, 2], 3], OLD, [[1, 1, 1, 1], 2]);
+    const { plan } = await loadRecoveryPlan(['node1'], dir);
+    expect(plan).toMatchObject({ isMajority: false, repairable: [], safeThrough: 3n });
+    expect(describeDataLoss(plan)).toBeUndefined();
+  });
+
+  it.for([OLD, NEW])('that was recovered counts with the log that it had (%#)', async (log) => {
+    const { dir } = await createLocalCluster(OLD, log);
+    await recoverNode(await readSurvivor('node2', join(dir, '2')), 'other', '2');
+    expect(await findLoss(dir)).toEqual(log === OLD ? undefined : expect.stringContaining('another cluster'));
+  });
+
+  it('disproves that a rolled-back majority loses nothing, but does not become the survivor', async () => {
+    const { dir } = await createLocalCluster(OLD, OLD, OLD, NEW);
+    await rm(join(dir, '4/state'));
+    const { plan } = await loadRecoveryPlan(['node1', 'node2', 'node3'], dir);
+    expect([plan.isMajority, plan.survivors[0].name]).toEqual([false, 'node1']);
+  });
+});
