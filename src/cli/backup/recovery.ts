@@ -73,16 +73,16 @@ export async function loadRecoveryPlan(
 export async function resumeRecovery(
   namesOrPaths: readonly string[],
   clusterDir: string | undefined,
-): Promise<{ readonly recovery: Recovery; readonly isLocal: boolean } | undefined> {
+): Promise<Recovery | undefined> {
   const cluster = await readCluster(clusterDir ?? DEFAULT_CLUSTER_DIR).catch(() => undefined);
   const named = await resolveDirectories(namesOrPaths, cluster);
   const isNamed = (dataDir: string) =>
     named.length === 0 || named.some(({ directory }) => isSameDirectory(directory, dataDir));
   const local = cluster && (await finishClusterRecovery(cluster, isNamed));
-  if (local !== undefined) return { recovery: local, isLocal: true };
+  if (local !== undefined) return local;
   for (const name of namesOrPaths.map(parseDirectory)) {
     const recovery = await finishRecovery(name, name);
-    if (recovery !== undefined) return { recovery, isLocal: false };
+    if (recovery !== undefined) return recovery;
   }
   return undefined;
 }

@@ -5,21 +5,39 @@ import { suggest } from '../../lib/text/suggestion.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
 import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
 import { editCluster } from '../local/cluster-file.ts';
-import type { Cluster, ClusterNode } from '../local/cluster-format.ts';
+import type { Cluster, ClusterNode, UnfinishedRecovery } from '../local/cluster-format.ts';
 import { findNodeProcess } from '../local/node-process.ts';
 import { findUnfinishedRecovery, readGenerations } from '../local/unfinished-recovery.ts';
-import { readSurvivor, type Survivor } from './read-survivor.ts';
-import { finishRecovery, type Recovery, readRecovery, recoverNode, throwUntouched } from './recover-node.ts';
+import { readSurvivor } from './read-survivor.ts';
+import {
+  finishRecovery,
+  getSurvivorUrl,
+  type Recovery,
+  readRecovery,
+  recoverNode,
+  throwUntouched,
+} from './recover-node.ts';
+import type { RecoveryPlan } from './recovery-plan.ts';
+import { assignRoles, type NodeRole } from './roles.ts';
 
-/** Recovers the survivor of a stopped local cluster, and empties the other nodes, which join it at their next start. */
-export async function recoverCluster(cluster: Cluster, survivor: Survivor, safeThrough: string): Promise<Recovery> {
+/** The roles are saved first, because the logs that show them get moved. Up to 0.9.0, none were saved. */
+interface SavedRecovery extends UnfinishedRecovery {
+  readonly roles?: readonly NodeRole[];
+}
+
+/** Recovers the survivor of a stopped local cluster, and empties the other nodes. Members join it at their next start. */
+export async function recoverCluster(cluster: Cluster, plan: RecoveryPlan): Promise<Recovery> {
   await requireAllNodesStopped(cluster);
+  const [survivor] = plan.survivors;
+  const safeThrough = String(plan.safeThrough);
+  const url = getSurvivorUrl(survivor, cluster.nodes.find(({ id }) => id === survivor.identity.id)?.url);
+  const roles = assignRoles(cluster, plan);
   const goal = { type: 'recovery', survivorId: survivor.identity.id, clusterId: randomUUID(), safeThrough } as const;
-  const unfinished = { ...goal, replaces: await readGenerations(cluster, goal) };
+  const unfinished: SavedRecovery = { ...goal, roles, replaces: await readGenerations(cluster, goal) };
   await editCluster(cluster, async (current) => ({ ...current, unfinished })).catch((error) =>
     throwUntouched(survivor, error),
   );
-  return await resetOtherNodes(cluster, await recoverNode(survivor, goal.clusterId, safeThrough));
+  return await resetOtherNodes(cluster, await recoverNode(survivor, goal.clusterId, safeThrough, url), roles);
 }
 
 /** Finishes an interrupted `recoverCluster`. Undefined if there is none, or if `isNamed` rejects its survivor. */
@@ -34,23 +52,33 @@ export async function finishClusterRecovery(
   await finishRecovery(node.name, node.dataDir);
   const survivor = await readSurvivor(node.name, node.dataDir);
   if (survivor.damage !== undefined) return undefined;
-  return await resetOtherNodes(cluster, await readRecovery(survivor, clusterId, safeThrough));
+  // The last configuration is the recovery's own.
+  const before = { ...survivor, configurations: survivor.configurations.slice(0, -1) };
+  const { roles = assignRoles(cluster, { survivors: [before], strayed: [] }) }: SavedRecovery = unfinished;
+  return await resetOtherNodes(cluster, await readRecovery(survivor, clusterId, safeThrough), roles);
 }
 
-async function resetOtherNodes(cluster: Cluster, recovery: Recovery): Promise<Recovery> {
+async function resetOtherNodes(cluster: Cluster, recovery: Recovery, roles: readonly NodeRole[]): Promise<Recovery> {
   const { clusterId, survivor } = recovery;
   const isOther = ({ id }: ClusterNode) => id !== survivor.identity.id;
+  // Removed nodes are emptied too: those that missed their removal could elect a leader of the old cluster.
   for (const { id, dataDir } of cluster.nodes.filter(isOther))
     if (existsSync(dataDir) && (await readNodeIdentity(dataDir))?.clusterId !== clusterId)
       await moveDataAside(dataDir, id);
+  const applyRole = (node: ClusterNode): readonly ClusterNode[] => {
+    const role = roles.find(({ id }) => id === node.id)?.role ?? node.joins ?? 'voter';
+    if (role === 'removed') return [];
+    // Clear `established` (the node has had data), or the empty data directory would count as data loss.
+    return [isOther(node) ? { ...node, joins: role, established: false } : { ...node, joins: node.joins && role }];
+  };
   await editCluster(cluster, async (current) => ({
     ...current,
     clusterId,
     unfinished: undefined,
-    // Clear `established` (the node has had data), or the empty data directory would count as data loss.
-    nodes: current.nodes.map((node) => (isOther(node) ? { ...node, joins: 'voter', established: false } : node)),
+    nodes: current.nodes.flatMap(applyRole),
+    removed: [...current.removed, ...roles.flatMap(({ id, name, role }) => (role === 'removed' ? { id, name } : []))],
   }));
-  return recovery;
+  return { ...recovery, roles };
 }
 
 export async function requireAllNodesStopped({ nodes }: Cluster): Promise<void> {

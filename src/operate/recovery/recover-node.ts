@@ -9,11 +9,13 @@ import { quoteShellArg } from '../../lib/text/quote.ts';
 import { lockDataDirectory, openDataDisk, readNodeIdentity } from '../../node/data-directory.ts';
 import { readStartupSettings, type StartupSettings, saveStartupSettings } from '../../node/startup-settings.ts';
 import { isDefinedName } from '../../raft/machine/machine-name.ts';
+import { listAllMembers } from '../../raft/model/configuration.ts';
 import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 import { listOldDataDirectories } from '../../raft/storage/layout.ts';
 import { createStaging, discardUnmarkedFiles, replaceNodeFiles } from '../../raft/storage/replace-files.ts';
 import { bootstrapFromSurvivor } from './bootstrap-cluster.ts';
 import { readSurvivor, type Survivor } from './read-survivor.ts';
+import type { NodeRole } from './roles.ts';
 
 /** For the small files, and the zeros with which the last segment is preallocated. */
 const SPARE_BYTES = 2 * 2 ** 20;
@@ -24,6 +26,8 @@ export interface Recovery {
   /** As in the plan, in decimal. */
   readonly safeThrough: string;
   readonly oldDataDir: string;
+  /** Only for a local cluster. */
+  readonly roles?: readonly NodeRole[];
 }
 
 /**
@@ -88,9 +92,10 @@ export async function readRecovery(survivor: Survivor, clusterId: string, safeTh
   return { survivor, clusterId, safeThrough, oldDataDir: join(survivor.directory, newest) };
 }
 
-export function getSurvivorUrl({ identity, configuration }: Survivor): string {
-  const members = [...(configuration?.voters ?? []), ...(configuration?.learners ?? []), ...identity.peers];
-  const url = members.find(({ id }) => id === identity.id)?.url;
+/** A node that joined and was then removed is only in an earlier configuration, or in none. */
+export function getSurvivorUrl({ identity, configurations }: Survivor, fallbackUrl?: string): string {
+  const members = [...identity.peers, ...configurations.flatMap(({ configuration }) => listAllMembers(configuration))];
+  const url = members.findLast(({ id }) => id === identity.id)?.url ?? fallbackUrl;
   if (typeof url === 'string') return url;
   throw new RaftError('configuration', `The address of node ${identity.id} is not known.`);
 }

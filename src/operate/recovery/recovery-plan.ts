@@ -227,7 +227,7 @@ function computeSafeIndexByWitness(survivor: Survivor, witness: Survivor): bigin
 }
 
 /** Returns the term of entry `index`, and where that term starts. Undefined if a snapshot hides that term. */
-function findTermRun({ terms }: Survivor, index: bigint): Survivor['terms'][number] | undefined {
+export function findTermRun({ terms }: Survivor, index: bigint): Survivor['terms'][number] | undefined {
   return terms.findLast(({ from }) => from <= index);
 }
 

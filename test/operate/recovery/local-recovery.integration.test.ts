@@ -1,12 +1,15 @@
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { loadRecoveryPlan } from '../../../src/cli/backup/recovery.ts';
+import { loadRecoveryPlan, resumeRecovery } from '../../../src/cli/backup/recovery.ts';
 import { requireClusterFiles } from '../../../src/operate/local/cluster-file.ts';
 import { type Cluster, encodeClusterFile, getNodePaths } from '../../../src/operate/local/cluster-format.ts';
 import { describeDataLoss } from '../../../src/operate/recovery/data-loss.ts';
 import { readSurvivor } from '../../../src/operate/recovery/read-survivor.ts';
+import { recoverCluster } from '../../../src/operate/recovery/recover-cluster.ts';
 import { recoverNode } from '../../../src/operate/recovery/recover-node.ts';
+import { nodeId } from '../../../src/raft/model/brands.ts';
+import { type Configuration, createConfiguration } from '../../../src/raft/model/configuration.ts';
 import { createLog } from '../../support/survivor-log.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
@@ -65,5 +68,53 @@ describe('a node that is not named', () => {
     await rm(join(dir, '4/state'));
     const { plan } = await loadRecoveryPlan(['node1', 'node2', 'node3'], dir);
     expect([plan.isMajority, plan.survivors[0].name]).toEqual([false, 'node1']);
+  });
+});
+
+describe('after a recovery', () => {
+  /** Each digit is a node's ID. */
+  function configure(voters: string, learners = '', oldVoters?: string): Configuration {
+    const list = (ids: string) => [...ids].map((id) => ({ id: nodeId(id), url: `http://${id}`, incarnation: null }));
+    return createConfiguration({
+      voters: list(voters),
+      learners: list(learners),
+      oldVoters: oldVoters ? list(oldVoters) : null,
+    });
+  }
+
+  async function recover(dir: string): Promise<void> {
+    await recoverCluster(await requireClusterFiles(dir), (await loadRecoveryPlan(['node1'], dir)).plan);
+  }
+
+  async function readRoles(dir: string): Promise<string> {
+    const { nodes } = await requireClusterFiles(dir);
+    return nodes.map(({ id, joins }) => (joins === 'learner' ? `(${id})` : id)).join(' ');
+  }
+
+  const changeTo = (configuration: Configuration, committed = 3): Log => [[1, 1, [1, configuration]], committed];
+
+  it.for<readonly [string, readonly Log[], string]>([
+    ['the initial members vote', [OLD], '1 2 3 4 5'],
+    ['learners and removed nodes do not vote', [changeTo(configure('12', '4'))], '1 2 (4)'],
+    ['a newer log than that of the survivor decides', [OLD, changeTo(configure('23', '14'))], '1 2 3 (4)'],
+    ['both halves of a joint configuration vote', [changeTo(configure('12', '4', '13'))], '1 2 3 (4)'],
+    ['an overwritten change does not count', [[[1, 1, 2], 3], changeTo(configure('12'), 2)], '1 2 3 4 5'],
+  ])('%s, also if it is repeated before they have joined', async ([, logs, roles]) => {
+    const { dir } = await createLocalCluster(...logs);
+    for (const _ of ['first', 'second']) {
+      await recover(dir);
+      expect(await readRoles(dir)).toBe(roles);
+    }
+  });
+
+  it('that was interrupted, the roles hold although the log that showed them is gone', async () => {
+    const { dir } = await createLocalCluster(OLD, changeTo(configure('12', '4')), OLD);
+    const obstacle = join(dir, '3/prepared.json.new');
+    await mkdir(join(obstacle, 'in-the-way'), { recursive: true });
+    await expect(recover(dir)).rejects.toThrow();
+    await rm(obstacle, { recursive: true });
+    expect(await resumeRecovery([], dir)).toBeDefined();
+    expect(await readdir(join(dir, '3'))).not.toContain('node.json');
+    expect(await readRoles(dir)).toBe('1 2 (4)');
   });
 });
