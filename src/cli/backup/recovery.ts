@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { createUsageError } from '../../lib/errors.ts';
 import { detectPod } from '../../lib/sys/container.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { planRecoverySteps } from '../../operate/advice/recovery-planner.ts';
+import { type Examination, isWorking, planRecoverySteps } from '../../operate/advice/recovery-planner.ts';
 import type { Step } from '../../operate/advice/steps.ts';
 import { wordStep } from '../../operate/advice/wording.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
@@ -15,7 +15,7 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { requireFinished } from '../../operate/local/unfinished.ts';
 import { describeDataLoss } from '../../operate/recovery/data-loss.ts';
-import { buildExamination, listUnexaminedNodes, type UnexaminedNode } from '../../operate/recovery/examination.ts';
+import { listUnexaminedNodes, type UnexaminedNode } from '../../operate/recovery/examination.ts';
 import { listKnownMembers, type Survivor } from '../../operate/recovery/read-survivor.ts';
 import type { NamedDirectory } from '../../operate/recovery/read-survivors.ts';
 import { finishClusterRecovery } from '../../operate/recovery/recover-cluster.ts';
@@ -23,6 +23,7 @@ import { finishRecovery, type Recovery } from '../../operate/recovery/recover-no
 import { addUnnamed, planRecovery, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
 import { nodeId } from '../../raft/model/brands.ts';
 import { LOG_DIRECTORY, NODE_FILE } from '../../raft/storage/layout.ts';
+import { renderSteps } from '../cluster/advice-lines.ts';
 import { getMachineFlagValue, loadOptionalMachine } from '../flags/machine-flag.ts';
 import { parseDirectory } from '../flags/parse-values.ts';
 import { alignRight, renderTable } from '../io/table.ts';
@@ -120,12 +121,17 @@ function isSameDirectory(first: string, second: string): boolean {
 }
 
 /** Returns the output of `raft recover plan --json`. Every uint64 is a decimal string. */
-export function toRecoveryPlanJson({ plan, cluster }: LoadedRecoveryPlan, steps: readonly Step[]): object {
+export function toRecoveryPlanJson(
+  { plan, cluster }: LoadedRecoveryPlan,
+  examination: Examination,
+  steps: readonly Step[],
+): object {
   const { survivors, unnamed, safeThrough, isMajority, repairable, strayed, differences } = plan;
   return {
     startFrom: survivors[0].name,
     safeThrough: String(safeThrough),
     isMajority,
+    acceptsWrites: examination.acceptsWrites,
     repairable: repairable.map(({ name }) => name),
     strayed: strayed.map(({ name }) => name),
     survivors: survivors.filter((each) => !unnamed.includes(each)).map(toSurvivorJson),
@@ -163,30 +169,45 @@ export function isPodData(survivor: Survivor): boolean {
 }
 
 /** Returns what to do, from the planner. `operands` are the directories as the user named them. */
-export async function listRecoverySteps(
+export function listRecoverySteps(
   { plan, cluster, machine }: LoadedRecoveryPlan,
+  examination: Examination,
   operands: readonly string[],
-): Promise<readonly Step[]> {
+): readonly Step[] {
+  const { isLocal, isDataAtRisk = false } = examination;
   const isInPod = cluster === undefined && isPodData(plan.survivors[0]);
-  const surroundings = {
-    isLocal: cluster !== undefined,
-    isInPod,
-    isDataAtRisk: plan.differences.conflicts > 0,
-    recovery: { operands, machine },
-  };
-  return planRecoverySteps(await buildExamination(plan, cluster)).map((step) => wordStep(step, surroundings));
+  return planRecoverySteps(examination).map((step) => {
+    const isForAllNodes = step.action === 'examine' && step.nodes.length === 0;
+    return wordStep(step, {
+      isLocal,
+      isInPod,
+      isDataAtRisk,
+      recovery: { operands: isForAllNodes ? [] : operands, machine },
+    });
+  });
 }
 
 export function renderRecoveryPlan(
-  { plan, cluster, machine }: LoadedRecoveryPlan,
+  loadedPlan: LoadedRecoveryPlan,
+  examination: Examination,
   steps: readonly Step[],
   render: SuggestionRenderer = renderSuggestions,
 ): string {
-  const { survivors, voting, isMajority: canElectLeader, repairable, improvable, differences } = plan;
+  const { plan, cluster } = loadedPlan;
+  const { survivors, voting, differences } = plan;
   const unexamined = listUnexaminedNodes(plan, cluster);
   // The choice that loses nothing comes before all talk of a recovery.
   const first = steps.filter(({ check }) => check === 'missing-data' || check === 'before-start');
-  const next = steps.filter((step) => !first.includes(step)).flatMap(({ suggestions }) => suggestions);
+  const rest = steps.filter((step) => !first.includes(step));
+  // If all steps are alternatives to that choice, the verdict has said so.
+  const next = rest.every(({ isFallback }) => isFallback) ? rest.map((step) => ({ ...step, isFallback: false })) : rest;
+  const mayBeCopy =
+    cluster === undefined &&
+    !isPodData(survivors[0]) &&
+    steps.some(({ action }) => action === 'recover' || action === 'repair');
+  const conditions = mayBeCopy
+    ? ['  Stop all nodes first. If a directory is a copy, change the original instead, on its host.']
+    : [];
   const table = renderTable(
     [{ title: 'node' }, ...alignRight('last entry', 'term', 'committed'), { title: 'log' }],
     survivors.map((survivor) => [
@@ -198,29 +219,41 @@ export function renderRecoveryPlan(
         `${survivor.hasSuspectTail ? 'usable up to a suspect tail' : 'ok'}${voting.includes(survivor) ? '' : `, but the node has lost ${survivor.lacksIdentity ? 'its node.json' : 'data'} and cannot vote`}`,
     ]),
   );
-  const advice = canElectLeader
-    ? [
-        'These nodes are a majority of the voters, so no recovery is needed. Start any that are down. No data will be lost.',
-      ]
-    : repairable.length > 0
-      ? [
-          `${formatSurvivorNames(repairable)} can be repaired with the log of ${survivors[0].name}. Then a majority can vote again, and nothing is lost.`,
-        ]
-      : improvable.length > 0
-        ? [
-            `The log of ${formatSurvivorNames(improvable)} is damaged, but has entries that ${survivors[0].name} lacks. Repair it first, and plan again.`,
-          ]
-        : [...explainBestSurvivor(plan, unexamined), ...describePreservedWrites(plan, machine)].map((line) =>
-            render(line),
-          );
   const paragraphs = [
     [table, ...unexamined.map(({ name, reason }) => `${name} was not examined: ${reason}.`)],
     first.flatMap(({ suggestions }) => suggestions),
-    advice,
+    describeVerdict(loadedPlan, examination).map((line) => render(line)),
     differences.logs.length > 1 ? [renderDiffSummary(differences)] : [],
-    next.length > 0 ? ['Next:', ...next.map((line) => render(`  ${line}`))] : [],
+    next.length > 0 ? ['Next:', ...conditions, ...renderSteps(next, render)] : [],
   ];
   return paragraphs.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n');
+}
+
+function describeVerdict({ plan, cluster, machine }: LoadedRecoveryPlan, examination: Examination): readonly string[] {
+  const { survivors, repairable, improvable } = plan;
+  const { acceptsWrites, isDataAtRisk, canRegainQuorum } = examination;
+  if (isWorking(examination)) return ['The cluster accepts writes, so no recovery is needed.'];
+  const risk = 'data is at risk: a node may have writes that the others lack.';
+  if (plan.isMajority && canRegainQuorum)
+    return [
+      isDataAtRisk
+        ? `These nodes are a majority of the voters, but ${risk}`
+        : 'These nodes are a majority of the voters, so no recovery is needed. Start any that are down. No data will be lost.',
+    ];
+  if (repairable.length > 0)
+    return [
+      `${formatSurvivorNames(repairable)} can be repaired with the log of ${survivors[0].name}. Then a majority can vote again, ${isDataAtRisk ? `but ${risk}` : 'and nothing is lost.'}`,
+    ];
+  if (improvable.length > 0)
+    return [
+      `The log of ${formatSurvivorNames(improvable)} is damaged, but has entries that ${survivors[0].name} lacks. Repair it first, and plan again.`,
+    ];
+  return [
+    ...(acceptsWrites ? [`The cluster accepts writes, but ${risk}`] : []),
+    ...(plan.isRolledBack && !acceptsWrites ? ['A majority lacks committed entries, so a start may lose them.'] : []),
+    ...explainBestSurvivor(plan, listUnexaminedNodes(plan, cluster)),
+    ...describePreservedWrites(plan, machine),
+  ];
 }
 
 /** Returns the commands that extract the data that is still readable in a damaged directory. */

@@ -3,11 +3,17 @@
 import type { ExaminedNode, NodeRef } from './situation.ts';
 import { type PlannedStep, planCheck, planStep } from './steps.ts';
 
-/** What the logs of a cluster without a quorum allow. */
+/** What the logs of a cluster allow. */
 export interface Examination {
   readonly isLocal: boolean;
+  /** Known only for a local cluster. */
+  readonly acceptsWrites?: boolean;
+  /** See `judgeRisk`. */
+  readonly isDataAtRisk?: boolean;
   /** The node with the best log. Undefined if even that one is damaged. */
   readonly best: ExaminedNode | undefined;
+  /** Whether `best` is only the best of the nodes that the user has named, and others may have more. */
+  readonly mayHaveBetterNode?: boolean;
   /** Whether `voting` and `repairable` together can elect a leader. */
   readonly canRegainQuorum: boolean;
   readonly voting: readonly ExaminedNode[];
@@ -23,8 +29,27 @@ export interface Examination {
   readonly running: readonly NodeRef[];
 }
 
+export function isWorking({ acceptsWrites, isDataAtRisk }: Examination): boolean {
+  return acceptsWrites === true && isDataAtRisk !== true;
+}
+
 /** Returns the steps that follow `raft recover plan`, which has read the logs. */
 export function planRecoverySteps(examination: Examination): readonly PlannedStep[] {
+  const { canRegainQuorum, mayHaveBetterNode, voting, lost, running } = examination;
+  if (isWorking(examination)) {
+    const isStopped = ({ id }: NodeRef) => running.every((node) => node.id !== id);
+    return [
+      ...planStep(voting.filter(isStopped), { action: 'start' }),
+      ...lost.filter(isStopped).flatMap((node) => planStep([node], { action: 'rejoin', target: undefined })),
+      ...planCheck(running, { check: 'status' }),
+    ];
+  }
+  const steps = planFromBest(examination);
+  if (canRegainQuorum || mayHaveBetterNode !== true) return steps;
+  return [{ action: 'examine', nodes: [] }, ...steps.map((step) => ({ ...step, isFallback: true }))];
+}
+
+function planFromBest(examination: Examination): readonly PlannedStep[] {
   const { isLocal, best, canRegainQuorum, voting, repairable, damaged, lost, missing, running } = examination;
   const findMissing = planCheck(missing, { check: 'missing-data' });
   const isFallback = missing.length > 0;

@@ -10,15 +10,13 @@ export function describeDataLoss(plan: RecoveryPlan): string | undefined {
   const { name, lastIndex, lastTerm } = best;
   const trusted = survivors.filter((each) => !strayed.includes(each));
   if (strayed.includes(best)) return `${name} lost the cluster's data, and may lack writes of ${formatNames(trusted)}.`;
-  if (plan.differences.conflicts > 0 && strayed.length === 0)
-    return `The logs contradict each other, so ${name} lacks entries that were committed.`;
+  if (plan.hasCommittedConflict) return `The logs contradict each other, so ${name} lacks entries that were committed.`;
   if (committedThrough > safeThrough) {
     const witnesses = trusted.filter((each) => each.committedThrough > safeThrough);
     return `${name} ${lastIndex > safeThrough ? 'may lack' : 'lacks'} entries that were committed: ${safeThrough + 1n} to ${committedThrough}, on ${formatNames(witnesses)}.`;
   }
   const unread = plan.leftOut.find(({ mayBeNewer }) => mayBeNewer);
-  if (unread !== undefined)
-    return `${unread.name} was not examined, and may have entries that ${name} lacks: ${unread.reason}.`;
+  if (unread !== undefined) return `${unread.name} may have entries that ${name} lacks: ${unread.reason}.`;
   // A log records a commit later than the client hears of it, so these entries may have been acknowledged.
   const longer = trusted.find((each) =>
     each.damage === undefined

@@ -7,7 +7,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { compareBigInts, maxBigInt, minBigInt } from '../../lib/math.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { canMachinesMix, describeMachine, isDefinedName, WrongMachineError } from '../../raft/machine/machine-name.ts';
-import { readPredecessorIn, type Survivor } from './read-survivor.ts';
+import { listKnownMembers, readPredecessorIn, type Survivor } from './read-survivor.ts';
 import { type LeftOutDirectory, type NamedDirectory, readSurvivors } from './read-survivors.ts';
 import { readUnnamed } from './read-unnamed.ts';
 import { canVote, canVoteAfterRepair, canWinElection, isOutdated, mayHaveRunAlone } from './vote-eligibility.ts';
@@ -26,8 +26,10 @@ export interface RecoveryPlan {
   readonly committedThrough: bigint;
   /** The survivors that would vote if they were started. */
   readonly voting: readonly Survivor[];
-  /** Whether the `voting` survivors can elect a leader, in which case no recovery is needed. */
+  /** Whether the `voting` survivors can elect a leader. */
   readonly isMajority: boolean;
+  /** Whether a member that lacks committed entries could be elected, so that a start may overwrite them. */
+  readonly isRolledBack: boolean;
   /** Damaged survivors whose repair from the best log restores a majority. Empty if repair is unneeded or futile. */
   readonly repairable: readonly Survivor[];
   /** Outdated survivors whose logs may have diverged. They rank last, and their commit indexes are not trusted. */
@@ -37,6 +39,8 @@ export interface RecoveryPlan {
   /** The directories that are not among the survivors. `mayBeNewer`: it may have entries that the best one lacks. */
   readonly leftOut: readonly (LeftOutDirectory & { readonly mayBeNewer: boolean })[];
   readonly differences: DiffSummary;
+  /** Whether trusted logs have conflicting committed entries, so that any choice loses acknowledged writes. */
+  readonly hasCommittedConflict: boolean;
 }
 
 /**
@@ -116,6 +120,9 @@ async function compareSurvivors(
   if (!canElectLeader(voting))
     for (const survivor of others) if (await canVoteAfterRepair(survivor, best, survivors)) repairable.push(survivor);
   const isRepairEnough = canElectLeader([...voting, ...repairable]);
+  const members = [...voting, ...repairable].filter(({ identity }) =>
+    listKnownMembers(mostCommitted).some(({ id }) => id === identity.id),
+  );
   return {
     survivors: [best, ...others, ...strayed.filter((each) => each !== best)],
     unnamed: [],
@@ -123,11 +130,13 @@ async function compareSurvivors(
     committedThrough: mostCommitted.committedThrough,
     voting,
     isMajority: canElectLeader(voting),
+    isRolledBack: members.some((each) => lacksCommittedEntries(each, mostCommitted) && canWinElection(each, members)),
     repairable: isRepairEnough ? repairable : [],
     improvable: isRepairEnough ? [] : repairable.filter(({ lastIndex }) => lastIndex > best.lastIndex),
     leftOut: leftOut.map((each) => ({ ...each, mayBeNewer: mayBeNewer(each, best) })),
     strayed,
     differences,
+    hasCommittedConflict: (strayed.length === 0 ? differences : await diffSurvivorLogs(ranked)).conflicts > 0,
   };
 }
 

@@ -93,6 +93,7 @@ const ROWS: readonly Row[] = [
   },
   {
     when: 'most nodes are lost for good',
+    given: ['cluster down'],
     typed: ['recover plan node1 DIR'],
     prints: ['cluster down', 'recover apply node1'],
     leavesStopped: ['node1', 'node2', 'node3'],

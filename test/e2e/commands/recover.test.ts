@@ -11,7 +11,16 @@ it('a cluster that has lost two of three disks goes on with the third, and witho
   const cluster = await TestCluster.up(3);
   onTestFinished(() => cluster[Symbol.asyncDispose]());
   await cluster.put({ color: 'blue' });
+  await cluster.do('cluster stop node3');
+  await cluster.put({ size: 'big' });
+  const { stdout } = await cluster.run('recover', 'plan', 'node3');
+  expect(stdout).toContain('The cluster accepts writes, so no recovery is needed.');
+  expect(stdout).not.toMatch(/cluster down|recover apply/);
   await cluster.do('cluster down');
+  expect(await cluster.run('recover', 'apply', 'node3')).toMatchObject({
+    code: 3,
+    stderr: expect.stringContaining('--force'),
+  });
   const refused = await cluster.run('recover', 'apply');
   expect(refused).toMatchObject({ code: 3, stderr: expect.stringContaining('are a majority') });
 
@@ -38,7 +47,9 @@ it("recovering a copy of a node leaves the node's local cluster alone", async ()
   await cp(dataDir, copy, { recursive: true });
 
   expect((await cluster.run('recover', 'plan', dataDir)).stdout).toMatch(/raft cluster down.*\n.*recover apply.*\n$/);
-  expect((await cluster.run('recover', 'plan', copy)).stdout).toContain('is a copy, change the original instead');
+  expect((await cluster.run('recover', 'plan', copy)).stdout).toMatch(
+    /is a copy, change the original.*\n.*recover apply/,
+  );
   expect(await cluster.run('recover', 'apply', copy)).toMatchObject({
     code: 0,
     stdout: expect.stringContaining(`raft node run --data-dir ${copy}`),

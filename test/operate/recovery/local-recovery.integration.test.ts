@@ -1,10 +1,11 @@
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { loadRecoveryPlan, resumeRecovery } from '../../../src/cli/backup/recovery.ts';
+import { listRecoverySteps, loadRecoveryPlan, resumeRecovery } from '../../../src/cli/backup/recovery.ts';
 import { requireClusterFiles } from '../../../src/operate/local/cluster-file.ts';
 import { type Cluster, encodeClusterFile, getNodePaths } from '../../../src/operate/local/cluster-format.ts';
 import { describeDataLoss } from '../../../src/operate/recovery/data-loss.ts';
+import { buildExamination } from '../../../src/operate/recovery/examination.ts';
 import { readSurvivor } from '../../../src/operate/recovery/read-survivor.ts';
 import { recoverCluster } from '../../../src/operate/recovery/recover-cluster.ts';
 import { recoverNode } from '../../../src/operate/recovery/recover-node.ts';
@@ -69,6 +70,17 @@ describe('a node that is not named', () => {
     const { plan } = await loadRecoveryPlan(['node1', 'node2', 'node3'], dir);
     expect([plan.isMajority, plan.survivors[0].name]).toEqual([false, 'node1']);
   });
+});
+
+it.for<readonly [string, readonly Log[], readonly string[], string]>([
+  ['a majority that keeps every write', [OLD, OLD, NEW, NEW, NEW], [], 'safe start'],
+  ['a majority that was rolled back', [OLD, OLD, OLD, NEW, NEW], [], 'safe stop, decision recover'],
+  ['a majority with conflicting logs', [NEW, NEW, NEW, NEW, [[1, 2], 2]], [], 'decision stop, decision recover'],
+  ['a node that is behind', [OLD, OLD, NEW, NEW, NEW], ['node1'], 'none examine, safe stop, decision recover'],
+])('plans for %s', async ([, logs, names, expected]) => {
+  const loaded = await loadRecoveryPlan(names, (await createLocalCluster(...logs)).dir);
+  const steps = listRecoverySteps(loaded, await buildExamination(loaded.plan, loaded.cluster), names);
+  expect(steps.map(({ risk, action }) => `${risk} ${action}`).join(', ')).toBe(expected);
 });
 
 describe('after a recovery', () => {

@@ -12,6 +12,7 @@ import { encodePeers } from '../../../src/logfmt/peers-record.ts';
 import { encodeSnapshot } from '../../../src/logfmt/snapshot.ts';
 import { openDataDisk } from '../../../src/node/data-directory.ts';
 import { bootstrapFromSurvivor } from '../../../src/operate/recovery/bootstrap-cluster.ts';
+import { buildExamination } from '../../../src/operate/recovery/examination.ts';
 import { planRecovery, type RecoveryPlan } from '../../../src/operate/recovery/recovery-plan.ts';
 import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import { createConfiguration, type Member } from '../../../src/raft/model/configuration.ts';
@@ -183,7 +184,11 @@ it.each([
   const plan = await planRecovery(['2', '1'].map((name) => ({ name, directory: join(directory, name) })));
 
   expect(plan).toMatchObject({ survivors: [{ name: '1' }], leftOut: [{ name: '2', mayBeNewer }] });
-  const text = renderRecoveryPlan({ plan, cluster: undefined, machine: undefined }, []);
+  const text = renderRecoveryPlan(
+    { plan, cluster: undefined, machine: undefined },
+    await buildExamination(plan, undefined),
+    [],
+  );
   expect(text.match(/was not examined/g)).toHaveLength(5);
   expect(text.includes('needs --force')).toBe(mayBeNewer);
   expect(text).not.toContain('no other intact log');
@@ -242,9 +247,15 @@ it('does not start from a node that has lost its disk and gone on with another h
     strayed: [{ name: '1' }],
     safeThrough: 2n,
   });
-  expect(renderRecoveryPlan({ plan, cluster: undefined, machine: undefined }, [])).toMatch(
-    /Only the writes in 2's log are preserved\.\nTo keep the writes of 1 instead.*\n {2}raft recover plan 1\n/,
-  );
+  expect(
+    renderRecoveryPlan({ plan, cluster: undefined, machine: undefined }, await buildExamination(plan, undefined), []),
+  ).toMatch(/Only the writes in 2's log are preserved\.\nTo keep the writes of 1 instead.*\n {2}raft recover plan 1\n/);
+  expect(plan.hasCommittedConflict).toBe(false);
+
+  // That node does not explain a conflict with one that nobody knows to have lost data.
+  await createLog(directory, '3', [2, 2], 2);
+  const all = ['1', '2', '3'].map((name) => ({ name, directory: join(directory, name) }));
+  expect(await planRecovery(all)).toMatchObject({ strayed: [{ name: '1' }], hasCommittedConflict: true });
 });
 
 it('does not count a node that the others remember with other data', async () => {
