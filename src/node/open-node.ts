@@ -35,7 +35,12 @@ import { reportIgnoredJoin } from './join/ignored-join.ts';
 import { ClusterJoin, type JoinContext } from './join/join-cluster.ts';
 import { readAddedAt, removeJoinMark, saveJoinMark } from './join/join-mark.ts';
 import { upgradeScheme } from './own-address.ts';
-import { readStartupSettings, type StartupSettings, saveStartupSettings } from './startup-settings.ts';
+import {
+  type EverySetting,
+  readStartupSettings,
+  type StartupSettings,
+  saveStartupSettings,
+} from './startup-settings.ts';
 import { VERSION } from './version.ts';
 import type { WaitReason } from './wait-reason.ts';
 
@@ -172,7 +177,8 @@ function toMovedUrlMap({ moved = [] }: NodeOptions): ReadonlyMap<NodeId, string>
 export function toStartupSettings(options: NodeOptions): StartupSettings {
   const { id, name, machine, listen, advertise, join, tls, insecure, allowedHosts, denyFile } = options;
   const timing = { electionTimeoutMs: options.electionTimeoutMs, heartbeatMs: options.heartbeatMs };
-  return { id, name, machine, listen, advertise, join, tls, insecure, allowedHosts, denyFile, ...timing };
+  const access = { tls, insecure, allowedHosts, denyFile };
+  return { id, name, machine, listen, advertise, join, ...access, ...timing } satisfies EverySetting;
 }
 
 interface StartedNode extends Pick<JoinContext, 'url' | 'credentials'> {

@@ -36,7 +36,7 @@ describe.each([
 
   it(`the advice to restart all nodes has ${risk === 'safe' ? 'no' : 'a'} warning`, () => {
     const heap = { liveBytes: 90, bytesMax: 100, isAlmostFull: true };
-    const { problems } = diagnoseWith({ 3: { stats: { process: { cpu: 0, memoryBytes: 100, heap } } } });
+    const { problems } = diagnoseWith({ 3: { stats: { process: { cpu: 0, cpuMs: 0, memoryBytes: 100, heap } } } });
     expect(problems.at(-1)?.suggestions[0]).toContain(risk === 'safe' ? 'raft cluster down' : STOP_WARNING);
   });
 });
