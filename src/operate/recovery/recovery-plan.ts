@@ -189,12 +189,14 @@ function findMostCommitted(survivors: readonly Survivor[]): Survivor {
 /** Sorts survivors, the best one first. */
 function rankSurvivors(survivors: readonly Survivor[]): readonly Survivor[] {
   const mostCommitted = findMostCommitted(survivors);
+  const isMember = (survivor: Survivor) => listKnownMembers(survivor).some(({ id }) => id === survivor.identity.id);
   return survivors.toSorted(
     (a, b) =>
       Number(a.damage !== undefined) - Number(b.damage !== undefined) ||
       Number(lacksCommittedEntries(a, mostCommitted)) - Number(lacksCommittedEntries(b, mostCommitted)) ||
       compareBigInts(b.lastTerm, a.lastTerm) ||
-      compareBigInts(b.lastIndex, a.lastIndex),
+      compareBigInts(b.lastIndex, a.lastIndex) ||
+      Number(isMember(b)) - Number(isMember(a)),
   );
 }
 
