@@ -51,14 +51,14 @@ export function suggestReplacement(settings: NodeFlags, flags: RunFlags): readon
   ];
   const [server, tls] = [others.join(',') || 'URL-OF-A-MEMBER', settings.tls?.files.join(',')];
   return [
-    'Check that its disk is mounted. If the data is gone, and the other nodes have a leader, remove this one and let it join:',
+    'Check that its disk is mounted. If the data is gone, and the other nodes have a leader, remove this one if it is still a member, and let it join:',
     suggest('config remove', [id, { server, tls }], 'on another node'),
     suggest(
       'node run',
       listJoinFlags(settings, flags, server),
       'in a service, --join replaces --peers and --established',
     ),
-    suggest('status', [{ server, tls }], 'if they have no leader'),
+    `If they have no leader: ${suggest('status', [{ server, tls }])}`,
   ];
 }
 
