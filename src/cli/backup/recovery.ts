@@ -4,7 +4,7 @@
 
 import { existsSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import { createUsageError } from '../../lib/errors.ts';
+import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { detectPod } from '../../lib/sys/container.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { type Examination, isWorking, planRecoverySteps } from '../../operate/advice/recovery-planner.ts';
@@ -45,11 +45,13 @@ export async function loadRecoveryPlan(
   clusterDir: string | undefined,
   machine?: string,
 ): Promise<LoadedRecoveryPlan> {
-  const cluster = await readCluster(clusterDir ?? DEFAULT_CLUSTER_DIR).catch(() => undefined);
+  const createError = (message: string) => createUsageError(message, [suggest('recover plan', ['DIR'])]);
+  const cluster = await readCluster(clusterDir ?? DEFAULT_CLUSTER_DIR).catch((error: unknown) => {
+    if (namesOrPaths.length > 0) return undefined;
+    throw createError(`${toRaftError(error).message} Name the data directories of the surviving nodes.`);
+  });
   if (namesOrPaths.length === 0 && cluster === undefined)
-    throw createUsageError('Name the data directories of the surviving nodes, or a local cluster with --dir DIR.', [
-      suggest('recover plan', ['DIR']),
-    ]);
+    throw createError('Name the data directories of the surviving nodes, or a local cluster with --dir DIR.');
   const identify = (each: NamedDirectory) => ({
     ...each,
     expected: cluster && findExpectedIdentity(each.directory, cluster),

@@ -83,6 +83,12 @@ it.for<readonly [string, readonly Log[], readonly string[], string]>([
   expect(steps.map(({ risk, action }) => `${risk} ${action}`).join(', ')).toBe(expected);
 });
 
+it('names the place of a typo in a cluster.json that cannot be rebuilt', async () => {
+  const { dir } = await createLocalCluster(OLD);
+  await writeFile(join(dir, 'cluster.json'), '{\n"format": 1,}');
+  await expect(loadRecoveryPlan([], dir)).rejects.toThrow(/line 2, column/);
+});
+
 describe('after a recovery', () => {
   /** Each digit is a node's ID. */
   function configure(voters: string, learners = '', oldVoters?: string): Configuration {
@@ -117,6 +123,11 @@ describe('after a recovery', () => {
       await recover(dir);
       expect(await readRoles(dir)).toBe(roles);
     }
+  });
+
+  it('a removed node is not the survivor if a member has the same log', async () => {
+    const { dir } = await createLocalCluster(changeTo(configure('234')), changeTo(configure('234')));
+    expect((await loadRecoveryPlan([], dir)).plan.survivors[0].name).toBe('node2');
   });
 
   it('that was interrupted, the roles hold although the log that showed them is gone', async () => {
