@@ -22,11 +22,11 @@ import {
   type Cluster,
   type ClusterNode,
   decodeClusterFile,
+  describeMisspelledKeys,
   encodeClusterFile,
   findRepeat,
   getNodePaths,
   hasOtherFormat,
-  listUnknownKeys,
   RANDOM_ID_MIN,
 } from './cluster-format.ts';
 import { ensureClusterCredentials } from './cluster-tls.ts';
@@ -97,11 +97,11 @@ async function loadCluster(dir: string): Promise<LoadedCluster | undefined> {
   } catch (error) {
     return (hasOtherFormat(bytes) ? undefined : await rebuild(toRaftError(error).message)) ?? Promise.reject(error);
   }
-  const [unknownKeys, repeat] = [listUnknownKeys(bytes), findRepeat(cluster.nodes)];
-  for (const key of unknownKeys) warnOfClusterFile(`${path} has the unknown key "${key}", which is ignored.`);
+  const [typos, repeat] = [describeMisspelledKeys(bytes, path), findRepeat(cluster.nodes)];
+  for (const typo of typos) warnOfClusterFile(typo);
   if (repeat !== undefined)
     warnOfClusterFile(`${path} lists ${repeat} for several nodes. Edit it, and keep only the member.`);
-  return { cluster: await ensureClusterCredentials(cluster), isRebuilt: false, needsCopy: unknownKeys.length > 0 };
+  return { cluster: await ensureClusterCredentials(cluster), isRebuilt: false, needsCopy: typos.length > 0 };
 }
 
 /** Reads `cluster.json` without issuing missing certificates. Returns undefined if it cannot be read. */

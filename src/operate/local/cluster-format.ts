@@ -5,6 +5,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { isObjectOrArray, tryParseJson } from '../../lib/json.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
 import { describeInvalidJson } from '../../lib/text/error-place.ts';
+import { listMisspelledKeys } from '../../lib/text/misspelled-keys.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
@@ -106,10 +107,10 @@ export function decodeClusterFile(bytes: Uint8Array, dir: string): Cluster {
   return { dir, clusterId, ...settings, initialPeers, nodes, removed, unfinished: stored.unfinished };
 }
 
-/** Lists the keys of a valid file that decoding ignores, such as a misspelled setting. */
-export function listUnknownKeys(bytes: Uint8Array): readonly string[] {
+/** Returns a warning for each key of a valid file that decoding ignores, but that resembles a known one. */
+export function describeMisspelledKeys(bytes: Uint8Array, path: string): readonly string[] {
   const known = [...Object.keys(CLUSTER_CHECKS), ...SETTING_KEYS];
-  return Object.keys(tryParseJson(decodeTextFile(bytes)) ?? {}).filter((key) => !known.includes(key));
+  return listMisspelledKeys(tryParseJson(decodeTextFile(bytes)) ?? {}, known, `In ${path}, raft`);
 }
 
 /** Whether a file that cannot be decoded may be the intact file of a later release. */

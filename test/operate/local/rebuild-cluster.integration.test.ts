@@ -126,7 +126,7 @@ it('reports each mistake in cluster.json once, and keeps each edit in a copy tha
     [text, '', 'line 1, column 1'],
     ['"localhost"', '1', 'no valid value for allowedHosts'],
     ['"name": "node2"', '"name": 2', 'no valid value for nodes[1].name'],
-    ['allowedHosts', 'allowedHost', 'unknown key "allowedHost"'],
+    ['allowedHosts', 'allowedHost', 'ignores the key "allowedHost"'],
   ] as const;
   onTestFinished(() => setFileWarningListener(undefined));
   for (const [position, [from, to, expected]] of mistakes.entries()) {
