@@ -119,7 +119,7 @@ const VOLUME_CLAUSES = {
 };
 
 const CONFLICT_ADVICE =
-  'Stop the nodes of the wrong cluster. Then delete their volumes, or run on each: raft node rejoin --data-dir DIR --server URL';
+  'Stop the nodes of the wrong cluster. Their volumes may have writes that the other lacks, so delete none without a copy. Run on each: raft node rejoin --data-dir DIR --server URL';
 
 function waitToJoin({ state }: Volume, obstacle: string, advice?: string): Wait {
   return { type: 'wait', reason: `${VOLUME_CLAUSES[state]}${obstacle}`, advice };
@@ -164,7 +164,7 @@ function waitForOwnCluster(volume: Volume, leader: NodeStatus): Wait {
   return waitToJoin(
     volume,
     `its volume belongs to cluster ${clusterId}, which has no leader, while node ${leader.id} leads another cluster`,
-    `If that one has your data, stop node ${id}, and delete its volume or run: ${rejoin}`,
+    `This volume may have writes that the other cluster lacks, so copy it before you delete it. If that cluster has your data, stop node ${id}, and run: ${rejoin}`,
   );
 }
 

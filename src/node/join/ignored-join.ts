@@ -42,9 +42,11 @@ export async function reportIgnoredJoin(check: JoinCheck, stopped: Promise<unkno
     const [other] = answers;
     if (other !== undefined) {
       const rejoin = suggest('node rejoin', [{ 'data-dir': dataDir, server: other.url }]);
+      // A rejoin keeps the node's former role.
+      const remedy = join.part === 'learner' ? 'start it with an empty --data-dir.' : `run: ${rejoin}`;
       return logger.warn(
         `This node does not join ${other.url}, because ${dataDir} has the data of another cluster (${own.clusterId}, not ${other.clusterId}). ` +
-          `If it should give up that data and join, stop it, and run: ${rejoin}`,
+          `If it should give up that data and join, stop it, and ${remedy}`,
       );
     }
     await sleep(retryMs, signal);
