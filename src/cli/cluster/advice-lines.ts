@@ -1,7 +1,18 @@
 // Lays out advice, so that the steps to take and their alternatives look different.
 
 import type { Step } from '../../operate/advice/steps.ts';
+import type { ClusterOverview, Problem } from '../../operate/health/overview.ts';
 import type { SuggestionRenderer } from '../render-suggestions.ts';
+
+/** A problem that was merged or shortened for display has no steps, and so no alternatives. */
+export function renderAdvice(
+  problem: Problem,
+  { problems, steps = [] }: ClusterOverview,
+  render: SuggestionRenderer,
+): readonly string[] {
+  const own = steps.filter((step) => step.problem === problems.indexOf(problem));
+  return renderSteps(own, render, problem.suggestions);
+}
 
 /** Returns indented lines. `suggestions` are those of `steps`, and perhaps sentences between them. */
 export function renderSteps(
@@ -9,7 +20,9 @@ export function renderSteps(
   render: SuggestionRenderer,
   suggestions: readonly string[] = steps.flatMap((step) => step.suggestions),
 ): readonly string[] {
-  const alternatives = steps.filter(({ isFallback }) => isFallback);
+  const alternatives = steps.filter(
+    (step) => step.isFallback && step.suggestions.every((line) => suggestions.includes(line)),
+  );
   const rest = [...suggestions];
   for (const line of alternatives.flatMap((step) => step.suggestions)) rest.splice(rest.lastIndexOf(line), 1);
   const lines = rest.map((line) => render(`  ${line}`));

@@ -20,7 +20,7 @@ import type { ClusterOverview, NodeOverview, Problem } from '../../operate/healt
 import { describeUpgrade } from '../../operate/health/upgrade.ts';
 import { alignRight, type Column, renderTable } from '../io/table.ts';
 import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
-import { renderSteps } from './advice-lines.ts';
+import { renderAdvice, renderSteps } from './advice-lines.ts';
 
 const COLUMNS: readonly Column[] = [
   { title: 'node' },
@@ -45,7 +45,11 @@ export function renderClusterStatus(overview: ClusterOverview, render: Suggestio
     describeWriteAvailability(overview),
     ...(overview.canWrite ? [describeFaultTolerance(overview)] : []),
   ].join(' ');
-  const problems = listWorstFirst(overview).flatMap((problem) => renderProblem(problem, overview, render));
+  const problems = listWorstFirst(overview).flatMap((problem) => [
+    '',
+    problem.message,
+    ...renderAdvice(problem, overview, render),
+  ]);
   const notes = [...describeUpgrade(overview), ...(overview.system?.notes ?? [])].map((note) => render(note));
   const healings = overview.events
     .filter(({ type }) => type === 'healed')
@@ -82,15 +86,6 @@ export function rewriteSteps(steps: readonly Step[], rewrite: (text: string) => 
     command: step.command && rewrite(step.command),
     suggestions: step.suggestions.map(rewrite),
   }));
-}
-
-function renderProblem(
-  problem: Problem,
-  { problems, steps = [] }: ClusterOverview,
-  render: SuggestionRenderer,
-): readonly string[] {
-  const own = steps.filter((step) => step.problem === problems.indexOf(problem));
-  return ['', problem.message, ...renderSteps(own, render, problem.suggestions)];
 }
 
 /** Renders the steps about nodes that are not members. A check introduces the steps after it. */

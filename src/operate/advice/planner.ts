@@ -65,15 +65,15 @@ function planForRivalCluster({ nodes, leader, isLocal }: Situation): readonly Pl
   const rivalLeader = rivals.find(({ hasLeader }) => hasLeader)?.node;
   const checkPort = planCheck(rivalNodes.slice(0, 1), { check: 'port' });
   const compare = (leaderless: readonly NodeRef[]) => planCheck(rivalNodes, { check: 'which-cluster', leaderless });
-  const giveUp = (group: readonly NodeRef[], target: NodeRef | undefined) =>
-    target === undefined
-      ? []
-      : group.flatMap((node) =>
-          planStep([node], { action: 'rejoin', target, stake: 'other-cluster', isFallback: true }),
-        );
+  const giveUp = (group: readonly NodeRef[], target: NodeRef | undefined) => {
+    if (target === undefined) return [];
+    const rejoin = { action: 'rejoin', target, stake: 'other-cluster', isFallback: true } as const;
+    // The command for a local node names it.
+    return isLocal ? group.flatMap((node) => planStep([node], rejoin)) : planStep(group, rejoin);
+  };
   // The nodes of a local cluster can rejoin no other.
   const choices = [...giveUp(rivalNodes, leader), ...giveUp(isLocal ? [] : own, rivalLeader)];
-  if (leader !== undefined && rivalLeader !== undefined) return [...compare([]), ...checkPort, ...choices];
+  if (leader !== undefined && rivalLeader !== undefined) return [...compare([]), ...choices];
   if (isLocal || choices.length === 0) return [...checkPort, ...choices];
   return [...checkPort, ...compare(leader === undefined ? own : rivalNodes), ...choices];
 }

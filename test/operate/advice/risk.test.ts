@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { renderClusterStatus } from '../../../src/cli/cluster/status-report.ts';
 import { renderWriteStatus } from '../../../src/cli/tui/top/health-lines.ts';
+import { formatTopText } from '../../../src/cli/tui/top/top-text.ts';
 import { STOP_WARNING } from '../../../src/operate/advice/wording.ts';
 import { diagnose } from '../../../src/operate/health/diagnose.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
@@ -68,6 +69,7 @@ describe('if two clusters accept writes', () => {
     const world = breakWorld(false, 3, 'recover.1 start.23');
     for (const { data } of world.nodes) Object.assign(data ?? {}, { recoveredFrom: undefined });
     expect(renderClusterStatus(world.poll()).split('\n')[4]).toBe(VERDICT);
-    expect(listRisks(world.poll())[0]).toBe('which-cluster none');
+    expect(listRisks(world.poll())).toEqual(['which-cluster none', 'rejoin decision', 'rejoin decision']);
+    expect(formatTopText(world.poll(), { columns: 80 })).toMatch(/Alternatives:\n +- To keep.*\n +- To keep/s);
   });
 });

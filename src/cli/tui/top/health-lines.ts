@@ -18,6 +18,7 @@ import type { ClusterEvent, ClusterOverview, Problem } from '../../../operate/he
 import { describeUpgrade, isUpgrading } from '../../../operate/health/upgrade.ts';
 import { getQuorumSize } from '../../../raft/model/configuration.ts';
 import { formatLockHolders, type LockHolder, parseReservationName } from '../../../raft/model/lock.ts';
+import { renderAdvice } from '../../cluster/advice-lines.ts';
 import { renderSuggestions } from '../../render-suggestions.ts';
 import {
   fitLine,
@@ -103,32 +104,41 @@ export function fitProblems(
   { columns, rows }: TerminalSize,
 ): { readonly lines: readonly Line[]; readonly moreHint: Line } {
   const problems = mergeBusyHosts(overview);
-  const all = renderAllProblems(problems, columns);
+  const all = renderAllProblems(problems, overview, columns);
   if (all.length <= rows) return { lines: all, moreHint: [] };
   const brief = problems.map((problem, i) => ({
     ...problem,
     suggestions: problem.suggestions.slice(0, i === 0 ? 1 : 0),
   }));
   let count = brief.length;
-  while (count > 1 && renderAllProblems(brief.slice(0, count), columns).length > rows) count--;
+  while (count > 1 && renderAllProblems(brief.slice(0, count), overview, columns).length > rows) count--;
   const hidden = count === problems.length ? 'details' : pluralize(problems.length - count, 'more problem');
-  const lines = renderAllProblems(brief.slice(0, count), columns).slice(0, rows);
+  const lines = renderAllProblems(brief.slice(0, count), overview, columns).slice(0, rows);
   return { lines, moreHint: line(`press ! for ${hidden}`, 'note') };
 }
 
 /** Renders all problems, root cause first. */
-export function renderAllProblems(problems: readonly Problem[], columns: number): readonly Line[] {
-  return problems.flatMap((problem) => renderProblem(problem, columns));
+export function renderAllProblems(
+  problems: readonly Problem[],
+  overview: ClusterOverview,
+  columns: number,
+): readonly Line[] {
+  return problems.flatMap((problem) => renderProblem(problem, overview, columns));
 }
 
 /** Renders the message, then each suggested command on its own line so that it can be copied. */
-function renderProblem({ message, suggestions }: Problem, columns: number): readonly Line[] {
-  const messageLines = wrapParagraph(message, columns - INDENT.length);
+function renderProblem(problem: Problem, overview: ClusterOverview, columns: number): readonly Line[] {
+  const messageLines = wrapParagraph(problem.message, columns - INDENT.length);
+  const wrap = (text: string) => {
+    const indent = ' '.repeat(text.length - text.trimStart().length);
+    const lines = wrapSuggestion(text.trimStart(), columns - INDENT.length - indent.length);
+    return lines.map((each) => indent + each).join('\n');
+  };
   return [
     ...messageLines.map((text, i) => [span(i === 0 ? '! ' : INDENT, 'fatal'), span(text, 'bold')]),
-    ...suggestions
-      .flatMap((text) => wrapSuggestion(text, columns - 2 * INDENT.length))
-      .map((text) => line(`${INDENT}${INDENT}${text}`)),
+    ...renderAdvice(problem, overview, wrap)
+      .flatMap((text) => text.split('\n'))
+      .map((text) => line(INDENT + text)),
   ];
 }
 

@@ -35,7 +35,7 @@ export function renderNodeDetail(
   const events = overview.events.filter((event) => event.node === name);
   const sections = [
     renderOutage(node, overview, columns, output),
-    renderAllProblems(problems, columns),
+    renderAllProblems(problems, overview, columns),
     renderFields(node, columns),
     charts,
     renderClusterEvents(events, overview, columns),

@@ -54,7 +54,7 @@ function showDuration(key: keyof NodeOverview & `${string}Ms`): Pick<Column, 'wi
 const COLUMN_GAP = '  ';
 /** The width reserved for the `>` that marks the selected node. */
 const MARKER_WIDTH = 2;
-const ROLE_WIDTH = 'candidate'.length;
+const ROLE_WIDTH_MIN = 'candidate'.length;
 
 /** Without `selectedUrl`, renders the table of the plain text output. */
 export function renderNodeTable(
@@ -65,9 +65,10 @@ export function renderNodeTable(
 ): readonly Line[] {
   // Measure all nodes, not only the visible ones, so that the layout does not shift while scrolling.
   const nameWidth = Math.max('node'.length, ...overview.nodes.map((node) => measureText(getNodeLabel(node))));
+  const roleWidth = Math.max(ROLE_WIDTH_MIN, ...nodes.map((node) => formatNodeRole(node, overview.leader).length));
   const isScreen = selectedUrl !== undefined;
-  const visibleColumns = chooseColumns(columns - MARKER_WIDTH - nameWidth - COLUMN_GAP.length - ROLE_WIDTH, isScreen);
-  const titles = ['node'.padEnd(nameWidth), COLUMN_GAP, 'role'.padEnd(ROLE_WIDTH), ...visibleColumns.map(formatTitle)];
+  const visibleColumns = chooseColumns(columns - MARKER_WIDTH - nameWidth - COLUMN_GAP.length - roleWidth, isScreen);
+  const titles = ['node'.padEnd(nameWidth), COLUMN_GAP, 'role'.padEnd(roleWidth), ...visibleColumns.map(formatTitle)];
   const heading = [span(' '.repeat(MARKER_WIDTH) + titles.join(''), 'bold')];
   const rows = nodes.map((node): Line => {
     const role = formatNodeRole(node, overview.leader);
@@ -84,7 +85,7 @@ export function renderNodeTable(
         nameWidth,
       ),
       span(COLUMN_GAP),
-      span((isScreen && role === 'leader' ? '★ LEADER' : role).padEnd(ROLE_WIDTH), getRoleStyle(node, role)),
+      span((isScreen && role === 'leader' ? '★ LEADER' : role).padEnd(roleWidth), getRoleStyle(node, role)),
       ...visibleColumns.map((column) => renderCell(column, node, overview)),
     ];
   });

@@ -42,7 +42,8 @@ export function buildCurrentPage(
     }
     case 'problems': {
       const problems = mergeBusyHosts(overview);
-      const lines = problems.length === 0 ? [line('No problems.')] : renderAllProblems(problems, size.columns);
+      const lines =
+        problems.length === 0 ? [line('No problems.')] : renderAllProblems(problems, overview, size.columns);
       return { title: 'Problems', lines, legend: [], keyHints: { scroll: 'j k move', back: 'Esc goes back' } };
     }
     case 'clients': {

@@ -24,7 +24,7 @@ export function formatTopText(overview: ClusterOverview, { columns }: { readonly
   const status = [...(system ? [line(system.title)] : []), ...wrapSpans(renderWriteStatus(overview), columns, ' ')];
   const sections = [
     [...addClock(status, overview, columns), line(describeLeader(overview))],
-    renderAllProblems(mergeBusyHosts(overview), columns),
+    renderAllProblems(mergeBusyHosts(overview), overview, columns),
     change === '' ? [] : wrapToLines(change, columns),
     renderUpgradeStatus(overview, columns),
     renderNodeTable(nodes, overview, columns),

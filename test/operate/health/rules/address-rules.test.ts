@@ -131,9 +131,7 @@ describe('a node of another cluster at its own address', () => {
       nodes: ['node3'],
       suggestions: [
         expect.stringMatching(/^Find out which cluster has your data/),
-        expect.stringMatching(/^ss -ltnp /),
         expect.stringMatching(/: raft node rejoin --data-dir DIR --server http:\/\/node-1 /),
-        expect.stringMatching(/: raft node rejoin --data-dir DIR --server http:\/\/node-3 /),
         expect.stringMatching(/: raft node rejoin --data-dir DIR --server http:\/\/node-3 /),
       ],
     });
@@ -142,24 +140,24 @@ describe('a node of another cluster at its own address', () => {
   /** Returns each suggested rejoin as `NODE > TARGET`. */
   function listRejoins(changes: Parameters<typeof threeNodes>[0]): readonly string[] {
     const [problem] = findProblems(buildObservation(threeNodes(changes), { knownNodes: KNOWN }, 0), { isLocal: false });
-    const pattern = /^To keep the data of node(\d).* stop node(\d) .*--server http:\/\/node-\1 /;
+    const pattern = /^To keep the data of node(\d).* stop (.*) and run: .*--server http:\/\/node-\1 /;
     return (problem?.suggestions ?? []).flatMap((line) => {
       const [, target, node] = pattern.exec(line) ?? [];
-      return node === undefined ? [] : `${node} > ${target}`;
+      return node === undefined ? [] : `${node.match(/\d/g)} > ${target}`;
     });
   }
 
   it.each([1, 2 ** 32])(
     'may be the one to keep if it has a leader, whether or not index %d is higher',
     (commitIndex) => {
-      expect(listRejoins({ 3: { status: { clusterId: 'b', commitIndex } } })).toEqual(['3 > 1', '1 > 3', '2 > 3']);
+      expect(listRejoins({ 3: { status: { clusterId: 'b', commitIndex } } })).toEqual(['3 > 1', '1,2 > 3']);
     },
   );
 
   it('is joined only if it has a leader, and joins only a cluster that has one', () => {
     const alone = { status: { role: 'candidate', leaderId: null } } as const;
     expect(listRejoins({ 3: { status: { ...alone.status, clusterId: 'b' } } })).toEqual(['3 > 1']);
-    expect(listRejoins({ 1: alone, 2: alone, ...other })).toEqual(['1 > 3', '2 > 3']);
+    expect(listRejoins({ 1: alone, 2: alone, ...other })).toEqual(['1,2 > 3']);
   });
 
   it('is not the only choice if the others lack a leader, because they may have the data', () => {
@@ -173,7 +171,7 @@ describe('a node of another cluster at its own address', () => {
 
   it('is never joined by the nodes of a local cluster', () => {
     const [problem] = findProblems(buildObservation(threeNodes(other), { knownNodes: KNOWN }, 0), { isLocal: true });
-    expect(problem?.suggestions.slice(2)).toEqual([expect.stringMatching(/: raft node rejoin node3 /)]);
+    expect(problem?.suggestions.slice(1)).toEqual([expect.stringMatching(/: raft node rejoin node3 /)]);
   });
 
   it('was started with other --peers, if none of them ever had a leader', () => {
