@@ -31,7 +31,7 @@ export interface ClientOptions {
   /**
    * How long to wait for one server before trying another, in milliseconds. Default: 500 for a status request, 1,500
    * for a command. These defaults grow while the latest answers show that the network is slow. While no server
-   * answers at all, the client waits longer, within the timeout of the call.
+   * answers at all, calls other than `statusAll` wait longer, within their timeout.
    */
   readonly serverTimeoutMs?: number;
   /** Ignored: commands are always sent in sessions, and applied at most once. */
@@ -104,8 +104,8 @@ export interface RaftClient extends Coordination {
   /** Fetches the status of one server. Errors: `unreachable`, or the error that the server returns. */
   status(server: string, options?: CallOptions): Promise<NodeStatus>;
   /**
-   * Fetches the status of every server, in the order of `servers`. Works without a leader. Never rejects. If no server
-   * answered the last time, it waits up to 5 seconds for the first one, or `timeoutMs` if that is less.
+   * Fetches the status of every server, in the order of `servers`. Works without a leader. Never rejects. It waits no
+   * longer than `serverTimeoutMs`, if that is set.
    */
   statusAll(): Promise<readonly ServerReport[]>;
   /**

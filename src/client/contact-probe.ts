@@ -21,16 +21,14 @@ export class ContactProbe {
   /** Takes the reports of a short survey. If it had no answer, asks again, with time for a slow connection. */
   async followUp(reports: readonly ServerReport[]): Promise<void> {
     if (!isUnanswered(reports)) return this.#recordAnswer();
-    if (this.#isWaiting) return;
-    this.stop();
     this.#isWaiting = true;
-    this.#requests = new AbortController();
+    // Earlier requests stay, as their connections may be slow. They may also be dead, so they do not replace this one.
+    this.#requests ??= new AbortController();
     const { signal } = this.#requests;
     const ask = async ({ server }: ServerReport) => {
       if ((await this.#fetchReport(server, CLIENT_TIMEOUT_MS, signal)).type !== 'silent') this.#recordAnswer();
     };
     await Promise.all(reports.map(ask));
-    if (!signal.aborted) this.stop();
   }
 
   stop(): void {

@@ -64,10 +64,14 @@ describe.each([
       Object.assign(network, { roundTripMs, connectMs });
       for (let i = 0; i < 3; i++) await call('read');
       await idle();
-      // A chosen timeout holds until it has failed.
-      if (options.serverTimeoutMs !== undefined) await countStatuses();
+      const { serverTimeoutMs = Number.POSITIVE_INFINITY } = options;
+      // A chosen timeout always holds, so the connections have to open in the background.
+      if (serverTimeoutMs < connectMs + roundTripMs) {
+        expect(await countStatuses()).toBe(0);
+        await network.wait(3_000);
+      }
 
-      expect(await countStatuses()).toBe(serverCount);
+      expect(await countStatuses()).toBe(roundTripMs < serverTimeoutMs ? serverCount : 0);
     });
   });
 });
@@ -142,6 +146,56 @@ it.each(Object.keys(CALLS) as (keyof typeof CALLS)[])('%s keeps its timeout whil
   for (let i = 0; i < 2; i++)
     expect(await network.measure(expect(CALLS[kind](client)).rejects.toThrow())).toBeLessThan(4_050);
 });
+
+describe.each(Object.entries(HISTORIES))('statusAll in an outage after %s', (_, runHistory) => {
+  it.each([{}, { serverTimeoutMs: 200 }])('returns on time and opens few connections, with %j', async (options) => {
+    const fixture = setUp(3, 3, options);
+    const { network, client } = fixture;
+    await runHistory(fixture);
+    await network.wait(100);
+    network.pause(network.ids);
+    const countBefore = network.connectionCount;
+
+    for (let i = 0; i < 10; i++) {
+      expect(await network.measure(client.statusAll())).toBeLessThanOrEqual(options.serverTimeoutMs ?? 500);
+      await network.wait(500);
+    }
+    expect(network.connectionCount - countBefore).toBeLessThanOrEqual(36);
+  });
+});
+
+it('statusAll learns that connecting has become slow, and then fast again', async () => {
+  const { network, client, idle, countStatuses } = setUp(3, 3);
+  network.connectMs = 2_000;
+  expect(await countStatuses()).toBe(0);
+  for (const connectMs of [2_000, 2_000, 2]) {
+    await idle();
+    network.connectMs = connectMs;
+    expect(await countStatuses()).toBe(3);
+  }
+  await idle();
+  network.pause(network.ids);
+
+  expect(await network.measure(client.statusAll())).toBe(500);
+});
+
+it.each([
+  ['write', 300, 2, 1_000, 2_400],
+  ['write', 600, 2, 1_000, 3_300],
+  ['read', 600, 1_200, 100, 2_800],
+] as const)(
+  '%s leaves a dead connection: round trip %i ms, first connection %i ms, outage %i ms',
+  async (kind, roundTripMs, connectMs, outageMs, limitMs) => {
+    const { network, call } = setUp(3, 3);
+    Object.assign(network, { roundTripMs, connectMs });
+    await call('write');
+    await call(kind);
+    network.connectMs = 2;
+    network.dropTraffic(outageMs);
+
+    expect(await call(kind)).toBeLessThan(limitMs);
+  },
+);
 
 it('a call that has time for only one connection succeeds after a call without an answer', async () => {
   const { network, call, idle } = setUp(1, 1, { timeoutMs: 1_000 });

@@ -18,6 +18,7 @@ export class FakeNetwork {
   leaderId = '1';
   /** When each paused node resumes. */
   readonly #resumesAtMs = new Map<string, number>();
+  #dropsUntilMs = 0;
   readonly #deadIds = new Set<string>();
   readonly #sockets = new Map<Duplex, string>();
 
@@ -36,6 +37,15 @@ export class FakeNetwork {
       vi.useRealTimers();
       syncBuiltinESMExports();
     });
+  }
+
+  get connectionCount(): number {
+    return this.#sockets.size;
+  }
+
+  /** A connection that is used during this time never answers again. */
+  dropTraffic(durationMs: number): void {
+    this.#dropsUntilMs = performance.now() + durationMs;
   }
 
   pause(ids: readonly string[], durationMs = 3_600_000): void {
@@ -75,6 +85,7 @@ export class FakeNetwork {
     const socket = new Duplex({
       read() {},
       write: (chunk, _, done) => {
+        if (performance.now() < this.#dropsUntilMs) return;
         const path = /^(?:GET|POST) ([^ ?]+)/.exec(String(chunk))?.[1];
         const waitMs = Math.max(0, Math.max(readyAtMs, this.#resumesAtMs.get(id) ?? 0) - performance.now());
         if (path) setTimeout(() => socket.destroyed || socket.push(this.#respond(id, path)), waitMs + this.roundTripMs);

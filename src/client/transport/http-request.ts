@@ -2,7 +2,7 @@ import { type ClientRequest, type IncomingMessage, request as openRequest } from
 import { isIP, type Socket } from 'node:net';
 import { onAbort } from '../../lib/abort.ts';
 import { concatBytes } from '../../lib/bytes.ts';
-import { RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
+import { RESPONSE_BYTES_MAX, STATUS_TIMEOUT_MS } from '../../lib/limits.ts';
 import type { HttpAgents } from '../../net/http/agents.ts';
 import type { ExchangeRequest, ExchangeResult, FailureCause } from '../../net/http/exchange.ts';
 import { describeTlsError, getErrorCode } from '../../net/http/tls-problem.ts';
@@ -10,12 +10,13 @@ import { verifyResponse } from './verify-response.ts';
 
 type Agents = Pick<HttpAgents, 'findAgent' | 'expectedCluster'>;
 
+interface HttpRequest extends ExchangeRequest {
+  /** Whether the process may exit while the request waits for its answer. */
+  readonly isBackground?: boolean;
+}
+
 /** Sends one request with `node:http`. The CLI avoids undici, because loading it takes longer than most commands. */
-export async function sendHttpRequest(
-  agents: Agents,
-  server: string,
-  options: ExchangeRequest,
-): Promise<ExchangeResult> {
+export async function sendHttpRequest(agents: Agents, server: string, options: HttpRequest): Promise<ExchangeResult> {
   const send = (request: ExchangeRequest) => sendUnverified(agents, server, request);
   if (agents.expectedCluster === undefined) return await send(options);
   const deadlineMs = performance.now() + options.timeoutMs;
@@ -24,7 +25,7 @@ export async function sendHttpRequest(
 }
 
 /** Like `sendHttpRequest`, but returns the response of any program. */
-export function sendUnverified(agents: Agents, server: string, options: ExchangeRequest): Promise<ExchangeResult> {
+export function sendUnverified(agents: Agents, server: string, options: HttpRequest): Promise<ExchangeResult> {
   const { method, headers, body } = options;
   const agent = agents.findAgent(server);
   if (agent === undefined) return Promise.resolve(NO_CERTIFICATE_FAILURE);
@@ -57,7 +58,7 @@ const NO_CERTIFICATE_FAILURE: ExchangeResult = {
   reason: 'an https address needs a certificate (--tls FILE or RAFT_TLS; in a program, the option credentials)',
 };
 
-function sendAndAwaitResponse(request: ClientRequest, options: ExchangeRequest): Promise<ExchangeResult> {
+function sendAndAwaitResponse(request: ClientRequest, options: HttpRequest): Promise<ExchangeResult> {
   return new Promise((resolve) => {
     // Whether the server may have received the request.
     let sent = false;
@@ -79,6 +80,12 @@ function sendAndAwaitResponse(request: ClientRequest, options: ExchangeRequest):
     );
     const unsubscribe = onAbort(signal, () => fail('cancelled', CANCELLED_FAILURE.reason));
     request.once('socket', (socket) => {
+      if (options.isBackground) {
+        timer.unref();
+        socket.unref();
+        // A TCP handshake keeps the process alive in spite of `unref`.
+        setTimeout(() => socket.connecting && fail('time', 'connecting timed out'), STATUS_TIMEOUT_MS).unref();
+      }
       if (socket.connecting) {
         socket.once('lookup', () => (waitingFor = 'connection'));
         socket.once('connect', () => (waitingFor = 'answer'));
