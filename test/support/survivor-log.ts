@@ -8,7 +8,7 @@ import { encodePayload } from '../../src/raft/model/entry.ts';
 export async function createLog(
   parent: string,
   name: string,
-  terms: readonly (number | readonly [term: number, Configuration])[],
+  terms: readonly (number | readonly [term: number, Configuration | 'write'])[],
   committed: number,
   abstainThrough = INDEX_ZERO,
 ): Promise<void> {
@@ -23,10 +23,11 @@ export async function createLog(
   const peers = ['1', '2', '3', '4', '5'].map((id) => ({ id: nodeId(id), url: `http://${id}` }));
   const { store } = await openDataDirectory({ ...place, disk: await openDataDisk(directory) }, peers);
   const entries = terms.map((each, i) => {
-    const [own, configuration] = typeof each === 'number' ? [each] : each;
-    const command = encodePayload(
-      configuration ? { kind: 'configuration', configuration } : { kind: 'noop', timeMs: 0 },
-    );
+    const [own, content] = typeof each === 'number' ? [each] : each;
+    const command =
+      content === 'write'
+        ? encodePayload({ kind: 'command', timeMs: 0, command: Uint8Array.of(1) })
+        : encodePayload(content ? { kind: 'configuration', configuration: content } : { kind: 'noop', timeMs: 0 });
     return { index: logIndex(i + 1), term: term(own), command };
   });
   const hardState = { currentTerm: term(4), votedFor: null, abstainThrough };

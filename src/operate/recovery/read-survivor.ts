@@ -22,7 +22,7 @@ import { findLogOwner } from '../../raft/defined/protocol.ts';
 import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { logIndex, type NodeId } from '../../raft/model/brands.ts';
 import { type Configuration, listAllMembers, type Member } from '../../raft/model/configuration.ts';
-import { decodeConfigurationEntry, decodePayload } from '../../raft/model/entry.ts';
+import { decodePayload } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
 import {
   listOldDataDirectories,
@@ -50,6 +50,8 @@ export interface Survivor {
   /** The index of the last entry; 0 if there is none. */
   readonly lastIndex: bigint;
   readonly lastTerm: bigint;
+  /** All entries after this index are no-ops. */
+  readonly lastChangeIndex: bigint;
   /** The entries up to this index are known to be committed. */
   readonly committedThrough: bigint;
   /** Each term with its first index (`from`), in order, starting at the snapshot's last entry, if any. */
@@ -208,7 +210,10 @@ async function readIdentity(directory: string): Promise<NodeIdentity> {
 }
 
 interface LogContent
-  extends Pick<Survivor, 'lastIndex' | 'lastTerm' | 'terms' | 'configurations' | 'damage' | 'readableThrough'> {
+  extends Pick<
+    Survivor,
+    'lastIndex' | 'lastTerm' | 'lastChangeIndex' | 'terms' | 'configurations' | 'damage' | 'readableThrough'
+  > {
   /** The last index of the log itself, ignoring the snapshot. */
   readonly logEnd: bigint;
   /** The last index of the torn tail, if that tail may have been acknowledged; otherwise 0. */
@@ -225,6 +230,7 @@ async function readLogContent(
   let logEnd = (location?.segments[0].firstIndex ?? 1n) - 1n;
   let maybeAcknowledgedThrough = 0n;
   let readableThrough = lastIndex;
+  let lastChangeIndex = lastIndex;
   let isInTornTail = false;
   let damage: string | undefined;
   const terms = snapshotInfo === undefined ? [] : [{ from: lastIndex, term: lastTerm }];
@@ -245,10 +251,22 @@ async function readLogContent(
     if (damage === undefined && index === readableThrough + 1n) readableThrough = index;
     if (term !== lastTerm) terms.push({ from: index, term });
     [lastIndex, lastTerm] = [index, term];
-    const configuration = decodeConfigurationEntry(command);
-    if (configuration !== undefined) configurations.push({ index: logIndex(Number(index)), configuration });
+    const payload = decodePayload(command);
+    if (payload.kind !== 'noop') lastChangeIndex = index;
+    if (payload.kind === 'configuration')
+      configurations.push({ index: logIndex(Number(index)), configuration: payload.configuration });
   }
-  return { lastIndex, lastTerm, terms, configurations, damage, readableThrough, logEnd, maybeAcknowledgedThrough };
+  return {
+    lastIndex,
+    lastTerm,
+    lastChangeIndex,
+    terms,
+    configurations,
+    damage,
+    readableThrough,
+    logEnd,
+    maybeAcknowledgedThrough,
+  };
 }
 
 /** Returns undefined if the file is missing or damaged. */

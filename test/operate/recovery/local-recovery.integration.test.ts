@@ -30,14 +30,14 @@ async function createLocalCluster(...logs: readonly Log[]): Promise<Cluster> {
 }
 
 const OLD: Log = [[1, 1], 2];
-const NEW: Log = [[1, 1, 1, 1], 4];
+const NEW: Log = [[1, 1, [1, 'write'], 1], 4];
 
 describe('a node that is not named', () => {
   const findLoss = async (dir: string, name = 'node1') => describeDataLoss((await loadRecoveryPlan([name], dir)).plan);
 
   it.for<readonly [string, Log, string]>([
     ['committed entries', NEW, 'committed: 3 to 4, on node2'],
-    ['entries whose commit it has not recorded', [[1, 1, 1], 2], 'The log of node2 has entries'],
+    ['entries whose commit it has not recorded', [[1, 1, [1, 'write']], 2], 'The log of node2 has entries'],
     ['other committed entries', [[1, 2], 2], 'contradict'],
   ])('makes the recovery a loss if it has %s', async ([, log, loss]) => {
     const { dir } = await createLocalCluster(OLD, log);
@@ -56,6 +56,11 @@ describe('a node that is not named', () => {
     const { plan } = await loadRecoveryPlan(['node1'], dir);
     expect(plan).toMatchObject({ isMajority: false, repairable: [], safeThrough: 3n });
     expect(describeDataLoss(plan)).toBeUndefined();
+  });
+
+  it.for([2, 3])('is no obstacle if it has only seen another election (committed: %i)', async (committed) => {
+    const { dir } = await createLocalCluster(OLD, [[1, 1, 2], committed]);
+    expect(await findLoss(dir)).toBeUndefined();
   });
 
   it.for([OLD, NEW])('that was recovered counts with the log that it had (%#)', async (log) => {
