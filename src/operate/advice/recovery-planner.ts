@@ -57,7 +57,9 @@ function planFromBest(examination: Examination): readonly PlannedStep[] {
     const previews = damaged.flatMap((node) => planCheck([node], { check: 'repair', directory: node.directory }));
     return [...findMissing, ...previews, { action: 'restore', nodes: [], isFallback: true }];
   }
-  const stop: readonly PlannedStep[] = isLocal ? [{ action: 'stop', nodes: running }] : [];
+  // With data at risk, a stop is a decision, and there is none to make if nothing runs.
+  const needsStop = isLocal && (running.length > 0 || examination.isDataAtRisk !== true);
+  const stop: readonly PlannedStep[] = needsStop ? [{ action: 'stop', nodes: running }] : [];
   const repairs = repairable.flatMap((node) =>
     planStep([node], { action: 'repair', directory: node.directory, donor: best }),
   );

@@ -80,7 +80,7 @@ describe('a node that is not named', () => {
 it.for<readonly [string, readonly Log[], readonly string[], string]>([
   ['a majority that keeps every write', [OLD, OLD, NEW, NEW, NEW], [], 'safe start'],
   ['a majority that was rolled back', [OLD, OLD, OLD, NEW, NEW], [], 'safe stop, decision recover'],
-  ['a majority with conflicting logs', [NEW, NEW, NEW, NEW, [[1, 2], 2]], [], 'decision stop, decision recover'],
+  ['a majority with conflicting logs', [NEW, NEW, NEW, NEW, [[1, 2], 2]], [], 'decision recover'],
   ['a node that is behind', [OLD, OLD, NEW, NEW, NEW], ['node1'], 'none examine, safe stop, decision recover'],
 ])('plans for %s', async ([, logs, names, expected]) => {
   const loaded = await loadRecoveryPlan(names, (await createLocalCluster(...logs)).dir);
