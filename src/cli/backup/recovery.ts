@@ -16,7 +16,8 @@ import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { requireFinished } from '../../operate/local/unfinished.ts';
 import { describeDataLoss } from '../../operate/recovery/data-loss.ts';
 import { listUnexaminedNodes, type UnexaminedNode } from '../../operate/recovery/examination.ts';
-import { listKnownMembers, type Survivor } from '../../operate/recovery/read-survivor.ts';
+import { findObjection, type Objection } from '../../operate/recovery/objection.ts';
+import { findDisplacedData, listKnownMembers, type Survivor } from '../../operate/recovery/read-survivor.ts';
 import type { NamedDirectory } from '../../operate/recovery/read-survivors.ts';
 import { finishClusterRecovery } from '../../operate/recovery/recover-cluster.ts';
 import { finishRecovery, type Recovery } from '../../operate/recovery/recover-node.ts';
@@ -37,6 +38,10 @@ export interface LoadedRecoveryPlan {
   readonly cluster: Cluster | undefined;
   /** The value of `--machine`, for the suggested commands. */
   readonly machine: string | undefined;
+  /** The subdirectory with the best survivor's real data, if it started empty in the middle of a replacement. */
+  readonly displaced?: string | undefined;
+  /** Set if the recovery needs `--force`. */
+  readonly objection?: Objection | undefined;
 }
 
 /** Plans a recovery from the named nodes or data directories, or else from all local nodes that have had data. */
@@ -69,7 +74,10 @@ export async function loadRecoveryPlan(
   const hasUnnamed = hasLocalNode && unnamed.length > 0;
   const plan = await planRecovery(named, (await loadOptionalMachine(machine))?.name, { hasUnnamed });
   const isLocal = cluster !== undefined && (namesOrPaths.length === 0 || isLocalNode(plan.survivors[0], cluster));
-  return isLocal ? { plan: await addUnnamed(plan, unnamed), cluster, machine } : { plan, cluster: undefined, machine };
+  const whole = isLocal ? await addUnnamed(plan, unnamed) : plan;
+  const displaced = await findDisplacedData(plan.survivors[0].directory);
+  const objection = findObjection(whole, isLocal, displaced);
+  return { plan: whole, cluster: isLocal ? cluster : undefined, machine, displaced, objection };
 }
 
 /** Finishes an interrupted recovery that these arguments refer to. Undefined if there is none. */
@@ -172,21 +180,28 @@ export function isPodData(survivor: Survivor): boolean {
 
 /** Returns what to do, from the planner. `operands` are the directories as the user named them. */
 export function listRecoverySteps(
-  { plan, cluster, machine }: LoadedRecoveryPlan,
+  { plan, cluster, machine, objection }: LoadedRecoveryPlan,
   examination: Examination,
   operands: readonly string[],
 ): readonly Step[] {
   const { isLocal, isDataAtRisk = false } = examination;
   const isInPod = cluster === undefined && isPodData(plan.survivors[0]);
-  return planRecoverySteps(examination).map((step) => {
+  const force = objection?.isNamedLoss === false;
+  return planRecoverySteps(examination).map((step, i, all) => {
     const isForAllNodes = step.action === 'examine' && step.nodes.length === 0;
-    return wordStep(step, {
-      isLocal,
-      isInPod,
-      isDataAtRisk,
-      recovery: { operands: isForAllNodes ? [] : operands, machine },
-    });
+    const recovery = { operands: isForAllNodes ? [] : operands, machine, force };
+    const worded = wordStep(step, { isLocal, isInPod, isDataAtRisk, recovery });
+    const isForRecovery = (step.action === 'stop' && step.isFallback ? all[i + 1] : step)?.action === 'recover';
+    if (objection === undefined || !isForRecovery) return worded;
+    const condition = `Only if you give up the old cluster, and any write that ${plan.survivors[0].name} lacks${force && !isInPod ? '' : ' (the recovery then needs --force)'}:`;
+    return { ...worded, suggestions: [`${objection.reason} ${condition}`, ...worded.suggestions] };
   });
+}
+
+/** A recovery and the stop before it are one choice, so their condition is printed once. */
+function dropRepeatedCondition(step: Step, previous: Step | undefined): Step {
+  const [condition, ...suggestions] = step.suggestions;
+  return step.action === 'recover' && condition === previous?.suggestions[0] ? { ...step, suggestions } : step;
 }
 
 export function renderRecoveryPlan(
@@ -200,7 +215,9 @@ export function renderRecoveryPlan(
   const unexamined = listUnexaminedNodes(plan, cluster);
   // The choice that loses nothing comes before all talk of a recovery.
   const first = steps.filter(({ check }) => check === 'missing-data' || check === 'before-start');
-  const rest = steps.filter((step) => !first.includes(step));
+  const rest = steps
+    .filter((step) => !first.includes(step))
+    .map((step, i, all) => dropRepeatedCondition(step, all[i - 1]));
   // If all steps are alternatives to that choice, the verdict has said so.
   const next = rest.every(({ isFallback }) => isFallback) ? rest.map((step) => ({ ...step, isFallback: false })) : rest;
   const mayBeCopy =

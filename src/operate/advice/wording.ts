@@ -19,7 +19,11 @@ export interface Surroundings {
   /** The certificate directory of a local cluster. */
   readonly tlsDirectory?: string | undefined;
   /** What the user gave `raft recover`, which the commands after it need too. */
-  readonly recovery?: { readonly operands: readonly string[]; readonly machine: string | undefined };
+  readonly recovery?: {
+    readonly operands: readonly string[];
+    readonly machine: string | undefined;
+    readonly force?: boolean;
+  };
 }
 
 export interface StepContext extends Surroundings {
@@ -156,11 +160,10 @@ function wordAction(step: PlannedStep, { isLocal, tlsDirectory, recovery }: Surr
     case 'examine':
       if (recovery === undefined) return wordExamination(step, isLocal);
       return { command: suggest('recover plan', [...recovery.operands, { machine: recovery.machine }]) };
-    case 'recover':
-      return {
-        command: suggest('recover apply', [...(recovery?.operands ?? []), { machine: recovery?.machine }]),
-        isOnHost: true,
-      };
+    case 'recover': {
+      const { operands = [], machine, force } = recovery ?? {};
+      return { command: suggest('recover apply', [...operands, { machine, force }]), isOnHost: true };
+    }
     case 'restore':
       return {
         text: 'If nothing else helps',

@@ -17,6 +17,8 @@ export interface RecoveryPlan {
   readonly survivors: readonly [Survivor, ...Survivor[]];
   /** The survivors that were read only because a recovery would reset them. */
   readonly unnamed: readonly Survivor[];
+  /** The plan for the named directories alone, if others were added. */
+  readonly named?: RecoveryPlan;
   /**
    * The index up to which the best survivor certainly has every committed entry. Its later entries may never have
    * been committed, and committed ones may be missing.
@@ -89,6 +91,7 @@ export async function addUnnamed(plan: RecoveryPlan, directories: readonly Named
   return {
     ...whole,
     unnamed,
+    named: plan,
     isMajority: plan.isMajority && whole.isMajority,
     repairable: whole.isMajority || whole.repairable.length > 0 ? plan.repairable : [],
     improvable: plan.improvable,

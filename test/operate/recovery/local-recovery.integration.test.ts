@@ -1,7 +1,12 @@
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { listRecoverySteps, loadRecoveryPlan, resumeRecovery } from '../../../src/cli/backup/recovery.ts';
+import {
+  listRecoverySteps,
+  loadRecoveryPlan,
+  renderRecoveryPlan,
+  resumeRecovery,
+} from '../../../src/cli/backup/recovery.ts';
 import { requireClusterFiles } from '../../../src/operate/local/cluster-file.ts';
 import { type Cluster, encodeClusterFile, getNodePaths } from '../../../src/operate/local/cluster-format.ts';
 import { describeDataLoss } from '../../../src/operate/recovery/data-loss.ts';
@@ -86,6 +91,36 @@ it.for<readonly [string, readonly Log[], readonly string[], string]>([
   const loaded = await loadRecoveryPlan(names, (await createLocalCluster(...logs)).dir);
   const steps = listRecoverySteps(loaded, await buildExamination(loaded.plan, loaded.cluster), names);
   expect(steps.map(({ risk, action }) => `${risk} ${action}`).join(', ')).toBe(expected);
+});
+
+async function readPlan(dir: string, names: readonly string[]) {
+  const loaded = await loadRecoveryPlan(names, dir);
+  const examination = await buildExamination(loaded.plan, loaded.cluster);
+  const steps = listRecoverySteps(loaded, examination, names);
+  return { ...loaded, steps, text: renderRecoveryPlan(loaded, examination, steps) };
+}
+
+it.for<readonly [string, readonly Log[], readonly string[], string]>([
+  ['rolled back', [OLD, OLD, OLD, NEW, NEW], [], 'raft recover apply --force'],
+  ['committed: 3 to 4', [OLD, NEW], ['node1'], 'raft recover apply node1 --force'],
+  ['contradict', [NEW, [[1, 2], 2]], [], 'raft recover apply'],
+  ['contradict', [NEW, [[1, 2], 2], OLD], ['node1', 'node2'], 'raft recover apply node1 node2'],
+])('puts the objection "%s" before the recovery (%#)', async ([reason, logs, names, command]) => {
+  const { objection, steps, text } = await readPlan((await createLocalCluster(...logs)).dir, names);
+  expect(objection?.reason).toContain(reason);
+  expect(steps.at(-1)).toMatchObject({ command, suggestions: [expect.stringContaining(reason), command] });
+  for (const { action, isFallback, suggestions } of steps)
+    if (action === 'stop' && isFallback) expect(suggestions[0]).toContain(reason);
+  expect(text.split('Next:')[1]?.match(/Only if|--force/g)).toEqual(['Only if', '--force']);
+});
+
+it('objects to copies of a majority that were taken at different times', async () => {
+  const { nodes } = await createLocalCluster(OLD, OLD, OLD, NEW, NEW);
+  const { objection } = await readPlan(
+    temporaryDirectory(),
+    nodes.map(({ dataDir }) => dataDir),
+  );
+  expect(objection?.reason).toContain('different times');
 });
 
 it('names the place of a typo in a cluster.json that cannot be rebuilt', async () => {
