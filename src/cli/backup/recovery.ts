@@ -267,11 +267,15 @@ function describeVerdict({ plan, cluster, machine }: LoadedRecoveryPlan, examina
     return [
       `The log of ${formatSurvivorNames(improvable)} is damaged, but has entries that ${survivors[0].name} lacks. Repair it first, and plan again.`,
     ];
+  const unexamined = listUnexaminedNodes(plan, cluster);
   return [
+    ...(plan.isMajorityWithUnnamed && !plan.isRolledBack && !isDataAtRisk
+      ? [`With the other nodes, a majority can vote, so no recovery is needed. Start them: ${suggest('cluster start')}`]
+      : []),
     ...(acceptsWrites ? [`The cluster accepts writes, but ${risk}`] : []),
     ...(plan.isRolledBack && !acceptsWrites ? ['A majority lacks committed entries, so a start may lose them.'] : []),
-    ...explainBestSurvivor(plan, listUnexaminedNodes(plan, cluster)),
-    ...describePreservedWrites(plan, machine),
+    ...explainBestSurvivor(plan, unexamined),
+    ...describePreservedWrites(plan, unexamined, machine),
   ];
 }
 
@@ -323,7 +327,11 @@ function explainBestSurvivor(plan: RecoveryPlan, unexamined: readonly Unexamined
 }
 
 /** Describes which writes a recovery keeps. The best log certainly has all committed entries up to `safeThrough`. */
-function describePreservedWrites(plan: RecoveryPlan, machine: string | undefined): readonly string[] {
+function describePreservedWrites(
+  plan: RecoveryPlan,
+  unexamined: readonly UnexaminedNode[],
+  machine: string | undefined,
+): readonly string[] {
   const { survivors, safeThrough, strayed } = plan;
   const [best] = survivors;
   const { name, lastIndex, damage } = best;
@@ -334,6 +342,8 @@ function describePreservedWrites(plan: RecoveryPlan, machine: string | undefined
         : `${name} has the best log, but it is damaged and cannot start a new cluster. Unless a repair helps, use a backup.`,
       ...suggestSalvageCommands(best, machine).map((command) => `  ${command}`),
     ];
+  const areAllIntact =
+    unexamined.length + strayed.length === 0 && survivors.every((each) => plan.voting.includes(each));
   return [
     plan.differences.conflicts > 0
       ? `The logs contradict each other. Only the writes in ${name}'s log are preserved.`
@@ -356,6 +366,8 @@ function describePreservedWrites(plan: RecoveryPlan, machine: string | undefined
             : `Entries ${safeThrough + 1n} to ${lastIndex} in ${name}'s log are kept, acknowledged or not.`,
         ]
       : []),
-    `Writes after entry ${lastIndex} are lost${plan.unnamed.length > 0 ? '' : ', unless another log has them'}.`,
+    areAllIntact && plan.unnamed.length > 0 && describeDataLoss(plan) === undefined
+      ? `No other log has an acknowledged write that ${name} lacks.`
+      : `Writes after entry ${lastIndex} are lost${plan.unnamed.length > 0 ? '' : ', unless another log has them'}.`,
   ];
 }

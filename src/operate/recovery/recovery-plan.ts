@@ -28,8 +28,9 @@ export interface RecoveryPlan {
   readonly committedThrough: bigint;
   /** The survivors that would vote if they were started. */
   readonly voting: readonly Survivor[];
-  /** Whether the `voting` survivors can elect a leader. */
+  /** Whether the `voting` survivors can elect a leader, even without the unnamed ones. */
   readonly isMajority: boolean;
+  readonly isMajorityWithUnnamed?: boolean;
   /** Whether a member that lacks committed entries could be elected, so that a start may overwrite them. */
   readonly isRolledBack: boolean;
   /** Damaged survivors whose repair from the best log restores a majority. Empty if repair is unneeded or futile. */
@@ -92,6 +93,7 @@ export async function addUnnamed(plan: RecoveryPlan, directories: readonly Named
     ...whole,
     unnamed,
     named: plan,
+    isMajorityWithUnnamed: whole.isMajority,
     isMajority: plan.isMajority && whole.isMajority,
     repairable: whole.isMajority || whole.repairable.length > 0 ? plan.repairable : [],
     improvable: plan.improvable,

@@ -123,6 +123,13 @@ it('objects to copies of a majority that were taken at different times', async (
   expect(objection?.reason).toContain('different times');
 });
 
+it('says that an intact cluster only needs a start, also if one node is named', async () => {
+  const { text, objection } = await readPlan((await createLocalCluster(NEW, NEW, NEW, NEW, NEW)).dir, ['node1']);
+  expect(text).toContain('raft cluster start');
+  expect(text).not.toContain('are lost');
+  expect(objection).toBeUndefined();
+});
+
 it('names the place of a typo in a cluster.json that cannot be rebuilt', async () => {
   const { dir } = await createLocalCluster(OLD);
   await writeFile(join(dir, 'cluster.json'), '{\n"format": 1,}');
