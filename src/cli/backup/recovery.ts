@@ -3,6 +3,7 @@
 // log, and `strayed` lost data and may have diverged since.
 
 import { existsSync, realpathSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { detectPod } from '../../lib/sys/container.ts';
@@ -14,7 +15,7 @@ import { readCluster } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { requireFinished } from '../../operate/local/unfinished.ts';
-import { describeDataLoss } from '../../operate/recovery/data-loss.ts';
+import { describeDataLoss, listGivenUp } from '../../operate/recovery/data-loss.ts';
 import { listUnexaminedNodes, type UnexaminedNode } from '../../operate/recovery/examination.ts';
 import { findObjection, type Objection } from '../../operate/recovery/objection.ts';
 import { findDisplacedData, listKnownMembers, type Survivor } from '../../operate/recovery/read-survivor.ts';
@@ -23,7 +24,7 @@ import { finishClusterRecovery } from '../../operate/recovery/recover-cluster.ts
 import { finishRecovery, type Recovery } from '../../operate/recovery/recover-node.ts';
 import { addUnnamed, planRecovery, type RecoveryPlan } from '../../operate/recovery/recovery-plan.ts';
 import { nodeId } from '../../raft/model/brands.ts';
-import { LOG_DIRECTORY, NODE_FILE } from '../../raft/storage/layout.ts';
+import { LOG_DIRECTORY, listOldDataDirectories, NODE_FILE } from '../../raft/storage/layout.ts';
 import { renderSteps } from '../cluster/advice-lines.ts';
 import { getMachineFlagValue, loadOptionalMachine } from '../flags/machine-flag.ts';
 import { parseDirectory } from '../flags/parse-values.ts';
@@ -277,6 +278,21 @@ function describeVerdict({ plan, cluster, machine }: LoadedRecoveryPlan, examina
     ...explainBestSurvivor(plan, unexamined),
     ...describePreservedWrites(plan, unexamined, machine),
   ];
+}
+
+/** Says, after a recovery, where the writes are that it gave up. */
+export async function describeGivenUp({ plan, cluster }: LoadedRecoveryPlan): Promise<readonly string[]> {
+  const lines: string[] = [];
+  for (const { name, directory } of listGivenUp(plan)) {
+    const wasReset = cluster !== undefined && isNodeDirectory(directory, cluster);
+    const [newest = ''] = wasReset ? listOldDataDirectories(await readdir(directory)) : [];
+    const kept = join(directory, newest);
+    lines.push(
+      `Warning: ${name} may have committed writes that the new cluster lacks. Its data ${wasReset ? 'was set aside' : 'remains'} in ${kept}.`,
+      `  To see its entries: ${suggest('log dump', [kept])}`,
+    );
+  }
+  return lines;
 }
 
 /** Returns the commands that extract the data that is still readable in a damaged directory. */

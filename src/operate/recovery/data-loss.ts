@@ -29,6 +29,21 @@ export function describeDataLoss(plan: RecoveryPlan): string | undefined {
   );
 }
 
+/** Returns the directories that may have acknowledged writes which a recovery gives up. */
+export function listGivenUp(plan: RecoveryPlan): readonly Pick<Survivor, 'name' | 'directory'>[] {
+  const [best, ...others] = plan.survivors;
+  const isLossy = describeDataLoss(plan) !== undefined;
+  const mayDiffer = plan.differences.conflicts > 0 || plan.strayed.includes(best);
+  const mayHaveMore = (each: Survivor) =>
+    mayDiffer || each.committedThrough > plan.safeThrough || hasNewerLog(each, best);
+  return [
+    ...others.filter((each) =>
+      plan.strayed.includes(each) ? each.lastChangeIndex > 0n : isLossy && mayHaveMore(each),
+    ),
+    ...plan.leftOut.filter(({ mayBeNewer }) => mayBeNewer),
+  ];
+}
+
 /** Each election appends a no-op, which no client has written. */
 function addsOnlyNoops(other: Survivor, best: Survivor): boolean {
   const { damage, state, lastIndex, lastChangeIndex } = other;

@@ -65,13 +65,16 @@ export async function buildExamination(plan: RecoveryPlan, cluster: Cluster | un
   // After a conflict, a node that cannot vote may have the only copy of a write.
   const mayRejoin = cluster !== undefined && differences.conflicts === 0;
   const lost = survivors.filter((each) => mayRejoin && !voting.includes(each) && !repairable.includes(each));
+  // The plan for all nodes refers to this one, for the other side of a conflict.
+  const isOtherSide = differences.conflicts > 0 && plan.strayed.includes(best);
   return {
     isLocal: cluster !== undefined,
     best: best.damage === undefined ? toNode(best) : undefined,
     acceptsWrites: overview?.canWrite === true,
     isDataAtRisk:
       differences.conflicts > 0 || hasDataAtRisk(overview?.problems ?? []) || hasStrandedCommits(plan, overview),
-    mayHaveBetterNode: plan.unnamed.length > 0 && (best.damage !== undefined || describeDataLoss(plan) !== undefined),
+    mayHaveBetterNode:
+      plan.unnamed.length > 0 && (best.damage !== undefined || (!isOtherSide && describeDataLoss(plan) !== undefined)),
     canRegainQuorum: (isMajority || repairable.length > 0) && !plan.isRolledBack && !plan.hasCommittedConflict,
     voting: voting.filter(isMember).map(toNode),
     repairable: [...repairable, ...improvable].map(toNode),

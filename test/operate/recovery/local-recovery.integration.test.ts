@@ -2,6 +2,7 @@ import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import {
+  describeGivenUp,
   listRecoverySteps,
   loadRecoveryPlan,
   renderRecoveryPlan,
@@ -16,6 +17,7 @@ import { recoverCluster } from '../../../src/operate/recovery/recover-cluster.ts
 import { recoverNode } from '../../../src/operate/recovery/recover-node.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { type Configuration, createConfiguration } from '../../../src/raft/model/configuration.ts';
+import { OUTDATED_FILE } from '../../../src/raft/storage/layout.ts';
 import { createLog } from '../../support/survivor-log.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
@@ -128,6 +130,20 @@ it('says that an intact cluster only needs a start, also if one node is named', 
   expect(text).toContain('raft cluster start');
   expect(text).not.toContain('are lost');
   expect(objection).toBeUndefined();
+});
+
+it.for([
+  { names: [], givenUp: '2', needsForce: false },
+  { names: ['node2'], givenUp: '1', needsForce: true },
+])('recovers either side of a conflict, and says where the other went (%#)', async ({ names, givenUp, needsForce }) => {
+  const cluster = await createLocalCluster(NEW, [[1, [2, 'write']], 2]);
+  await writeFile(join(cluster.dir, '2', OUTDATED_FILE), 'marked');
+  const loaded = await readPlan(cluster.dir, names);
+  expect(loaded.objection !== undefined).toBe(needsForce);
+  expect(loaded.steps.map(({ action }) => action)).not.toContain('examine');
+  await recoverCluster(cluster, loaded.plan);
+  const kept = expect.stringContaining(join(cluster.dir, givenUp, 'before-rejoin-1'));
+  expect(await describeGivenUp(loaded)).toEqual([kept, kept]);
 });
 
 it('names the place of a typo in a cluster.json that cannot be rebuilt', async () => {
