@@ -7,7 +7,7 @@ describe('the README', () => {
   it('opens with the lines that install and test it', () => {
     const firstScreen = README.split('\n').slice(0, 20).join('\n');
     expect(blocksOf(firstScreen).map(({ text }) => text)).toEqual([
-      'npm ci && npm install --global . && raft cluster up -n 5 --detach\n',
+      'npm ci && export PATH="$PWD/bin:$PATH" && raft cluster up -n 5 --detach\n',
       'npm ci && npm test\n',
     ]);
   });
