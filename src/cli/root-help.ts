@@ -5,26 +5,29 @@ const RAFT = getProgramName();
 /** The text of `raft --help`, grouped by task. oclif's own lists only topics, in alphabetical order. */
 export const ROOT_HELP = `Run Raft clusters. Inspect and rescue those of etcd, Consul, Nomad and Vault.
 
-EXAMPLES
-  Start five local nodes (-d: background):  ${RAFT} cluster up -n 5
-  Write a key to them:                      ${RAFT} kv put greeting hello
-  List what was deleted from etcd:          ${RAFT} log undelete /var/lib/etcd
+START HERE (q quits a screen, and Ctrl-C stops the last command)
+  ${RAFT} cluster up -n 5 --detach
+  ${RAFT} command 'put greeting hello'
+  ${RAFT} config set node1 node2 node3
+  ${RAFT} top
+  ${RAFT} log inspect node1.log
+  ${RAFT} node run --id 1 --data-dir solo-data --listen 127.0.0.1:7700
 
 RUN A CLUSTER
   cluster up|down|restart     Start, stop or restart a cluster on this host
   cluster add|remove          Add or remove a node on this host
   cluster start|stop|logs     Start or stop single nodes, or show their output
   node run                    Run one node, as on a production server
-  member list|add|remove      Show or change the members (more: config --help)
+  config get|set|add|remove   Show or change the members (more: config --help)
   leader show|transfer        Find the leader, or move leadership
   node may-stop               Check that stopping a node keeps the quorum
   tls init|issue|renew|show   Manage certificates and tokens
   upgrade finish              Enable new features after a rolling upgrade
 
 READ AND WRITE
+  command, query              Write or read: the store, or your state machine
   kv get|put|delete|list      Key-value store (also: watch, cas, txn, import)
   lock NAME -- COMMAND        Run a command while holding a distributed lock
-  command, query              Write to or read from your own state machine
 
 MONITOR (also etcd)
   status                      Check health once: leader, lag and problems
@@ -33,11 +36,9 @@ MONITOR (also etcd)
 INVESTIGATE DATA ON DISK (also etcd, Consul, Nomad and Vault)
   log verify                  Check a data directory or backup file for damage
   log inspect|dump|export     Browse entries, or write JSON, CSV or Parquet
-  log blame KEY               Show who changed a key, how and when
+  log blame|bisect            Find who changed a key, or made a condition true
   log state                   Show keys and values as of an index or a time
-  log stats                   Show what takes up space, and the busiest keys
-  log diff                    Compare members' logs, or their keys
-  log bisect                  Find the entry that made a condition true
+  log stats|diff              Show what takes up space, or compare members
 
 RESCUE ETCD
   log undelete                Recover deleted keys or Kubernetes objects
@@ -46,8 +47,7 @@ RESCUE ETCD
 
 BACK UP AND REPAIR (clusters that raft runs)
   snapshot save|inspect       Save a one-time backup to a file, or check one
-  backup DIR                  Back up continuously, for point-in-time recovery
-  backup list|verify DIR      Show the restorable times, or test the backup
+  backup DIR                  Back up continuously (also: list, verify)
   cluster up --restore FILE   Start a local cluster from a snapshot or backup
   snapshot restore FILE       Restore it for other hosts (--peers, --output),
     --prefix P --to DIR|URL   or copy only some keys into a running cluster
@@ -65,7 +65,7 @@ Flags and examples: raft COMMAND --help. The commands above accept --json.
 Shell completion: ${RAFT} autocomplete. Version: ${RAFT} --version.`;
 
 const COMMON_COMMAND_LINE =
-  /^ {2}(cluster up\||node run|member|kv|lock|command|status {2}|top|log (verify|inspect|undelete)|backup DIR).*/gm;
+  /^ {2}(cluster up\||node run|config|kv|command|status {2}|top|log (inspect|undelete)|backup DIR).*/gm;
 
 /** The short form, for `raft -h`, fits one screen. */
 export function getRootHelp(isShort: boolean): string {

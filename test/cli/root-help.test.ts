@@ -21,9 +21,14 @@ it('lists only commands that exist', () => {
   expect(LISTED.flatMap((name) => problemOf(name, 'mentioned') ?? [])).toEqual([]);
 });
 
-it('begins with three examples that can be typed', () => {
-  const examples = LINES.slice(3, 6).map((line) => /: +raft (.*)/.exec(line)?.[1] ?? line);
+it('opens with six commands that can be pasted, each the first example of its own help', () => {
+  const examples = ['cluster:up', 'command', 'config:set', 'top', 'log:inspect', 'node:run'].map((id) => {
+    const [first = ''] = commands.find((command) => command.id === id)?.examples ?? [];
+    const line = typeof first === 'string' ? first : first.command;
+    return line.replace('<%= config.bin %> <%= command.id %>', id.replace(':', ' '));
+  });
 
+  expect(LINES.slice(3, 9)).toEqual(examples.map((example) => `  raft ${example}`));
   expect(examples.flatMap((example) => problemOf(example, 'complete') ?? [])).toEqual([]);
 });
 

@@ -31,7 +31,8 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
   static override usage = 'cluster up [-n N] [--restore FILE [--at INDEX|TIME]] [FLAGS]';
 
   static override examples = [
-    '<%= config.bin %> <%= command.id %> -n 5',
+    '<%= config.bin %> <%= command.id %> -n 5 --detach',
+    '<%= config.bin %> <%= command.id %>',
     '<%= config.bin %> <%= command.id %> -n 3 --dir ./other --base-port 0 --detach',
     '<%= config.bin %> <%= command.id %> -n 3 --machine queue.js',
     '<%= config.bin %> <%= command.id %> -n 3 --dir ./restored --base-port 0 --restore backup.snapshot',
