@@ -5,11 +5,14 @@ import { formatNodeRole, getNodeLabel, hideZeroLag } from '../../../operate/heal
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../../../operate/health/overview.ts';
 import { fitLine, type Line, type Span, type Style, span } from '../screen/line.ts';
 import { measureText } from '../screen/text-width.ts';
+import type { SortKey } from './top-state.ts';
 
 interface Column {
   /** 1 is the most important. A narrow screen drops the columns with the largest numbers first. */
   readonly priority: number;
   readonly title: string;
+  /** Default: the title. */
+  readonly sortKey?: SortKey;
   /** A shorter title for the full screen. */
   readonly screenTitle?: string;
   /** Wide enough for the longest value, so that the layout does not shift when values change. */
@@ -29,7 +32,7 @@ const RAFT_COLUMNS: readonly Column[] = [
 const COLUMNS: readonly Column[] = [
   { priority: 1, title: 'lag', ...showDuration('lagMs'), problemCodes: ['node-behind'] },
   { priority: 5, title: 'behind', widthMin: 7, format: ({ lagEntries }) => formatCount(lagEntries) },
-  { priority: 2, title: 'disk p99', ...showDuration('diskP99Ms'), problemCodes: ['slow-disk'] },
+  { priority: 2, title: 'disk p99', sortKey: 'disk', ...showDuration('diskP99Ms'), problemCodes: ['slow-disk'] },
   { priority: 3, title: 'rtt', ...showDuration('roundTripMs'), problemCodes: ['slow-network'] },
   { priority: 4, title: 'event loop', screenTitle: 'loop', ...showDuration('loopDelayMs'), problemCodes: ['starved'] },
   { priority: 6, title: 'cpu', widthMin: 4, format: ({ cpu }) => formatPercent(cpu), problemCodes: ['overload'] },
@@ -45,7 +48,16 @@ const COLUMNS: readonly Column[] = [
 const SCREEN_COLUMNS: readonly Column[] = [
   ...RAFT_COLUMNS.map((column, i) => ({ ...column, priority: i - RAFT_COLUMNS.length })),
   ...COLUMNS.filter((column) => !RAFT_COLUMNS.includes(column)),
-].map((column) => ({ ...column, title: column.screenTitle ?? column.title }));
+];
+
+/** The sorted column outranks all others, so that a narrow screen keeps it. */
+function listScreenColumns(sort: SortKey): readonly Column[] {
+  return SCREEN_COLUMNS.map((column) => ({
+    ...column,
+    title: column.screenTitle ?? column.title,
+    priority: (column.sortKey ?? column.title) === sort ? Number.NEGATIVE_INFINITY : column.priority,
+  }));
+}
 
 function showDuration(key: keyof NodeOverview & `${string}Ms`): Pick<Column, 'widthMin' | 'format'> {
   return { widthMin: '340 ms'.length, format: (node) => formatDuration(node[key] ?? null, 'compact') };
@@ -62,12 +74,17 @@ export function renderNodeTable(
   overview: ClusterOverview,
   columns: number,
   selectedUrl?: string,
+  sort: SortKey = 'name',
 ): readonly Line[] {
   // Measure all nodes, not only the visible ones, so that the layout does not shift while scrolling.
   const nameWidth = Math.max('node'.length, ...overview.nodes.map((node) => measureText(getNodeLabel(node))));
   const roleWidth = Math.max(ROLE_WIDTH_MIN, ...nodes.map((node) => formatNodeRole(node, overview.leader).length));
   const isScreen = selectedUrl !== undefined;
-  const visibleColumns = chooseColumns(columns - MARKER_WIDTH - nameWidth - COLUMN_GAP.length - roleWidth, isScreen);
+  const visibleColumns = chooseColumns(
+    columns - MARKER_WIDTH - nameWidth - COLUMN_GAP.length - roleWidth,
+    isScreen,
+    sort,
+  );
   const titles = ['node'.padEnd(nameWidth), COLUMN_GAP, 'role'.padEnd(roleWidth), ...visibleColumns.map(formatTitle)];
   const heading = [span(' '.repeat(MARKER_WIDTH) + titles.join(''), 'bold')];
   const rows = nodes.map((node): Line => {
@@ -93,8 +110,8 @@ export function renderNodeTable(
 }
 
 /** Returns the columns that fit. On the full screen, they share the width that is left. */
-function chooseColumns(availableWidth: number, isScreen: boolean): readonly Column[] {
-  const all = isScreen ? SCREEN_COLUMNS : COLUMNS;
+function chooseColumns(availableWidth: number, isScreen: boolean, sort: SortKey): readonly Column[] {
+  const all = isScreen ? listScreenColumns(sort) : COLUMNS;
   const measureUpTo = (priority: number) =>
     all.reduce((width, column) => width + (column.priority <= priority ? getColumnWidth(column) : 0), 0);
   const fitting = all.filter(({ priority }) => measureUpTo(priority) <= availableWidth);

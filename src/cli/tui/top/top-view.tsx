@@ -150,7 +150,7 @@ function Nodes({ overview, nodes, selectedUrl, state, layout: { tableHeight: hei
       footer={line(overview.lostContact ? describeLeader(overview) : describeMembershipChange(overview), 'note')}
       height={height}
     >
-      {({ columns }) => renderNodeTable(visible, overview, columns, selectedUrl)}
+      {({ columns }) => renderNodeTable(visible, overview, columns, selectedUrl, state.sort)}
     </Panel>
   );
 }

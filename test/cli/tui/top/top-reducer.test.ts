@@ -49,6 +49,14 @@ class Screen {
   }
 }
 
+it.each([40, 80])('shows the sorted column on a screen of %i columns', (columns) => {
+  const screen = new Screen(HEALTHY, { columns });
+  for (const title of ['lag', 'disk p99', 'rtt', 'loop', 'cpu', 'memory']) {
+    screen.press('s');
+    expect(screen.lines.find((text) => /node +role/.test(text))).toContain(title);
+  }
+});
+
 describe('a paste', () => {
   it('goes into the filter, and is ignored elsewhere', () => {
     const screen = new Screen(HEALTHY);
