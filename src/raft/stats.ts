@@ -45,6 +45,8 @@ export interface ServiceStats {
   readonly disk: DiskStats;
   /** The size of the state machine's data. Omitted for a state machine without `stateBytes`. */
   readonly state?: StateSize;
+  /** The last log index in this node's newest snapshot; 0 if it has none. Earlier releases omit it. */
+  readonly snapshotIndex?: number;
   /** CPU and memory usage; null in a simulation. */
   readonly process: ProcessStats | null;
   /** Recent events, oldest first. */

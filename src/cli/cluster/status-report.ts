@@ -9,6 +9,7 @@ import { mergeBusyHosts } from '../../operate/health/busy-hosts.ts';
 import {
   describeDanger,
   describeFaultTolerance,
+  describeStoreSize,
   describeWriteAvailability,
   formatNodeRole,
   getNodeLabel,
@@ -55,7 +56,8 @@ export function renderClusterStatus(overview: ClusterOverview, render: Suggestio
     .filter(({ type }) => type === 'healed')
     .map(({ atMs, node, message }) => `${formatDuration(Math.max(0, overview.atMs - atMs))} ago, ${node} ${message}.`);
   const otherSteps = renderOtherSteps(overview, render);
-  const details = [...renderConfiguration(overview), ...notes, ...healings, ...problems, ...otherSteps];
+  const store = overview.store ? [`${describeStoreSize(overview.store)}.`] : [];
+  const details = [...renderConfiguration(overview), ...notes, ...store, ...healings, ...problems, ...otherSteps];
   const title = overview.system === undefined ? [] : [overview.system.title];
   return [...title, renderTable(COLUMNS, rows), describeDanger(overview) ?? [], health, ...details].flat().join('\n');
 }

@@ -41,10 +41,17 @@ export function buildOverview(observation: Observation, context: Surroundings): 
     upgrade: computeUpgradeProgress(observation),
     ...(locks === undefined || locks.count === 0 ? {} : { locks }),
     ...(traffic && { traffic }),
+    ...findStoreSize(observation),
     ...diagnose(observation, context),
     events,
     history: buildRecentHistory(nodes, { atMs, events }),
   };
+}
+
+function findStoreSize({ leader, nodes }: Observation): Pick<ClusterOverview, 'store'> {
+  const reports = nodes.filter(isRunning).map(({ report }) => report);
+  const source = leader ?? reports.sort((a, b) => b.status.lastApplied - a.status.lastApplied)[0];
+  return source?.stats.state ? { store: { machine: source.status.machine, ...source.stats.state } } : {};
 }
 
 function classifyWrites(observation: Observation): ClusterOverview['writes'] {
@@ -89,6 +96,7 @@ function buildNodeOverview(
   const foreign = report === null ? findForeignReport(node)?.status : undefined;
   const stopCause = probeFailure?.stopCause;
   const { disk, loopDelay } = report?.stats.latencies ?? {};
+  const { electionTimeoutMs, snapshotIndex } = report?.stats ?? {};
   const startedAtMs = report === null ? Number.POSITIVE_INFINITY : report.stats.atMs - report.stats.uptimeMs;
   const pastContacts = (nodes.find((each) => each.id === membershipSource?.id)?.report?.stats.contacts ?? [])
     .filter((contact) => contact.id === id && contact.toMs < startedAtMs)
@@ -128,6 +136,8 @@ function buildNodeOverview(
     memoryBytes: report?.stats.process?.memoryBytes ?? null,
     logBytes: report?.stats.disk.logBytes ?? null,
     diskFreeBytes: report?.stats.disk.freeBytes ?? null,
+    ...(electionTimeoutMs !== undefined && { electionTimeoutMs }),
+    ...(snapshotIndex !== undefined && { snapshotIndex }),
   };
 }
 

@@ -2,6 +2,7 @@
 
 import { assertNever } from '../../lib/assert.ts';
 import { stripScheme } from '../../lib/node-url.ts';
+import { formatBytes } from '../../lib/text/format.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { hasDataAtRisk } from './finding.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
@@ -82,6 +83,12 @@ export function describeFaultTolerance({ nodes, toleratedFailures }: ClusterOver
   if (toleratedFailures === 0) return 'The next failure may stop writes.';
   if (areAllRunning) return `${toleratedFailures} of ${pluralize(voters.length, 'node')} can fail.`;
   return `${toleratedFailures} more ${pluralizeNoun(toleratedFailures, 'node')} can fail.`;
+}
+
+/** The percentage is rounded down, so that only a full store shows 100%. */
+export function describeStoreSize({ machine, bytes, bytesMax }: NonNullable<ClusterOverview['store']>): string {
+  const size = `${formatBytes(bytes, 'binary')} of ${formatBytes(bytesMax, 'binary')}`;
+  return `${machine === 'kv' ? 'Store' : 'State'}: ${size}, ${Math.floor((100 * bytes) / Math.max(1, bytesMax))}% full`;
 }
 
 /** Whether a node is a voter in the old or the new configuration. */

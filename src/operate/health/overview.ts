@@ -32,6 +32,15 @@ export interface ClusterOverview {
   readonly locks?: LockSummary;
   /** Missing if no node counts its clients, as with etcd and earlier releases. */
   readonly traffic?: TrafficOverview;
+  /** How full the store is on the leader, or else on the node that has applied most. Missing if it reports no size. */
+  readonly store?: {
+    /** The name of the state machine. */
+    readonly machine: string;
+    /** The estimated memory use of its state. */
+    readonly bytes: number;
+    /** Above this size, commands that can grow the state are rejected. */
+    readonly bytesMax: number;
+  };
   /** Detected problems, root cause first; empty if the cluster is healthy. */
   readonly problems: readonly Problem[];
   /** What to do, in order. Missing for etcd, and in recordings of earlier releases. */
@@ -137,6 +146,10 @@ export interface NodeOverview {
   readonly memoryBytes: number | null;
   readonly logBytes: number | null;
   readonly diskFreeBytes: number | null;
+  /** The shortest time without a leader after which the node starts an election. Missing if it is not reported. */
+  readonly electionTimeoutMs?: number;
+  /** The last log index in the node's newest snapshot; 0 if it has none. Missing if it is not reported. */
+  readonly snapshotIndex?: number;
 }
 
 /** The feature level selects the rules by which entries are applied. It can rise once all members support it. */

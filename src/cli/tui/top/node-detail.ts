@@ -111,6 +111,11 @@ function listMetrics(node: NodeOverview): readonly Field[] {
   ];
 }
 
+function formatSnapshot({ snapshotIndex }: NodeOverview): string {
+  if (snapshotIndex === undefined) return UNKNOWN_VALUE;
+  return snapshotIndex === 0 ? 'none yet' : `at index ${snapshotIndex}`;
+}
+
 function listStatusFields(node: NodeOverview): readonly Field[] {
   return [
     ['process', node.isUnobserved ? 'unknown' : node.state],
@@ -120,6 +125,8 @@ function listStatusFields(node: NodeOverview): readonly Field[] {
     ['last index', formatNullable(node.lastIndex)],
     ['commit index', formatNullable(node.commitIndex)],
     ['applied index', formatNullable(node.lastApplied)],
+    ['last snapshot', formatSnapshot(node)],
+    ['election timeout', formatDuration(node.electionTimeoutMs ?? null, 'compact')],
     ['id', formatNullable(node.id)],
     ['version', formatNullable(node.version)],
     ['address', node.advertisedUrl ?? node.url],

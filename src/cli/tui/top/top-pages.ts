@@ -15,7 +15,7 @@ import { buildInitialTimeline, renderNodeCharts } from './timeline-view.ts';
 import { canUseActionKey, type TopState } from './top-state.ts';
 
 /** The rows of a node's page that its fields and headings take. The charts and the events share the rest. */
-const NODE_TEXT_ROWS = 15;
+const NODE_TEXT_ROWS = 16;
 
 /** Returns the selected node, or else the first one in the table; undefined if the cluster has no nodes. */
 export function findSelectedNode(state: TopState, overview: ClusterOverview): NodeOverview | undefined {

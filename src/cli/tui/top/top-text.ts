@@ -3,6 +3,7 @@
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { mergeBusyHosts } from '../../../operate/health/busy-hosts.ts';
+import { describeStoreSize } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { type Line, line, toPlainText, wrapSpans, wrapToLines } from '../screen/line.ts';
 import { measureText } from '../screen/text-width.ts';
@@ -28,6 +29,7 @@ export function formatTopText(overview: ClusterOverview, { columns }: { readonly
     change === '' ? [] : wrapToLines(change, columns),
     renderUpgradeStatus(overview, columns),
     renderNodeTable(nodes, overview, columns),
+    overview.store ? [line(`${describeStoreSize(overview.store)}.`)] : [],
     renderLocks(overview, Number.POSITIVE_INFINITY),
     renderTextTimeline({ overview, timeline: buildInitialTimeline(overview), nodes, zoom: 0 }, columns),
     renderClusterEvents(overview.events, overview),

@@ -4,7 +4,7 @@ import { Box } from 'ink';
 import type { ReactElement, ReactNode } from 'react';
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatCount } from '../../../lib/text/format.ts';
-import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
+import { describeStoreSize, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { TimeGrid } from '../../../operate/monitor/timeline/cells.ts';
 import { Page, Panel, Rows, Screen } from '../screen/components.tsx';
@@ -140,6 +140,7 @@ function Nodes({ overview, nodes, selectedUrl, state, layout: { tableHeight: hei
   const count = visible.length < overview.nodes.length ? `${visible.length} of ${overview.nodes.length} nodes, ` : '';
   const title = line('Nodes', 'bold');
   const order = line(`${count}sorted by ${state.sort}`, 'dim');
+  const note = overview.lostContact ? describeLeader(overview) : describeMembershipChange(overview);
   const reads = formatCount(overview.traffic?.readsPerSecond ?? null);
   const rates = span(`reads/s ${reads}  writes/s ${formatCount(overview.history.writesPerSecond.at(-1) ?? null)}  `);
   const hasRoom = measureLine([...title, rates, ...order]) + 4 <= state.size.columns - PANEL_FRAME.columns;
@@ -147,7 +148,7 @@ function Nodes({ overview, nodes, selectedUrl, state, layout: { tableHeight: hei
     <Panel
       title={title}
       titleRight={hasRoom ? [rates, ...order] : order}
-      footer={line(overview.lostContact ? describeLeader(overview) : describeMembershipChange(overview), 'note')}
+      footer={note === '' && overview.store ? line(describeStoreSize(overview.store)) : line(note, 'note')}
       height={height}
     >
       {({ columns }) => renderNodeTable(visible, overview, columns, selectedUrl, state.sort)}
@@ -188,7 +189,7 @@ function History(view: ViewProps): ReactNode {
       <Box flexGrow={1} flexDirection="column">
         {!isStacked && charts}
         {node && (
-          <Panel title={line(getNodeLabel(node), 'bold')} titleRight={line('selected', 'dim')} height={13}>
+          <Panel title={line(getNodeLabel(node), 'bold')} titleRight={line('selected', 'dim')} height={14}>
             {({ columns }) =>
               node.state === 'running'
                 ? renderFields(node, columns)

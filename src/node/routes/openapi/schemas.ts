@@ -196,6 +196,7 @@ const serviceStats = object<ServiceStats>({
     }),
   ),
   locks: optional(object({ count: integer, first: array(lockState) })),
+  snapshotIndex: optional(integer),
   electionTimeoutMs: optional(number),
   differences: array(object({ id: string, after: integer, through: integer, isResponseOnly: optional(boolean) })),
   logConflict: optional(

@@ -57,6 +57,18 @@ it.each([40, 80])('shows the sorted column on a screen of %i columns', (columns)
   }
 });
 
+it('shows how full the store is, and the election timeout and last snapshot of a node', () => {
+  const nodes = HEALTHY.nodes.map((node, i) => (i < 2 ? { ...node, electionTimeoutMs: 250, snapshotIndex: i } : node));
+  const screen = new Screen({ ...HEALTHY, nodes, store: { machine: 'kv', bytes: 999, bytesMax: 1_000 } });
+  expect(screen.text).toMatch(/Store: 999 B of .*, 99% full/);
+  screen.tell({ type: 'key', key: { type: 'enter' } });
+  expect(screen.text).toMatch(/last snapshot +none yet.*election timeout +250 ms/s);
+  screen.press('j');
+  expect(screen.text).toMatch(/last snapshot +at index 1 /);
+  screen.press('j');
+  expect(screen.text).toMatch(/last snapshot +- .*election timeout +- /s);
+});
+
 describe('a paste', () => {
   it('goes into the filter, and is ignored elsewhere', () => {
     const screen = new Screen(HEALTHY);
