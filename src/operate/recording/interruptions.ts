@@ -112,8 +112,9 @@ function didCommitAdvance({ fromMs, toMs }: TimeSpan, overviews: readonly Cluste
   return (commitIndexes.at(-1) ?? 0) > (commitIndexes[0] ?? 0);
 }
 
-function mergeOverlapping(spans: readonly TimeSpan[]): readonly TimeSpan[] {
-  const merged: TimeSpan[] = [];
+/** A merged span keeps the other properties of its earliest part. */
+export function mergeOverlapping<S extends TimeSpan>(spans: readonly S[]): readonly S[] {
+  const merged: S[] = [];
   for (const span of spans.toSorted((a, b) => a.fromMs - b.fromMs)) {
     const last = merged.at(-1);
     if (last === undefined || span.fromMs > last.toMs) merged.push(span);

@@ -29,9 +29,10 @@ function stepsOf(markdown: string): readonly Step[] {
   });
 }
 
-/** The lines of an output without what differs from run to run: numbers, the leader, and the widths of columns. */
+/** The lines of an output without what differs from run to run: numbers, sizes, the leader, and column widths. */
 function linesOf(output: string): readonly string[] {
   return output
+    .replace(/^Store: [\d.]+ \w+ of [\d.]+ \w+/m, 'Store: size of limit')
     .replaceAll(/\d+/g, '0')
     .replaceAll(/\b(leader|follower)\b/g, 'role')
     .replaceAll(/ +/g, ' ')

@@ -178,16 +178,20 @@ export function renderClusterEvents(
       span(event.message, getEventStyle(event)),
     ];
     if (event.votes === undefined) return [text];
-    const names = event.votes.map(({ name }) => name).sort(compareNaturally);
-    const votes = `votes seen: ${names.join(' ')}`;
+    const votes = describeVotes(event.votes);
     const joined = [...text, span(`; ${votes}`)];
     if (measureLine(joined) <= columns) return [joined];
     return [text, ...wrapParagraph(votes, columns - INDENT.length).map((piece) => line(INDENT + piece))];
   });
 }
 
+export function describeVotes(votes: NonNullable<ClusterEvent['votes']>): string {
+  const names = votes.map(({ name }) => name).sort(compareNaturally);
+  return `votes seen: ${names.join(' ')}`;
+}
+
 /** Failures are red, and signs of trouble are orange. */
-function getEventStyle(event: ClusterEvent): Style {
+export function getEventStyle(event: ClusterEvent): Style {
   if (isKind(event, 'failed')) return 'fatal';
   return isKind(event, 'leaderless', 'stalled', 'slow-disk', 'healed', 'fault', 'faults-ended') ? 'note' : 'plain';
 }

@@ -23,13 +23,13 @@ export function getNextSortKey(key: SortKey): SortKey {
 
 /**
  * Sorts the nodes by name, or by the chosen column in descending order with unknown values last. The same filter text
- * also applies to the `output` page, so it is ignored here while that page is open.
+ * also applies to the `output` and `events` pages, so it is ignored here while one of them is open.
  */
 export function filterAndSortNodes(
   { nodes: allNodes, leader }: ClusterOverview,
   { sort, filter, page }: TopState,
 ): readonly NodeOverview[] {
-  const shouldFilter = page?.type !== 'output';
+  const shouldFilter = page?.type !== 'output' && page?.type !== 'events';
   const nodes = allNodes.filter(
     (node) => !shouldFilter || includesIgnoreCase(`${getNodeLabel(node)} ${formatNodeRole(node, leader)}`, filter),
   );

@@ -7,6 +7,7 @@ import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import { buildRecordedTimeline } from '../../../operate/recording/lanes.ts';
 import { buildNarrative } from '../../../operate/recording/narrative.ts';
+import { OutageLog } from '../../../operate/recording/outage-log.ts';
 import type { Recording } from '../../../operate/recording/read-recording.ts';
 import { getTerminalSize } from '../screen/full-screen.ts';
 import { getKeyName, type Key, type KeyHelp, renderKeys } from '../screen/keys.ts';
@@ -22,9 +23,10 @@ const SPEED_FACTORS = [1, 2, 5, 10, 30, 60, 300] as const;
 const PLAYBACK_KEYS: readonly KeyHelp[] = [
   ['Space', 'play'],
   ['← →', 'step'],
-  ['n N', 'event'],
+  ['n N', 'jump'],
   ['< >', 'speed'],
   ['q', 'quit'],
+  ['e', 'events'],
 ];
 
 /** The minimum interval between redraws. At high speeds, overviews are skipped instead of drawn faster. */
@@ -52,6 +54,7 @@ class RecordingPlayer {
 
   constructor({ header, overviews }: Recording) {
     this.#overviews = overviews;
+    this.#state = { ...this.#state, outageLog: new OutageLog(header.intervalMs, overviews) };
     this.#timeline = new Timeline(header);
     for (const overview of overviews) this.#timeline.add(overview);
     this.#eventTimesMs = buildNarrative(buildRecordedTimeline(header.intervalMs, overviews).lanes, overviews).map(
@@ -169,6 +172,7 @@ class RecordingPlayer {
     const [startsAtMs, endsAtMs] = [this.#overviews[0], this.#overviews.at(-1)].map((overview) => overview?.atMs ?? 0);
     const elapsed = `${formatDuration(this.#currentTimeMs - (startsAtMs ?? 0), 'compact')} of ${formatDuration((endsAtMs ?? 0) - (startsAtMs ?? 0), 'compact')}`;
     const playbackLabel = this.#isPlaying ? `${this.#speedFactor}x` : 'paused';
-    return [span(`${elapsed}  ${playbackLabel}  `, 'bold'), ...renderKeys(PLAYBACK_KEYS)];
+    const position = `${elapsed}  ${playbackLabel}  `;
+    return [span(position, 'bold'), ...renderKeys(PLAYBACK_KEYS, this.#state.size.columns - position.length)];
   }
 }

@@ -8,6 +8,7 @@ import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { TopNodeActions } from '../../../operate/local/node-actions.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
+import { OutageLog } from '../../../operate/recording/outage-log.ts';
 import type { ServerFlags } from '../../cluster/cluster-flags.ts';
 import type { LocalNodeFiles } from '../../node/local-node-files.ts';
 import { type InspectorExit, runInspector } from '../inspector/run-inspector.ts';
@@ -81,7 +82,8 @@ class TopScreen {
     const { actions, nodeFiles, serverFlags } = request;
     const canOpenLogs = (nodeFiles ?? serverFlags) !== undefined;
     const capabilities = { canChangeCluster: actions !== undefined, isLocal: nodeFiles !== undefined, canOpenLogs };
-    this.#state = { ...createTopState(getTerminalSize(), capabilities), isInPod: isInPod() };
+    const outageLog = new OutageLog(request.intervalMs);
+    this.#state = { ...createTopState(getTerminalSize(), capabilities), isInPod: isInPod(), outageLog };
   }
 
   async run(): Promise<TopExit> {
@@ -168,6 +170,7 @@ class TopScreen {
   async #consumeSamples(): Promise<void> {
     for await (const overview of this.#request.samples) {
       this.#timeline.add(overview);
+      this.#state.outageLog?.add(overview);
       this.#latestOverview = overview;
       if (!this.#state.isPaused) this.#scheduleDraw();
       this.#reloadNodeOutput().catch(this.#screen.fail);

@@ -1,13 +1,15 @@
-// The pages that `raft top` shows instead of the cluster view: help, problems, clients, node detail and node output.
+// The pages that `raft top` shows instead of the cluster view: help, problems, events, clients, and those of a node.
 
 import { assertNever } from '../../../lib/assert.ts';
 import { mergeBusyHosts } from '../../../operate/health/busy-hosts.ts';
 import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
+import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import type { KeyHelp } from '../screen/keys.ts';
 import { type Line, line, wrapToLines } from '../screen/line.ts';
 import { buildHelpPage, measurePage, type PageText } from '../screen/page-view.ts';
 import { renderClientTable } from './client-table.ts';
+import { buildEventsPage } from './events-page.ts';
 import { renderAllProblems } from './health-lines.ts';
 import { renderNodeDetail } from './node-detail.ts';
 import { filterAndSortNodes, includesIgnoreCase } from './node-order.ts';
@@ -23,11 +25,11 @@ export function findSelectedNode(state: TopState, overview: ClusterOverview): No
   return nodes.find(({ url }) => url === state.selectedUrl) ?? nodes[0];
 }
 
-/** Builds the page that `state.page` names, if any. `timeline` does not affect its length. */
+/** Builds the page that `state.page` names, if any. The timeline does not affect its length. */
 export function buildCurrentPage(
   state: TopState,
   overview: ClusterOverview,
-  timeline = buildInitialTimeline(overview),
+  knownTimeline?: Timeline,
 ): (PageText & { readonly title: string }) | undefined {
   const { page } = state;
   const size = measurePage(state.size);
@@ -46,6 +48,8 @@ export function buildCurrentPage(
         problems.length === 0 ? [line('No problems.')] : renderAllProblems(problems, overview, size.columns);
       return { title: 'Problems', lines, legend: [], keyHints: { scroll: 'j k move', back: 'Esc goes back' } };
     }
+    case 'events':
+      return buildEventsPage(state, overview);
     case 'clients': {
       const lines = renderClientTable(overview, size.columns);
       return {
@@ -56,6 +60,7 @@ export function buildCurrentPage(
       };
     }
     case 'node': {
+      const timeline = knownTimeline ?? buildInitialTimeline(overview);
       const chartSize = { ...size, rows: Math.max(3, Math.floor((size.rows - NODE_TEXT_ROWS) / 2)) };
       const charts = node && renderNodeCharts({ overview, timeline, nodes: [node], zoom: state.zoom }, node, chartSize);
       const lines =
@@ -87,6 +92,7 @@ const GENERAL_KEY_HELP: readonly KeyHelp[] = [
   ['Enter', 'show the details of the node, or why it is down'],
   ['l', 'show the output of its process'],
   ['i a', 'open its Raft log, or all logs side by side; q returns here'],
+  ['e', 'list events, and each outage with its length'],
   ['/', 'filter nodes, events and output'],
   ['! c', 'list all problems and their fixes, or the busiest clients'],
   ['s', 'sort by name, lag, disk, rtt, event loop, cpu or memory'],
@@ -104,7 +110,6 @@ const ACTION_KEY_HELP: readonly KeyHelp[] = [
 ];
 
 const COLUMN_HELP: readonly KeyHelp[] = [
-  ['', ''],
   ['lag', 'age of the oldest entry that the node is missing'],
   ['behind', 'number of entries that the node is missing'],
   ['disk p99', 'time to write and sync the log, 99th percentile'],

@@ -77,6 +77,8 @@ function handleKey(state: TopState, key: Key, overview: ClusterOverview): TopSta
     case 'output':
       if (isBackKey(key) || getKeyName(key) === 'l') return { ...state, page: undefined, filter: '' };
       return scrollCurrentPage(state, key, overview) ?? handleGeneralKey(state, key, overview);
+    case 'events':
+      return handleEventsPageKey(state, key, overview);
     case 'help':
     case 'problems':
     case 'clients':
@@ -116,6 +118,16 @@ function handleNodePageKey(state: TopState, key: Key, overview: ClusterOverview)
   return scrollCurrentPage(state, key, overview) ?? handleGeneralKey(state, key, overview);
 }
 
+/** The page shows no selected node, so the keys that act on one do nothing. */
+function handleEventsPageKey(state: TopState, key: Key, overview: ClusterOverview): TopState {
+  const name = getKeyName(key);
+  if (name === 'escape' && state.filter !== '') return { ...state, filter: '' };
+  if (isBackKey(key) || name === 'e') return { ...state, page: undefined, filter: '' };
+  if (name === '?') return handleGeneralKey({ ...state, filter: '' }, key, overview);
+  if (['/', 'p', 'q'].includes(name)) return handleGeneralKey(state, key, overview);
+  return scrollCurrentPage(state, key, overview) ?? state;
+}
+
 function handleGeneralKey(state: TopState, key: Key, overview: ClusterOverview): TopState {
   const step = getSelectionStep(key);
   if (step !== 0) return moveSelection(state, step, overview);
@@ -142,6 +154,8 @@ function handleGeneralKey(state: TopState, key: Key, overview: ClusterOverview):
       return { ...state, isTypingFilter: true, filter: '' };
     case '!':
       return { ...state, page: { type: 'problems', top: 0 } };
+    case 'e':
+      return { ...state, page: { type: 'events', top: 0 } };
     case 'c':
       return { ...state, page: { type: 'clients', top: 0 } };
     case '?':

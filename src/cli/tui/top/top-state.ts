@@ -1,4 +1,5 @@
 import type { TopNodeActions } from '../../../operate/local/node-actions.ts';
+import type { OutageLog } from '../../../operate/recording/outage-log.ts';
 import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
 
@@ -48,9 +49,11 @@ export interface TopState {
   readonly zoom: number;
   /** The page that is shown instead of the cluster view, if any. `top` is its first visible line. */
   readonly page:
-    | { readonly type: 'help' | 'problems' | 'clients' | 'node' | 'output'; readonly top: number }
+    | { readonly type: 'help' | 'problems' | 'clients' | 'events' | 'node' | 'output'; readonly top: number }
     | undefined;
   readonly output: NodeOutput | undefined;
+  /** The history for the events page. Without it, the page has only what the current overview reports. */
+  readonly outageLog?: OutageLog;
   /** Only nodes, events and output lines that contain this text are shown. Empty means no filter. */
   readonly filter: string;
   readonly isTypingFilter: boolean;

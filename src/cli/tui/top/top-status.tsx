@@ -50,7 +50,7 @@ function findQuorumWarning(request: NodeActionRequest, state: TopState, overview
 /** Renders as many keys as fit in `columns`. */
 export function renderKeyBar(state: TopState, columns: number): Line {
   const keys = [
-    ...Object.entries({ '?': 'help', q: 'quit', Enter: 'details', i: 'log', a: 'all logs' }),
+    ...Object.entries({ '?': 'help', q: 'quit', Enter: 'node', e: 'events', i: 'log', a: 'all logs' }),
     ...Object.entries(ACTIONS_BY_KEY).filter(([key]) => canUseActionKey(state, key)),
     ...Object.entries({ c: 'clients', l: 'output', '/': 'filter', s: 'sort', '+ -': 'zoom', p: 'freeze' }),
   ];

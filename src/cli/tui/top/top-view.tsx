@@ -9,6 +9,7 @@ import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { TimeGrid } from '../../../operate/monitor/timeline/cells.ts';
 import { Page, Panel, Rows, Screen } from '../screen/components.tsx';
 import { type Line, line, measureLine, PANEL_FRAME, span, wrapSpans } from '../screen/line.ts';
+import { getPageScrollMax } from '../screen/page-view.ts';
 import { renderTimeTicks } from './chart.ts';
 import {
   describeLeader,
@@ -57,7 +58,13 @@ export function renderTopScreen(
   const page = buildCurrentPage(state, overview, timeline);
   if (page !== undefined)
     return (
-      <Page title={line(page.title, 'bold')} page={page} size={size} top={state.page?.top ?? 0} status={notice}>
+      <Page
+        title={line(page.title, 'bold')}
+        page={page}
+        size={size}
+        top={Math.min(state.page?.top ?? 0, getPageScrollMax(page, size))}
+        status={notice}
+      >
         <Confirmation state={state} overview={overview} />
       </Page>
     );
@@ -222,7 +229,7 @@ function Lanes({ grid, ...view }: ViewProps & { readonly grid: TimeGrid }): Reac
 function Events({ overview, state }: ViewProps): ReactNode {
   const events = overview.events.filter(({ node, message }) => includesIgnoreCase(`${node} ${message}`, state.filter));
   return (
-    <Panel title={line('Events', 'bold')}>
+    <Panel title={line('Events', 'bold')} titleRight={line('e shows outages', 'dim')}>
       {({ rows, columns }) => renderClusterEvents(events.slice(0, rows), overview, columns).slice(0, rows)}
     </Panel>
   );

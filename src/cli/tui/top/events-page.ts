@@ -1,0 +1,76 @@
+// The events page of `raft top`: events and outages, newest first.
+
+import { formatRecentTime } from '../../../lib/sys/format-time.ts';
+import { formatDuration } from '../../../lib/text/format.ts';
+import { pluralize } from '../../../lib/text/pluralize.ts';
+import type { ClusterEvent, ClusterOverview } from '../../../operate/health/overview.ts';
+import { formatPreciseDuration } from '../../../operate/recording/describe-failure.ts';
+import { NOTICEABLE_GAP_MS } from '../../../operate/recording/interruptions.ts';
+import { type Outage, OutageLog } from '../../../operate/recording/outage-log.ts';
+import { type Line, line, type Span, span } from '../screen/line.ts';
+import { measurePage, type PageText } from '../screen/page-view.ts';
+import { measureText, wrapParagraph } from '../screen/text-width.ts';
+import { describeVotes, getEventStyle } from './health-lines.ts';
+import { includesIgnoreCase } from './node-order.ts';
+import type { TopState } from './top-state.ts';
+
+/** The filter keeps or drops the rows of an item together. */
+interface Item {
+  readonly atMs: number;
+  readonly rows: readonly Span[];
+}
+
+export function buildEventsPage(state: TopState, overview: ClusterOverview): PageText & { readonly title: string } {
+  const { filter, outageLog = new OutageLog(1_000, [overview]) } = state;
+  const { events, outages, unknownSpans } = outageLog.read(overview);
+  const items: readonly Item[] = [
+    ...outages.map((outage) => ({ atMs: outage.toMs, rows: describeOutage(outage, overview.atMs) })),
+    ...unknownSpans.map(({ fromMs, toMs }) => ({
+      atMs: toMs,
+      rows: [span(`Write availability unknown for about ${formatPreciseDuration(toMs - fromMs)}`, 'note')],
+    })),
+    ...events.map((event) => {
+      const text = `${describeEvent(event)}${event.votes ? `; ${describeVotes(event.votes)}` : ''}`;
+      return { atMs: event.atMs, rows: [span(text, getEventStyle(event))] };
+    }),
+  ];
+  const lines = items
+    .filter(({ rows }) => rows.some(({ text }) => includesIgnoreCase(text, filter)))
+    .sort((a, b) => b.atMs - a.atMs)
+    .flatMap((item) => renderItem(item, overview.atMs, measurePage(state.size).columns));
+  const accuracy = `Lengths are estimates: the nodes are polled every ${formatDuration(outageLog.intervalMs)}`;
+  return {
+    title: outages.length === 0 ? 'Events' : `Events, ${pluralize(outages.length, 'outage')}`,
+    lines: lines.length > 0 ? lines : [line(filter === '' ? 'No events yet.' : 'No event matches the filter.', 'dim')],
+    legend: outages.length === 0 ? [] : [line(accuracy, 'dim')],
+    keyHints: { scroll: 'j k move', back: '/ filters, Esc goes back' },
+  };
+}
+
+function describeEvent({ type, node, message }: ClusterEvent): string {
+  return `${type === 'fault' ? 'Fault:' : node} ${message}`.trimStart();
+}
+
+function describeOutage(outage: Outage, nowMs: number): readonly Span[] {
+  const { fromMs, toMs, isOngoing, isLowerBound, eventBefore, election } = outage;
+  const estimate = `${isLowerBound ? 'at least' : 'about'} ${formatPreciseDuration(toMs - fromMs)}`;
+  const length = toMs - fromMs < NOTICEABLE_GAP_MS ? 'an unknown time' : estimate;
+  const start = isLowerBound ? '' : `, from ${formatRecentTime(fromMs, nowMs)}`;
+  const before = eventBefore ? describeEvent(eventBefore) : 'none seen';
+  const leader = election ? `${election.node}, in term ${election.term}` : isOngoing ? 'none yet' : 'no election seen';
+  return [
+    span(`Outage${isOngoing ? ', ongoing' : ''}: no writes for ${length}${start}`, isOngoing ? 'alarm' : 'warning'),
+    span(`├ event before: ${before}`),
+    span(`╰ new leader: ${leader}`),
+  ];
+}
+
+function renderItem({ atMs, rows }: Item, nowMs: number, columns: number): readonly Line[] {
+  const time = `${formatRecentTime(atMs, nowMs)}  `;
+  const width = Math.max(1, columns - time.length);
+  return rows
+    .flatMap((row) =>
+      measureText(row.text) <= width ? row : wrapParagraph(row.text, width).map((text) => span(text, row.style)),
+    )
+    .map((row, i) => [span(i === 0 ? time : ' '.repeat(time.length), 'dim'), row]);
+}
