@@ -64,7 +64,7 @@ export class ContactTracker {
 }
 
 function toUnobserved(node: NodeOverview): NodeOverview {
-  const { answeredAtMs, lastHeardAtMs: _lastHeardAtMs, ...rest } = node;
+  const { answeredAtMs, lastHeardAtMs: _heard, electionTimeoutMs: _timeout, snapshotIndex: _index, ...rest } = node;
   const measurements = Object.entries(rest).filter(([, value]) => typeof value === 'number');
   return {
     ...rest,
