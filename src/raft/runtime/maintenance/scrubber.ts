@@ -1,4 +1,5 @@
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
+import { getSystemErrorCode } from '../../../lib/fs-errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { CoreState } from '../../core/state.ts';
 import { type LogIndex, logIndex } from '../../model/brands.ts';
@@ -36,24 +37,34 @@ export class Scrubber {
 
   /** Scrubs in a loop. Resolves after `stop`, or when the log turns out to be damaged. */
   async start(): Promise<void> {
-    const { snapshots, logger, snapshotter, onFailure } = this.#deps;
     try {
       for (;;) {
         await this.#pause(PASS_PAUSE_MS);
-        await this.#scrubLog();
-        // `scrub` returns false if the snapshot was damaged.
-        if (await snapshots.scrub(() => this.#pause(CHUNK_PAUSE_MS))) continue;
-        logger.warn('The newest snapshot is damaged. The node will save a new one.');
-        snapshotter.replaceNewest();
+        await this.#runPass();
       }
     } catch (error) {
-      if (!this.#isStopped) onFailure(toRaftError(error));
+      if (!this.#isStopped) this.#deps.onFailure(toRaftError(error));
     }
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#abortPause();
+  }
+
+  async #runPass(): Promise<void> {
+    const { snapshots, logger, snapshotter } = this.#deps;
+    try {
+      await this.#scrubLog();
+      // `scrub` returns false if the snapshot was damaged.
+      if (await snapshots.scrub(() => this.#pause(CHUNK_PAUSE_MS))) return;
+      logger.warn('The newest snapshot is damaged. The node will save a new one.');
+      snapshotter.replaceNewest();
+    } catch (error) {
+      // Clients can use up the file descriptors, which says nothing about the disk.
+      if (!['EMFILE', 'ENFILE'].includes(getSystemErrorCode(toRaftError(error).cause) ?? '')) throw error;
+      logger.warn('A check of the stored data was put off, because too many files are open.');
+    }
   }
 
   /** Reads the entire log. The store throws if an entry is damaged. */

@@ -6,7 +6,10 @@ import { Scrubber, type ScrubberDeps } from '../../../../src/raft/runtime/mainte
 import { unused } from '../../../support/unused-store.ts';
 
 /** Runs one pass, and returns the failures that the scrubber reports. */
-async function scrubOnce({ core, store }: Pick<ScrubberDeps, 'core' | 'store'>): Promise<readonly unknown[]> {
+async function scrubOnce(
+  { core, store }: Pick<ScrubberDeps, 'core' | 'store'>,
+  warn: (text: string) => void = unused,
+): Promise<readonly unknown[]> {
   const onFailure = vi.fn();
   const scrubber: Scrubber = new Scrubber({
     core,
@@ -18,7 +21,7 @@ async function scrubOnce({ core, store }: Pick<ScrubberDeps, 'core' | 'store'>):
       },
     },
     clock: { ...systemClock, after: (_, callback) => systemClock.after(0, callback) },
-    logger: { info: unused, warn: unused },
+    logger: { info: unused, warn },
     snapshotter: { replaceNewest: unused },
     onFailure,
   });
@@ -26,13 +29,22 @@ async function scrubOnce({ core, store }: Pick<ScrubberDeps, 'core' | 'store'>):
   return onFailure.mock.calls.flat();
 }
 
-function scrubWith(read: ScrubberDeps['store']['read']): Promise<readonly unknown[]> {
-  return scrubOnce({ core: { durableIndex: logIndex(1) }, store: { firstIndex: () => logIndex(1), read } });
+function scrubWith(read: ScrubberDeps['store']['read'], warn?: (text: string) => void): Promise<readonly unknown[]> {
+  return scrubOnce({ core: { durableIndex: logIndex(1) }, store: { firstIndex: () => logIndex(1), read } }, warn);
 }
 
 it('a damaged log stops the node', async () => {
   const damage = new RaftError('damaged', 'The segment is damaged.');
   expect(await scrubWith(() => Promise.reject(damage))).toEqual([damage]);
+});
+
+it('too many open files put the check off until the next pass', async () => {
+  const cause = Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' });
+  const [damage, warn] = [new RaftError('damaged', 'The segment is damaged.'), vi.fn()];
+  const errors = [new RaftError('disk-failed', 'Cannot open the segment.', { cause }), damage];
+
+  expect(await scrubWith(() => Promise.reject(errors.shift()), warn)).toEqual([damage]);
+  expect(warn).toHaveBeenCalledOnce();
 });
 
 it('a deleted log does not stop the node, whose state may be the last copy', async () => {
