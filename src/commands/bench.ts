@@ -9,6 +9,7 @@ import { createUsageError } from '../lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isLoopbackUrl } from '../lib/node-url.ts';
 import { LIMIT_MEASUREMENT_MS, measureSingleConnectionLimit, runBenchmark } from '../testing/bench/benchmark.ts';
+import { LeaderTracker } from '../testing/bench/leader-tracker.ts';
 
 const DEFAULT_CONNECTIONS = 64;
 const DEFAULT_DURATION_MS = 10_000;
@@ -20,7 +21,8 @@ export class Bench extends BaseCommand {
   static override summary = 'Measure the throughput and latency of a cluster.';
 
   static override description =
-    prose`Sends all requests to the leader. If it is on another host, pass its address with --server. The keys bench/0,
+    prose`Sends all requests to the leader. If it is on another host, pass its address with --server. After a failover,
+continues with the new leader, and reports the failed requests and the longest gap. The keys bench/0,
 bench/1 and so on stay in the store. With --rate, latency includes the wait for a free connection.`;
 
   static override examples = [
@@ -55,11 +57,11 @@ bench/1 and so on stay in the store. With --rate, latency includes the wait for 
   async run(): Promise<void> {
     const { flags } = await this.parse(Bench);
     const { credentials } = await findCluster(flags);
-    const { url, leaderName, machine, isDetour } = await withClient(flags, (client) => this.#findTarget(client));
+    const { url, leaderName, status, isDetour = false } = await withClient(flags, (client) => this.#findTarget(client));
     // A port-forward on this host may lead to production too.
     if (flags.server === undefined && (isDetour || !isLoopbackUrl(url)))
       throw createUsageError(`The leader is on another host. To measure it, add --server ${url}`);
-    requireMachine('kv', machine);
+    requireMachine('kv', status.machine);
     if (isDetour) this.note(`The leader's own address is out of reach, so this measures the path through ${url}.`);
     const settings = {
       url,
@@ -71,18 +73,20 @@ bench/1 and so on stay in the store. With --rate, latency includes the wait for 
       ratePerSecond: flags.rate,
     };
     const options = { ...settings, credentials };
+    const tracker = new LeaderTracker({ url, status, givenUrls: flags.server, isDetour });
     const mainProgress = new BenchmarkProgress(options.durationMs);
     const result = await this.#runWithProgress('Measuring', mainProgress, mainProgress, () =>
-      runBenchmark(options, mainProgress.recordResponse),
+      runBenchmark(options, mainProgress.recordResponse, tracker),
     );
-    const leaderLossWarning = describeLeaderLoss(options, result);
+    const leaderLossWarning = describeLeaderLoss(result, tracker.remoteLeaderUrl);
+    if (tracker.url !== url) this.note(`The load moved to ${tracker.status.name || tracker.url} during the run.`);
     this.note(leaderLossWarning);
     // A short second run measures the best throughput of one connection (`optimum` in JSON).
     const singleConnectionProgress = new BenchmarkProgress(LIMIT_MEASUREMENT_MS);
     const singleConnectionLimit =
-      leaderLossWarning === undefined && !isDetour
+      leaderLossWarning === undefined && !isDetour && tracker.status.role === 'leader'
         ? await this.#runWithProgress('Measuring one connection', singleConnectionProgress, mainProgress, () =>
-            measureSingleConnectionLimit(options, singleConnectionProgress.recordResponse),
+            measureSingleConnectionLimit({ ...options, url: tracker.url }, singleConnectionProgress.recordResponse),
           )
         : null;
     this.printResult({ leader: leaderName, ...settings, ...result, optimum: singleConnectionLimit }, () =>
@@ -94,11 +98,11 @@ bench/1 and so on stay in the store. With --rate, latency includes the wait for 
   async #findTarget(client: RaftClient) {
     const { url, name: leaderName } = await client.leader();
     try {
-      return { url, leaderName, machine: (await client.status(url, { timeoutMs: LEADER_TIMEOUT_MS })).machine };
+      return { url, leaderName, status: await client.status(url, { timeoutMs: LEADER_TIMEOUT_MS }) };
     } catch (error) {
       const report = (await client.statusAll()).find((each) => each.type === 'status');
       if (report === undefined) throw error;
-      return { url: report.server, leaderName, machine: report.status.machine, isDetour: true };
+      return { url: report.server, leaderName, status: report.status, isDetour: true };
     }
   }
 

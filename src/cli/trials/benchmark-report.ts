@@ -27,22 +27,23 @@ export function renderBenchmarkResult(
     `${rates.filter(Boolean).join(' and ') || 'No responses'}, ${pluralize(connections, 'connection')}, values of ${pluralize(valueBytes, 'byte')}`,
     ...errorLines,
     `latency: p50 ${formatMs(latency.p50Ms)}, p90 ${formatMs(latency.p90Ms)}, p99 ${formatMs(latency.p99Ms)}, slowest ${formatMs(latency.maxMs)}`,
+    `longest gap without a successful request: ${formatMs(result.longestGapMs)}`,
     '',
     ...renderHistogram(result),
     ...(singleConnectionLimit === null ? [] : ['', describeSingleConnectionLimit(singleConnectionLimit)]),
   ].join('\n');
 }
 
-/** Returns a message if all connections to the leader failed during the benchmark. */
+/** Returns a message if the benchmark ended during an outage. `remoteLeaderUrl` is a leader that it may not use. */
 export function describeLeaderLoss(
-  { connections, durationMs }: BenchmarkOptions,
-  { errors, seconds }: BenchmarkResult,
+  { finalGapMs }: BenchmarkResult,
+  remoteLeaderUrl: string | undefined,
 ): string | undefined {
-  // `errors` counts by HTTP status, where status 0 means that a connection closed.
-  if (errors[0] !== connections) return undefined;
-  const elapsedText = `after ${seconds.toFixed(1)} of ${durationMs / 1000} s`;
-  const symptom = seconds * 1000 < durationMs ? `closed all connections ${elapsedText}` : 'stopped answering';
-  return `The leader ${symptom}. To see why: ${suggest('status')}`;
+  if (finalGapMs === null) return undefined;
+  const symptom = `No request succeeded in the last ${(finalGapMs / 1000).toFixed(1)} s`;
+  return remoteLeaderUrl === undefined
+    ? `${symptom}: the cluster was still down or unreachable. To see why: ${suggest('status')}`
+    : `${symptom}: the new leader is on another host. To measure it, add --server ${remoteLeaderUrl}`;
 }
 
 function renderHistogram({ histogram }: BenchmarkResult): readonly string[] {

@@ -1,4 +1,4 @@
-// The load generator behind `raft bench`: sends reads and writes to one node, and measures throughput and latency.
+// The load generator behind `raft bench`: sends reads and writes to the leader, and measures throughput and latency.
 
 import { STATUS_CODES } from 'node:http';
 import { connect, type Socket } from 'node:net';
@@ -11,12 +11,14 @@ import { getHttpStatus, RaftError, toRaftError } from '../../lib/errors.ts';
 import { REQUEST_TIMEOUT_MS } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { parseErrorBody } from '../../net/http/error-body.ts';
-import { PATHS } from '../../net/http/paths.ts';
+import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
+import { GapMeter } from './gap-meter.ts';
+import { type LeaderTracker, SEARCH_POLL_MS } from './leader-tracker.ts';
 
 export interface BenchmarkOptions {
-  /** The base URL of the node that receives all requests. */
+  /** The base URL of the node that receives the first requests. */
   readonly url: string;
   readonly credentials: Credentials | undefined;
   readonly connections: number;
@@ -39,6 +41,10 @@ export interface BenchmarkResult {
   /** The number of error responses, by HTTP status. Status 0 means that the connection closed. */
   readonly errors: Readonly<Record<string, number>>;
   readonly seconds: number;
+  /** The longest time in which requests waited or failed, and none succeeded. */
+  readonly longestGapMs: number;
+  /** How long the cluster had been unavailable when the run ended; null if it was available. */
+  readonly finalGapMs: number | null;
   readonly latency: LatencySummary;
   /** The non-empty latency buckets. Counts are not cumulative. */
   readonly histogram: readonly { readonly upToMs: number; readonly count: number }[];
@@ -70,12 +76,18 @@ const BUCKET_BOUNDS_MS: readonly number[] = [-1, 0, 1, 2, 3, 4].flatMap((power) 
   [1, 2, 5].map((factor) => Number(`${factor}e${power}`)),
 );
 const ROUND_TRIP_SAMPLES = 500;
+/** A closed connection, and the responses of a node or a proxy that cannot reach a leader. */
+const UNAVAILABLE_STATUSES: readonly number[] = [0, 421, 502, 503, 504];
 
 /**
- * Sends requests for `durationMs` and measures their latency. Stops early if the node closes all connections. Throws
- * `unreachable` if no request succeeds, and `not-permitted` if the client lacks permission.
+ * Sends requests for `durationMs` and measures their latency. Without a `tracker`, a closed connection is not replaced.
+ * Throws `unreachable` if no request succeeds, and `not-permitted` if the client lacks permission.
  */
-export async function runBenchmark(options: BenchmarkOptions, onSuccess?: () => void): Promise<BenchmarkResult> {
+export async function runBenchmark(
+  options: BenchmarkOptions,
+  onSuccess?: () => void,
+  tracker?: LeaderTracker,
+): Promise<BenchmarkResult> {
   const { url, credentials, connections, durationMs, ratePerSecond } = options;
   const latencies = createHistogram();
   const counts = { writes: 0, reads: 0 };
@@ -84,24 +96,44 @@ export async function runBenchmark(options: BenchmarkOptions, onSuccess?: () => 
   const startedAtMs = performance.now();
   const endsAtMs = startedAtMs + durationMs;
   let nextSequence = 0;
-  const sendRequests = async (connection: LoadConnection): Promise<void> => {
+  const gaps = new GapMeter();
+  const stopController = new AbortController();
+  const isOver = (atMs: number) => atMs >= endsAtMs || stopController.signal.aborted;
+  const sendRequests = async (firstConnection: LoadConnection, position: number): Promise<void> => {
+    let connection = firstConnection;
     for (;;) {
+      while (tracker?.isLost && !isOver(performance.now())) await sleep(SEARCH_POLL_MS);
       const sequence = nextSequence++;
       const scheduledAtMs =
         ratePerSecond === undefined ? performance.now() : startedAtMs + (sequence * 1000) / ratePerSecond;
       if (scheduledAtMs >= endsAtMs) return;
       const waitMs = scheduledAtMs - performance.now();
       if (waitMs > 0) await sleep(waitMs);
-      if (performance.now() >= endsAtMs) return;
+      const sentAtMs = performance.now();
+      if (isOver(sentAtMs)) return;
+      if (tracker !== undefined && (connection.url !== tracker.url || connection.isClosed)) {
+        connection.close();
+        connection = new LoadConnection(tracker.url, credentials, tracker.status.clusterId);
+        openConnections[position] = connection;
+      }
+      gaps.recordRequest(sentAtMs);
       const isRead = isReadRequest(sequence, options.readShare);
       const path = isRead ? PATHS.query : PATHS.command;
       const status = await connection.post(path, buildRequestBody(sequence, isRead, options));
-      const tookMs = performance.now() - scheduledAtMs;
+      const answeredAtMs = performance.now();
+      const tookMs = answeredAtMs - scheduledAtMs;
       const permissionError = status === getHttpStatus('not-permitted') ? connection.lastError : undefined;
       if (permissionError !== undefined) throw permissionError;
-      if (status !== 200) errors[status] = (errors[status] ?? 0) + 1;
-      if (status === 0) return;
-      if (status !== 200) continue;
+      if (status !== 200) {
+        errors[status] = (errors[status] ?? 0) + 1;
+        // An overloaded leader is still the leader, and a pause would lower the load.
+        const isUnavailable = UNAVAILABLE_STATUSES.includes(status) && connection.lastError?.code !== 'too-many';
+        gaps.recordFailure(isUnavailable);
+        if (isUnavailable && tracker?.url === connection.url) tracker.isLost = true;
+        if (status === 0 && tracker === undefined) return;
+        continue;
+      }
+      gaps.recordSuccess(answeredAtMs);
       counts[isRead ? 'reads' : 'writes']++;
       onSuccess?.();
       latencies.record(Math.max(1, Math.round(tookMs * MICROSECONDS_PER_MS)));
@@ -110,15 +142,25 @@ export async function runBenchmark(options: BenchmarkOptions, onSuccess?: () => 
     }
   };
   const openConnections = Array.from({ length: connections }, () => new LoadConnection(url, credentials));
+  const following = tracker?.follow(openConnections, credentials, stopController.signal);
   try {
     await Promise.all(openConnections.map(sendRequests));
   } finally {
+    stopController.abort();
     for (const connection of openConnections) connection.close();
+    await following;
   }
   const seconds = (performance.now() - startedAtMs) / 1000;
   if (counts.writes + counts.reads === 0) throw createAllFailedError(errors);
   const histogram = buckets.filter(({ count }) => count > 0);
-  return { ...counts, errors, seconds, latency: summarizeLatencies(latencies), histogram };
+  return {
+    ...counts,
+    errors,
+    seconds,
+    ...gaps.summarize(performance.now()),
+    latency: summarizeLatencies(latencies),
+    histogram,
+  };
 }
 
 /**
@@ -207,14 +249,17 @@ function summarizeLatencies(latencies: RecordableHistogram): LatencySummary {
 
 /** Writes HTTP to a raw socket, because an HTTP client would use as much CPU time as the cluster under test. */
 class LoadConnection {
+  readonly url: string;
   readonly #socket: Socket;
-  readonly #host: string;
+  readonly #headers: string;
   #responseText = '';
   #resolvePending: ((status: number) => void) | undefined;
 
-  constructor(url: string, credentials: Credentials | undefined) {
+  /** With `clusterId`, a node of another cluster that has taken over the address rejects the requests. */
+  constructor(url: string, credentials: Credentials | undefined, clusterId?: string) {
     const { protocol, hostname, port, host } = new URL(url);
-    this.#host = host;
+    this.url = url;
+    this.#headers = `Host: ${host}${clusterId === undefined ? '' : `\r\n${HEADERS.clusterId}: ${clusterId}`}`;
     const address = {
       host: hostname.replace(/^\[|\]$/g, ''),
       port: Number(port || (protocol === 'https:' ? 443 : 80)),
@@ -239,10 +284,14 @@ class LoadConnection {
       this.#resolvePending = resolve;
       this.#responseText = '';
       this.#socket.write(
-        `POST ${path} HTTP/1.1\r\nHost: ${this.#host}\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
+        `POST ${path} HTTP/1.1\r\n${this.#headers}\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
         'latin1',
       );
     });
+  }
+
+  get isClosed(): boolean {
+    return this.#socket.destroyed;
   }
 
   get lastError(): RaftError | undefined {

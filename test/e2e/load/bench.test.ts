@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { eventually } from '../../support/eventually.ts';
 import { TestCluster } from '../commands/cluster-runner.ts';
 
 let cluster: TestCluster;
@@ -31,4 +32,26 @@ it('raft bench sends no more than the rate that was asked for', async () => {
   expect((await cluster.run('bench', '--duration', '2')).stdout).toMatch(
     /writes\/s.*\nlatency: p50 .*\n.*Maximum for one connection/s,
   );
+});
+
+it('raft bench continues after its leader is paused, and after the next one is killed', async () => {
+  const bench = cluster.start('bench', '--duration', '600', '--connections', '4', '--rate', '100');
+  const waitForLoad = async () => {
+    const { commitIndex } = await cluster.leader();
+    await eventually('writes arrive', async () => (await cluster.leader()).commitIndex > commitIndex + 20);
+  };
+  await waitForLoad();
+  const { name, pid } = await cluster.leader();
+  const other = name === 'node1' ? 'node2' : 'node1';
+  process.kill(pid, 'SIGSTOP');
+  const readLastIndex = async () => (await cluster.status(other))?.lastIndex ?? 0;
+  const pausedIndex = await readLastIndex();
+  await eventually('writes reach the others', async () => (await readLastIndex()) > pausedIndex + 20);
+  process.kill(pid, 'SIGCONT');
+
+  await cluster.kill((await cluster.leader()).name);
+  await waitForLoad();
+
+  bench.child.kill('SIGINT');
+  expect((await bench.ended).code).toBe(130);
 });

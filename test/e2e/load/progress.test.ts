@@ -63,17 +63,16 @@ describe('many commands from a file', () => {
     await cluster.leader();
   });
 
-  it('raft bench shows its time and rate, and says when the leader is lost', async () => {
+  it('raft bench shows its time and rate, and says if the cluster stays down', async () => {
     const interrupted = terminal(['bench', '--dir', cluster.dir]);
     await interrupted.shows(/^Measuring [█░]+ \d+% {2}\d+ requests\/s, \d+ s left$/m);
     interrupted.signal('SIGINT');
     await interrupted.shows(/^Interrupted after [\d.]+ of 10 s: \d+ requests were answered, \d+ per second\.$/m);
 
-    const { name } = await cluster.leader();
     const lost = terminal(['bench', '--dir', cluster.dir]);
     await lost.shows(/^Measuring .* s left$/m);
-    await cluster.kill(name);
-    await lost.shows(/^The leader closed all connections after [\d.]+ of 10 s\. To see why:\s+raft status/m);
+    for (const { name } of (await cluster.read()).nodes) await cluster.kill(name);
+    await lost.shows(/^No request succeeded in the last [\d.]+ s: .* still down .* To see why:\s+raft status/m);
     await lost.shows(/ended with 0/);
   });
 });
