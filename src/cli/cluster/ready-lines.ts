@@ -27,11 +27,12 @@ export function renderReadyCluster(
   const table = renderClusterTable(status, roles);
   if (!start.changed) return `${table}\nNothing to change: the cluster is already running.`;
   const hasExistingData = cluster.nodes.some(({ established }) => established);
+  const members = cluster.nodes.filter((node) => leader.members.some(({ id }) => id === node.id));
   return [
     table,
     ...(hasExistingData ? [`The nodes started with ${origin ?? `their data in ${cluster.dir}`}.`] : []),
     ...(origin === undefined ? [] : [INDEX_JUMP_NOTICE]),
-    formatNextSteps(cluster, mode, hasExistingData),
+    formatNextSteps({ ...cluster, nodes: members }, mode, hasExistingData),
   ].join('\n');
 }
 

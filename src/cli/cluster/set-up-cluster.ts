@@ -12,7 +12,6 @@ import { nodeId } from '../../raft/model/brands.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { formatSnapshotPosition, loadSnapshotArgument } from '../backup/snapshot-argument.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
-import { describeIgnoredFlags } from '../node/ignored-flags.ts';
 import { loadClusterMachine, requireLoadableMachine, requireRestorable } from '../node/machine-checks.ts';
 
 type SnapshotParameters = Parameters<typeof loadSnapshotArgument>;
@@ -55,7 +54,6 @@ export async function setUpCluster(
   const preparedCluster = await prepareCluster(options);
   await requireLoadableMachine(await saveMachineFile(preparedCluster, machineFile));
   await saveSettings(preparedCluster, settings);
-  note(describeIgnoredFlags(preparedCluster, options));
   if (snapshot !== undefined) await restoreAllNodes(preparedCluster, snapshot);
   // Mark the nodes that have data as "established", so that an empty data directory is later recognized as data loss.
   const cluster = await markEstablished(preparedCluster);

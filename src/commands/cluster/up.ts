@@ -6,12 +6,13 @@ import { setUpCluster } from '../../cli/cluster/set-up-cluster.ts';
 import { countFlag, dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
+import { describeIgnoredFlags } from '../../cli/node/ignored-flags.ts';
 import { formatOutputLine } from '../../cli/node/output-line.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { ELECTION_TIMEOUT_RANGE_MS, MEMBERS_MAX } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
+import { isRemovedNode, readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import type { LaunchedNode } from '../../operate/local/launch.ts';
 import { MembershipSteps } from '../../operate/local/membership-steps.ts';
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
@@ -88,7 +89,13 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     const mode = flags.detach ? 'detached' : 'supervised';
     const { cluster, origin, isRunning } = await setUpCluster(flags, this.note, this);
     const printReady = async (ready: ReadyCluster, changed = true) => {
-      const status = await readLocalClusterStatus(cluster, cluster.nodes);
+      const { dir, nodes } = await readLocalClusterStatus(cluster, cluster.nodes);
+      // A node that has only now learned of its removal is still running.
+      const removedIds = cluster.nodes.filter((node) => isRemovedNode(node, ready.leader)).map(({ id }) => id);
+      const status = { dir, nodes: nodes.map((row) => ({ ...row, removed: removedIds.includes(row.id) })) };
+      const absent = [...nodes.filter(({ state }) => state !== 'running'), ...ready.notFollowing];
+      const layout = { count: flags.nodes, basePort: flags['base-port'] };
+      this.note(describeIgnoredFlags(cluster, layout, ready.leader.members, absent));
       this.printResult({ leader: ready.leader.id, ...status, changed }, () =>
         renderReadyCluster(cluster, status, { ...ready, mode, origin, changed }),
       );

@@ -15,7 +15,7 @@ interface ClusterNodeRow {
   readonly url: string;
   readonly pid: number | null;
   readonly state: NodeState;
-  /** Whether the node was removed from the cluster and therefore shut itself down. */
+  /** Whether the node was removed from the cluster and therefore shuts itself down. */
   readonly removed: boolean;
   readonly dataDir: string;
   /** The directory of the node's Raft log. */

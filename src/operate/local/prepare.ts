@@ -7,8 +7,10 @@ import { createCluster, editCluster, readCluster } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { requireSameMachine } from './cluster-machine.ts';
 import { type ClusterSettings, pickSettings, toSettingFlags } from './cluster-settings.ts';
+import { readLocalClusterStatus } from './cluster-status.ts';
 import { isTlsNode } from './cluster-tls.ts';
 import { isShadowed } from './copied-cluster.ts';
+import { countMembers, listNodesToStart } from './current-members.ts';
 import { findFreePorts, isPortFree, PORT_MAX } from './free-ports.ts';
 import { listLiveNodes, type ProcessLookup } from './node-process.ts';
 import { canResumeRestore } from './unfinished.ts';
@@ -50,7 +52,9 @@ export async function prepareCluster(options: ClusterUpOptions, processLookup?: 
   const advice = (await isShadowed(existing, STATUS_TIMEOUT_MS))
     ? 'One directory is probably a copy of the other. To start this one, first stop the running cluster.'
     : `Start the other nodes: ${suggest('cluster start')}`;
-  await assertPortsFree(existing.nodes.map(getNodePort), `${ignored}${advice}`);
+  // A removed node needs no port. Finding such nodes reads the logs, so do it only if a port is in use.
+  if ((await Promise.all(existing.nodes.map(getNodePort).map(isPortFree))).includes(false))
+    await assertPortsFree((await listNodesToStart(existing)).map(getNodePort), `${ignored}${advice}`);
   return existing;
 }
 
@@ -59,16 +63,22 @@ export async function findRunningCluster(options: ClusterUpOptions): Promise<Clu
   const cluster = await readCluster(options.dir);
   if (cluster === undefined) return undefined;
   const isRunning = (await listLiveNodes(cluster)).length > 0;
-  requireSameSettings(cluster, options, isRunning);
+  const memberCount = compareLayout(cluster, options).hasOtherSize ? await countMembers(cluster) : undefined;
+  requireSameSettings(cluster, options, isRunning, memberCount);
   return isRunning ? cluster : undefined;
 }
 
-export function requireSameSettings(cluster: Cluster, options: ClusterUpOptions, isRunning: boolean): void {
+export function requireSameSettings(
+  cluster: Cluster,
+  options: ClusterUpOptions,
+  isRunning: boolean,
+  memberCount?: number,
+): void {
   assertFlagsMatchCluster(cluster, options);
   const { machineFile = cluster.machineFile } = options;
   const changedFlags = Object.entries(toSettingFlags(options, cluster)).map(([flag, value]) => `--${flag} ${value}`);
   const differing = [
-    ...compareLayout(cluster, options).differing,
+    ...compareLayout(cluster, options, memberCount).differing,
     ...(isRunning ? changedFlags : []),
     ...(isRunning && machineFile !== cluster.machineFile ? [`--machine ${machineFile}`] : []),
   ];
@@ -89,9 +99,10 @@ export function requireSameSettings(cluster: Cluster, options: ClusterUpOptions,
 export function compareLayout(
   { nodes, initialPeers }: Cluster,
   { count, basePort }: Pick<ClusterUpOptions, 'count' | 'basePort'>,
+  memberCount = nodes.length,
 ) {
   // Accept the initial size too, so that the command that created the cluster stays valid after a resize.
-  const hasOtherSize = count !== undefined && ![nodes.length, initialPeers.length].includes(count);
+  const hasOtherSize = count !== undefined && ![memberCount, initialPeers.length].includes(count);
   const firstPort = getNodePort(initialPeers[0] ?? { url: '' });
   // `--base-port 0` asks for any free ports, so it matches every cluster.
   const hasOtherPorts = basePort !== undefined && basePort !== 0 && basePort !== firstPort;
@@ -145,10 +156,12 @@ async function assertNoNodeRunning(
   const running = await listLiveNodes(cluster, processLookup);
   if (running.length === 0) return;
   const changedFlags = toSettingFlags(settings, cluster);
+  const { nodes } = await readLocalClusterStatus(cluster, cluster.nodes);
+  const hasStoppedMember = nodes.some(({ state, removed }) => state === 'stopped' && !removed);
   const names = running.map((node) => node.name).join(', ');
   throw new RaftError('already-running', `The cluster in ${cluster.dir} is already running: ${names}.`, {
     suggestions: [
-      ...(running.length < cluster.nodes.length ? [`Start the other nodes: ${suggest('cluster start')}`] : []),
+      ...(hasStoppedMember ? [`Start the other nodes: ${suggest('cluster start')}`] : []),
       ...(machineFile === undefined
         ? []
         : [`Upgrade it node by node: ${suggest('cluster restart', [{ machine: machineFile }])}`]),

@@ -9,6 +9,7 @@ import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { joinWithAnd } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
+import { isRemovedNode } from './cluster-status.ts';
 import { EarlyExitError } from './early-exit.ts';
 import type { LaunchedNode, ProcessExit } from './launch.ts';
 import { NodeNameResolver } from './node-names.ts';
@@ -57,7 +58,7 @@ function computeStartTimeoutMs({ electionTimeoutMs = 0 }: Cluster): number {
 }
 
 /**
- * Waits until newly launched nodes agree on a leader. If all of them have run before (`established`), a minority may
+ * Waits until newly launched members agree on a leader. If all of them have run before (`established`), a minority may
  * fail to start or to follow the leader. `onFailure` is called for each such node.
  */
 export async function waitForLeader(
@@ -73,7 +74,7 @@ export async function waitForLeader(
   const minorityDeadlineMs = performance.now() + timeoutMs / 2;
   const pollForAgreement = async (running: readonly LaunchedNode[]) => {
     signal.throwIfAborted();
-    statuses = await fetchChildStatuses(running);
+    statuses = omitRemovedNodes(await fetchChildStatuses(running));
     // Fail at once: waiting does not fix a rejected certificate.
     const rejected = statuses.filter(({ certificateError }) => certificateError !== undefined);
     if (rejected.length > failuresMax && rejected[0] !== undefined) throw await createNotFollowingError(rejected[0]);
@@ -92,6 +93,16 @@ export async function waitForLeader(
   const { leader, notFollowing } = agreement;
   for (const childStatus of notFollowing) onFailure(await createNotFollowingError(childStatus));
   return { leader, notFollowing: notFollowing.map(({ child }) => child.node) };
+}
+
+/** A removed node never follows the leader. It exits by itself, but only after several election timeouts. */
+function omitRemovedNodes(statuses: readonly ChildStatus[]): readonly ChildStatus[] {
+  const leader = findLeaderAgreement(statuses)?.leader;
+  if (leader === undefined || leader.configuration.index > leader.commitIndex) return statuses;
+  return statuses.filter(({ child: { node }, status }) => {
+    const mayBeJoining = node.joins !== null && (status === undefined || status.members.length === 0);
+    return mayBeJoining || !isRemovedNode(node, leader);
+  });
 }
 
 /** Passes on a sentence if it is new and the last one is old enough, so that a quick start prints none. */

@@ -5,7 +5,8 @@ import { suggest } from '../../lib/text/suggestion.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import { markEstablished, requireClusterFiles } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
-import { readLocalClusterStatus } from './cluster-status.ts';
+import { isRemovedNode, readLocalClusterStatus } from './cluster-status.ts';
+import { listNodesToStart } from './current-members.ts';
 import { EarlyExitError } from './early-exit.ts';
 import {
   describeExit,
@@ -25,19 +26,22 @@ import {
 } from './readiness.ts';
 import { hasExitedAfterRemoval } from './stop-record.ts';
 
-/** Starts all nodes and waits for a leader. Stops the nodes again if that fails. */
+/** Starts the nodes that may be members, and waits for a leader. Stops the nodes again if that fails. */
 export async function startCluster(
   cluster: Cluster,
   mode: LaunchMode,
   options: LeaderWaitOptions & { onReady(ready: ReadyCluster): Promise<void> },
 ): Promise<readonly LaunchedNode[]> {
-  const children = await launchNodes(cluster, cluster.nodes, mode);
+  const children = await launchNodes(cluster, await listNodesToStart(cluster), mode);
   // The advice for a node that has failed depends on how the start of the others ends.
   const failures: RaftError[] = [];
   try {
     const ready = await waitForLeader(cluster, children, { ...options, onFailure: (error) => failures.push(error) });
     await markEstablished(cluster);
-    for (const failure of failures.splice(0)) options.onFailure(await addAdvice(cluster, failure));
+    for (const failure of failures.splice(0)) {
+      if (failure instanceof EarlyExitError && isRemovedNode(failure.node, ready.leader)) continue;
+      options.onFailure(await addAdvice(cluster, failure));
+    }
     await options.onReady(ready);
     // With `--detach`, a signal cancels the start. In the foreground, it is a normal shutdown.
     if (mode === 'detached') options.signal.throwIfAborted();

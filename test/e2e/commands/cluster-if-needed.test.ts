@@ -1,4 +1,6 @@
+import { writeFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
+import { eventually } from '../../support/eventually.ts';
 import { STEADY_LEADER } from '../../support/real-cluster.ts';
 import { TestCluster } from './cluster-runner.ts';
 
@@ -17,4 +19,26 @@ it('cluster up --if-needed starts what is stopped, and says whether it did', asy
     nodes: [first.nodes[0], { state: 'running' }],
     changed: true,
   });
+});
+
+it('cluster up counts and starts the members that config set has left', async () => {
+  await using cluster = await TestCluster.up(3);
+  const up = (...flags: string[]) => cluster.run('cluster', 'up', '--detach', ...flags);
+  await cluster.do('config set node2 node3');
+  await eventually('node1 has exited', async () => (await cluster.pids()).length === 2);
+  const output = await cluster.output('node1');
+  expect(await up('-n', '2', '--if-needed')).toMatchObject({ code: 0, stderr: '' });
+  await cluster.do('cluster down');
+
+  const again = await up('-n', '2', '--if-needed');
+
+  expect(again).toMatchObject({ code: 0, stdout: expect.stringContaining('raft log inspect node2') });
+  expect(again.stderr).not.toMatch(/ignored|node1/);
+  expect(await cluster.output('node1')).toBe(output);
+
+  // The output of a node that was run by hand does not show its return.
+  await cluster.do('config add node1', 'cluster down');
+  await writeFile((await cluster.node('node1')).outputPath, output);
+  await up();
+  expect(await cluster.pids()).toHaveLength(3);
 });

@@ -1,0 +1,33 @@
+// Finds the members of a local cluster before it is started. `cluster.json` also lists the nodes that
+// `raft config` has removed, and a node's own log may lack its removal or its return.
+
+import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
+import { findLeaderWithQuorum } from '../../client/protocol/leadership.ts';
+import type { Cluster, ClusterNode } from './cluster-format.ts';
+import { hasExitedAfterRemoval } from './stop-record.ts';
+
+/** Counts the leader's members, or else those in the newest log. Returns undefined if neither is known. */
+export async function countMembers(cluster: Cluster): Promise<number | undefined> {
+  const urls = cluster.nodes.map(({ url }) => url);
+  const leader = findLeaderWithQuorum((await fetchNodeStatuses(urls, cluster)).flatMap((status) => status ?? []));
+  return (leader ?? (await readNewestMembership(cluster.nodes)))?.members.length;
+}
+
+/** Leaves out a node only if it exited because of its removal, and the logs of the others confirm that it is still out. */
+export async function listNodesToStart({ nodes }: Cluster): Promise<readonly ClusterNode[]> {
+  const hasLeft = await Promise.all(nodes.map(hasExitedAfterRemoval));
+  if (!hasLeft.includes(true)) return nodes;
+  const others = nodes.filter((node, position) => !hasLeft[position] || !node.established);
+  const membership = await readNewestMembership(others);
+  if (!membership?.areAllLogsIntact) return nodes;
+  return nodes.filter((node) => others.includes(node) || membership.members.some(({ id }) => id === node.id));
+}
+
+async function readNewestMembership(nodes: readonly ClusterNode[]) {
+  const { listKnownMembers, readSurvivor } = await import('../recovery/read-survivor.ts');
+  // If a directory cannot be read, its node says why when it starts.
+  const logs = await Promise.all(nodes.map(({ name, dataDir }) => readSurvivor(name, dataDir).catch(() => [])));
+  const intact = logs.flat().filter(({ damage }) => damage === undefined);
+  const [newest] = intact.toSorted((a, b) => Number(b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex));
+  return newest && { members: listKnownMembers(newest), areAllLogsIntact: intact.length === nodes.length };
+}
