@@ -166,14 +166,18 @@ export function renderEntryList(
     const isSelected = number === state.cursor;
     // `>` shows the selected row even without colour. `'` shows a row that the user has bookmarked.
     const marker = span(isSelected ? '>' : marks.some((mark) => isBookmarked(number, mark, log)) ? "'" : ' ');
+    const isPast = row.type === 'entry' && isPastCommitIndex(row, log.commitIndex);
     const cells =
       row.type === 'damage'
         ? renderDamageCells(row, widths, columns)
         : columns.map((column, i) =>
-            span(padCell(column.format(row, content), column, widths[i] ?? 0) + COLUMN_GAP, column.style),
+            span(
+              padCell(column.format(row, content), column, widths[i] ?? 0) +
+                (isPast && i === columns.length - 1 ? '' : COLUMN_GAP),
+              column.style,
+            ),
           );
     const preview = previews[position] ?? [];
-    const isPast = row.type === 'entry' && isPastCommitIndex(row, log.commitIndex);
     const text = fitLine([marker, ...cells, ...(isPast ? markPastCommitIndex(preview) : preview)], listColumns - 2);
     const selectedStyle = row.type === 'damage' ? DAMAGE_BADGES[getDamageStyle(row)] : 'selected';
     const shown = text.map((each) => (isSelected && each.style !== 'match' ? span(each.text, selectedStyle) : each));
@@ -182,7 +186,7 @@ export function renderEntryList(
   return [[span(' '), ...heading, span(formatCommandTitle(state), 'bold')], ...lines];
 }
 
-/** The list's footer explains the question mark. */
+/** The mark replaces the gap before the preview, so that a row stays in place when it commits. The footer explains it. */
 function markPastCommitIndex(preview: Line): Line {
   return [span('? ', 'note'), ...preview.map(({ text, style }) => span(text, style === 'match' ? style : 'dim'))];
 }

@@ -28,9 +28,13 @@ it('marks an entry after the commit index in the list, the detail and the state,
   expectFrame('80x24-past-commit-index', screen.frame);
   await screen.press('&ghost<enter>');
   expect(screen.frame).toContain('? put "color" = "ghost"');
+  const findColumn = () => /^.*>.*put "color"/m.exec(screen.frame)?.[0].length;
+  const column = findColumn();
+  expect(column).toBeDefined();
   await writeCommitIndex(node, 2);
   await screen.update();
   expect(screen.frame).not.toContain(MARK);
+  expect(findColumn()).toBe(column);
   screen.close();
 });
 
