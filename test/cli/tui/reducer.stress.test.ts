@@ -265,6 +265,13 @@ describe('the keys of the inspector', () => {
     expect(screen.at).toBe('12');
   });
 
+  it.each([':q', ':q!', ':quit'])('quit with %s', async (keys) => {
+    await using dir = await TempDir.make();
+    const screen = await inspected(dir, 1);
+    await screen.press(`${keys}<enter>`);
+    expect(screen.state.exitReason).toBe('quit');
+  });
+
   it('keep the end on the screen while it follows, until one goes elsewhere', async () => {
     await using dir = await TempDir.make();
     const screen = await inspected(dir, 10);

@@ -426,6 +426,7 @@ function handlePromptKey(state: InspectorState, prompt: Prompt, key: Key, log: R
 function submitPrompt(state: InspectorState, { type, text }: Prompt, log: RowNavigation): InspectorState {
   if (type === 'search') return searchForPattern({ ...state, pattern: text === '' ? state.pattern : text }, 'forward');
   if (type === 'filter') return setFilter(state, text);
+  if (type === 'index' && /^(q|quit)!?$/.test(text.trim())) return { ...state, exitReason: 'quit' };
   const number = parseUint64(text);
   // After `:`, anything that is not a number is taken as a time.
   if (number === undefined && type === 'index' && !INTEGER_PATTERN.test(text))
