@@ -2,7 +2,7 @@
 
 import { createReadStream, existsSync, lstatSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { throwIfLogLost } from '../../inspect/log/commit-hint.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import { getDataDirectory, type LogLocation } from '../../inspect/log/locate.ts';
@@ -179,10 +179,13 @@ function isCertainlyAbsent(path: string): boolean {
   }
 }
 
+/** Resolves `NODE`, `NODE.log` and `CLUSTER_DIR/NODE.log` to the node's data directory, unless that path exists. */
 export async function resolveLogPath(name: string, clusterDir: string | undefined): Promise<string> {
   if (existsSync(name)) return name;
-  const cluster = await findLocalCluster(clusterDir);
-  return (cluster && (await findNodeDirectory(cluster, name, name.replace(/\.log$/, '')))) ?? name;
+  const isInCluster = name.endsWith('.log') && basename(name) !== name && isClusterDirectory(dirname(name));
+  const [dir, text] = isInCluster ? [dirname(name), basename(name)] : [clusterDir, name];
+  const cluster = await findLocalCluster(dir);
+  return (cluster && (await findNodeDirectory(cluster, text, text.replace(/\.log$/, '')))) ?? name;
 }
 
 /**
