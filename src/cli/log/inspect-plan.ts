@@ -11,20 +11,21 @@ export interface InspectPlan {
   readonly output: 'screen' | 'table' | 'json';
   readonly isFollowing: boolean;
   readonly areSecretsMasked: boolean;
+  readonly ignoresCase?: boolean | undefined;
 }
 
 /** Decides what `raft log inspect` reads, and how it shows that. Errors: `usage`. */
 export function planInspect(names: readonly string[], flags: InspectFlags, hasScreen: boolean): InspectPlan {
-  const { json = false, follow = false, server, tls } = flags;
+  const { json = false, follow = false, server, tls, 'ignore-case': ignoresCase } = flags;
   const output = json ? 'json' : hasScreen ? 'screen' : 'table';
-  const view = { output, isFollowing: follow, areSecretsMasked: shouldMaskSecrets(flags, json) } as const;
+  const view = { output, isFollowing: follow, ignoresCase, areSecretsMasked: shouldMaskSecrets(flags, json) } as const;
   if (!flags.all && names.length <= 1) return { source: 'one-log', ...view };
   if (json)
     throw createUsageError('Several logs side by side have no JSON output.', [
       suggest('log diff', [...names, { entries: true, json, server: server?.join(','), tls: tls?.join(',') }]),
     ]);
   const refused = [...Object.keys(selectionFlags), 'tail', 'backup', 'wal-dir', 'machine'].find(
-    (name) => name in flags,
+    (name) => name in flags && name !== 'ignore-case',
   );
   if (refused !== undefined) throw createUsageError(`--${refused} works only with a single log.`);
   if (follow && !hasScreen) throw createUsageError('--follow needs a terminal to show several logs.');

@@ -51,6 +51,7 @@ export const selectionFlags = {
     multipleNonGreedy: true,
   }),
   grep: Flags.string({ description: 'Only entries whose text matches this regular expression.', helpValue: 'PATTERN' }),
+  'ignore-case': Flags.boolean({ char: 'i', description: 'Ignore case in search patterns.' }),
   where: Flags.string({
     description:
       'Only entries that match this Common Expression Language (CEL) condition. Its variables are index, term, offset, size, kind, text, op, key, value, session, sequence, time and caller.',
@@ -84,6 +85,7 @@ export function describeSelection(flags: SelectionRequest): SelectionLabel | und
   const formattedFlags = flagValues
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => `--${name} ${quoteShellArg(String(value))}`);
+  if (grep !== undefined && flags['ignore-case']) formattedFlags.push('--ignore-case');
   if (formattedFlags.length === 0) return undefined;
   return { flagsText: formattedFlags.join(' '), hasIndexRange: (from ?? to ?? tail) !== undefined };
 }

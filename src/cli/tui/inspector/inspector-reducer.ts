@@ -1,6 +1,7 @@
 // The inspector's pure reducer: computes the next state from a key press or from the result of background work. A row
 // is one line of the list: an entry or a damaged region. `cursor` is the number of the selected row.
 
+import { applyIgnoreCase } from '../../../inspect/log/entry/search-pattern.ts';
 import type { RowNavigation } from '../../../inspect/log/index/row-index.ts';
 import type { SearchRequest } from '../../../inspect/tools/browse/search.ts';
 import { assertNever } from '../../../lib/assert.ts';
@@ -424,8 +425,9 @@ function handlePromptKey(state: InspectorState, prompt: Prompt, key: Key, log: R
 }
 
 function submitPrompt(state: InspectorState, { type, text }: Prompt, log: RowNavigation): InspectorState {
-  if (type === 'search') return searchForPattern({ ...state, pattern: text === '' ? state.pattern : text }, 'forward');
-  if (type === 'filter') return setFilter(state, text);
+  const toPattern = (typed: string) => applyIgnoreCase(typed, state.ignoresCase);
+  if (type === 'search') return searchForPattern({ ...state, pattern: toPattern(text) || state.pattern }, 'forward');
+  if (type === 'filter') return setFilter(state, /^!./.test(text) ? `!${toPattern(text.slice(1))}` : toPattern(text));
   if (type === 'index' && /^(q|quit)!?$/.test(text.trim())) return { ...state, exitReason: 'quit' };
   const number = parseUint64(text);
   // After `:`, anything that is not a number is taken as a time.

@@ -113,6 +113,7 @@ export interface InspectorState {
   readonly promptHistory: readonly Pick<Prompt, 'type' | 'text'>[];
   /** The last search pattern, a regular expression. */
   readonly pattern: string | undefined;
+  readonly ignoresCase?: boolean | undefined;
   readonly search: RunningSearch | undefined;
   readonly filter: ListFilter | undefined;
   /** The `id` of the most recently started search or filter. */

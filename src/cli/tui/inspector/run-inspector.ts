@@ -57,6 +57,7 @@ export interface InspectRequest extends IndexerOptions {
   /** The entry to select at first. */
   readonly startIndex?: bigint | undefined;
   readonly areSecretsMasked: boolean;
+  readonly ignoresCase?: boolean | undefined;
   /** Set if another screen has opened this one. */
   readonly quitsOnEscape?: boolean;
   /** The command-line flags that select entries, as shown in the title. */
@@ -140,6 +141,7 @@ class Inspector {
     this.#state = {
       ...createInspectorState(getTerminalSize()),
       ...options,
+      ignoresCase: request.ignoresCase,
       quitsOnEscape: request.quitsOnEscape,
       backlog: request.live?.backlog,
     };

@@ -11,6 +11,7 @@ import { listSearchableTexts } from './entry-summary.ts';
 import { EntryVariables, WHERE_CONTEXT } from './expression/entry-values.ts';
 import { Expression } from './expression/expression.ts';
 import { decodeEntryPayload, getPayloadKind, getPayloadTimeMs } from './payload.ts';
+import { applyIgnoreCase, compileSearchPattern } from './search-pattern.ts';
 import { createWordFilter } from './word-filter.ts';
 
 /** The filters for a log. An entry is selected if it passes all that are given. */
@@ -28,6 +29,7 @@ export interface SelectionRequest {
   readonly kind?: readonly string[] | undefined;
   /** A regular expression that must match one of the entry's searchable texts. */
   readonly grep?: string | undefined;
+  readonly 'ignore-case'?: boolean | undefined;
   /** A CEL condition over the variables of `WHERE_CONTEXT`. */
   readonly where?: string | undefined;
   /** Keeps only this many of the entries that pass the filters: the last ones in the log. */
@@ -116,7 +118,7 @@ export class Selection {
   tail: { readonly count: number; readonly boundary: TailBoundary | undefined } | undefined;
 
   private constructor(
-    { from = 0n, to = UINT64_MAX, term, since, until, kind, grep }: SelectionRequest,
+    { from = 0n, to = UINT64_MAX, term, since, until, kind, grep, 'ignore-case': ignoresCase }: SelectionRequest,
     where: Expression<EntryVariables> | undefined,
     estimatedTimes: LogTimes | undefined,
   ) {
@@ -129,8 +131,9 @@ export class Selection {
     this.#sinceMs = since?.getTime() ?? Number.NEGATIVE_INFINITY;
     this.#untilMs = until?.getTime() ?? Number.POSITIVE_INFINITY;
     this.#kinds = kind?.map((each) => (each === 'config' ? 'configuration' : each));
-    this.#grepPattern = grep === undefined ? undefined : compileGrepPattern(grep);
-    this.#mayMatchGrep = grep === undefined ? undefined : createWordFilter(grep);
+    const pattern = grep && applyIgnoreCase(grep, ignoresCase);
+    this.#grepPattern = pattern === undefined ? undefined : compileGrepPattern(pattern);
+    this.#mayMatchGrep = pattern === undefined ? undefined : createWordFilter(pattern);
     this.#whereCondition = where;
     this.#estimatedTimes = estimatedTimes;
     this.indexesInTimeRange = estimatedTimes?.findIndexRange(this.#sinceMs, this.#untilMs);
@@ -258,7 +261,7 @@ export class Selector {
 
 function compileGrepPattern(pattern: string): RegExp {
   try {
-    return new RegExp(pattern, 'u');
+    return compileSearchPattern(pattern);
   } catch (error) {
     const reason = getErrorMessage(error);
     throw new RaftError('usage', `--grep needs a regular expression: ${reason}.`, {

@@ -1,6 +1,7 @@
 import { type Context, createContext, Script } from 'node:vm';
 import { getErrorMessage, RaftError } from '../../../lib/errors.ts';
 import { isObjectOrArray } from '../../../lib/json.ts';
+import { compileSearchPattern } from '../../log/entry/search-pattern.ts';
 
 export type MatchRange = readonly [from: number, to: number];
 
@@ -22,10 +23,11 @@ export class TimeLimitedPattern {
   constructor(source: string) {
     this.source = source;
     try {
-      this.#context = createContext({ pattern: new RegExp(source, 'u'), everywhere: new RegExp(source, 'gu') });
+      const pattern = compileSearchPattern(source);
+      this.#context = createContext({ pattern, everywhere: new RegExp(pattern, `g${pattern.flags}`) });
     } catch (error) {
       // Omit the quoted pattern: a long one would push the reason off the screen.
-      const reason = getErrorMessage(error).replace(`/${source}/u: `, '');
+      const reason = getErrorMessage(error).replace(/\/.*\/i?u: /s, '');
       throw new RaftError('usage', reason, { cause: error });
     }
   }

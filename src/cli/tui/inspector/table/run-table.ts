@@ -25,7 +25,10 @@ import { buildTableView, describeReplacement, reduceTable } from './table-view.t
 /** Drawing reads only one copy of each entry. The others are checked for new damage this often. */
 const CHECK_INTERVAL_MS = 500;
 
-export type ViewOptions = Pick<InspectRequest, 'isFollowing' | 'areSecretsMasked' | 'startIndex' | 'quitsOnEscape'>;
+export type ViewOptions = Pick<
+  InspectRequest,
+  'isFollowing' | 'areSecretsMasked' | 'ignoresCase' | 'startIndex' | 'quitsOnEscape'
+>;
 
 interface TableOptions extends ViewOptions {
   /** Shows one log alone. Default: the inspector, on the column's files. */
@@ -59,10 +62,11 @@ class TableScreen {
     this.#table = table;
     this.#options = options;
     this.#rows = table.rows;
-    const { isFollowing, quitsOnEscape } = options;
+    const { isFollowing, ignoresCase, quitsOnEscape } = options;
     this.#state = {
       ...createInspectorState(getTerminalSize()),
       selectedLog: 0,
+      ignoresCase,
       quitsOnEscape,
       backlog: table.members.backlog,
       isFollowing,
@@ -121,8 +125,8 @@ class TableScreen {
     const column = this.#table.columns[selectedLog];
     const log = column && { ...column.log, location: column.indexer.location, memberNames: column.rows.members.names };
     const startIndex = isFollowing || cursor >= this.#rows.rowCount ? undefined : this.#rows.at(cursor).index;
-    const { inspectColumn, areSecretsMasked } = this.#options;
-    const options = { areSecretsMasked, isFollowing, startIndex };
+    const { inspectColumn, areSecretsMasked, ignoresCase } = this.#options;
+    const options = { areSecretsMasked, ignoresCase, isFollowing, startIndex };
     return log && (await (inspectColumn?.(selectedLog, options) ?? runInspector({ ...log, ...options })));
   }
 
