@@ -93,7 +93,7 @@ export class RowFilter {
     const { dispatch, isPaused } = this.#options;
     try {
       do {
-        const matches = await filteredRows.scan(PROGRESS_INTERVAL_MS);
+        const matches = await filteredRows.scan(PROGRESS_INTERVAL_MS, signal);
         while (isPaused() && !signal.aborted) await sleep(PROGRESS_INTERVAL_MS, signal);
         if (signal.aborted) return;
         const insertedAboveCount = filteredRows.applyScan(matches);

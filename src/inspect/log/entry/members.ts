@@ -5,9 +5,10 @@ import { pluralize } from '../../../lib/text/pluralize.ts';
 import type { Problem } from '../../../logfmt/damage.ts';
 import { type Configuration, encodeConfiguration, type Member } from '../../../raft/model/configuration.ts';
 import { decodePayload, ENTRY_MARK, KIND_CONFIGURATION } from '../../../raft/model/entry.ts';
+import { RESERVATION_PREFIX } from '../../../raft/model/lock.ts';
 import type { ForeignPayload } from '../../model/foreign-entry.ts';
 import type { SegmentItem } from '../log-file.ts';
-import { formatEntrySummary } from './entry-summary.ts';
+import { formatEntrySummary, listSearchableTexts } from './entry-summary.ts';
 import type { AnyPayload } from './payload.ts';
 import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from './preview.ts';
 
@@ -91,6 +92,16 @@ export class MemberHistory {
       return formatTextPreview(this.#describeConfiguration(index, payload.configuration), charactersMax);
     if (payload.kind === 'foreign') return formatTextPreview(this.#describeForeign(index, payload), charactersMax);
     return formatEntrySummary(payload, charactersMax, (id) => this.formatName({ id, url: null }));
+  }
+
+  /** Lists the texts that `raft log inspect` searches: those of the entry itself, and its row if that names members. */
+  listSearchableTexts(index: bigint, payload: AnyPayload): readonly string[] {
+    const texts = listSearchableTexts(payload);
+    const hasMembers =
+      payload.kind === 'foreign'
+        ? (payload.member ?? payload.servers) !== undefined
+        : payload.kind === 'configuration' || texts[0]?.includes(RESERVATION_PREFIX);
+    return hasMembers ? [...texts, this.describe(index, payload, Infinity)] : texts;
   }
 
   /** Returns the name of a member or, if that is unknown, a short id or its address. */

@@ -76,12 +76,13 @@ function hasDamagedSize(content: RowContent, rows: readonly IndexedRow[]): boole
 }
 
 /**
- * Truncates native entries to `EXCERPT_BYTES_MAX`. Skips damaged rows, and native entries whose payload `isWanted`
+ * Truncates native entries to `bytesMax`. Skips damaged rows, and native entries whose payload `isWanted`
  * rejects. Errors: `not-permitted`, `disk-failed`.
  */
 export async function* readEntryExcerpts(
   rows: readonly IndexedRow[],
   isWanted?: (payload: Uint8Array) => boolean,
+  bytesMax = EXCERPT_BYTES_MAX,
 ): AsyncGenerator<RowBytes<IndexedEntry>, void> {
   let lastRead: RowBytes | undefined;
   for (const row of rows) {
@@ -91,10 +92,10 @@ export async function* readEntryExcerpts(
       lastRead?.row.segment.path === row.segment.path && lastRead.row.offset <= row.offset
         ? lastRead.bytes.subarray(row.offset - lastRead.row.offset)
         : EMPTY_BYTES;
-    let length = getExcerptLength(row.segment, bytes);
+    let length = getExcerptLength(row.segment, bytes, bytesMax);
     if (bytes.length < Math.max(LENGTH_PREFIX_BYTES_MAX, length)) {
-      bytes = await readUntilEnough(row, (bytesRead) => getExcerptLength(row.segment, bytesRead));
-      length = getExcerptLength(row.segment, bytes);
+      bytes = await readUntilEnough(row, (bytesRead) => getExcerptLength(row.segment, bytesRead, bytesMax));
+      length = getExcerptLength(row.segment, bytes, bytesMax);
       lastRead = { row, bytes };
     }
     if (row.segment.format === undefined && isWanted?.(bytes.subarray(FRAME_HEADER_BYTES, length)) === false) continue;
@@ -207,10 +208,10 @@ export function replaceCommand(bytes: Uint8Array, original: RowEntry, replacemen
   ]);
 }
 
-function getExcerptLength(segment: SegmentFile, bytes: Uint8Array): number {
+function getExcerptLength(segment: SegmentFile, bytes: Uint8Array, bytesMax: number): number {
   const length = getRecordLength(segment, bytes);
   // A foreign entry can only be decoded if it is complete.
-  return segment.format === undefined ? Math.min(length, EXCERPT_BYTES_MAX) : length;
+  return segment.format === undefined ? Math.min(length, bytesMax) : length;
 }
 
 function hasRecord(segment: SegmentFile, bytes: Uint8Array, start: number): boolean {

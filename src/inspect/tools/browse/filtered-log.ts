@@ -1,7 +1,7 @@
 import { createNumberColumn, findPartitionPoint } from '../../log/index/columns.ts';
 import type { IndexedRow, RaftIndexMatch, RowExtent, RowIndex, RowLookup } from '../../log/index/row-index.ts';
 import { TimeLimitedPattern } from './pattern.ts';
-import { findMatchingRows, type MatchOptions, SEARCH_BATCH_ROWS } from './search.ts';
+import { countBatchRows, findMatchingRows, type MatchOptions } from './search.ts';
 
 /** The result of one `FilteredLog.scan`. It takes effect only when it is passed to `FilteredLog.applyScan`. */
 export interface FilterScanResult {
@@ -69,20 +69,23 @@ export class FilteredLog implements RowLookup {
     return this.#scannedFrom === 0 && this.#scannedTo === this.#fullLog.rowCount;
   }
 
-  /** Scans more rows in both directions for about `limitMs`. Throws if the pattern is too slow or a read fails. */
-  async scan(limitMs: number): Promise<FilterScanResult> {
+  /**
+   * Scans more rows in both directions for about `limitMs`. Throws if the pattern is too slow or a read fails. If
+   * `signal` aborts, the result is incomplete and must be discarded.
+   */
+  async scan(limitMs: number, signal?: AbortSignal): Promise<FilterScanResult> {
     const [deadlineMs, truncationCount] = [performance.now() + limitMs, this.#truncationCount];
     let [from, to] = [this.#scannedFrom, this.#scannedTo];
     const above: number[] = [];
     const below: number[] = [];
     do {
-      const nextTo = Math.min(this.#fullLog.rowCount, to + SEARCH_BATCH_ROWS);
+      const nextTo = to + countBatchRows(this.#fullLog, to, this.#fullLog.rowCount);
       this.#pendingScannedTo = nextTo;
-      below.push(...(await this.#scanRange(to, nextTo)));
+      below.push(...(await this.#scanRange(to, nextTo, signal)));
       if (this.#truncationCount !== truncationCount) break;
       to = nextTo;
-      const nextFrom = Math.max(0, from - SEARCH_BATCH_ROWS);
-      above.push(...(await this.#scanRange(nextFrom, from)).toReversed());
+      const nextFrom = from - countBatchRows(this.#fullLog, from, 0);
+      above.push(...(await this.#scanRange(nextFrom, from, signal)).toReversed());
       from = nextFrom;
     } while (
       this.#truncationCount === truncationCount &&
@@ -93,8 +96,13 @@ export class FilteredLog implements RowLookup {
   }
 
   /** Returns the positions of the matching and the damaged rows in [`from`, `to`). */
-  async #scanRange(from: number, to: number): Promise<readonly number[]> {
-    const matching = await findMatchingRows(this.#fullLog, this.#pattern, { from, to }, this.#matchOptions);
+  async #scanRange(from: number, to: number, signal?: AbortSignal): Promise<readonly number[]> {
+    const matching = await findMatchingRows(
+      this.#fullLog,
+      this.#pattern,
+      { from, to },
+      { ...this.#matchOptions, signal },
+    );
     if (!this.#fullLog.hasDamage(from, to)) return matching;
     const damaged = Array.from({ length: to - from }, (_, i) => from + i).filter((position) =>
       this.#isDamaged(position),

@@ -49,7 +49,9 @@ export class TimeLimitedPattern {
       return script.runInContext(this.#context, { timeout: timeoutMs });
     } catch (error) {
       // The error comes from another `vm` context, so `instanceof` does not work.
-      if (!isObjectOrArray(error) || error.code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
+      if (!isObjectOrArray(error)) throw error;
+      // Backtracking through a long value can overflow the stack before the time is up.
+      if (error.code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT' && error.name !== 'RangeError') throw error;
       throw new RaftError('usage', 'The regular expression takes too long. Use a simpler one.', { cause: error });
     }
   }

@@ -1,6 +1,4 @@
-import { SEARCH_STEP_MS_MAX, SEARCH_TEXT_CHARACTERS_MAX } from '../../../lib/limits.ts';
-import { RESERVATION_PREFIX } from '../../../raft/model/lock.ts';
-import { listSearchableTexts } from '../../log/entry/entry-summary.ts';
+import { SEARCH_STEP_MS_MAX } from '../../../lib/limits.ts';
 import { decodeEntryPayload } from '../../log/entry/payload.ts';
 import { createWordFilter } from '../../log/entry/word-filter.ts';
 import { decodeRowEntry, readEntryExcerpts } from '../../log/index/row-content.ts';
@@ -27,9 +25,30 @@ export interface MatchOptions {
   readonly isNegated?: boolean;
   /** Excludes entries, whether or not they match. */
   readonly isHidden?: ((entry: EntryContent) => boolean) | undefined;
+  /** Ends the search early, with an incomplete result. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export const SEARCH_BATCH_ROWS = 1_000;
+
+/** Large values make a batch shorter, because a search reports its matches and its progress between batches. */
+const BATCH_BYTES_MAX = 4 * 1024 * 1024;
+
+/** The pattern blocks the keyboard while it runs, so it gets about this much of the log at a time. */
+const STEP_BYTES = 512 * 1024;
+
+/** Returns the length of the batch that begins at the edge `cursor`, and extends up or down toward the edge `limit`. */
+export function countBatchRows(log: RowLookup, cursor: number, limit: number): number {
+  let count = Math.min(SEARCH_BATCH_ROWS, Math.abs(limit - cursor));
+  for (; count > 1; count = Math.ceil(count / 2)) {
+    const from = limit > cursor ? cursor : cursor - count;
+    const [first, last] = [log.getRow(from), log.getRow(from + count - 1)];
+    // Another system may keep its log in a B-tree, where offsets say nothing about sizes.
+    if (first.segment.format !== undefined) break;
+    if (first.segment.path === last.segment.path && last.offset - first.offset <= BATCH_BYTES_MAX) break;
+  }
+  return count;
+}
 
 /**
  * Returns the nearest matching row in one direction, wrapping around at the end; undefined if there is none or `signal`
@@ -46,10 +65,11 @@ export async function findNearestMatch(
   const below = { start: above.end, end: Infinity };
   for (const { start, end } of isForward ? [below, above] : [above, below]) {
     for (let cursor = isForward ? start : end; !signal.aborted; ) {
-      const to = Math.min(end, log.rowCount, isForward ? cursor + SEARCH_BATCH_ROWS : cursor);
-      const from = isForward ? cursor : Math.max(start, to - SEARCH_BATCH_ROWS);
-      if (from >= to) break;
-      const matchingRow = (await findMatchingRows(log, pattern, { from, to })).at(isForward ? 0 : -1);
+      const [top, bottom] = [isForward ? cursor : start, Math.min(log.rowCount, isForward ? end : cursor)];
+      if (top >= bottom) break;
+      const from = isForward ? top : bottom - countBatchRows(log, bottom, top);
+      const to = isForward ? top + countBatchRows(log, top, bottom) : bottom;
+      const matchingRow = (await findMatchingRows(log, pattern, { from, to }, { signal })).at(isForward ? 0 : -1);
       if (matchingRow !== undefined) return signal.aborted ? undefined : matchingRow;
       cursor = isForward ? to : from;
       onProgress?.(cursor);
@@ -63,29 +83,31 @@ export async function findMatchingRows(
   log: RowLookup,
   pattern: TimeLimitedPattern,
   { from, to }: { readonly from: number; readonly to: number },
-  { isNegated = false, isHidden }: MatchOptions = {},
+  { isNegated = false, isHidden, signal }: MatchOptions = {},
 ): Promise<readonly number[]> {
   const rows = Array.from({ length: to - from }, (_, i) => log.getRow(from + i));
   let position = 0;
-  const entryRowNumbers: number[] = [];
-  const textsPerEntry: (readonly string[])[] = [];
+  const matchingRows: number[] = [];
+  const step: { readonly row: number; readonly texts: readonly string[] }[] = [];
+  let stepBytes = 0;
+  const finishStep = () => {
+    const items = step.map(({ texts }) => texts);
+    const matches = new Set(pattern.findMatchingItems(items, SEARCH_STEP_MS_MAX));
+    for (const [i, { row }] of step.splice(0).entries()) if (matches.has(i) !== isNegated) matchingRows.push(row);
+    stepBytes = 0;
+  };
   const mayMatch = isNegated ? undefined : createWordFilter(pattern.source);
-  for await (const excerpt of readEntryExcerpts(rows, mayMatch)) {
+  for await (const excerpt of readEntryExcerpts(rows, mayMatch, Infinity)) {
+    if (signal?.aborted) return matchingRows;
     // The entry may have been replaced since the log was indexed.
     const entry = decodeRowEntry(excerpt);
     if (entry === undefined || isHidden?.(entry)) continue;
     position = rows.indexOf(excerpt.row, position);
-    entryRowNumbers.push(from + position);
-    const payload = decodeEntryPayload(entry);
-    // The list shows members by name, so a search must find the names.
-    const texts = listSearchableTexts(payload);
-    const hasMembers =
-      payload.kind === 'foreign'
-        ? (payload.member ?? payload.servers) !== undefined
-        : payload.kind === 'configuration' || texts[0]?.includes(RESERVATION_PREFIX);
-    const names = hasMembers ? [log.members.describe(excerpt.row.index, payload, SEARCH_TEXT_CHARACTERS_MAX)] : [];
-    textsPerEntry.push([...texts, ...names].map((text) => text.slice(0, SEARCH_TEXT_CHARACTERS_MAX)));
+    const texts = log.members.listSearchableTexts(excerpt.row.index, decodeEntryPayload(entry));
+    step.push({ row: from + position, texts });
+    stepBytes += entry.size;
+    if (stepBytes >= STEP_BYTES) finishStep();
   }
-  const matches = new Set(pattern.findMatchingItems(textsPerEntry, SEARCH_STEP_MS_MAX));
-  return entryRowNumbers.filter((_, i) => matches.has(i) !== isNegated);
+  finishStep();
+  return matchingRows;
 }

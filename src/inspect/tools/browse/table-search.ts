@@ -2,7 +2,13 @@ import { requirePresent } from '../../../lib/assert.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import type { LogTable } from './log-table.ts';
 import { TimeLimitedPattern } from './pattern.ts';
-import { findMatchingRows, SEARCH_BATCH_ROWS, type SearchOptions, type SearchRequest } from './search.ts';
+import {
+  countBatchRows,
+  findMatchingRows,
+  SEARCH_BATCH_ROWS,
+  type SearchOptions,
+  type SearchRequest,
+} from './search.ts';
 
 const REINDEX_WAIT_MS = 50;
 const AFTER_ANY_INDEX = 2n ** 64n;
@@ -32,16 +38,25 @@ export async function findTableMatch(
       continue;
     }
     const edge = Math.max(0, Math.min(run.length, Number(reached - run.from) + (isForward ? 1 : 0)));
-    const from = isForward ? edge : Math.max(0, edge - SEARCH_BATCH_ROWS);
-    const to = isForward ? Math.min(run.length, edge + SEARCH_BATCH_ROWS) : edge;
+    const limit = isForward ? Math.min(run.length, edge + SEARCH_BATCH_ROWS) : Math.max(0, edge - SEARCH_BATCH_ROWS);
     const holders = run.versions.map(({ columns: [column = 0] }) => column);
-    if (holders.some((column) => rows.findEntry(rows.at(run.firstRow + to - 1), column) === undefined)) {
+    if (
+      holders.some((column) => rows.findEntry(rows.at(run.firstRow + Math.max(edge, limit) - 1), column) === undefined)
+    ) {
       await sleep(REINDEX_WAIT_MS, signal);
       continue;
     }
-    const searches = holders.map(async (column) => {
-      const [log, first] = [requirePresent(columns[column], 'a log').rows, Number(run.cells[column])];
-      return (await findMatchingRows(log, pattern, { from: first + from, to: first + to })).map((row) => row - first);
+    const logs = holders.map(
+      (column) => [requirePresent(columns[column], 'a log').rows, Number(run.cells[column])] as const,
+    );
+    const count = Math.min(
+      Math.abs(limit - edge),
+      ...logs.map(([log, first]) => countBatchRows(log, first + edge, first + limit)),
+    );
+    const [from, to] = isForward ? [edge, edge + count] : [edge - count, edge];
+    const searches = logs.map(async ([log, first]) => {
+      const range = { from: first + from, to: first + to };
+      return (await findMatchingRows(log, pattern, range, { signal })).map((row) => row - first);
     });
     const offsets = (await Promise.all(searches)).flat();
     reached = run.from + BigInt(isForward ? Math.min(to - 1, ...offsets) : Math.max(from, ...offsets));

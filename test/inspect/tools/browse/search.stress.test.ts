@@ -35,9 +35,19 @@ describe('a search in a log', () => {
     expect(await find('key5999 ', 'backward', 5_999)).toBe(5_999);
     expect(await find('key\\d9 ', 'forward', 99)).toBe(19);
     expect(await find('key\\d9 ', 'backward', 19)).toBe(99);
-    // The text of a long entry is looked at as far as the limit.
     expect(await find('^xxx', 'forward', 0)).toBe(40);
-    expect(await find('needle', 'forward', 0)).toBeUndefined();
+    expect(await find('needle', 'forward', 0)).toBe(40);
+  });
+
+  it('can be cancelled after a few large values', async () => {
+    await using dir = await TempDir.make();
+    await dir.write(segmentName(1), encodeFrames(entriesOf(Array(20).fill([1, 'x'.repeat(2 ** 20)]))));
+    const indexer = new LogIndexer(await locateLog(dir.path));
+    await indexer.update();
+    const stop = new AbortController();
+    const request = { pattern: 'needle', direction: 'forward', fromRow: 0 } as const;
+    await findNearestMatch(indexer.rows, request, { signal: stop.signal, onProgress: (row) => stop.abort(row) });
+    expect(stop.signal.reason).toBeLessThanOrEqual(5);
   });
 
   it('finds what the list shows too: words, and what entries of the protocol are called', async () => {
