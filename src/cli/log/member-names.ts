@@ -30,3 +30,11 @@ export async function loadMemberNames(
   }
   return members;
 }
+
+/** Like `loadMemberNames`, but also finds the names in another system's log, which can take a pass over it. */
+export async function loadAllNames(location: LogLocation, clusterDir: string | undefined): Promise<MemberHistory> {
+  const members = await loadMemberNames(location, clusterDir);
+  if (location.segments[0].format !== undefined)
+    await (await import('../../inspect/log/names.ts')).loadServerNames(location, members);
+  return members;
+}

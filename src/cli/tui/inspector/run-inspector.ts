@@ -166,7 +166,7 @@ class Inspector {
 
   async #startIndexing(): Promise<void> {
     const { signal } = this.#abortController;
-    const { live, clusterDir } = this.#request;
+    const { live, clusterDir, selection } = this.#request;
     live?.follow(signal);
     await loadMemberNames(this.#request.location, clusterDir, this.#indexer.rows.members);
     void live?.warning?.then((message) => {
@@ -191,6 +191,8 @@ class Inspector {
       if (!signal.aborted) await this.#handleEvent({ type: 'names-loaded' });
     };
     const update: Indexer['update'] = async (options) => {
+      // `--grep` sees each entry once, so it needs the name of a new node beforehand.
+      if (selection?.members) await loadMemberNames(this.#indexer.location, clusterDir, selection.members);
       // Read first, so that the rows are never older than the screen says.
       const backlog = live?.backlog;
       const isChanged = await this.#indexer.update(options);

@@ -34,13 +34,20 @@ export class MemberHistory {
   /** Names by id. A native log holds no names, so the caller adds those that it knows. */
   readonly names = new Map<string, string>();
   /** The servers before each configuration of hashicorp/raft, by `INDEX DESCRIPTION`, because an index can repeat. */
-  readonly previousServers = new Map<string, Servers>();
+  readonly previousServers: Map<string, Servers>;
   /** The voters that bootstrapped the cluster, which no entry lists. Empty if they are unknown. */
   initialVoters: readonly Member[] = [];
   /** Whether an index was seen twice. If both entries are still in the log, an index does not identify one of them. */
   hasRepeatedIndex = false;
   #changes: ConfigurationChange[] = [];
   #lastIndex = 0;
+  readonly #known: MemberHistory | undefined;
+
+  /** With `known`, starts another pass over the same log. It sees the names of `known`, but adds none to them. */
+  constructor(known?: MemberHistory) {
+    this.#known = known;
+    this.previousServers = known?.previousServers ?? new Map();
+  }
 
   /** Takes every native entry that is read, shown or not, in order. Its command is `length` bytes from `start`. */
   observe(index: number, bytes: Uint8Array, start = 0, length = bytes.length): void {
@@ -81,7 +88,7 @@ export class MemberHistory {
     if (payload?.member?.name !== undefined) this.names.set(payload.member.id, payload.member.name);
   }
 
-  observeItem({ item }: SegmentItem): void {
+  observeItem({ item }: Pick<SegmentItem, 'item'>): void {
     if (item.type === 'entry') this.observe(Number(item.frame.index), item.frame.command);
     else this.observeDamage(item.problem);
   }
@@ -107,7 +114,7 @@ export class MemberHistory {
   /** Returns the name of a member or, if that is unknown, a short id or its address. */
   formatName({ id, url }: AnyMember): string {
     const fallback = id.length <= SHORT_ID_DIGITS ? id : url?.replace(/^\w+:\/\//, '');
-    return this.names.get(id) ?? fallback ?? `${id.slice(0, SHORT_ID_DIGITS)}…`;
+    return this.names.get(id) ?? this.#known?.names.get(id) ?? fallback ?? `${id.slice(0, SHORT_ID_DIGITS)}…`;
   }
 
   #describeConfiguration(index: bigint, { voters, oldVoters, learners }: Configuration): string {

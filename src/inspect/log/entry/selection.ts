@@ -10,6 +10,7 @@ import type { LogItem } from '../log-file.ts';
 import { listSearchableTexts } from './entry-summary.ts';
 import { EntryVariables, WHERE_CONTEXT } from './expression/entry-values.ts';
 import { Expression } from './expression/expression.ts';
+import { MemberHistory } from './members.ts';
 import { decodeEntryPayload, getPayloadKind, getPayloadTimeMs } from './payload.ts';
 import { applyIgnoreCase, compileSearchPattern } from './search-pattern.ts';
 import { createWordFilter } from './word-filter.ts';
@@ -30,6 +31,8 @@ export interface SelectionRequest {
   /** A regular expression that must match one of the entry's searchable texts. */
   readonly grep?: string | undefined;
   readonly 'ignore-case'?: boolean | undefined;
+  /** If set, `grep` also searches what a row says about members, with these names. */
+  readonly members?: MemberHistory | undefined;
   /** A CEL condition over the variables of `WHERE_CONTEXT`. */
   readonly where?: string | undefined;
   /** Keeps only this many of the entries that pass the filters: the last ones in the log. */
@@ -101,6 +104,7 @@ export class MatchCount {
 export class Selection {
   readonly fromIndex: bigint;
   readonly toIndex: bigint;
+  readonly members: MemberHistory | undefined;
   readonly #term: bigint | undefined;
   readonly #sinceMs: number;
   readonly #untilMs: number;
@@ -118,7 +122,17 @@ export class Selection {
   tail: { readonly count: number; readonly boundary: TailBoundary | undefined } | undefined;
 
   private constructor(
-    { from = 0n, to = UINT64_MAX, term, since, until, kind, grep, 'ignore-case': ignoresCase }: SelectionRequest,
+    {
+      from = 0n,
+      to = UINT64_MAX,
+      term,
+      since,
+      until,
+      kind,
+      grep,
+      'ignore-case': ignoresCase,
+      members,
+    }: SelectionRequest,
     where: Expression<EntryVariables> | undefined,
     estimatedTimes: LogTimes | undefined,
   ) {
@@ -127,6 +141,7 @@ export class Selection {
       throw new RaftError('usage', `--since (${since.toISOString()}) is after --until (${until.toISOString()}).`);
     this.fromIndex = from;
     this.toIndex = to;
+    this.members = members;
     this.#term = term;
     this.#sinceMs = since?.getTime() ?? Number.NEGATIVE_INFINITY;
     this.#untilMs = until?.getTime() ?? Number.POSITIVE_INFINITY;
@@ -155,7 +170,7 @@ export class Selection {
   }
 
   /** Whether an entry passes all filters except the index range. `timeMs` is its own or its inherited time. */
-  matches(entry: LogEntry, timeMs: number | undefined): boolean {
+  matches(entry: LogEntry, timeMs: number | undefined, history?: MemberHistory): boolean {
     if (this.hasTimeRange && !this.#isInTimeRange(entry, timeMs)) return false;
     if (this.#term !== undefined && entry.term !== this.#term) return false;
     // Decoding is the expensive part, so skip it if no filter needs the payload.
@@ -166,7 +181,12 @@ export class Selection {
     if (firstVars === undefined) return false;
     if (![firstVars, ...otherVars].some((each) => this.#hasSelectedKind(each))) return false;
     const grep = this.#grepPattern;
-    if (grep !== undefined && !listSearchableTexts(firstVars.payload).some((text) => grep.test(text))) return false;
+    if (grep !== undefined) {
+      const { payload } = firstVars;
+      const texts =
+        this.members && history ? history.listSearchableTexts(entry.index, payload) : listSearchableTexts(payload);
+      if (!texts.some((text) => grep.test(text))) return false;
+    }
     const where = this.#whereCondition;
     return where === undefined || [firstVars, ...otherVars].some((each) => where.evaluate(each));
   }
@@ -213,6 +233,7 @@ export class Selection {
  */
 export class Selector {
   readonly #selection: Selection;
+  readonly #history: MemberHistory;
   readonly #isFollowing: boolean;
   /** True for etcd's log, which is never truncated: a new leader appends the same indexes again. */
   readonly #canIndexesRepeat: boolean;
@@ -228,6 +249,7 @@ export class Selector {
     { isFollowing = false }: { readonly isFollowing?: boolean } = {},
   ) {
     this.#selection = selection;
+    this.#history = new MemberHistory(selection.members);
     this.#canIndexesRepeat = segments[0].format?.canIndexesRepeat === true;
     this.#isFollowing = isFollowing;
     this.#tailBoundary = selection.tail?.boundary;
@@ -235,6 +257,7 @@ export class Selector {
 
   evaluate(item: LogItem): SelectorDecision {
     const { fromIndex, toIndex, hasTimeRange } = this.#selection;
+    this.#history.observeItem({ item });
     // Track times even before the index range, because an entry in the range can inherit its time from an earlier one.
     const timeMs = hasTimeRange && item.type === 'entry' ? getPayloadTimeMs(decodeEntryPayload(item.frame)) : undefined;
     this.#timeMs = timeMs ?? this.#timeMs;
@@ -244,7 +267,8 @@ export class Selector {
     if (isInRange && item.type === 'entry' && timeMs === undefined)
       this.#selection.recordUntimed(item.frame, this.#timeMs);
     const isLastOfRange = item.type === 'entry' && this.#currentIndex === toIndex;
-    const isShown = isInRange && (item.type === 'problem' || this.#selection.matches(item.frame, this.#timeMs));
+    const isShown =
+      isInRange && (item.type === 'problem' || this.#selection.matches(item.frame, this.#timeMs, this.#history));
     return { isShown, shouldStop: isLastOfRange && this.#isFollowing && !this.#canIndexesRepeat };
   }
 

@@ -1,16 +1,20 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { listSearchableTexts } from '../../../../src/inspect/log/entry/entry-summary.ts';
+import { MemberHistory } from '../../../../src/inspect/log/entry/members.ts';
+import { inspectLog } from '../../../../src/inspect/log/entry/output-rows.ts';
+import { Selection, type SelectionRequest } from '../../../../src/inspect/log/entry/selection.ts';
 import { createWordFilter } from '../../../../src/inspect/log/entry/word-filter.ts';
 import { LogIndexer } from '../../../../src/inspect/log/index/log-indexer.ts';
 import { locateLog } from '../../../../src/inspect/log/locate.ts';
+import { FilteredLog } from '../../../../src/inspect/tools/browse/filtered-log.ts';
 import { TimeLimitedPattern } from '../../../../src/inspect/tools/browse/pattern.ts';
-import { findMatchingRows } from '../../../../src/inspect/tools/browse/search.ts';
+import { findMatchingRows, findNearestMatch } from '../../../../src/inspect/tools/browse/search.ts';
 import { encodeUtf8 } from '../../../../src/lib/bytes.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { decodePayload, ENTRY_MARK, encodePayload } from '../../../../src/raft/model/entry.ts';
 import { type Content, entriesOf, NOOP, TIME_MS } from '../../entries.ts';
-import { segmentName, TempDir } from '../../temp-dir.ts';
+import { collect, segmentName, TempDir } from '../../temp-dir.ts';
 
 const text = fc
   .array(fc.constantFrom(...'ab Ab AB ext é É 日 / - " \\ \n \t \u0001 {"x":\n1} \\u0041 PUT'.split(' ')), {
@@ -89,6 +93,39 @@ it('a search for a word finds the same rows as one that decodes every entry', as
   for (const pattern of ['seventh', ...fc.sample(fc.constantFrom(...patterns), { seed: 1, numRuns: 30 })])
     for (const isNegated of [false, true])
       expect(await find(pattern, isNegated), pattern).toEqual(await find(`(${pattern})`, isNegated));
+});
+
+it("the viewer's search, its filter and --grep select the same entries", async () => {
+  const change = fc.record({ voters: fc.subarray(['6', '7'], { minLength: 1 }), learners: fc.subarray(['8', '9']) });
+  const contents: Content[] = fc.sample(fc.oneof(content, content, change), { seed: 1, numRuns: 200 });
+  contents.push(`put long ${'x'.repeat(300_000)}needle`);
+  await using dir = await TempDir.make();
+  await dir.write(segmentName(1), encodeFrames(entriesOf(contents.map((each) => [1, each]))));
+  const location = await locateLog(dir.path);
+  const [indexer, members] = [new LogIndexer(location), new MemberHistory()];
+  await indexer.update();
+  for (const { names } of [members, indexer.rows.members]) names.set('7', 'seventh').set('9', 'ninth');
+  const select = async (request: SelectionRequest) => {
+    const rows = await collect(inspectLog(location, { selection: await Selection.create(request) }));
+    return rows.flatMap((row) => (row.type === 'entry' ? Number(row.index) - 1 : []));
+  };
+  const word = fc.constantFrom(...'seventh,remove ninth,learner,voters,needle,x,put,Ab,É,\\",\\-,\\d,noop'.split(','));
+  const patterns = fc
+    .tuple(fc.constantFrom('', '^', '(?i)'), word, fc.constantFrom('', '$'))
+    .map((each) => each.join(''));
+
+  const property = fc.asyncProperty(patterns, async (pattern) => {
+    const selected = await select({ grep: pattern, members });
+    const filtered = new FilteredLog(indexer.rows, pattern, 100);
+    filtered.applyScan(await filtered.scan(Infinity));
+    expect(Array.from({ length: filtered.rowCount }, (_, row) => filtered.toUnfilteredRow(row))).toEqual(selected);
+    const request = { pattern, direction: 'backward', fromRow: 0 } as const;
+    expect(await findNearestMatch(indexer.rows, request, new AbortController())).toBe(selected.at(-1));
+    expect(selected).toEqual(expect.arrayContaining(await select({ grep: pattern })));
+  });
+  await fc.assert(property, { seed: Number(process.env.SEED ?? 1), numRuns: 60, examples: [['needle'], ['ninth']] });
+  expect(await select({ grep: 'NINTH', 'ignore-case': true, members })).not.toEqual([]);
+  expect(await select({ grep: 'ninth' })).toEqual([]);
 });
 
 it('rules out the commands that lack the word', () => {
