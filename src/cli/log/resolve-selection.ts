@@ -8,6 +8,7 @@ import { createUsageError } from '../../lib/errors.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { describeTimeFlags } from '../flags/time-flag.ts';
 import { withThroughputBar } from '../io/progress-bar.ts';
+import { loadMemberNames } from './member-names.ts';
 
 /**
  * Builds the selection of log entries that `flags` ask for. If the log's entries have no timestamps, a time range is
@@ -15,10 +16,11 @@ import { withThroughputBar } from '../io/progress-bar.ts';
  */
 export async function resolveSelection(
   location: LogLocation,
-  flags: SelectionRequest,
+  flags: SelectionRequest & { readonly dir?: string | undefined },
   note: (text: string) => void,
 ): Promise<Selection> {
   const selection = await resolveFilters(location, flags, note);
+  if (selection.hasTimeRange) selection.changeNames = await loadMemberNames(location, flags.dir);
   if (flags.tail !== undefined)
     selection.tail = { count: flags.tail, boundary: await findTailBoundary(location, selection, flags.tail) };
   return selection;
@@ -46,7 +48,8 @@ async function resolveFilters(location: LogLocation, flags: SelectionRequest, no
 }
 
 /** Tells the user if the time range has met entries without a timestamp. Call it after reading the log. */
-export function noteUntimedEntries({ untimed: { leftOut, inherited } }: Selection, note: (text: string) => void): void {
+export function noteUntimedEntries(selection: Selection, note: (text: string) => void): void {
+  const { leftOut, inherited } = selection.untimed;
   // Entry 1 alone is not worth a note: hashicorp/raft gives its first configuration no timestamp.
   if (leftOut !== undefined && leftOut.last > 1n)
     note(
@@ -56,6 +59,16 @@ export function noteUntimedEntries({ untimed: { leftOut, inherited } }: Selectio
     note(
       `Commands from index ${inherited.first} to ${inherited.last} that have no timestamp were filtered by the time of an earlier entry.`,
     );
+  for (const text of describeUntimedChanges(selection)) note(text);
+}
+
+export function describeUntimedChanges({ untimedChanges }: Selection): readonly string[] {
+  return Array.from(untimedChanges, ([index, { description, isShown }]) => {
+    const doubt = isShown
+      ? 'It counts as in the time range, but may be later'
+      : 'It was left out, but may be in the time range';
+    return `The change of members at index ${index} has no timestamp. ${doubt}: ${description}`;
+  });
 }
 
 /** Describes the time bounds that the log gives for a range of entries without timestamps. */

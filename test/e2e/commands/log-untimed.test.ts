@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
+import { encodePayload } from '../../../src/raft/model/entry.ts';
 import { entriesOf, NOOP } from '../../inspect/entries.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -29,6 +30,25 @@ it('names the parts of a log that have no times, within the range of indexes', a
   expect(timed.stderr).toBe('');
   expect(following.stderr).toContain('No entry from index 1 to 2 has a timestamp');
 });
+
+it.each(['inspect', 'dump', 'export', 'stats'])(
+  '%s names the changes of members that it cannot place',
+  async (command) => {
+    const log = join(temporaryDirectory(), 'idle.log');
+    const noopIn = (year: number) => encodePayload({ kind: 'noop', timeMs: Date.UTC(year) });
+    const removal = { voters: ['1'], oldVoters: ['1', '2'] };
+    const contents = [2018, 2019, 2021].flatMap((year) => [noopIn(year), removal]);
+    writeFileSync(log, encodeFrames(entriesOf(contents.map((content) => [1, content]))));
+    const listNotes = async (...flags: string[]) =>
+      (await raft(['log', command, log, ...flags])).stderr.match(/^The change.*/gm);
+
+    expect(await listNotes(...SINCE)).toEqual([expect.stringMatching(/index 4 .*left out.*remove 2/)]);
+    expect(await listNotes('--until', '2022-01-01T00:00:00Z')).toEqual([
+      expect.stringMatching(/index 6 .*may be later/),
+    ]);
+    expect(await listNotes(...SINCE, '--kind', 'noop')).toBeNull();
+  },
+);
 
 it('does not mention the first configuration of Nomad, which never has a time', async () => {
   expect((await raft(['log', 'inspect', fixturePath('nomad-server'), ...SINCE])).stderr).toBe('');

@@ -66,6 +66,11 @@ export interface SelectorDecision {
   readonly shouldStop: boolean;
 }
 
+interface UntimedChange {
+  readonly description: string;
+  readonly isShown: boolean;
+}
+
 const UINT64_MAX = 2n ** 64n - 1n;
 
 const PUTS = [...listOperations(({ kind }) => kind === 'put'), 'set'];
@@ -118,6 +123,10 @@ export class Selection {
   readonly indexesInTimeRange: TimedIndexRange | undefined;
   /** Where the time range has met entries without a timestamp: those it left out, and commands that inherited one. */
   readonly untimed: Partial<Record<'leftOut' | 'inherited', { readonly first: bigint; readonly last: bigint }>> = {};
+  /** The changes of members that may lie on either side of a bound of the time range, by index. */
+  readonly untimedChanges = new Map<bigint, UntimedChange>();
+  /** The names with which `untimedChanges` are described, if `members` is not set. */
+  changeNames: MemberHistory | undefined;
   /** Set once the log has been searched for its last entries. Without a boundary, no entry is left out. */
   tail: { readonly count: number; readonly boundary: TailBoundary | undefined } | undefined;
 
@@ -171,7 +180,10 @@ export class Selection {
 
   /** Whether an entry passes all filters except the index range. `timeMs` is its own or its inherited time. */
   matches(entry: LogEntry, timeMs: number | undefined, history?: MemberHistory): boolean {
-    if (this.hasTimeRange && !this.#isInTimeRange(entry, timeMs)) return false;
+    return (!this.hasTimeRange || this.#isInTimeRange(entry, timeMs)) && this.#matchesContent(entry, history);
+  }
+
+  #matchesContent(entry: LogEntry, history: MemberHistory | undefined): boolean {
     if (this.#term !== undefined && entry.term !== this.#term) return false;
     // Decoding is the expensive part, so skip it if no filter needs the payload.
     if (this.#kinds === undefined && this.#grepPattern === undefined && this.#whereCondition === undefined) return true;
@@ -203,11 +215,22 @@ export class Selection {
     return index >= from && (to === undefined || index <= to);
   }
 
-  recordUntimed(entry: LogEntry, inheritedTimeMs: number | undefined): void {
-    if (!this.hasTimeRange || this.#estimatedTimes !== undefined) return;
+  /** Records an entry without a timestamp. Returns whether it was added to `untimedChanges`. */
+  recordUntimed(entry: LogEntry, inheritedTimeMs: number | undefined, history: MemberHistory): boolean {
+    if (!this.hasTimeRange || this.#estimatedTimes !== undefined) return false;
     const outcome = inheritedTimeMs === undefined ? 'leftOut' : 'inherited';
-    if (outcome === 'leftOut' || getPayloadKind(decodeEntryPayload(entry)) === 'command')
+    const payload = decodeEntryPayload(entry);
+    if (outcome === 'leftOut' || getPayloadKind(payload) === 'command')
       this.untimed[outcome] = { first: this.untimed[outcome]?.first ?? entry.index, last: entry.index };
+    if (inheritedTimeMs === undefined || getPayloadKind(payload) !== 'configuration') return false;
+    if (!this.hasBoundBetween(inheritedTimeMs, Infinity) || !this.#matchesContent(entry, history)) return false;
+    const description = history.describe(entry.index, payload, Infinity);
+    this.untimedChanges.set(entry.index, { description, isShown: this.#isInTimeRange(entry, inheritedTimeMs) });
+    return true;
+  }
+
+  hasBoundBetween(fromMs: number, toMs: number): boolean {
+    return (fromMs < this.#sinceMs && toMs >= this.#sinceMs) || (fromMs <= this.#untilMs && toMs > this.#untilMs);
   }
 
   /** Returns the location without the segments that end before `startIndex`. */
@@ -239,6 +262,8 @@ export class Selector {
   readonly #canIndexesRepeat: boolean;
   /** The latest timestamp so far, which an entry without one inherits. */
   #timeMs: number | undefined;
+  /** The indexes added to `untimedChanges` since that timestamp. */
+  readonly #openChanges: bigint[] = [];
   #currentIndex = 0n;
   /** Undefined once it is passed, so that the replacements of earlier entries are selected too. */
   #tailBoundary: TailBoundary | undefined;
@@ -249,27 +274,36 @@ export class Selector {
     { isFollowing = false }: { readonly isFollowing?: boolean } = {},
   ) {
     this.#selection = selection;
-    this.#history = new MemberHistory(selection.members);
+    this.#history = new MemberHistory(selection.members ?? selection.changeNames);
     this.#canIndexesRepeat = segments[0].format?.canIndexesRepeat === true;
     this.#isFollowing = isFollowing;
     this.#tailBoundary = selection.tail?.boundary;
   }
 
   evaluate(item: LogItem): SelectorDecision {
-    const { fromIndex, toIndex, hasTimeRange } = this.#selection;
-    this.#history.observeItem({ item });
+    const { fromIndex, toIndex, hasTimeRange, members } = this.#selection;
+    if (hasTimeRange || members !== undefined) this.#history.observeItem({ item });
     // Track times even before the index range, because an entry in the range can inherit its time from an earlier one.
     const timeMs = hasTimeRange && item.type === 'entry' ? getPayloadTimeMs(decodeEntryPayload(item.frame)) : undefined;
-    this.#timeMs = timeMs ?? this.#timeMs;
+    if (timeMs !== undefined) this.#advanceTime(timeMs);
     if (item.type === 'entry') this.#currentIndex = item.frame.index;
     if (this.#currentIndex > toIndex) return { isShown: false, shouldStop: !this.#canIndexesRepeat };
     const isInRange = this.#advanceToTail(item) && this.#currentIndex >= fromIndex;
-    if (isInRange && item.type === 'entry' && timeMs === undefined)
-      this.#selection.recordUntimed(item.frame, this.#timeMs);
+    const isUntimed = isInRange && item.type === 'entry' && timeMs === undefined;
+    if (isUntimed && this.#selection.recordUntimed(item.frame, this.#timeMs, this.#history))
+      this.#openChanges.push(item.frame.index);
     const isLastOfRange = item.type === 'entry' && this.#currentIndex === toIndex;
     const isShown =
       isInRange && (item.type === 'problem' || this.#selection.matches(item.frame, this.#timeMs, this.#history));
     return { isShown, shouldStop: isLastOfRange && this.#isFollowing && !this.#canIndexesRepeat };
+  }
+
+  /** A change of members is not in doubt if the timestamps around it are on the same side of the time range. */
+  #advanceTime(timeMs: number): void {
+    for (const index of this.#openChanges.splice(0))
+      if (!this.#selection.hasBoundBetween(this.#timeMs ?? timeMs, timeMs))
+        this.#selection.untimedChanges.delete(index);
+    this.#timeMs = timeMs;
   }
 
   /** Returns whether the item comes after the tail's boundary. */
