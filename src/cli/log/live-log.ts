@@ -4,6 +4,7 @@ import type { LogLocation } from '../../inspect/log/locate.ts';
 import { toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import type { MirroredMember } from '../../operate/staging/mirrored-member.ts';
+import type { FollowedNode } from './followed-node.ts';
 
 const RETRY_MS = 500;
 
@@ -13,10 +14,12 @@ export class LiveLog {
   warning: Promise<string | undefined> | undefined;
   /** The progress or the failure of the snapshot's download; undefined if a new one may start. */
   #snapshotStatus: string | undefined;
+  readonly node: FollowedNode | undefined;
   readonly #member: MirroredMember;
   #viewSignal: AbortSignal | undefined;
 
-  constructor(member: MirroredMember) {
+  constructor(member: MirroredMember, node?: FollowedNode) {
+    this.node = node;
     this.#member = member;
   }
 

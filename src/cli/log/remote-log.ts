@@ -15,7 +15,9 @@ import { describeDownload, ProgressBar } from '../io/progress-bar.ts';
 import type { ChosenLog, LogUse, OpenedLog } from './chosen-log.ts';
 import { connectToLogs, type LogConnection } from './connect-logs.ts';
 import { computeFirstNeededIndex, planDownload } from './download-plan.ts';
+import { FollowedNode } from './followed-node.ts';
 import { LiveLog } from './live-log.ts';
+import { fetchMemberState } from './node-state.ts';
 
 const CATCH_UP_MS_MAX = 3_000;
 const CATCH_UP_POLL_MS = 25;
@@ -35,7 +37,8 @@ export async function chooseRemoteLog(argument: string | undefined, use: LogUse,
     const staged = new StagedLog({ name, identity: { ...node, id: nodeId(node.id), peers }, machine: node.machine });
     const mirror = new LogMirror(connection.client, node, staged);
     const fetchLog = (options: MirrorOptions) => fetchAcknowledged(connection, node, mirror, options);
-    const live = new LiveLog(new MirroredMember(node.id, mirror));
+    const followed = new FollowedNode(name, (signal) => fetchMemberState(connection.cluster, node.id, signal));
+    const live = new LiveLog(new MirroredMember(node.id, mirror), followed);
     if (use.replay === 'on-demand') {
       note(`Reading the log of ${name}.`);
       if (use.flags.tail !== undefined) {

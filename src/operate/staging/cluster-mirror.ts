@@ -24,6 +24,7 @@ export class ClusterMirror implements Disposable {
   members: MirroredMember[] = [];
   /** The names of all nodes, by ID. */
   readonly names = new Map<string, string>();
+  readonly target: TargetCluster;
   readonly #client: StoredLogClient;
   readonly #status: NodeStatus;
   readonly #stop = new AbortController();
@@ -34,6 +35,7 @@ export class ClusterMirror implements Disposable {
   #firstShownIndex: number | undefined;
 
   constructor({ cluster, status, client }: { cluster: TargetCluster; status: NodeStatus; client: StoredLogClient }) {
+    this.target = cluster;
     this.#client = client;
     this.#status = status;
     if (status.members.length === 0)

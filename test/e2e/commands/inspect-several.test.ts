@@ -105,6 +105,21 @@ it('--all follows the members, and opens without a missing directory', async () 
   await open().shows(/2 logs, no log: node2/);
 });
 
+it('names a followed leader, and says when it is deposed, killed and restarted', async () => {
+  await using cluster = await TestCluster.up(3, STEADY_LEADER);
+  await cluster.do('leader transfer node1');
+  const local = inspect('leader', ['--follow', '--dir', cluster.dir]);
+  const remote = inspect('leader', ['--follow', '--server', (await cluster.node('node2')).url]);
+  const bothShow = (title: RegExp) => Promise.all([local.shows(title), remote.shows(title)]);
+  await bothShow(/╭ node1 .*\(leader\)/);
+  await cluster.do('leader transfer node2');
+  await bothShow(/╭ node1 .*\(no longer the leader\)/);
+  await cluster.do('cluster kill node1');
+  await Promise.all([local.shows(/\(not running\)/), remote.shows(/\(not answering\)/)]);
+  await cluster.do('cluster start node1');
+  await bothShow(/╭ node1 .*\(no longer the leader\)/);
+});
+
 it('prints the table without a terminal', async () => {
   const { code, stdout } = await raft(['log', 'inspect', ...ETCD]);
   expect(code).toBe(0);

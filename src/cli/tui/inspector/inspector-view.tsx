@@ -1,5 +1,6 @@
 // Builds the inspector's screen from its state, and lays out its panels.
 
+import { basename } from 'node:path';
 import { Box } from 'ink';
 import type { ReactElement } from 'react';
 import type { SelectionLabel } from '../../../inspect/log/entry/selection.ts';
@@ -195,7 +196,7 @@ export function buildInspectorHelp({ size, screenMetrics, selectedLog }: Inspect
 }
 
 function buildListPanel(state: InspectorState, data: InspectorData): PanelContent {
-  const { log, name, selectionLabel } = data;
+  const { log, selectionLabel } = data;
   const { isWide, listRows, listColumns } = computeInspectorLayout(state);
   const soFar = areRowsLoaded(state) && state.filter?.isStopped !== true ? '' : ' so far';
   const damage =
@@ -208,7 +209,10 @@ function buildListPanel(state: InspectorState, data: InspectorData): PanelConten
   const legend = isPastCommitIndex(log.extent, log.commitIndex) ? `  ? ${PAST_COMMIT_TEXT}` : '';
   const position = groupDigits(Math.min(state.cursor + 1, log.rowCount));
   return {
-    title: [span(name, 'bold'), ...listFilterLabels(state, selectionLabel).map((label) => span(`  ${label}`, 'note'))],
+    title: [
+      ...renderLogName(data),
+      ...listFilterLabels(state, selectionLabel).map((label) => span(`  ${label}`, 'note')),
+    ],
     titleRight: [span(`${formatEntryCount(state, log, selectionLabel)}, `), damage],
     footer: [span(`row ${position} of ${groupDigits(log.rowCount)}`, 'dim'), span(legend, 'note')],
     children: [
@@ -217,6 +221,16 @@ function buildListPanel(state: InspectorState, data: InspectorData): PanelConten
     ],
     ...(isWide ? { width: listColumns + PANEL_FRAME.columns } : { height: listRows + 1 + PANEL_FRAME.rows }),
   };
+}
+
+/** The node comes first, because a long path is cut off. An alias such as `leader` is omitted: it may become untrue. */
+function renderLogName({ name, node }: InspectorData): Line {
+  if (node === undefined) return line(name, 'bold');
+  return [
+    span(node.name, 'bold'),
+    span(node.label === undefined ? '' : ` (${node.label})`, node.problem === undefined ? 'dim' : 'fatal'),
+    span(basename(name) === name ? '' : `  ${name}`, 'dim'),
+  ];
 }
 
 /** Formats `, in 3 to 9`. Empty if a filter hides entries, because the rows then do not show what was checked. */

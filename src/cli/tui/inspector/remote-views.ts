@@ -3,8 +3,10 @@
 import { requirePresent } from '../../../lib/assert.ts';
 import type { MirroredMember } from '../../../operate/staging/mirrored-member.ts';
 import type { ServerFlags } from '../../cluster/cluster-flags.ts';
+import { FollowedNode } from '../../log/followed-node.ts';
 import { LiveLog } from '../../log/live-log.ts';
 import { createRemoteTable, locateMemberLog, openMemberLogs } from '../../log/member-logs.ts';
+import { fetchMemberState } from '../../log/node-state.ts';
 import { type InspectorExit, runInspector } from './run-inspector.ts';
 import { runTable, type ViewOptions } from './table/run-table.ts';
 
@@ -27,7 +29,8 @@ export async function inspectMembers(
   onOpen?.();
   const inspectOne = async (chosen: MirroredMember | undefined, view: ViewOptions) => {
     const member = requirePresent(chosen, 'the selected member');
-    const live = new LiveLog(member);
+    const node = new FollowedNode(member.name, (stop) => fetchMemberState(cluster.target, member.id, stop));
+    const live = new LiveLog(member, node);
     const sourceFlags = { server: flags.server?.join(','), tls: flags.tls?.join(',') };
     const log = await locateMemberLog(member);
     return await runInspector({ ...log, ...view, live, sourceFlags, memberNames: cluster.names });

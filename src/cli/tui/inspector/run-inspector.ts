@@ -16,6 +16,7 @@ import { sleep } from '../../../lib/sys/sleep.ts';
 import type { SuggestedFlags } from '../../../lib/text/suggestion.ts';
 import type { MachineType } from '../../../raft/create-machine.ts';
 import { parseTime } from '../../flags/time-flag.ts';
+import { type FollowedNode, findLocalNode } from '../../log/followed-node.ts';
 import type { LiveLog } from '../../log/live-log.ts';
 import { loadMemberNames } from '../../log/member-names.ts';
 import { copyToClipboard, getTerminalSize } from '../screen/full-screen.ts';
@@ -82,6 +83,7 @@ export async function runInspector(request: InspectRequest): Promise<InspectorEx
 
 class Inspector {
   readonly #request: InspectRequest;
+  #node: FollowedNode | undefined;
   readonly #indexer: Indexer;
   readonly #kvStateLoader: KvStateLoader;
   readonly #effectLoader: EntryEffectLoader;
@@ -156,6 +158,7 @@ class Inspector {
       });
     } finally {
       this.#abortController.abort();
+      this.#node?.[Symbol.dispose]();
       this.#searches.sync(undefined);
       this.#timeMessage(undefined);
       this.#filter.close();
@@ -168,6 +171,7 @@ class Inspector {
     const { signal } = this.#abortController;
     const { live, clusterDir, selection } = this.#request;
     live?.follow(signal);
+    this.#node = live?.node ?? (await findLocalNode(this.#request.location));
     await loadMemberNames(this.#request.location, clusterDir, this.#indexer.rows.members);
     void live?.warning?.then((message) => {
       if (message && !signal.aborted) this.#dispatch({ type: 'message-shown', message });
@@ -190,17 +194,26 @@ class Inspector {
       this.#isContentStale = true;
       if (!signal.aborted) await this.#handleEvent({ type: 'names-loaded' });
     };
+    let hasFollowed = this.#request.isFollowing;
     const update: Indexer['update'] = async (options) => {
+      // Merely browsing a log contacts no node.
+      hasFollowed ||= this.#state.isFollowing;
+      if (hasFollowed) this.#node?.poll();
       // `--grep` sees each entry once, so it needs the name of a new node beforehand.
       if (selection?.members) await loadMemberNames(this.#indexer.location, clusterDir, selection.members);
       // Read first, so that the rows are never older than the screen says.
       const backlog = live?.backlog;
       const isChanged = await this.#indexer.update(options);
-      if (isDeepStrictEqual(backlog, this.#state.backlog)) return isChanged || live?.status !== this.#drawnStatus;
+      if (isDeepStrictEqual(backlog, this.#state.backlog)) return isChanged || this.#status !== this.#drawnStatus;
       this.#state = { ...this.#state, backlog };
       return true;
     };
     await keepIndexed({ update }, onEvent, { signal });
+  }
+
+  /** Changes whenever there is news to draw that is not in the log. */
+  get #status(): string {
+    return [this.#request.live?.status, this.#node?.label].join();
   }
 
   #handleResize(): void {
@@ -225,6 +238,7 @@ class Inspector {
       ...this.#screenContent,
       log,
       name,
+      node: this.#node,
       selectionLabel,
       kvState: this.#kvStateLoader.getKvState(unfilteredState),
       ...this.#effectLoader.load(unfilteredState, this.#screenContent.bytes, this.#screenContent.rowContents),
@@ -308,7 +322,7 @@ class Inspector {
     const view = this.#buildView(data);
     if (!isDeepStrictEqual(view, this.#drawnView)) this.#screen.canvas.draw(renderInspectorScreen(view));
     this.#drawnView = view;
-    this.#drawnStatus = this.#request.live?.status;
+    this.#drawnStatus = this.#status;
   }
 
   /** Finds the first row at or after a time. Retries while rows are still loading. */

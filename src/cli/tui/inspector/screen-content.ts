@@ -11,6 +11,7 @@ import {
 import type { RowLookup } from '../../../inspect/log/index/row-index.ts';
 import type { EntryOrigins } from '../../../inspect/tools/history/key-history-loader.ts';
 import { EXCERPT_BYTES_MAX } from '../../../lib/limits.ts';
+import type { FollowedNode } from '../../log/followed-node.ts';
 import type { EntryEffect } from './history-loader.ts';
 import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 import { findRow, isSameRow } from './list-view.ts';
@@ -60,6 +61,7 @@ export interface InspectorData extends ScreenContent {
   readonly origins?: EntryOrigins | undefined;
   /** The name of the log, for the title. */
   readonly name: string;
+  readonly node?: FollowedNode | undefined;
   /** A description of the command-line flags that select entries; undefined if there are none. */
   readonly selectionLabel: SelectionLabel | undefined;
 }
