@@ -45,7 +45,7 @@ function suggestResize(
     return suggest(
       'cluster add',
       [{ n: nodesToAdd, dir: omitDefaultDir(dir) }],
-      `adds ${pluralize(nodesToAdd, 'node')} once it is running`,
+      `adds ${pluralize(nodesToAdd, 'node')}`,
     );
   const getPosition = ({ id }: MemberStatus) => nodes.findIndex((node) => node.id === id);
   // Keep the voters that answer, so that the smaller cluster has a quorum.
@@ -56,7 +56,7 @@ function suggestResize(
   return suggest(
     surplus.every((member) => getPosition(member) >= 0) ? 'cluster remove' : 'config remove',
     [...names, { dir: omitDefaultDir(dir) }],
-    `removes ${pluralize(names.length, 'node')} once it is running`,
+    `removes ${pluralize(names.length, 'node')}`,
   );
 }
 

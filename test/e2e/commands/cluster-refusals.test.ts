@@ -78,7 +78,7 @@ describe('a cluster of three', () => {
       stderr: [
         `-n 5 was ignored: ${dir} already has a cluster with 3 nodes.`,
         `  raft cluster add -n 2 --dir ${dir}`,
-        '    # adds 2 nodes once it is running',
+        '    # adds 2 nodes',
         `  raft cluster up -n 5 --base-port 0 --dir ${dir}-2`,
         '    # starts another cluster',
         '',
