@@ -15,7 +15,7 @@ describe('the README', () => {
   it('shows the six main commands before it names another system', () => {
     const blocks = blocksOf(README.slice(0, README.search(/etcd|Consul|Nomad|Vault|Kubernetes/)));
     expect(blocks.map(({ text }) => text).join('')).toMatch(
-      /raft cluster up.*raft command.*raft config set.*raft top.*raft log inspect.*raft node run/s,
+      /raft cluster up.*raft command.*raft top.*raft config set.*raft log inspect.*raft node run/s,
     );
   });
 
