@@ -40,6 +40,7 @@ export interface BenchmarkResult {
   readonly reads: number;
   /** The number of error responses, by HTTP status. Status 0 means that the connection closed. */
   readonly errors: Readonly<Record<string, number>>;
+  /** The length of the run, without `finalGapMs`. */
   readonly seconds: number;
   /** The longest time in which requests waited or failed, and none succeeded. */
   readonly longestGapMs: number;
@@ -150,14 +151,16 @@ export async function runBenchmark(
     for (const connection of openConnections) connection.close();
     await following;
   }
-  const seconds = (performance.now() - startedAtMs) / 1000;
+  const endedAtMs = performance.now();
+  const gapSummary = gaps.summarize(endedAtMs);
+  const seconds = (endedAtMs - (gapSummary.finalGapMs ?? 0) - startedAtMs) / 1000;
   if (counts.writes + counts.reads === 0) throw createAllFailedError(errors);
   const histogram = buckets.filter(({ count }) => count > 0);
   return {
     ...counts,
     errors,
     seconds,
-    ...gaps.summarize(performance.now()),
+    ...gapSummary,
     latency: summarizeLatencies(latencies),
     histogram,
   };
