@@ -90,9 +90,14 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
     const { cluster, origin, isRunning } = await setUpCluster(flags, this.note, this);
     const printReady = async (ready: ReadyCluster, changed = true) => {
       const { dir, nodes } = await readLocalClusterStatus(cluster, cluster.nodes);
-      // A node that has only now learned of its removal is still running.
-      const removedIds = cluster.nodes.filter((node) => isRemovedNode(node, ready.leader)).map(({ id }) => id);
-      const status = { dir, nodes: nodes.map((row) => ({ ...row, removed: removedIds.includes(row.id) })) };
+      // A node that has only now learned of its removal is still running. So is one that has yet to join.
+      const removedIds = cluster.nodes
+        .filter((node) => node.joins === null && isRemovedNode(node, ready.leader))
+        .map(({ id }) => id);
+      const status = {
+        dir,
+        nodes: nodes.map((row) => ({ ...row, removed: row.removed || removedIds.includes(row.id) })),
+      };
       const absent = [...nodes.filter(({ state }) => state !== 'running'), ...ready.notFollowing];
       const layout = { count: flags.nodes, basePort: flags['base-port'] };
       this.note(describeIgnoredFlags(cluster, layout, ready.leader.members, absent));

@@ -39,7 +39,9 @@ export async function startCluster(
     const ready = await waitForLeader(cluster, children, { ...options, onFailure: (error) => failures.push(error) });
     await markEstablished(cluster);
     for (const failure of failures.splice(0)) {
-      if (failure instanceof EarlyExitError && isRemovedNode(failure.node, ready.leader)) continue;
+      // A node that joins is no member yet either, and its failure matters.
+      if (failure instanceof EarlyExitError && failure.node.joins === null && isRemovedNode(failure.node, ready.leader))
+        continue;
       options.onFailure(await addAdvice(cluster, failure));
     }
     await options.onReady(ready);
