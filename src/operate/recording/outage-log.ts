@@ -37,7 +37,9 @@ const EVENT_LAG_MS_MAX = 500;
 export class OutageLog {
   readonly intervalMs: number;
   #polls: ClusterOverview[];
-  #events: readonly ClusterEvent[];
+  readonly #recorded: readonly ClusterOverview[];
+  /** The events of the polls that were added. */
+  #events: readonly ClusterEvent[] = [];
   /** The final results up to `toMs`, whose polls need not be kept. */
   #settled: (Spans & { readonly toMs: number }) | undefined;
   #cachedSpans: Spans | undefined;
@@ -45,14 +47,14 @@ export class OutageLog {
   constructor(intervalMs: number, recorded: readonly ClusterOverview[] = []) {
     this.intervalMs = intervalMs;
     this.#polls = [...recorded];
-    this.#events = recorded.reduce(mergeEvents, []);
+    this.#recorded = recorded;
   }
 
   add(overview: ClusterOverview): void {
     // If the clock was set back, later outages must not be taken for settled ones.
     if (this.#settled && overview.atMs < this.#settled.toMs) [this.#settled, this.#polls] = [undefined, []];
     this.#polls.push(overview);
-    this.#events = mergeEvents(this.#events, overview);
+    this.#events = mergeEvents(overview, [this.#events]);
     this.#cachedSpans = undefined;
     if (this.#polls.length < 3 * CONTEXT_POLLS) return;
     const toMs = (this.#polls.at(-CONTEXT_POLLS) ?? overview).atMs;
@@ -64,13 +66,15 @@ export class OutageLog {
   /** Returns what had happened by the time of `overview`, which is in the past on a frozen screen or in a replay. */
   read(overview: ClusterOverview) {
     this.#cachedSpans ??= this.#findSpans(overview);
-    const events = mergeEvents(this.#events, overview);
+    const played = this.#recorded.filter(({ atMs }) => atMs < overview.atMs).map((poll) => poll.events);
+    const events = mergeEvents(overview, [this.#events, ...played.reverse()]);
+    const allElections = events.filter((event) => isKind(event, 'elected'));
     const unknownSpans = clipSpans(this.#cachedSpans.unknown, 0, overview.atMs);
     const outages = clipSpans(this.#cachedSpans.refused, 0, overview.atMs)
       .map(({ fromMs, toMs, isLowerBound }): Outage => {
         const isOngoing = toMs === overview.atMs && !overview.canWrite;
         const touches = (span: TimeSpan) => span.fromMs <= toMs && span.toMs >= fromMs;
-        const elections = events.filter((event) => isKind(event, 'elected') && event.atMs > fromMs);
+        const elections = allElections.filter(({ atMs }) => atMs > fromMs);
         return {
           fromMs,
           toMs,
@@ -104,12 +108,20 @@ function clipSpans(spans: readonly OutageSpan[], fromMs: number, toMs: number): 
     .map((span) => ({ ...span, fromMs: Math.max(span.fromMs, fromMs), toMs: Math.min(span.toMs, toMs) }));
 }
 
-/** An overview has only the latest events, and may have revised them. Older ones come from `known`. Newest first. */
-function mergeEvents(known: readonly ClusterEvent[], { events, atMs }: ClusterOverview): readonly ClusterEvent[] {
-  const oldestAtMs = events.at(-1)?.atMs ?? atMs;
+/** An overview has only the latest events, and may have revised them. Older ones come from `earlier`. Newest first. */
+function mergeEvents(
+  { events, atMs }: ClusterOverview,
+  earlier: readonly (readonly ClusterEvent[])[],
+): readonly ClusterEvent[] {
+  const merged = [...events];
   const keys = new Set(events.map(getEventKey));
-  const older = known.filter((event) => event.atMs < oldestAtMs && !keys.has(getEventKey(event)));
-  return [...events, ...older].slice(0, ITEMS_MAX);
+  for (const known of earlier) {
+    const oldestAtMs = merged.at(-1)?.atMs ?? atMs;
+    const older = known.filter((event) => event.atMs < oldestAtMs && !keys.has(getEventKey(event)));
+    for (const event of older) keys.add(getEventKey(event));
+    if (merged.push(...older) >= ITEMS_MAX) break;
+  }
+  return merged.slice(0, ITEMS_MAX);
 }
 
 /** Finds the outages that began before the first poll, from the events that the nodes still have. */
@@ -152,8 +164,12 @@ function findEventBefore(
   const nearest = events
     .filter((event) => getLeadMs(event) >= -lagMsMax && getLeadMs(event) <= intervalMs + ELECTION_MS_MAX)
     .sort((a, b) => Math.abs(getLeadMs(a)) - Math.abs(getLeadMs(b)));
+  const isUnexplainedStall = (event: ClusterEvent) =>
+    isKind(event, 'stalled') && !nearest.some(({ node, state }) => node === event.node && state === 'paused');
   return (
-    nearest.find((event) => isKind(event, 'failed', 'fault', 'stalled', 'transferred', 'configuration')) ??
+    nearest.find(
+      (event) => isKind(event, 'failed', 'fault', 'transferred', 'configuration') || isUnexplainedStall(event),
+    ) ??
     nearest.find((event) => !isKind(event, 'elected')) ??
     events.findLast((event) => isKind(event, 'leaderless') && event.atMs >= span.fromMs && event.atMs <= span.toMs)
   );

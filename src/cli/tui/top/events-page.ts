@@ -20,7 +20,19 @@ interface Item {
   readonly rows: readonly Span[];
 }
 
-export function buildEventsPage(state: TopState, overview: ClusterOverview): PageText & { readonly title: string } {
+type EventsPage = PageText & { readonly title: string };
+
+/** A long page takes too much time to build again for each key that scrolls it. */
+let cache: { readonly inputs: readonly unknown[]; readonly page: EventsPage } | undefined;
+
+export function buildEventsPage(state: TopState, overview: ClusterOverview): EventsPage {
+  const inputs = [overview, state.outageLog, state.filter, state.size.columns];
+  if (cache === undefined || cache.inputs.some((input, i) => input !== inputs[i]))
+    cache = { inputs, page: renderEventsPage(state, overview) };
+  return cache.page;
+}
+
+function renderEventsPage(state: TopState, overview: ClusterOverview): EventsPage {
   const { filter, outageLog = new OutageLog(1_000, [overview]) } = state;
   const { events, outages, unknownSpans } = outageLog.read(overview);
   const items: readonly Item[] = [
