@@ -5,6 +5,7 @@ import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/over
 import {
   CONTACT_TIMEOUT_MS,
   classifyPhase,
+  findLeaderContactAtMs,
   isResponsivePhase,
   type Phase,
   type PhasePeriod,
@@ -340,6 +341,7 @@ function moveStarts(periods: readonly PhasePeriod[], findStart: FindStart): read
 interface Sample {
   readonly atMs: number;
   readonly node: NodeOverview;
+  readonly heardAtMs: number | null;
 }
 
 /** Lists what each poll during a period saw of a lane's node. */
@@ -348,11 +350,12 @@ function listSamples(period: TimeSpan, lane: Lane, listPolls: ListPolls): readon
     .filter(({ atMs }) => isWithin(atMs, period))
     .flatMap((overview) => {
       const node = findLaneNode(overview, lane);
-      return node === undefined ? [] : [{ atMs: overview.atMs, node }];
+      return node === undefined
+        ? []
+        : [{ atMs: overview.atMs, node, heardAtMs: findLeaderContactAtMs(node, overview) }];
     });
 }
 
 function findLastHeardAtMs(samples: readonly Sample[]): number | undefined {
-  const sample = samples.find(({ node }) => node.lastContactMs !== null);
-  return sample && sample.atMs - (sample.node.lastContactMs ?? 0);
+  return samples.find(({ heardAtMs }) => heardAtMs !== null)?.heardAtMs ?? undefined;
 }

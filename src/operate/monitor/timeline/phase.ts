@@ -49,7 +49,7 @@ export function isResponsivePhase(phase: Phase): boolean {
 export function findNodeStateSinceMs(node: NodeOverview, overview: ClusterOverview): number | null {
   const { atMs, leaderForMs } = overview;
   const phase = classifyPhase(node, overview);
-  const lastHeardAtMs = node.lastContactMs === null ? null : atMs - node.lastContactMs;
+  const lastHeardAtMs = findLeaderContactAtMs(node, overview);
   // Assume that an unresponsive node exited, or was partitioned, right after it was last heard from.
   if (!isResponsivePhase(phase)) return maxOrNull(lastHeardAtMs, node.answeredAtMs ?? node.lastHeardAtMs ?? null);
   const leaderElectedAtMs = leaderForMs === null ? null : atMs - leaderForMs;
@@ -63,6 +63,13 @@ export function findNodeStateSinceMs(node: NodeOverview, overview: ClusterOvervi
   return (
     overview.events.findLast((event) => isKind(event, 'elected') && event.atMs > lastPhaseEvent.atMs)?.atMs ?? null
   );
+}
+
+/** Counts back from the leader's answer, because a poll that waits for a paused node ends much later. */
+export function findLeaderContactAtMs({ lastContactMs }: NodeOverview, overview: ClusterOverview): number | null {
+  if (lastContactMs === null) return null;
+  const leader = overview.nodes.find(({ id, reachable }) => id === overview.leader && reachable);
+  return (leader?.answeredAtMs ?? overview.atMs) - lastContactMs;
 }
 
 function isPhaseChange(event: ClusterEvent): boolean {

@@ -24,18 +24,28 @@ function showOutages(polls: readonly ClusterOverview[], intervalMs = 1_000): str
   return lines.map((each) => toPlainText(each.slice(1)).replace(/, from .*/, '')).join('\n');
 }
 
+function readFixture(name: string) {
+  const path = join(temporaryDirectory(), 'recording');
+  writeFileSync(path, gunzipSync(readFileSync(join(FIXTURES, name))));
+  return readRecording(path);
+}
+
 function buildEvent(agoMs: number, node: string, rest: Partial<ClusterEvent>): ClusterEvent {
   return { atMs: HEALTHY.atMs - agoMs, node, type: 'role', message: 'lost contact', ...rest };
 }
 
 it.each(readdirSync(FIXTURES).filter((name) => name.endsWith('.gz')))('lists the outages of %s', async (name) => {
-  const path = join(temporaryDirectory(), 'recording');
-  writeFileSync(path, gunzipSync(readFileSync(join(FIXTURES, name))));
-  const { header, overviews } = await readRecording(path);
+  const { header, overviews } = await readFixture(name);
   expect(showOutages(overviews, header.intervalMs)).toMatchSnapshot();
   const replay = new OutageLog(header.intervalMs, overviews);
   for (const overview of overviews)
     for (const { toMs } of replay.read(overview).outages) expect(toMs).toBeLessThanOrEqual(overview.atMs);
+});
+
+it('lists the outage of a leader that is still paused, although each poll waits for it', async () => {
+  const { overviews } = await readFixture('leader-paused.ndjson.gz');
+  const pausedAt = overviews.findIndex(({ nodes }) => nodes.some(({ state }) => state === 'paused'));
+  expect(showOutages(overviews.slice(0, pausedAt + 3))).toMatch(/^Outage: no writes for about 0\.[34] s/);
 });
 
 it('finds an outage from before the first poll only if the events show one', () => {
@@ -62,6 +72,15 @@ it('keeps a lasting outage in one piece, and invents none, when old polls are dr
     /^Outage, ongoing: no writes for at least 5 min.*\n.*\n.*none yet$/,
   );
   expect(showOutages(repeat(HEALTHY))).toBe('');
+});
+
+it('has the early events of a recording that has more than a page can hold', () => {
+  const polls = Array.from({ length: 1_200 }, (_, i) => ({
+    ...HEALTHY,
+    atMs: HEALTHY.atMs + i * 1_000,
+    events: [buildEvent(-i * 1_000, 'node2', { type: 'other' })],
+  }));
+  expect(new OutageLog(1_000, polls).read(polls[99] ?? HEALTHY).events).toHaveLength(100);
 });
 
 it('scrolls and filters, and acts on no node', () => {
