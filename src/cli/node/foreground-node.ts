@@ -16,7 +16,12 @@ import { rotateOutputIfFull } from '../../operate/local/output.ts';
 import { LostDirectoryError } from '../../raft/storage/identity.ts';
 import { loadOptionalMachine } from '../flags/machine-flag.ts';
 import { planNodeRun, type RunFlags, toNodeFlags } from './run-plan.ts';
-import { listJoinFlags, OTHER_FLAGS_REASON, suggestRejoinCommand, suggestReplacement } from './suggest-start.ts';
+import {
+  OTHER_FLAGS_REASON,
+  suggestJoinWithSettings,
+  suggestRejoinCommand,
+  suggestReplacement,
+} from './suggest-start.ts';
 import { checkTlsMismatch } from './tls-mismatch.ts';
 
 const STDOUT_FD = 1;
@@ -107,7 +112,7 @@ async function requireNodeFiles(dataDir: string, flags: RunFlags): Promise<void>
     suggestions: [
       'Check that this is the right directory, and that its disk is mounted. If the data is lost:',
       suggest('config remove', [flags.id ?? 'ID'], 'on another node'),
-      suggest('node run', listJoinFlags(toNodeFlags(flags, undefined), flags, server), OTHER_FLAGS_REASON),
+      suggestJoinWithSettings(toNodeFlags(flags, undefined), flags, server, OTHER_FLAGS_REASON),
     ],
   });
 }

@@ -53,22 +53,18 @@ export function suggestReplacement(settings: NodeFlags, flags: RunFlags): readon
   return [
     'Check that its disk is mounted. If the data is gone, and the other nodes have a leader, remove this one if it is still a member, and let it join:',
     suggest('config remove', [id, { server, tls }], 'on another node'),
-    suggest(
-      'node run',
-      listJoinFlags(settings, flags, server),
-      'in a service, --join replaces --peers and --established',
-    ),
+    suggestJoinWithSettings(settings, flags, server, 'in a service, --join replaces --peers and --established'),
     `If they have no leader: ${suggest('status', [{ server, tls }])}`,
   ];
 }
 
-/** Returns the flags with which a node joins through `server`, and keeps its settings. Defaults are left out. */
-export function listJoinFlags(settings: NodeFlags, flags: RunFlags, server: string): readonly SuggestedFlags[] {
+/** Returns the command with which a node joins through `server`, and keeps its settings. Defaults are left out. */
+export function suggestJoinWithSettings(settings: NodeFlags, flags: RunFlags, server: string, reason: string): string {
   const defaultMs = DEFAULT_TIMING.electionTimeoutMsMin;
   const { id = 'ID', name, listen, tls, allowedHosts, electionTimeoutMs = defaultMs, heartbeatMs } = settings;
   const part = settings.join?.part;
   const flagsBySetting: EverySetting<never, SuggestedFlags> = {
-    id: { id, 'data-dir': resolve(flags['data-dir']) },
+    id: { id },
     listen: { listen: listen === undefined ? 'HOST:PORT' : formatListenAddress(listen) },
     advertise: { advertise: settings.advertise },
     name: { name: name !== `node-${id}` && name },
@@ -84,7 +80,8 @@ export function listJoinFlags(settings: NodeFlags, flags: RunFlags, server: stri
     join: { join: server, learner: part === 'learner', standby: part === 'none' },
   };
   const unsavedFlags = { 'keep-damaged': flags['keep-damaged'], 'no-quick-http': flags['no-quick-http'] };
-  return [...Object.values(flagsBySetting), unsavedFlags];
+  const kept: SuggestedFlags = Object.assign({}, ...Object.values(flagsBySetting), unsavedFlags);
+  return suggest('node run', [{ id, 'data-dir': resolve(flags['data-dir']), ...kept }], reason);
 }
 
 /** Returns the command with which a node without data joins a cluster. The user fills in the placeholders. */

@@ -167,7 +167,7 @@ async function assertNoNodeRunning(
         : [`Upgrade it node by node: ${suggest('cluster restart', [{ machine: machineFile }])}`]),
       Object.keys(changedFlags).length === 0
         ? `Stop it: ${suggest('cluster down')}`
-        : `To change its settings: ${suggest('cluster down')} && ${suggest('cluster up', [changedFlags])}`,
+        : `To change its settings: ${suggest('cluster down')} && ${suggest('cluster up', [{ ...changedFlags }])}`,
     ],
   });
 }
