@@ -25,7 +25,7 @@ function callsIn(line: string): readonly string[] {
     const call = part
       .trim()
       .replace(/ +#.*$/, '')
-      .replace(/ +[<>].*$/, '');
+      .replace(/ +([<>].*|&)$/, '');
     return CALL.test(call) ? [expandAlias(call.replace(CALL, '').split(' ')).join(' ')] : [];
   });
 }

@@ -39,7 +39,7 @@ it('keeps the names of dead nodes, also of one that the user gave by another add
 
 it('keeps the events of another system, and tells an outage once', async () => {
   const [first, ...others] = HEALTHY.nodes;
-  const away = first && { ...first, state: 'silent' as const, answeredAtMs: HEALTHY.atMs };
+  const away = first && { ...first, state: 'silent' as const, reachable: false, answeredAtMs: HEALTHY.atMs };
   const elected = {
     atMs: HEALTHY.atMs,
     node: 'node2',
