@@ -18,7 +18,7 @@ it('a node of a local cluster that has lost its data rejoins with one command', 
   rmSync(dataDir, { recursive: true });
   expect(await cluster.run('cluster', 'start', 'node3')).toMatchObject({
     code: 65,
-    stderr: expect.stringMatching(/is mounted.*\n +raft node rejoin node3 /),
+    stderr: expect.stringMatching(/is mounted.*\n +If its data is gone:\n +raft node rejoin node3 /),
   });
 
   // On a host, an empty directory does not show whose it was.
