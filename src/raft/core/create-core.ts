@@ -5,6 +5,7 @@ import type { SnapshotInfo } from '../model/snapshot.ts';
 import type { HardState } from './effects.ts';
 import { createLog, getLastTerm, type TermRun } from './log.ts';
 import type { LoggedConfiguration } from './quorum.ts';
+import { createLeaderHealth } from './sick-leader.ts';
 import { type CoreOptions, type CoreState, isSelfMember, resetElectionTimer } from './state.ts';
 
 /** The durable state that a core starts from. */
@@ -83,6 +84,7 @@ export function createCore(options: CoreOptions, restored: RestoredCoreState): C
     ballot: null,
     peers: new Map(),
     quorumGraceUntilMs: 0,
+    health: createLeaderHealth(),
     termStartIndex: INDEX_ZERO,
     proposals: [],
     pendingProposalBytes: 0,

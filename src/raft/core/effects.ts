@@ -87,7 +87,7 @@ export type Outcome =
   | { readonly type: 'transferRejected'; readonly transferId: number; readonly reason: TransferRejectReason }
   | { readonly type: 'committed'; readonly proposalId: number; readonly index: LogIndex; readonly term: Term }
   | { readonly type: 'rejected'; readonly proposalId: number; readonly reason: RejectReason }
-  /** The command may still be committed: the node lost contact with a majority after it had appended the entry. */
+  /** The command may still be committed: the node stepped down after it had appended the entry. */
   | { readonly type: 'unknown'; readonly proposalId: number }
   /** The read may be served once the state machine has applied `readIndex`. */
   | { readonly type: 'readReady'; readonly readId: number; readonly readIndex: LogIndex }
@@ -144,7 +144,13 @@ export interface LogConflict {
 }
 
 /** A `conflict` repeats with each request that shows it. `CoreEvent` is a released type, so it cannot grow. */
-export type StepEvent = CoreEvent | { readonly type: 'conflict'; readonly conflict: LogConflict };
+export type StepEvent =
+  | CoreEvent
+  | { readonly type: 'conflict'; readonly conflict: LogConflict }
+  | { readonly type: 'sickLeaderStays'; readonly reason: string; readonly obstacle: string };
+
+/** How a leader holds the cluster back although its heartbeats arrive. */
+export type LeaderSickness = 'disk-stalled' | 'disk-slow' | 'entries-lost';
 
 /** An event that the runtime logs. Some events also require an action. */
 export type CoreEvent =
@@ -156,6 +162,8 @@ export type CoreEvent =
       readonly reason: string;
       /** Set if a leader steps down during a transfer: the node that it has asked to campaign. */
       readonly transferTarget?: NodeId;
+      /** Set if a leader has handed over of its own accord. */
+      readonly sickness?: LeaderSickness;
       /** Set if the node becomes leader: the nodes whose votes it has counted, including itself. */
       readonly votes?: readonly NodeId[];
     }

@@ -11,6 +11,7 @@ export type Input =
    * - `unapplied`: number of committed entries that the state machine has not applied; 0 by default.
    * - `spareBytes`: disk space available for entries; infinite by default.
    * - `hasLostFiles`: whether files that a restart needs are gone; false by default.
+   * - `lateMs`, `isSavingSnapshot`, `hasDiverged`: see `LeaderHealth`; 0 and false by default.
    * - `wallMs`: Unix time in milliseconds, to timestamp the entries of a new leader; 0 by default.
    */
   | {
@@ -19,6 +20,9 @@ export type Input =
       readonly unapplied?: number;
       readonly spareBytes?: number;
       readonly hasLostFiles?: boolean;
+      readonly lateMs?: number;
+      readonly isSavingSnapshot?: boolean;
+      readonly hasDiverged?: boolean;
       readonly wallMs?: number;
     }
   /**

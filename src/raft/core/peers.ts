@@ -76,6 +76,8 @@ function createPeerProgress(state: CoreState): PeerProgress {
     contactMs: null,
     roundTripMs: Number.POSITIVE_INFINITY,
     lastWrite: null,
+    losingSinceMs: null,
+    lastLossMs: 0,
     lastSentMs: Number.NEGATIVE_INFINITY,
     pausedUntilMs: 0,
     readingSinceMs: null,

@@ -34,6 +34,7 @@ export function receiveFollowerResponse(
   // Use the time of sending: the peer is only known to have followed this leader at some point after it.
   progress.contactMs = Math.max(progress.contactMs ?? request.sentAtMs, request.sentAtMs);
   progress.roundTripMs = state.nowMs - request.sentAtMs;
+  if (request.bytes > 0) progress.losingSinceMs = null;
   updateFlowControl(
     progress.flow,
     { ...request, bytes: countDeliveredBytes(response, progress, request) },
@@ -79,6 +80,7 @@ function countDeliveredBytes(
 function recordAcknowledgement(state: CoreState, progress: PeerProgress, request: InFlightRequest): void {
   if (request.lastIndex > progress.matchIndex) {
     progress.matchIndex = request.lastIndex;
+    progress.losingSinceMs = null;
     if (request.bytes > 0) progress.lastWrite = { atMs: state.nowMs, tookMs: state.nowMs - request.sentAtMs };
     if (progress.snapshot !== null) progress.snapshot.progressMs = state.nowMs;
   }

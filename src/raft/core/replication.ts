@@ -11,6 +11,7 @@ import { captureDeliveryBaseline, computeSendableBytes, restartFlowMeasurement }
 import { getTermAt, getWindowBatch, isInWindow } from './log.ts';
 import { hasRecentContact } from './peers.ts';
 import { isQuorum, isVoter } from './quorum.ts';
+import { recordLostRequest } from './sick-leader.ts';
 import { allocateRequestId, type CoreState, type InFlightRequest, type PeerProgress } from './state.ts';
 
 /** Keeps heartbeats to a hung peer from accumulating. Requests with entries are limited separately. */
@@ -146,6 +147,7 @@ export function receiveLostRequest(draft: Draft, peer: NodeId, requestId: number
   const request = progress?.flights.get(requestId);
   if (progress === undefined || request === undefined) return;
   progress.flights.delete(requestId);
+  recordLostRequest(draft.state, progress, request);
   retryLater(draft.state, progress, request);
 }
 

@@ -4,11 +4,12 @@ import { logIndex, type NodeId, type Term, term } from '../model/brands.ts';
 import { encodePayload } from '../model/entry.ts';
 import { advanceCommitIndex } from './commit.ts';
 import { appendEntries, type Draft, getNextPersistSequence } from './draft.ts';
-import type { Role } from './effects.ts';
+import type { LeaderSickness, Role } from './effects.ts';
 import { abandonMembershipChange, abandonProposals, rejectReads } from './outcomes.ts';
 import { resetPeers } from './peers.ts';
 import { replicateToAll } from './replication.ts';
-import { getElectionBackoff, isSelfMember, resetElectionTimer, resetPreVoteTimer } from './state.ts';
+import { describeSickness } from './sick-leader.ts';
+import { type CoreState, getElectionBackoff, isSelfMember, resetElectionTimer, resetPreVoteTimer } from './state.ts';
 import { abortTransfer, completeTransfer, rejectHeldProposals } from './transfer.ts';
 
 /** Why a node became a follower. The reason determines what happens to pending proposals. */
@@ -18,6 +19,7 @@ export type StepDownReason =
   | 'voted-for-another'
   | 'quorum-lost'
   | 'disk-stalled'
+  | 'entries-lost'
   | 'outdated'
   | 'removed';
 
@@ -33,7 +35,8 @@ export function becomeFollower(draft: Draft, newTerm: Term, leaderId: NodeId | n
     state.termLeaderId = null;
     draft.hardStateChanged = true;
   }
-  if (state.role !== 'follower') enterRole(draft, 'follower', describeStepDown(reason));
+  const sickness = wasLeader ? findSickness(state, reason) : undefined;
+  if (state.role !== 'follower') enterRole(draft, 'follower', describeStepDown(sickness ?? reason), sickness);
   if (leaderId !== state.leaderId) {
     state.leaderId = leaderId;
     state.termLeaderId ??= leaderId;
@@ -52,9 +55,16 @@ export function becomeFollower(draft: Draft, newTerm: Term, leaderId: NodeId | n
   rejectHeldProposals(draft);
   abandonMembershipChange(draft);
   // Proposals normally stay pending, because this node learns their outcome from the new leader. It may never do so
-  // if it has lost its quorum or left the cluster. (`'removed'` also covers a leader that stays on as a learner.)
+  // if it is cut off, cannot store entries, or has left the cluster. (`'removed'` also covers a leader that stays on as
+  // a learner.)
   const wasRemoved = reason === 'removed' && !isSelfMember(state, state.configuration);
-  if (reason === 'quorum-lost' || wasRemoved) abandonProposals(draft);
+  if (reason === 'quorum-lost' || reason === 'entries-lost' || reason === 'disk-stalled' || wasRemoved)
+    abandonProposals(draft);
+}
+
+function findSickness({ transfer }: CoreState, reason: StepDownReason): LeaderSickness | undefined {
+  if (reason === 'disk-stalled' || reason === 'entries-lost') return reason;
+  return reason === 'newer-term' && transfer?.transferId === null && transfer.sentMs !== null ? 'disk-slow' : undefined;
 }
 
 /** Starts a pre-vote, which does not change any term (dissertation 9.6). */
@@ -122,6 +132,7 @@ export function becomeLeader(draft: Draft): void {
   state.expectsSuccessor = false;
   abortTransfer(draft);
   resetPeers(state);
+  state.health.diskWaitMs = 0;
   state.quorumGraceUntilMs = state.nowMs + getElectionBackoff(state) * state.options.electionTimeoutMsMax;
   state.termStartIndex = logIndex(state.log.lastIndex + 1);
   const noop = {
@@ -134,15 +145,16 @@ export function becomeLeader(draft: Draft): void {
   advanceCommitIndex(draft);
 }
 
-function enterRole(draft: Draft, role: Role, reason: string): void {
+function enterRole(draft: Draft, role: Role, reason: string, sickness?: LeaderSickness): void {
   const { role: previous, transfer, ballot, currentTerm } = draft.state;
   draft.state.role = role;
   const targetField = previous === 'leader' && transfer?.sentMs != null && { transferTarget: transfer.target };
   const votesField = role === 'leader' && ballot !== null && { votes: [...ballot.granted] };
-  draft.events.push({ type: 'role', role, previous, term: currentTerm, reason, ...targetField, ...votesField });
+  const details = { ...targetField, ...votesField, ...(sickness && { sickness }) };
+  draft.events.push({ type: 'role', role, previous, term: currentTerm, reason, ...details });
 }
 
-function describeStepDown(reason: StepDownReason): string {
+function describeStepDown(reason: StepDownReason | LeaderSickness): string {
   switch (reason) {
     case 'newer-term':
       return 'another node is in a newer term';
@@ -152,11 +164,11 @@ function describeStepDown(reason: StepDownReason): string {
       return 'it voted for another node';
     case 'quorum-lost':
       return 'it lost contact with a majority';
-    case 'disk-stalled':
-      return 'a disk write took too long';
     case 'outdated':
       return 'its data is outdated';
     case 'removed':
       return 'it is not a voter in the latest configuration';
+    default:
+      return describeSickness(reason);
   }
 }

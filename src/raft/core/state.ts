@@ -4,7 +4,7 @@ import { nextInteger, type Prng } from '../../lib/prng.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
 import { type Configuration, listAllMembers, type Member, type VoterGroups } from '../model/configuration.ts';
 import type { SnapshotInfo } from '../model/snapshot.ts';
-import type { Role } from './effects.ts';
+import type { LeaderSickness, Role } from './effects.ts';
 import type { DeliveryBaseline, FlowControl } from './flow-control.ts';
 import type { Proposal } from './inputs.ts';
 import type { CoreLog } from './log.ts';
@@ -100,6 +100,9 @@ export interface PeerProgress {
   roundTripMs: number;
   /** When the peer last acknowledged new data, and how long that took; null before the first time. */
   lastWrite: { readonly atMs: number; readonly tookMs: number } | null;
+  /** Since when requests with data have been lost although the peer responds; null once it has answered one. */
+  losingSinceMs: number | null;
+  lastLossMs: number;
   lastSentMs: number;
   /** Nothing is sent to the peer before this time, because a request was lost or made no progress. */
   pausedUntilMs: number;
@@ -157,12 +160,29 @@ export interface ReadRound {
 
 /** A leadership transfer in progress (dissertation 3.10). */
 export interface Transfer {
-  readonly transferId: number;
+  /** Null if no client asked for it: the leader hands over because its disk is slow. */
+  readonly transferId: number | null;
   readonly target: NodeId;
   /** The transfer fails at this time. */
   readonly deadlineMs: number;
   /** When TimeoutNow was last sent; null until the target has caught up. */
   sentMs: number | null;
+}
+
+/** What sick-leader.ts knows about this node. */
+export interface LeaderHealth {
+  /** How late the last timer fired. This and the next two are as of the last tick. */
+  lateMs: number;
+  isSavingSnapshot: boolean;
+  /** Whether this node knows that its state or log differs from another's. */
+  hasDiverged: boolean;
+  lastWriteEndMs: number;
+  /** How long committed entries have lately waited for this leader's disk. */
+  diskWaitMs: number;
+  /** The recent attempts to hand over. */
+  handOvers: { readonly sickness: LeaderSickness; readonly atMs: number }[];
+  /** The last term in which this node reported that it is sick, but stays. */
+  stayedInTerm: Term | null;
 }
 
 /** A disk write ("persist") that is not durable yet. Writes are numbered by `sequence`. */
@@ -277,6 +297,7 @@ export interface CoreState {
   readonly peers: Map<NodeId, PeerProgress>;
   /** Until this time, a just elected or resumed leader does not step down for lack of contact with a majority. */
   quorumGraceUntilMs: number;
+  readonly health: LeaderHealth;
   /** The index of the no-op entry that started this leader's term. */
   termStartIndex: LogIndex;
   /** The pending proposals, in log order. */

@@ -28,7 +28,7 @@ import { becomeFollower } from './roles.ts';
 import { installSnapshot, receiveSnapshotSaved, restartSnapshotTransfers } from './snapshots.ts';
 import type { CoreState } from './state.ts';
 import { receiveTick } from './tick.ts';
-import { receiveTransferRequest } from './transfer.ts';
+import { receiveTransferRequest, transferIfDiskIsSlow } from './transfer.ts';
 
 /** Processes one input, and returns what the runtime must do. No other code changes the state. */
 export function step(state: CoreState, input: Input): Effects {
@@ -46,6 +46,9 @@ function dispatch(draft: Draft, input: Input): void {
     case 'tick':
       draft.state.unapplied = input.unapplied ?? 0;
       draft.state.wallMs = input.wallMs ?? 0;
+      draft.state.health.lateMs = input.lateMs ?? 0;
+      draft.state.health.isSavingSnapshot = input.isSavingSnapshot ?? false;
+      draft.state.health.hasDiverged = input.hasDiverged ?? false;
       receiveDiskState(draft, input);
       return receiveTick(draft, input.elapsedMs);
     case 'receive':
@@ -161,6 +164,7 @@ function rejectRequest(draft: Draft, to: NodeId, requestId: number, request: Req
 /** Disk writes up to `sequence` are durable, so their entries and the candidate's own vote now count. */
 function receivePersisted(draft: Draft, sequence: number): void {
   const { state } = draft;
+  if (state.role === 'leader') transferIfDiskIsSlow(draft);
   for (;;) {
     const pendingPersist = state.pendingPersists[0];
     if (pendingPersist === undefined || pendingPersist.sequence > sequence) break;

@@ -1,7 +1,7 @@
 // Everything that a clock tick drives: election timeouts, heartbeats, request timeouts, and the leader's checks of
-// its quorum and its disk.
+// its quorum and its health.
 
-import { isLeaderDiskStalled, isWaitingForDisk } from './disk-timing.ts';
+import { isWaitingForDisk } from './disk-timing.ts';
 import type { Draft } from './draft.ts';
 import { campaign } from './election.ts';
 import { advanceMembershipChange } from './membership-change.ts';
@@ -9,6 +9,7 @@ import { dropUnresponsiveRemovedPeers, hasRecentContact } from './peers.ts';
 import { isQuorum } from './quorum.ts';
 import { computeHeartbeatDueMs, expireInFlightRequests, sendDueHeartbeats } from './replication.ts';
 import { becomeFollower } from './roles.ts';
+import { isLeaderDiskStalled, isLeaderLosingEntries, tryClaimHandOver } from './sick-leader.ts';
 import type { CoreState } from './state.ts';
 import { handOverLeadership, tickTransfer } from './transfer.ts';
 
@@ -62,6 +63,7 @@ function resumeAfterPause(state: CoreState, pausedMs: number): void {
   state.electionDeadlineMs += pausedMs;
   state.leaderlessSinceMs += pausedMs;
   state.quorumGraceUntilMs += pausedMs;
+  state.health.lastWriteEndMs += pausedMs;
   if (state.removalReportedMs !== null) state.removalReportedMs += pausedMs;
   if (state.ballot !== null) state.ballot.beganMs += pausedMs;
   for (const pendingPersist of state.pendingPersists) pendingPersist.sinceMs += pausedMs;
@@ -71,6 +73,7 @@ function resumeAfterPause(state: CoreState, pausedMs: number): void {
     state.quorumGraceUntilMs = Math.max(state.quorumGraceUntilMs, state.nowMs + state.options.electionTimeoutMsMin);
   for (const progress of state.peers.values()) {
     progress.contactMs = null;
+    progress.losingSinceMs = null;
     if (progress.readingSinceMs !== null) progress.readingSinceMs += pausedMs;
   }
 }
@@ -87,6 +90,9 @@ function delayElectionForWrite(state: CoreState, writingMs: number): void {
   state.electionDeadlineMs += writingMs + othersMs;
 }
 
+/** A leader that has lost entries has the longest log, and could win again. So it does not campaign for a while. */
+const STAND_ASIDE_TIMEOUTS = 3;
+
 function tickLeader(draft: Draft): void {
   const { state } = draft;
   if (hasLostQuorum(state)) {
@@ -96,6 +102,13 @@ function tickLeader(draft: Draft): void {
   if (isLeaderDiskStalled(state)) {
     handOverLeadership(draft);
     becomeFollower(draft, state.currentTerm, null, 'disk-stalled');
+    return;
+  }
+  // A requested transfer overrides the back-off: its target could never catch up.
+  if (isLeaderLosingEntries(state) && (state.transfer !== null || tryClaimHandOver(draft, 'entries-lost'))) {
+    handOverLeadership(draft);
+    becomeFollower(draft, state.currentTerm, null, 'entries-lost');
+    state.electionDeadlineMs = state.nowMs + STAND_ASIDE_TIMEOUTS * state.options.electionTimeoutMsMax;
     return;
   }
   // Keep this after the step-down checks: if a transfer times out, a leader appends the proposals that it held back.

@@ -1,12 +1,19 @@
 import type { LogIndex, NodeId } from '../model/brands.ts';
-import { estimateSyncsMs } from './disk-timing.ts';
+import { estimateSyncsMs, estimateWriteMs, isFarSlower } from './disk-timing.ts';
 import type { Draft } from './draft.ts';
 import type { TransferRejectReason } from './effects.ts';
 import { hasRecentContact } from './peers.ts';
-import { appendProposals } from './proposals.ts';
+import { appendProposals, isLowOnSpace } from './proposals.ts';
 import { getVoterIds, isVoter } from './quorum.ts';
 import { replicateTo } from './replication.ts';
-import { allocateRequestId, type CoreState, type PeerProgress, type Transfer } from './state.ts';
+import {
+  isLeaderDiskSlow,
+  isLeaderLosingEntries,
+  keepsLosingEntries,
+  recordLeaderWrite,
+  tryClaimHandOver,
+} from './sick-leader.ts';
+import { allocateRequestId, type CoreState, type Transfer } from './state.ts';
 
 /** The most syncs in a row: two for the target to catch up, two for its vote, and four for a voter's term and vote. */
 const TRANSFER_SYNCS = 8;
@@ -27,6 +34,24 @@ export function receiveTransferRequest(draft: Draft, transferId: number, request
   const target = requestedTarget ?? findBestTransferTarget(state, state.commitIndex);
   if (target === null || !isVoter(state.configuration, target))
     return rejectTransfer(draft, transferId, 'no-such-voter');
+  startTransfer(draft, transferId, target);
+}
+
+/**
+ * Called at the end of each of the leader's writes. That is also the best moment for a transfer: no entry will have to
+ * wait for the slow disk to store the new term.
+ */
+export function transferIfDiskIsSlow(draft: Draft): void {
+  const { state } = draft;
+  const writeMs = recordLeaderWrite(state);
+  if (!isLeaderDiskSlow(state)) return;
+  const target = findBestTransferTarget(state, state.commitIndex);
+  if (target === null || !isFarSlower(writeMs, estimateWriteMs(state, target))) return;
+  if (tryClaimHandOver(draft, 'disk-slow')) startTransfer(draft, null, target);
+}
+
+function startTransfer(draft: Draft, transferId: Transfer['transferId'], target: NodeId): void {
+  const { state } = draft;
   const deadlineMs =
     state.nowMs + state.options.electionTimeoutMsMax + estimateSyncsMs(state, [target], TRANSFER_SYNCS);
   state.transfer = { transferId, target, deadlineMs, sentMs: null };
@@ -75,7 +100,8 @@ export function completeTransfer(draft: Draft, leaderId: NodeId): void {
   const { transfer } = state;
   if (transfer === null || leaderId === state.options.id) return;
   state.transfer = null;
-  draft.outcomes.push({ type: 'transferred', transferId: transfer.transferId, leaderId });
+  if (transfer.transferId !== null)
+    draft.outcomes.push({ type: 'transferred', transferId: transfer.transferId, leaderId });
 }
 
 /** Proposals buffered during a transfer are in no log, so clients can safely resend them to the new leader. */
@@ -100,24 +126,30 @@ export function isAwaitingSuccessor(state: CoreState): boolean {
 }
 
 /**
- * Returns the best successor among the voters with recent contact. Of those that have the log up to `requiredIndex`,
- * picks the one with the fewest unapplied entries, which can serve reads soonest. If none has it, picks the one with
- * the longest log.
+ * Returns the best successor among the voters with recent contact. It has the log up to `requiredIndex`, or else the
+ * most of it. Of those, a healthy one is preferred, and then the one with the fewest unapplied entries, which can serve
+ * reads soonest.
  */
 function findBestTransferTarget(state: CoreState, requiredIndex: LogIndex): NodeId | null {
-  let best: { readonly id: NodeId; readonly progress: PeerProgress } | null = null;
-  for (const id of getVoterIds(state.configuration)) {
+  // A voter that still gets the entries of such a leader is on its side of the faulty link.
+  const mustLackEntries = isLeaderLosingEntries(state);
+  const candidates = [...getVoterIds(state.configuration)].flatMap((id) => {
     const progress = state.peers.get(id);
-    if (progress === undefined || !hasRecentContact(state, id, state.options.electionTimeoutMsMin)) continue;
-    if (best === null || isBetterTarget(progress, best.progress, requiredIndex)) best = { id, progress };
-  }
-  return best?.id ?? null;
-}
-
-function isBetterTarget(progress: PeerProgress, other: PeerProgress, requiredIndex: LogIndex): boolean {
-  const areCaughtUp = progress.matchIndex >= requiredIndex && other.matchIndex >= requiredIndex;
-  if (areCaughtUp && progress.unapplied !== other.unapplied) return progress.unapplied < other.unapplied;
-  return progress.matchIndex > other.matchIndex;
+    if (progress === undefined || !hasRecentContact(state, id, state.options.electionTimeoutMsMin)) return [];
+    if (mustLackEntries && !keepsLosingEntries(state, progress)) return [];
+    return [{ ...progress, id, writeMs: estimateWriteMs(state, id) }];
+  });
+  const fastestMs = Math.min(...candidates.map(({ writeMs }) => writeMs));
+  const isSick = ({ writeMs, spareBytes, losingSinceMs }: (typeof candidates)[number]) =>
+    isFarSlower(writeMs, fastestMs) || losingSinceMs !== null || isLowOnSpace(state, spareBytes);
+  candidates.sort(
+    (a, b) =>
+      Math.min(b.matchIndex, requiredIndex) - Math.min(a.matchIndex, requiredIndex) ||
+      Number(isSick(a)) - Number(isSick(b)) ||
+      a.unapplied - b.unapplied ||
+      b.matchIndex - a.matchIndex,
+  );
+  return candidates[0]?.id ?? null;
 }
 
 function sendTimeoutNow(draft: Draft, to: NodeId): void {
@@ -134,5 +166,5 @@ function takeHeldProposals(state: CoreState): CoreState['heldProposals'] {
 }
 
 function rejectTransfer(draft: Draft, transferId: Transfer['transferId'], reason: TransferRejectReason): void {
-  draft.outcomes.push({ type: 'transferRejected', transferId, reason });
+  if (transferId !== null) draft.outcomes.push({ type: 'transferRejected', transferId, reason });
 }

@@ -9,7 +9,7 @@ import { createEffectsBatch, type EffectsBatch, mergeEffects, mergePersist } fro
 import { Rounds } from './rounds.ts';
 import type { StatsRecorder } from './telemetry/stats-recorder.ts';
 
-export type Backpressure = Pick<Extract<Input, { type: 'tick' }>, 'unapplied' | 'spareBytes' | 'hasLostFiles'>;
+export type Backpressure = Omit<Extract<Input, { type: 'tick' }>, 'type' | 'elapsedMs' | 'wallMs' | 'lateMs'>;
 
 /** Callbacks for the core's effects that the driver does not handle itself. */
 export interface DriverHandlers {
@@ -61,6 +61,7 @@ export class CoreDriver {
   #lastPassAtMs: number;
   /** When the tick timer fires; +Infinity if it is not set. Until `start`, -Infinity blocks setting the timer. */
   #tickDueAtMs = Number.NEGATIVE_INFINITY;
+  #tickLateMs = 0;
   #cancelTick: () => void = () => {};
   #nextWrite: NextWrite | null = null;
   #currentWrite: Promise<void> | null = null;
@@ -130,7 +131,8 @@ export class CoreDriver {
     this.#cancelTick();
     this.#tickDueAtMs = nowMs + delayMs;
     this.#cancelTick = this.#clock.after(delayMs, () => {
-      this.#recorder.recordTick(this.#clock.nowMs() - this.#tickDueAtMs, this.#core.log.lastIndex);
+      this.#tickLateMs = Math.max(0, this.#clock.nowMs() - this.#tickDueAtMs);
+      this.#recorder.recordTick(this.#tickLateMs, this.#core.log.lastIndex);
       this.#tickDueAtMs = Number.POSITIVE_INFINITY;
       this.#runPass({ isTimerPass: true });
     });
@@ -163,7 +165,10 @@ export class CoreDriver {
     const elapsedMs = nowMs - this.#lastPassAtMs;
     const backpressure = this.#handlers.getBackpressure();
     const wallMs = this.#clock.wallMs();
-    mergeEffects(batch, step(this.#core, { type: 'tick', elapsedMs, wallMs, ...backpressure }));
+    mergeEffects(
+      batch,
+      step(this.#core, { type: 'tick', elapsedMs, wallMs, lateMs: this.#tickLateMs, ...backpressure }),
+    );
     this.#lastPassAtMs = nowMs;
     for (const input of this.#takeInputs(isTimerPass)) {
       mergeEffects(batch, step(this.#core, input));

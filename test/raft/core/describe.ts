@@ -153,6 +153,8 @@ function describeEvent(event: StepEvent): string {
         ? `reports leaders ${otherLeaderId} and ${leaderId} in term ${term}`
         : `reports that leader ${leaderId} lacks committed entry ${index}`;
     }
+    case 'sickLeaderStays':
+      return `stays, because ${event.obstacle}`;
     case 'caughtUp':
       return `has caught up past ${event.index}`;
     case 'configuration':

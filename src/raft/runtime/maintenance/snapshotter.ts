@@ -134,6 +134,10 @@ export class Snapshotter {
     return hasTimerRoom ? Math.max(spareBytes, TIMER_SPARE_BYTES) : spareBytes;
   }
 
+  get isSaving(): boolean {
+    return this.#isSaving;
+  }
+
   get diskStats(): Omit<DiskStats, 'logBytes'> {
     const { bytes, inodes } = this.#deps.freeSpace;
     return {

@@ -377,9 +377,10 @@ class EventHistory {
     if (event.type === 'configuration') {
       this.#add({ type: 'configuration', index: event.index, ...toMemberIds(event.configuration) });
     } else if (event.type === 'role') {
-      const { transferTarget: target, votes, ...roleChange } = event;
+      const { transferTarget: target, votes, sickness, ...roleChange } = event;
       const added = this.#add(roleChange);
-      if (target !== undefined) this.#transfers.set(added, { term: event.term, target });
+      // A sick leader's transfer is no planned one, so the events show its reason.
+      if (target !== undefined && sickness === undefined) this.#transfers.set(added, { term: event.term, target });
       if (votes !== undefined) this.#electionsWon.set(added, { term: event.term, votes });
     } else {
       this.#add(event);

@@ -1,5 +1,6 @@
 import { createPrng } from '../../../../src/lib/prng.ts';
 import { createFlowControl } from '../../../../src/raft/core/flow-control.ts';
+import { createLeaderHealth } from '../../../../src/raft/core/sick-leader.ts';
 import type { CoreState } from '../../../../src/raft/core/state.ts';
 import { INDEX_ZERO, TERM_ZERO } from '../../../../src/raft/model/brands.ts';
 
@@ -14,14 +15,14 @@ const PRNG = createPrng(0);
 export function normalize(core: CoreState): void {
   for (const peer of core.peers.values()) {
     const pausedUntilMs = Math.max(0, peer.pausedUntilMs - core.nowMs);
-    reset(peer, { pausedUntilMs, contactMs: null, lastSentMs: 0, lastWrite: null });
+    reset(peer, { pausedUntilMs, contactMs: null, lastSentMs: 0, lastWrite: null, losingSinceMs: null, lastLossMs: 0 });
     // These matter only for large entries, reads and removals.
     reset(peer, { flow: createFlowControl(), confirmedRequestId: 0, knownCommitIndex: INDEX_ZERO });
     for (const flight of peer.flights.values())
       reset(flight, { sentAtMs: 0, delivered: { bytes: 0, sinceMs: 0 }, leaderCommit: INDEX_ZERO });
   }
   reset(core, { nowMs: 0, leaderContactMs: null, electionDeadlineMs: 100, quorumGraceUntilMs: 100 });
-  reset(core, { prng: copy(PRNG), nextRequestId: 1, termsWithoutCommit: 0 });
+  reset(core, { prng: copy(PRNG), nextRequestId: 1, termsWithoutCommit: 0, health: createLeaderHealth() });
   // These matter only for responses to clients, which the search does not check.
   reset(core, { proposals: [], pendingProposalBytes: 0, leaderCommit: INDEX_ZERO });
   if (core.role !== 'leader') reset(core, { termStartIndex: INDEX_ZERO, leaderId: null, termLeaderId: null });
