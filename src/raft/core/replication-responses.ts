@@ -79,9 +79,10 @@ function countDeliveredBytes(
 /** Records that the peer has the request's entries on disk (§5.3). A late response never lowers matchIndex. */
 function recordAcknowledgement(state: CoreState, progress: PeerProgress, request: InFlightRequest): void {
   if (request.lastIndex > progress.matchIndex) {
+    const write = request.bytes > 0 ? request : findOvertakenWrite(progress, request);
     progress.matchIndex = request.lastIndex;
     progress.losingSinceMs = null;
-    if (request.bytes > 0) progress.lastWrite = { atMs: state.nowMs, tookMs: state.nowMs - request.sentAtMs };
+    if (write !== undefined) progress.lastWrite = { atMs: state.nowMs, tookMs: state.nowMs - write.sentAtMs };
     if (progress.snapshot !== null) progress.snapshot.progressMs = state.nowMs;
   }
   if (request.leaderCommit > progress.knownCommitIndex) progress.knownCommitIndex = request.leaderCommit;
@@ -90,6 +91,11 @@ function recordAcknowledgement(state: CoreState, progress: PeerProgress, request
   // While `progress.snapshot` is set, compaction retains the entries after that snapshot. Clear it only when the peer
   // has reached the entries that the leader has in memory. Otherwise it could need one snapshot after another.
   if (progress.nextIndex >= state.log.windowFirstIndex) progress.snapshot = null;
+}
+
+/** An empty append waits for the same write as the entries before it, and its response may arrive first. */
+function findOvertakenWrite({ flights }: PeerProgress, { lastIndex }: InFlightRequest): InFlightRequest | undefined {
+  return [...flights.values()].find((each) => each.bytes > 0 && each.lastIndex === lastIndex);
 }
 
 /** Continues at the offset that the peer reports, or pauses for a heartbeat interval if it made no progress. */

@@ -1,0 +1,112 @@
+import { describe, expect, it } from 'vitest';
+import { createDraft } from '../../../src/raft/core/draft.ts';
+import type { StepEvent } from '../../../src/raft/core/effects.ts';
+import type { Input } from '../../../src/raft/core/inputs.ts';
+import { becomeLeader } from '../../../src/raft/core/roles.ts';
+import type { InFlightRequest } from '../../../src/raft/core/state.ts';
+import { step } from '../../../src/raft/core/step.ts';
+import type { NodeId } from '../../../src/raft/model/brands.ts';
+import { restoredCore } from '../../support/restored-core.ts';
+
+type Conditions = Omit<Extract<Input, { type: 'tick' }>, 'type' | 'elapsedMs'>;
+type RequestFilter = (request: InFlightRequest, peer: NodeId) => boolean;
+
+function createLeader(size: number, conditions: Conditions = {}) {
+  const core = restoredCore({ size, entries: 1 });
+  becomeLeader(createDraft(core));
+  const events: StepEvent[] = [];
+  const successors: NodeId[] = [];
+  const run = (input: Input) => {
+    const effects = step(core, input);
+    events.push(...effects.events);
+    for (const { to, message } of effects.sendBeforePersist) if (message.type === 'timeoutNow') successors.push(to);
+  };
+  const listRequests = (filter: RequestFilter) =>
+    [...core.peers].flatMap(([peer, { flights }]) =>
+      [...flights].filter(([, request]) => filter(request, peer)).map(([requestId]) => ({ peer, requestId })),
+    );
+  const pass = (ms: number, isAnswered: RequestFilter) => {
+    const message = { type: 'appendEntriesResponse', term: core.currentTerm, success: true } as const;
+    for (let elapsedMs = 0; elapsedMs < ms; elapsedMs += 10) {
+      run({ type: 'tick', elapsedMs: 10, ...conditions });
+      for (const { peer, requestId } of listRequests(isAnswered))
+        run({ type: 'receive', from: peer, requestId, message });
+    }
+  };
+  const write = (count: number, writeMs: number) => {
+    for (let i = 0; i < count; i++) {
+      run({ type: 'propose', proposals: [{ proposalId: i, command: new Uint8Array(1) }] });
+      pass(writeMs, () => true);
+      run({ type: 'persisted', sequence: core.lastPersistSequence });
+    }
+  };
+  const loseEntries = (afterMs: number, isAnswered: RequestFilter = ({ isHeartbeat }) => isHeartbeat) => {
+    pass(afterMs, isAnswered);
+    for (const { peer, requestId } of listRequests(({ bytes }) => bytes > 0))
+      run({ type: 'lost', to: peer, requestId });
+    pass(10, ({ isHeartbeat }) => isHeartbeat);
+  };
+  return { core, events, successors, pass, write, loseEntries };
+}
+
+describe('a leader with a slow disk', () => {
+  it('transfers after five seconds of waiting, and gives up after two failed attempts', () => {
+    const { core, write, successors, events } = createLeader(3);
+    write(16, 300);
+    expect(successors).toEqual([]);
+    write(1, 300);
+    expect(successors).toEqual(['2']);
+    write(100, 300);
+    expect(core.health.handOvers).toHaveLength(2);
+    expect(events.filter(({ type }) => type === 'sickLeaderStays')).toHaveLength(1);
+  });
+
+  it.each([{ isSavingSnapshot: true }, { lateMs: 30 }, { hasDiverged: true }])('stays if %o', (conditions) => {
+    const { write, successors } = createLeader(3, conditions);
+    write(40, 300);
+    expect(successors).toEqual([]);
+  });
+
+  it.each([
+    [9, true],
+    [1, false],
+  ])('with %i slow writes for each prompt one, transfers: %s', (slowCount, transfers) => {
+    const { write, successors } = createLeader(3);
+    for (let i = 0; i < 40; i += slowCount) {
+      write(slowCount, 300);
+      write(1, 10);
+    }
+    expect(successors.length > 0).toBe(transfers);
+  });
+});
+
+describe('a leader whose entries are lost', () => {
+  it('steps down at the second loss, for a voter that lacks them, and lets the others campaign first', () => {
+    const { core, loseEntries, successors, pass } = createLeader(5);
+    const isAnswered: RequestFilter = ({ isHeartbeat }, peer) => isHeartbeat || peer === '2';
+    loseEntries(400, isAnswered);
+    expect(core.role).toBe('leader');
+    loseEntries(400, isAnswered);
+    expect(successors).toEqual(['3']);
+    pass(3 * core.options.electionTimeoutMsMax - 10, isAnswered);
+    expect(core.role).toBe('follower');
+    pass(10, isAnswered);
+    expect(core.role).toBe('pre-candidate');
+  });
+
+  it('stays if the followers were silent meanwhile', () => {
+    const { core, loseEntries, pass } = createLeader(3);
+    for (let i = 0; i < 5; i++) {
+      loseEntries(300, () => false);
+      pass(100, ({ isHeartbeat }) => isHeartbeat);
+    }
+    expect(core.role).toBe('leader');
+  });
+
+  it('stays during a divergence, and says so', () => {
+    const { core, loseEntries, events } = createLeader(3, { hasDiverged: true });
+    for (let i = 0; i < 5; i++) loseEntries(400);
+    expect(core.role).toBe('leader');
+    expect(events).toMatchObject([{ type: 'sickLeaderStays', obstacle: 'the nodes have diverged' }]);
+  });
+});
