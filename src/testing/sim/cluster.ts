@@ -103,7 +103,7 @@ export class SimCluster {
     this.#streams = new SimStreams(
       this.clock,
       (...packet) => this.#sendPacket(...packet),
-      (address) => this.#findNode(address)?.refusesConnections === true,
+      (address) => this.#findNode(address),
     );
     const { size, initialSize = size } = options;
     this.nodes = Array.from(
@@ -322,6 +322,7 @@ export class SimCluster {
     const { delayMsMin, delayMsMax, lossProbability, bytesPerMs = Number.POSITIVE_INFINITY } = this.network;
     if (nextChance(this.#prng, lossProbability)) return;
     const [sender, receiver] = [this.#findNode(from), this.#findNode(to)];
+    if ([sender, receiver].some((node) => node !== undefined && bytes > node.packetBytesMax)) return;
     // A node that is down accepts no connections, so packets to it use no bandwidth.
     const transmitMs = receiver?.server === undefined ? 0 : bytes / bytesPerMs;
     const nowMs = this.clock.nowMs();
@@ -329,7 +330,8 @@ export class SimCluster {
     this.#uplinkBusyUntilMs.set(from, transmittedAtMs);
     if (sender !== undefined && receiver !== undefined && this.isLinkBlocked(sender, receiver)) return;
     const [senderGeneration, receiverGeneration] = [sender?.generation, receiver?.generation];
-    const delayMs = transmittedAtMs - nowMs + nextInteger(this.#prng, delayMsMin, delayMsMax);
+    const linkDelayMs = (sender?.linkDelayMs ?? 0) + (receiver?.linkDelayMs ?? 0);
+    const delayMs = transmittedAtMs - nowMs + linkDelayMs + nextInteger(this.#prng, delayMsMin, delayMsMax);
     let hasArrived = false;
     const deliver = () => {
       // A restart of either node breaks the connection.

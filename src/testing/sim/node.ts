@@ -57,6 +57,10 @@ export class SimNode {
   diskMsMax: number | undefined;
   /** How much longer than other disk operations each sync takes. */
   syncMs = 0;
+  /** Larger packets to or from this node are lost. */
+  packetBytesMax = Number.POSITIVE_INFINITY;
+  /** How much longer each packet to or from this node takes. */
+  linkDelayMs = 0;
   /** The callbacks queued while the process is paused; undefined if it is not paused. */
   pausedWork: (() => void)[] | undefined;
   /** The offset of the node's wall clock from simulated time. */

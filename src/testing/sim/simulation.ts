@@ -1,12 +1,12 @@
 // The deterministic simulator behind `raft simulate`. A run has three phases: inject the seed's faults, heal only a
 // minimal majority, then heal everything. Safety is checked throughout, and progress in the last two phases.
-// Some runs then make all hosts slow, or change the voters just after a crash, and require progress once more.
+// Some runs then require progress with slow hosts, with a sick leader, or after a crash and a change of voters.
 
 import { createHash } from 'node:crypto';
 import { requirePresent } from '../../lib/assert.ts';
 import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { sum } from '../../lib/math.ts';
-import { createPrng, nextChance, nextInteger, nextUint32, type Prng, pickRandom } from '../../lib/prng.ts';
+import { createPrng, nextChance, nextUint32, type Prng, pickRandom } from '../../lib/prng.ts';
 import { NO_MORE_FAULTS } from '../../operate/health/event-kind.ts';
 import type { BuiltInMachine } from '../../raft/built-in-machine.ts';
 import type { CommandCounts } from '../check/command-sampler.ts';
@@ -20,6 +20,7 @@ import {
   isFullyRecovered,
   type LivenessContext,
   needsRecovery,
+  RECOVERY_MS_MAX,
 } from './checks/liveness.ts';
 import { SafetyChecks } from './checks/safety.ts';
 import { SimCoordinator } from './clients/coordinator.ts';
@@ -28,7 +29,6 @@ import { SimOperator } from './clients/operator.ts';
 import { SimWatcher } from './clients/watcher.ts';
 import { SimClient } from './clients/workload.ts';
 import { SimCluster } from './cluster.ts';
-import { planChangeAfterCrash } from './faults/change-after-crash.ts';
 import { CrashingTrials } from './faults/crashing-trials.ts';
 import { CRITICAL_MOMENTS, MomentDetector } from './faults/critical-moments.ts';
 import { captureDisaster, checkDisasterRecovery, type Disaster, type DisasterOutcome } from './faults/disaster.ts';
@@ -36,6 +36,7 @@ import { FaultInjector } from './faults/fault-injector.ts';
 import { ALL_FAULTS, type FaultKind } from './faults/fault-kinds.ts';
 import { type PlannedFault, planFaults } from './faults/fault-plan.ts';
 import { createReleaseChooser, createReleaseMachine, NEXT_RELEASE, OLD_RELEASE } from './faults/releases.ts';
+import { type Finale, runFinale } from './finale.ts';
 import { getNodeStatus, type SimNode } from './node.ts';
 import { generateRunConfig, type SimRunConfig } from './run-config.ts';
 import {
@@ -109,19 +110,11 @@ const MINORITY_FAULT_KINDS: readonly FaultKind[] = ['kill', 'pause', 'isolate', 
 const DISASTER_PROBABILITY = 0.25;
 const SURVIVOR_PROBABILITY = 0.6;
 
-/** The probability that a seed ends with an election on hosts that stay slow. */
-const SLOW_HOSTS_PROBABILITY = 0.25;
-
-const CHANGE_AFTER_CRASH_PROBABILITY = 0.5;
-
 /** 2026-01-01. */
 const WALL_START_MS = 1_767_225_600_000;
 
 /** How often nodes are checked and the operator acts, in simulated time. Short enough to observe every leader. */
 export const SIM_POLL_INTERVAL_MS = 100;
-
-/** The deadline for each liveness requirement after the faults stop, in simulated time. */
-const RECOVERY_MS_MAX = 60_000;
 
 /** Runs a simulated cluster of production servers through the faults of a seed, and checks its guarantees. */
 export async function simulate(options: SimulationOptions): Promise<SimulationReport> {
@@ -256,8 +249,7 @@ class Simulation implements LivenessContext {
     this.#maybeCaptureDisaster();
     await this.#checkMinimalMajority();
     await this.#checkFullRecovery();
-    await this.#checkSlowHosts();
-    await this.#checkChangeAfterCrash();
+    await runFinale(this.#createFinale());
     stopClients.abort();
     if (this.#phase === 'stuck')
       await this.#runUntil(this.cluster.clock.nowMs() + RECOVERY_MS_MAX, haveClientsFinished);
@@ -447,52 +439,34 @@ class Simulation implements LivenessContext {
       const hasCrashed = () => trials.crashCount > crashCount;
       // The cluster may have started at the new version, and then has nothing to try.
       await this.#requireProgress('progress', 'a leader tries to migrate', () => hasCrashed() || isFinished());
-      const crashedAtMs = cluster.clock.nowMs();
-      const hasAcceptedWrite = () => this.#clients.some(({ lastWriteSentAtMs }) => lastWriteSentAtMs >= crashedAtMs);
-      await this.#requireProgress('progress', 'a write is accepted although trials crash', hasAcceptedWrite);
+      await this.#requireWrite('progress', 'a write is accepted although trials crash');
       if (this.#phase === 'trials') this.#phase = 'recovery';
     }
     await this.#requireProgress('progress', 'the upgrade is finished', isFinished);
     await this.#runUntil(cluster.clock.nowMs() + this.#options.durationMs / 4, () => false);
   }
 
-  /** Restarts the leader while all disks or all processes stay slow, and checks that a new command is applied. */
-  async #checkSlowHosts(): Promise<void> {
-    const prng = this.#derivePrng('slow hosts');
-    const leader = this.cluster.findLeader();
-    const isHealthy = this.#violation === undefined && this.#phase !== 'stuck' && leader !== undefined;
-    if (!isHealthy || !nextChance(prng, SLOW_HOSTS_PROBABILITY)) return;
-    const kind = pickRandom(prng, ['slow-syncs', 'stalls'] as const);
-    const lastIndex = leader.server?.lastLogPosition().index ?? 0;
-    for (const node of this.operator.activeNodes)
-      this.#injectFault('slow hosts', node, { kind, durationMs: 2 * RECOVERY_MS_MAX, random: nextUint32(prng) });
-    this.#injectFault('slow hosts', leader, { kind: 'kill', durationMs: nextInteger(prng, 0, 5_000), random: 0 });
-    await this.#requireProgress('progress', 'slow hosts apply a write', () => this.#checks.lastApplied > lastIndex);
-    this.#injector.heal();
+  #createFinale(): Finale {
+    return {
+      injector: this.#injector,
+      isKvStore: this.#machine === undefined,
+      isOver: () => this.#violation !== undefined || this.#phase === 'stuck',
+      getLastApplied: () => this.#checks.lastApplied,
+      isRecovered: (index) => isFullyRecovered(this, index),
+      derivePrng: (purpose) => this.#derivePrng(purpose),
+      injectFault: (...fault) => this.#injectFault(...fault),
+      requireProgress: (...requirement) => this.#requireProgress(...requirement),
+      requireWrite: (...requirement) => this.#requireWrite(...requirement),
+      trackCompletion: (work) => this.#trackCompletion(work),
+      log: (text) => this.#log(text),
+    };
   }
 
-  /** Checks that an unforced change leaves a working quorum, if no fault follows the request. */
-  async #checkChangeAfterCrash(): Promise<void> {
-    const { cluster, operator } = this;
-    const prng = this.#derivePrng('change after a crash');
-    if (operator.members.voters.length < 3 || !nextChance(prng, CHANGE_AFTER_CRASH_PROBABILITY)) return;
-    const { lastApplied } = this.#checks;
-    await this.#requireProgress('recovery', 'all members catch up', () => isFullyRecovered(this, lastApplied));
-    const leader = cluster.findLeader();
-    if (this.#violation !== undefined || this.#phase === 'stuck' || leader?.server === undefined) return;
-    const { failing, request } = planChangeAfterCrash(operator.members, leader, prng);
-    for (const node of failing) {
-      const kind = pickRandom(prng, ['kill', 'pause', 'isolate', 'one-way'] as const);
-      this.#injectFault('before a change', node, { kind, durationMs: 3 * RECOVERY_MS_MAX, random: nextUint32(prng) });
-    }
-    cluster.avoidedNodes = failing;
-    const change = leader.server.changeConfiguration(request).catch((error) => this.#log(toRaftError(error).message));
-    await this.#requireProgress('membership', 'the change ends', this.#trackCompletion(change));
-    const endedAtMs = cluster.clock.nowMs();
-    const hasAcceptedWrite = () => this.#clients.some(({ lastWriteSentAtMs }) => lastWriteSentAtMs >= endedAtMs);
-    await this.#requireProgress('membership', 'a write is accepted after a change of voters', hasAcceptedWrite);
-    cluster.avoidedNodes = [];
-    this.#injector.heal();
+  /** Requires that a write succeeds which a client sends from now on. */
+  async #requireWrite(property: string, expectation: string): Promise<void> {
+    const sinceMs = this.cluster.clock.nowMs();
+    const hasAcceptedWrite = () => this.#clients.some(({ lastWriteSentAtMs }) => lastWriteSentAtMs >= sinceMs);
+    await this.#requireProgress(property, expectation, hasAcceptedWrite);
   }
 
   /**

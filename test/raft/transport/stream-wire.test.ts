@@ -53,7 +53,7 @@ function connect() {
   const streams = new SimStreams(
     clock,
     (_from, _to, _bytes, arrive) => clock.soon(arrive),
-    () => false,
+    () => undefined,
   );
   const received: (WireMessage & { reply(reply: WireReply): void })[] = [];
   streams.listen('http://2', (accept) => serveStream(accept, (message, reply) => received.push({ ...message, reply })));

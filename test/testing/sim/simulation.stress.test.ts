@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { planFaults } from '../../../src/testing/sim/faults/fault-plan.ts';
+import { SICKNESSES } from '../../../src/testing/sim/faults/sicknesses.ts';
 import { SLOW_FAULTS } from '../../../src/testing/sim/faults/slow-faults.ts';
 import { generateRunConfig } from '../../../src/testing/sim/run-config.ts';
 import { simulate } from '../../../src/testing/sim/simulation.ts';
@@ -48,10 +49,13 @@ describe('production nodes under random faults', () => {
     [2_248, 'a learner is far behind', 'restarted'],
     [2_393, 'only the newest log has a change of members', 'restarted'],
   ])('overcome the disaster of seed %i, which once failed: %s', async (seed, _, disaster) => {
-    // These seeds reach their situations without slow hosts, cut batches and unnoticed elections.
+    // These seeds reach their situations without slow or sick hosts, cut batches and unnoticed elections.
     const plan = planFaults(seed, 8_000, generateRunConfig(seed, 5).hasUpgrades);
     const faults = plan
-      .filter(({ kind }) => !(kind in SLOW_FAULTS) && kind !== 'cut-batch' && kind !== 'unnoticed-election')
+      .filter(
+        ({ kind }) =>
+          !(kind in { ...SLOW_FAULTS, ...SICKNESSES }) && kind !== 'cut-batch' && kind !== 'unnoticed-election',
+      )
       .map(({ number }) => number);
     const report = await simulate({ seed, nodes: 5, durationMs: 8_000, hasDisaster: true, faults });
 

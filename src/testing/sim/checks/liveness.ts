@@ -8,6 +8,9 @@ import type { SimCluster } from '../cluster.ts';
 import { getNodeStatus, type SimNode } from '../node.ts';
 import { type DurableState, hasJointMajority, isLogBehind } from './durable-state.ts';
 
+/** The deadline for each liveness requirement after the faults stop, in simulated time. */
+export const RECOVERY_MS_MAX = 60_000;
+
 export interface LivenessContext {
   readonly cluster: SimCluster;
   readonly operator: SimOperator;

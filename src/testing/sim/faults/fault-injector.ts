@@ -72,6 +72,8 @@ export class FaultInjector {
     for (const node of cluster.nodes) {
       node.diskMsMax = undefined;
       node.syncMs = 0;
+      node.packetBytesMax = Number.POSITIVE_INFINITY;
+      node.linkDelayMs = 0;
       node.refusesConnections = false;
       node.disk.limitSpace(Number.POSITIVE_INFINITY);
       cluster.resume(node);

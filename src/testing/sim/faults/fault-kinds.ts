@@ -6,6 +6,7 @@ import { getNodeStatus, type SimNode } from '../node.ts';
 import { DATA_FAULTS, DATA_SCENARIO_FAULTS, mayLoseData } from './data-faults.ts';
 import type { FaultDefinition, FaultInjector } from './fault-injector.ts';
 import { NEXT_RELEASE, OLD_RELEASE } from './releases.ts';
+import { SICKNESSES } from './sicknesses.ts';
 import { SLOW_FAULTS } from './slow-faults.ts';
 
 /** How long the `successor` fault blocks links: enough for the membership change and for the leader to step down. */
@@ -268,6 +269,7 @@ export const SCENARIO_FAULTS = {
  */
 export const INDEPENDENT_FAULTS = {
   ...SLOW_FAULTS,
+  ...SICKNESSES,
   'cut-batch': {
     description: 'forwards two bursts of commands, and misses the answer to the second',
     inject: (injector, node, { durationMs }) => {

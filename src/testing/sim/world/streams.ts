@@ -4,6 +4,10 @@ import type { Accept, Dial, Stream, StreamEvents } from '../../../raft/transport
 /** Sends a packet from one address to another. Calls `onArrival` later, or never if the packet is lost. */
 export type SendPacket = (from: string, to: string, bytes: number, onArrival: () => void) => void;
 
+type FindHost = (
+  address: string,
+) => { readonly refusesConnections: boolean; readonly packetBytesMax: number } | undefined;
+
 interface ConnectionDirection {
   readonly to: string;
   readonly undeliveredPackets: Uint8Array[];
@@ -30,11 +34,10 @@ export class SimStreams {
   readonly #sendPacket: SendPacket;
   readonly #listeners = new Map<string, (accept: Accept) => void>();
   readonly #connections = new Set<Connection>();
-  /** Whether a firewall rejects new connections to an address. */
-  readonly #isRefusing: (address: string) => boolean;
+  readonly #findHost: FindHost;
 
-  constructor(clock: Pick<Clock, 'soon'>, sendPacket: SendPacket, isRefusing: (address: string) => boolean) {
-    this.#isRefusing = isRefusing;
+  constructor(clock: Pick<Clock, 'soon'>, sendPacket: SendPacket, findHost: FindHost) {
+    this.#findHost = findHost;
     this.#clock = clock;
     this.#sendPacket = sendPacket;
   }
@@ -67,7 +70,8 @@ export class SimStreams {
 
   #accept(connection: Connection): void {
     const listener = this.#listeners.get(connection.toListener.to);
-    if (listener === undefined || this.#isRefusing(connection.toListener.to) || connection.state !== 'open') {
+    const isRefused = this.#findHost(connection.toListener.to)?.refusesConnections === true;
+    if (listener === undefined || isRefused || connection.state !== 'open') {
       this.#close(connection);
       return;
     }
@@ -101,7 +105,11 @@ export class SimStreams {
     direction.deliverableThrough = Math.max(direction.deliverableThrough, sequence);
     // Keep the packets buffered until the listener has accepted the connection.
     if (receiver === undefined) return;
+    const ends = [connection.toListener, connection.toDialer];
+    const packetBytesMax = Math.min(...ends.map(({ to }) => this.#findHost(to)?.packetBytesMax ?? Infinity));
     while (direction.deliveredCount < direction.deliverableThrough && connection.state === 'open') {
+      // Its retransmission is just as large, so such a packet blocks the connection.
+      if ((undeliveredPackets[0]?.length ?? 0) > packetBytesMax) return;
       direction.deliveredCount++;
       const bytes = undeliveredPackets.shift() ?? new Uint8Array(0);
       // Deliver each packet in two pieces, as TCP may split a write.
