@@ -16,7 +16,7 @@ import { nodeId } from '../raft/model/brands.ts';
 import type { TargetCluster } from './target-cluster.ts';
 
 /**
- * Transfers leadership to the named voter, or else to the voter that the leader finds most up to date. Returns the
+ * Transfers leadership to the named voter, or else to the voter that the leader finds fittest. Returns the
  * new leader. Throws `usage` if the node is not a voter, and `unreachable` if it is down.
  */
 export async function transferLeadership(

@@ -14,7 +14,7 @@ the leader does not change and the exit code is 69.`;
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> node3'];
 
   static override args = {
-    node: optionalArgument('The new leader (name, ID, address or "leader"). Default: the most up-to-date voter.'),
+    node: optionalArgument('The new leader (name, ID, address or "leader"). Default: a healthy, up-to-date voter.'),
   };
 
   static override flags = requestFlags;
