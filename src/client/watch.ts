@@ -80,6 +80,7 @@ interface ServerFailure {
   readonly reportedBy: 'node' | 'client';
   /** Whether the connection was refused: no process listens at the address. */
   readonly isRefused?: boolean;
+  readonly nextServer?: string | undefined;
 }
 
 /** Yields each change once and in log order. If a server fails, resumes at the next index on another server. */
@@ -247,6 +248,7 @@ class ResumableWatch {
 
   async *#readEvents(server: string, response: StreamResponse): AsyncGenerator<WatchEvent, ServerFailure> {
     let lastFreshAtMs = performance.now();
+    let move: Pick<ServerFailure, 'nextServer'> | undefined;
     const entryChanges: WatchEvent[] = [];
     for await (const text of response.readLines()) {
       this.#client.cluster.throwIfContested();
@@ -278,7 +280,8 @@ class ResumableWatch {
             const isProven = await isRolledBack(check, this.#keyOrPrefixParams);
             return isProven ? toServerFailure(server, new RollbackError(check)) : failure;
           }
-          if (this.#shouldLeaveStaleServer(performance.now() - lastFreshAtMs)) return failure;
+          move ??= this.#planMove(server);
+          if (this.#shouldLeaveStaleServer(performance.now() - lastFreshAtMs)) return { ...failure, ...move };
           this.#notifyIfStalled(failure.error);
           continue;
         }
@@ -288,6 +291,7 @@ class ResumableWatch {
           // Newer versions may send other types of lines.
           break;
       }
+      move = undefined;
       lastFreshAtMs = performance.now();
       this.#lastProgressAtMs = lastFreshAtMs;
     }
@@ -317,6 +321,25 @@ class ResumableWatch {
     this.#options.onNotice?.({ type: 'watching', server, from });
   }
 
+  /**
+   * A client with one address may be unable to reach the other members, and trying each would delay the changes. So it
+   * leaves a follower that is only behind for a leader that answers, or else reconnects. The result is filled in later,
+   * while the watch keeps reading.
+   */
+  #planMove(server: string): Pick<ServerFailure, 'nextServer'> {
+    const { agents, servers } = this.#client;
+    const move: { nextServer?: string } = {};
+    if (servers.length > 1 || this.#phase === 'starting' || this.#passFailures.length > 0) return move;
+    const fetchReport = (url: string) => fetchServerReport(agents, url, WATCH_IDLE_TIMEOUT_MS, this.#signal);
+    void fetchReport(server).then(async (own) => {
+      if (own.type !== 'status' || own.status.leaderUrl === null) return;
+      move.nextServer = requirePresent(servers[0], 'a server');
+      const leader = await fetchReport(own.status.leaderUrl);
+      if (leader.type === 'status' && leader.status.id === own.status.leaderId) move.nextServer = leader.server;
+    });
+    return move;
+  }
+
   /** Whether to leave a stale server. If it is the only server, the watch leaves only when its start has timed out. */
   #shouldLeaveStaleServer(staleMs: number): boolean {
     if (this.#client.servers.length > 1 || this.#memberUrls.length > 1) return staleMs >= WATCH_STALE_MS;
@@ -329,7 +352,7 @@ class ResumableWatch {
     if (error instanceof RollbackError || (reportedBy === 'node' && FATAL_ERROR_CODES.has(error.code))) throw error;
     this.#passFailures.push(failure);
     this.#notifyIfStalled(error);
-    this.#leaderHint = this.#findLeaderHint(error);
+    this.#leaderHint = failure.nextServer ?? this.#findLeaderHint(error);
     if (error.code === 'not-leader' && !this.#allowsRelay) {
       this.#allowsRelay = true;
       if (!(await this.#canReachLeader(failure.server))) this.#leaderHint = this.#passFailures.pop()?.server;

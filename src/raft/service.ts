@@ -325,7 +325,7 @@ export interface WatchNews {
   readonly changes: readonly Change[];
   /** All changes through this index have been delivered. To resume on another node, start at the next index. */
   readonly index: LogIndex;
-  /** The leader; undefined if the node knows none or its disk hangs, in which case its state may be out of date. */
+  /** The leader; undefined if the node may be out of date: it knows none, its disk hangs, or it falls behind. */
   readonly leader: LeaderHint | undefined;
 }
 

@@ -6,6 +6,7 @@ import type { WatchNotice, WatchOptions } from '../../src/client/watch.ts';
 import { assert } from '../../src/lib/assert.ts';
 import { CLIENT_CONNECTIONS_MAX, WATCH_HEARTBEAT_MS } from '../../src/lib/limits.ts';
 import { EchoMachine } from '../../src/raft/machine/echo-machine.ts';
+import { nodeId } from '../../src/raft/model/brands.ts';
 import { fakeService, IDLE_STATUS, identity, startNode, type TestNode } from '../raft/transport/nodes.ts';
 import { eventually } from '../support/eventually.ts';
 import { WatchedMachine } from '../support/watched-machine.ts';
@@ -21,6 +22,7 @@ class Node {
   readonly machine: WatchedMachine;
   readonly id: string;
   url = '';
+  status = IDLE_STATUS;
   /** How often it was asked for a watch. */
   asked = 0;
   /** What its watches have told. */
@@ -39,6 +41,7 @@ class Node {
       identity: identity(this.id, clusterId),
       port,
       service: fakeService({
+        status: () => this.status,
         watch: async (selector, options = {}) => {
           this.asked++;
           const watch = await this.machine.watches.open(selector, options);
@@ -369,6 +372,37 @@ describe.concurrent('a client that watches', () => {
     }
     reader.close();
     expect(await new Listener([node.url], { prefix: '', from: 1 }).indexes(1)).toEqual([1]);
+  });
+});
+
+describe.concurrent('a watch with only the address of a follower that gets no entries', () => {
+  async function startBehind(follower: Node, leaderUrl: string) {
+    const member = { part: 'voter', isHeard: null, matchIndex: null, incarnation: null } as const;
+    const members = [leaderUrl, follower.url].map((url, i) => ({ ...member, id: nodeId(String(i + 1)), url }));
+    follower.status = { ...IDLE_STATUS, id: nodeId('2'), leaderId: nodeId('1'), leaderUrl, members };
+    Object.assign(follower.machine.core, { leaderCommit: 1 });
+    const listener = new Listener([follower.url], { prefix: '', from: 1 });
+    await listener.watching();
+    follower.machine.core.nowMs += 3_000;
+    return listener;
+  }
+
+  it('moves to the leader', async () => {
+    const [one, two] = await twoNodes();
+    one.machine.apply('put a 1');
+
+    expect(await (await startBehind(two, one.url)).indexes(1)).toEqual([1]);
+  });
+
+  it('spends no attempt on a leader that it cannot reach', async () => {
+    const [, two] = await twoNodes();
+    const paths: string[] = [];
+    const listener = await startBehind(two, await fakeServer((_, path) => paths.push(path)));
+    await eventually('it reconnects', () => (two.asked > 1 ? true : undefined));
+    two.machine.apply('put a 1');
+
+    expect(await listener.indexes(1)).toEqual([1]);
+    expect(paths.filter((path) => path.includes('watch'))).toEqual([]);
   });
 });
 

@@ -1,18 +1,24 @@
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
 import type { LeaderHint } from '../../src/lib/errors.ts';
 import { systemClock } from '../../src/raft/clock.ts';
-import type { DiskState } from '../../src/raft/core/disk-timing.ts';
 import { type HistoryLimits, KvHistory } from '../../src/raft/kv/kv-history.ts';
 import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, nodeId } from '../../src/raft/model/brands.ts';
 import { DEFAULT_TIMING } from '../../src/raft/model/timing.ts';
-import { Watches } from '../../src/raft/runtime/watches.ts';
+import { Watches, type WatchesDeps } from '../../src/raft/runtime/watches.ts';
 import type { StateMachine } from '../../src/raft/state-machine.ts';
 
 /** Production's watches and machine, whose log and leader the test decides. */
 export class WatchedMachine {
   readonly watches: Watches;
-  readonly core: DiskState = { role: 'leader', pendingPersists: [], nowMs: 0, options: DEFAULT_TIMING };
+  readonly core: WatchesDeps['core'] = {
+    role: 'leader',
+    commitIndex: INDEX_ZERO,
+    leaderCommit: INDEX_ZERO,
+    pendingPersists: [],
+    nowMs: 0,
+    options: DEFAULT_TIMING,
+  };
   leader: LeaderHint | undefined = { id: nodeId('1') };
   /** The leader's read index, if this node is behind. */
   leaderIndex: LogIndex | undefined;

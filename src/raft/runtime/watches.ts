@@ -1,8 +1,9 @@
 import { getErrorMessage, type LeaderHint, RaftError } from '../../lib/errors.ts';
-import { WATCH_HEARTBEAT_MS, WATCHES_MAX } from '../../lib/limits.ts';
+import { WATCH_HEARTBEAT_MS, WATCH_IDLE_TIMEOUT_MS, WATCHES_MAX } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { TurnQueue } from '../../lib/turn-queue.ts';
 import { type DiskState, isFollowerDiskStalled } from '../core/disk-timing.ts';
+import type { CoreState } from '../core/state.ts';
 import { type LogIndex, logIndex } from '../model/brands.ts';
 import type { Clock } from '../ports.ts';
 import type { OpenWatchOptions, Watch, WatchNews } from '../service.ts';
@@ -17,7 +18,7 @@ const HEARTBEAT_STEP_MS = 250;
 export interface WatchesDeps {
   readonly machine: StateMachine;
   readonly clock: Clock;
-  readonly core: DiskState;
+  readonly core: DiskState & Pick<CoreState, 'commitIndex' | 'leaderCommit'>;
   readonly applier: Pick<Applier, 'lastApplied' | 'waitUntilApplied'>;
   getLeader(): LeaderHint | undefined;
   /** Returns a log index at or above that of every command acknowledged before the call (dissertation 6.4). */
@@ -131,6 +132,8 @@ class OpenWatch implements Watch {
   /** `new` until the first `next`; `closed` by the reader; `stopped` because the node is stopping. */
   #phase: 'new' | 'open' | 'closed' | 'stopped' = 'new';
   #resolveWait: () => void = () => {};
+  /** The committed entries that this node lacked when it last gained on the leader. */
+  #gap = { through: 0, size: 0, sinceMs: 0 };
 
   constructor(deps: WatchesDeps, subscription: Subscription) {
     this.#deps = deps;
@@ -208,8 +211,21 @@ class OpenWatch implements Watch {
   #buildUpdate(changes: readonly Change[]): WatchNews {
     const { applier, core, getLeader } = this.#deps;
     const index = logIndex(Math.min(this.#nextIndex - 1, applier.lastApplied));
+    const isLeftBehind = this.#trackGapMs() >= Math.max(WATCH_IDLE_TIMEOUT_MS, core.options.electionTimeoutMsMax);
     // Clients of every release leave a node that names no leader.
-    return { changes, index, leader: isFollowerDiskStalled(core) ? undefined : getLeader() };
+    return { changes, index, leader: isLeftBehind || isFollowerDiskStalled(core) ? undefined : getLeader() };
+  }
+
+  /**
+   * Returns how long this node has lacked a committed entry without gaining on the leader. Each watch counts from its
+   * own start, so that a client that can reach no other node can still start or resume here.
+   */
+  #trackGapMs(): number {
+    const { role, commitIndex, leaderCommit, nowMs } = this.#deps.core;
+    const size = leaderCommit - commitIndex;
+    if (role === 'leader' || commitIndex >= this.#gap.through || size < this.#gap.size)
+      this.#gap = { through: leaderCommit, size, sinceMs: nowMs };
+    return nowMs - this.#gap.sinceMs;
   }
 
   /** Waits until `wake` is called, or for `timeoutMs`. With 0, only yields to the event loop. */

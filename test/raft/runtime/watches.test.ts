@@ -252,3 +252,33 @@ it('a lower limit of watches applies', async () => {
   await watches.open(EVERYTHING, { watchesMax: 1 });
   await expect(watches.open(EVERYTHING, { watchesMax: 1 })).rejects.toMatchObject({ code: 'too-many' });
 });
+
+describe('a watch on a follower', () => {
+  it.each([
+    ['gets no entries', [5, 5, 5, 5, 5], [6, 6, 6, 6, 6], [3, 4]],
+    ['gets entries again', [5, 5, 5, 5, 6], [9, 9, 9, 9, 9], [3]],
+    ['falls further behind', [1, 2, 3, 4, 5], [10, 20, 30, 40, 50], [3, 4]],
+    ['is idle until a write', [5, 5, 5, 5, 5], [5, 5, 5, 5, 6], []],
+    ['stays two seconds behind a growing load', [0, 1, 10, 30, 60], [10, 30, 60, 100, 150], []],
+    ['catches up from far behind', [0, 20, 40, 60, 80], [900, 910, 920, 930, 940], []],
+  ])('names its leader unless it is left behind: it %s', async (_, own, leaders, expectedSeconds) => {
+    const machine = new WatchedMachine();
+    const open = () => machine.watches.open(EVERYTHING, { from: logIndex(1) });
+    const watch = await open();
+    const leaderlessSeconds = [];
+    for (const [second, commitIndex] of own.entries()) {
+      Object.assign(machine.core, {
+        role: 'follower',
+        nowMs: second * 1_000,
+        commitIndex,
+        leaderCommit: leaders[second],
+      });
+      // A change spares the wait for a heartbeat.
+      machine.apply('put k v');
+      if ((await watch.next())?.leader === undefined) leaderlessSeconds.push(second);
+    }
+
+    expect(leaderlessSeconds).toEqual(expectedSeconds);
+    expect((await (await open()).next())?.leader).toBeDefined();
+  });
+});
