@@ -36,6 +36,118 @@ tests:
               summary: The cluster kv has no leader and accepts no writes.
               action: raft status
 
+  - name: commits stall, also under changing leaders
+    interval: 5s
+    input_series:
+      - { series: 'raft_is_leader{job="kv", instance="a"}', values: 1x60 }
+      - { series: 'raft_log_last_index{job="kv", instance="a"}', values: 8x60 }
+      - { series: 'raft_commit_index{job="kv", instance="a"}', values: 7x60 }
+      - { series: 'raft_is_leader{job="rotating", instance="a"}', values: 1x20 0x39 }
+      - { series: 'raft_log_last_index{job="rotating", instance="a"}', values: 8x60 }
+      - { series: 'raft_commit_index{job="rotating", instance="a"}', values: 7x60 }
+      - { series: 'raft_is_leader{job="rotating", instance="b"}', values: 0x20 1x39 }
+      - { series: 'raft_log_last_index{job="rotating", instance="b"}', values: 7x20 8x39 }
+      - { series: 'raft_commit_index{job="rotating", instance="b"}', values: 7x60 }
+      - { series: 'raft_is_leader{job="idle", instance="a"}', values: 1x60 }
+      - { series: 'raft_log_last_index{job="idle", instance="a"}', values: 7x60 }
+      - { series: 'raft_commit_index{job="idle", instance="a"}', values: 7x60 }
+      - { series: 'raft_is_leader{job="idle", instance="deposed"}', values: 0x60 }
+      - { series: 'raft_log_last_index{job="idle", instance="deposed"}', values: 9x60 }
+      - { series: 'raft_commit_index{job="idle", instance="deposed"}', values: 6x60 }
+      - { series: 'raft_is_leader{job="busy", instance="a"}', values: 1x60 }
+      - { series: 'raft_log_last_index{job="busy", instance="a"}', values: 9+5x60 }
+      - { series: 'raft_commit_index{job="busy", instance="a"}', values: 7+5x60 }
+      - { series: 'raft_is_leader{job="rare-write", instance="a"}', values: 1x60 }
+      - { series: 'raft_log_last_index{job="rare-write", instance="a"}', values: 7x18 8x41 }
+      - { series: 'raft_commit_index{job="rare-write", instance="a"}', values: 7x25 8x34 }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: RaftCommitsStalled, exp_alerts: [] }
+      - eval_time: 2m
+        alertname: RaftCommitsStalled
+        exp_alerts:
+          - exp_labels: { job: kv, severity: critical }
+            exp_annotations:
+              summary: The leader of kv has writes waiting, but none was committed for a minute.
+              action: raft status
+          - exp_labels: { job: rotating, severity: critical }
+            exp_annotations:
+              summary: The leader of rotating has writes waiting, but none was committed for a minute.
+              action: raft status
+
+  - name: commits are slower than distance explains
+    interval: 5s
+    input_series:
+      - { series: 'raft_election_timeout_seconds{job="kv", instance="a"}', values: 1x60 }
+      - { series: 'raft_commit_seconds_sum{job="kv", instance="a"}', values: 0+50x60 }
+      - { series: 'raft_commit_seconds_count{job="kv", instance="a"}', values: 0+100x60 }
+      - { series: 'raft_election_timeout_seconds{job="distant", instance="a"}', values: 1x60 }
+      - { series: 'raft_commit_seconds_sum{job="distant", instance="a"}', values: 0+38x60 }
+      - { series: 'raft_commit_seconds_count{job="distant", instance="a"}', values: 0+100x60 }
+      - { series: 'raft_election_timeout_seconds{job="very-distant", instance="a"}', values: 3x60 }
+      - { series: 'raft_commit_seconds_sum{job="very-distant", instance="a"}', values: 0+60x60 }
+      - { series: 'raft_commit_seconds_count{job="very-distant", instance="a"}', values: 0+100x60 }
+      - { series: 'raft_election_timeout_seconds{job="short-timeout", instance="a"}', values: 0.05x60 }
+      - { series: 'raft_commit_seconds_sum{job="short-timeout", instance="a"}', values: 0+5x60 }
+      - { series: 'raft_commit_seconds_count{job="short-timeout", instance="a"}', values: 0+100x60 }
+      - { series: 'raft_election_timeout_seconds{job="idle", instance="a"}', values: 1x60 }
+      - { series: 'raft_commit_seconds_sum{job="idle", instance="a"}', values: 9x60 }
+      - { series: 'raft_commit_seconds_count{job="idle", instance="a"}', values: 9x60 }
+      - { series: 'raft_election_timeout_seconds{job="one-stall", instance="a"}', values: 1x60 }
+      - { series: 'raft_commit_seconds_sum{job="one-stall", instance="a"}', values: 0x40 900x19 }
+      - { series: 'raft_commit_seconds_count{job="one-stall", instance="a"}', values: 0+100x60 }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: RaftSlowCommits, exp_alerts: [] }
+      - eval_time: 4m
+        alertname: RaftSlowCommits
+        exp_alerts:
+          - exp_labels: { job: kv, severity: warning }
+            exp_annotations:
+              summary: Commits in kv take 500ms on average.
+              action: raft status
+
+  - name: a leader with clients is short of CPU
+    interval: 5s
+    input_series:
+      - { series: 'raft_is_leader{job="kv", instance="a"}', values: 1x60 }
+      - { series: 'raft_commands_total{job="kv", instance="a"}', values: 0+50x60 }
+      - { series: 'raft_event_loop_delay_seconds_sum{job="kv", instance="a"}', values: 0+3.75x60 }
+      - { series: 'raft_event_loop_delay_seconds_bucket{job="kv", instance="a", le="0.1"}', values: 0+88x60 }
+      - { series: 'raft_event_loop_delay_seconds_bucket{job="kv", instance="a", le="0.3"}', values: 0+100x60 }
+      - { series: 'raft_event_loop_delay_seconds_bucket{job="kv", instance="a", le="+Inf"}', values: 0+100x60 }
+      - { series: 'raft_is_leader{job="kv", instance="follower"}', values: 0x60 }
+      - { series: 'raft_commands_total{job="kv", instance="follower"}', values: 0+0x60 }
+      - { series: 'raft_event_loop_delay_seconds_sum{job="kv", instance="follower"}', values: 0+3.75x60 }
+      - { series: 'raft_event_loop_delay_seconds_bucket{job="kv", instance="follower", le="0.1"}', values: 0+88x60 }
+      - { series: 'raft_event_loop_delay_seconds_bucket{job="kv", instance="follower", le="0.3"}', values: 0+100x60 }
+      - { series: 'raft_event_loop_delay_seconds_bucket{job="kv", instance="follower", le="+Inf"}', values: 0+100x60 }
+      - { series: 'raft_is_leader{job="idle", instance="a"}', values: 1x60 }
+      - { series: 'raft_commands_total{job="idle", instance="a"}', values: 0+0x60 }
+      - { series: 'raft_event_loop_delay_seconds_sum{job="idle", instance="a"}', values: 0+3.75x60 }
+      - { series: 'raft_event_loop_delay_seconds_bucket{job="idle", instance="a", le="0.1"}', values: 0+88x60 }
+      - { series: 'raft_event_loop_delay_seconds_bucket{job="idle", instance="a", le="0.3"}', values: 0+100x60 }
+      - { series: 'raft_event_loop_delay_seconds_bucket{job="idle", instance="a", le="+Inf"}', values: 0+100x60 }
+      - { series: 'raft_is_leader{job="busy", instance="a"}', values: 1x60 }
+      - { series: 'raft_commands_total{job="busy", instance="a"}', values: 0+9000x60 }
+      - { series: 'raft_event_loop_delay_seconds_sum{job="busy", instance="a"}', values: 0+3x60 }
+      - { series: 'raft_event_loop_delay_seconds_bucket{job="busy", instance="a", le="0.1"}', values: 0+100x60 }
+      - { series: 'raft_event_loop_delay_seconds_bucket{job="busy", instance="a", le="0.3"}', values: 0+100x60 }
+      - { series: 'raft_event_loop_delay_seconds_bucket{job="busy", instance="a", le="+Inf"}', values: 0+100x60 }
+      - { series: 'raft_is_leader{job="rare-pauses", instance="a"}', values: 1x60 }
+      - { series: 'raft_commands_total{job="rare-pauses", instance="a"}', values: 0+50x60 }
+      - { series: 'raft_event_loop_delay_seconds_sum{job="rare-pauses", instance="a"}', values: 0+0.5x60 }
+      - { series: 'raft_event_loop_delay_seconds_bucket{job="rare-pauses", instance="a", le="0.1"}', values: 0+98x60 }
+      - { series: 'raft_event_loop_delay_seconds_bucket{job="rare-pauses", instance="a", le="0.3"}', values: 0+100x60 }
+      - { series: 'raft_event_loop_delay_seconds_bucket{job="rare-pauses", instance="a", le="+Inf"}', values: 0+100x60 }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: RaftLeaderStarved, exp_alerts: [] }
+      - eval_time: 4m
+        alertname: RaftLeaderStarved
+        exp_alerts:
+          - exp_labels: { job: kv, instance: a, severity: warning }
+            exp_annotations:
+              summary: Requests wait for the leader a, which stalls 75% of the time.
+              action: raft status
+
   - name: a member is down, and falls behind because of that
     interval: 5s
     input_series:

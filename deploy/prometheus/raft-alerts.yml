@@ -17,6 +17,46 @@ groups:
           summary: The cluster{{ with $labels.job }} {{ . }}{{ end }} has no leader and accepts no writes.
           action: raft status
 
+      # Entries waited a minute ago, and still do. The leader may have changed in between.
+      - alert: RaftCommitsStalled
+        expr: >-
+          max by (job) (raft_commit_index) == max by (job) (raft_commit_index offset 1m)
+          and max by (job) (raft_log_last_index offset 1m) > max by (job) (raft_commit_index)
+          and max by (job) (raft_log_last_index > raft_commit_index and raft_is_leader == 1)
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: The leader of {{ $labels.job }} has writes waiting, but none was committed for a minute.
+          action: raft status
+
+      # Distance may be intended. A commit takes up to two round trips, and `raft status` accepts round trips of up to
+      # a fifth of the election timeout. The mean is exact, whereas a quantile can be off by the width of a bucket.
+      - alert: RaftSlowCommits
+        expr: >-
+          sum by (job) (rate(raft_commit_seconds_sum[1m])) / sum by (job) (rate(raft_commit_seconds_count[1m]))
+          > clamp_min(0.4 * min by (job) (raft_election_timeout_seconds), 0.1)
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: Commits in {{ $labels.job }} take {{ $value | humanizeDuration }} on average.
+          action: raft status
+
+      # Requests wait in the sockets of a stalled process, where no commit time includes them.
+      # A leader that is merely busy has many delays too, but short ones.
+      - alert: RaftLeaderStarved
+        expr: >-
+          max by (job, instance) (rate(raft_event_loop_delay_seconds_sum[1m]) > 0.3 and raft_is_leader == 1
+          and histogram_quantile(0.99, rate(raft_event_loop_delay_seconds_bucket[1m])) > 0.1)
+          and on (job) (rate(raft_commands_total[1m]) > 0 or rate(raft_reads_total[1m]) > 0)
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: Requests wait for the leader {{ $labels.instance }}, which stalls {{ $value | humanizePercentage }} of the time.
+          action: raft status
+
       - alert: RaftMemberDown
         expr: min by (job, peer) (raft_peer_is_alive) == 0
         for: 30s

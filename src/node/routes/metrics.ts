@@ -20,9 +20,7 @@ export function renderPrometheusMetrics({ status, stats, certificate, traffic }:
   // Empty on a follower: only the leader knows whether a member has responded recently (`isHeard`).
   const peersWithLiveness = status.members.filter(({ id, isHeard }) => id !== status.id && isHeard !== null);
   return [
-    renderGauge('raft_is_leader', 'Whether this node is the leader.', [[status.role === 'leader' ? 1 : 0]]),
-    renderGauge('raft_has_leader', 'Whether this node knows of a leader.', [[status.leaderId === null ? 0 : 1]]),
-    renderGauge('raft_term', 'The current term.', [[status.term]]),
+    ...renderLeadershipMetrics(status, stats),
     renderGauge('raft_log_last_index', 'Index of the last entry in the log.', [[status.lastIndex]]),
     renderGauge('raft_commit_index', 'Index of the last entry known to be committed.', [[status.commitIndex]]),
     renderGauge('raft_applied_index', 'Index of the last entry applied to the state machine.', [[status.lastApplied]]),
@@ -84,6 +82,17 @@ export function renderPrometheusMetrics({ status, stats, certificate, traffic }:
     ]),
     ...renderProcessMetrics(stats),
   ].join('');
+}
+
+function renderLeadershipMetrics(status: NodeStatus, stats: ServiceStats): readonly string[] {
+  return [
+    renderGauge('raft_is_leader', 'Whether this node is the leader.', [[status.role === 'leader' ? 1 : 0]]),
+    renderGauge('raft_has_leader', 'Whether this node knows of a leader.', [[status.leaderId === null ? 0 : 1]]),
+    renderGauge('raft_term', 'The current term.', [[status.term]]),
+    renderGauge('raft_election_timeout_seconds', 'Shortest time without a leader before this node campaigns.', [
+      [stats.electionTimeoutMs === undefined ? null : stats.electionTimeoutMs / 1000],
+    ]),
+  ];
 }
 
 function renderCallMetrics({ totals }: ServiceStats, traffic: NodeReport['traffic']): readonly string[] {
