@@ -258,6 +258,22 @@ describe('a burst that the leader does not keep up with', () => {
   });
 });
 
+it('a lease is renewed although each answer comes after the renewal was retried', async () => {
+  let delayMs = 0;
+  const intercept: Intercept = (path) => sleep(path === PATHS.query ? delayMs : 0, 'pass' as const);
+  const { client } = await startWithProxy(new KvMachine(), intercept);
+  const lease = await eventually('leases work', () => client.lease({ ttlMs: 12_000 }).catch(() => undefined));
+  const getExpiryMs = () => performance.now() + lease.remainingMs();
+  const firstExpiryMs = getExpiryMs();
+  delayMs = 3_100;
+
+  await eventually(
+    'it is renewed or lost',
+    () => lease.signal.aborted || getExpiryMs() > firstExpiryMs + 1_000 || undefined,
+  );
+  expect(lease.signal.aborted).toBe(false);
+});
+
 describe('the search for the leader', () => {
   it('sends one status request to each server for 500 first calls', async () => {
     const url = await startServer(new EchoMachine());

@@ -10,6 +10,8 @@ export interface KvCallOptions extends RequestCallOptions {
   readonly startsLease?: boolean;
   /** Whether the query keeps a lease alive, and so must not wait behind the client's other calls. */
   readonly keepsLease?: boolean;
+  /** Makes a query wait for a late response, instead of being sent again after a silence. */
+  readonly isPatient?: boolean;
   /** Cancels a command only while it cannot take effect. For one whose response must not be dropped. */
   readonly signalUntilSent?: AbortSignal;
 }

@@ -19,6 +19,9 @@ const BATCH_LEASES_MAX = 2_000;
 /** A renewal extends a lease from the time it was sent. So a quick retry is better than waiting for a late response. */
 const RENEW_TIMEOUT_MS = 2_000;
 
+/** A leader with a slow disk answers every renewal later than that. So a slow one gets a copy that waits longer. */
+const PATIENT_RENEWAL = { delayMs: 250, timeoutMs: 5_000 } as const;
+
 /**
  * A leader on release 0.2.0 omits the timestamps that identify a lease from its renewal response, so each held lock
  * needs a query to verify its holder. A batch with more leases than this skips the queries, which would delay renewals.
@@ -55,6 +58,8 @@ interface TrackedLease extends GrantedLease {
   getAgeMs: () => number;
   /** When that renewal was sent. After a virtual machine was paused, only the wall clock may show the lease's age. */
   renewedAtWallMs: number;
+  /** Numbers that renewal, because responses can overtake each other. */
+  renewalNumber: number;
   holder?: LockHolder | undefined;
   /** The identity of the lease: when it was granted (`beganMs`), and when it acquired its lock (`sinceMs`). */
   times: LeaseTimes;
@@ -77,6 +82,7 @@ export class LeaseKeeper {
   readonly #activeLeases = new Set<TrackedLease>();
   /** Leases that were not released yet, by id. Includes lost ones, because their holders may still refer to them. */
   readonly #unreleasedLeases = new Map<number, TrackedLease>();
+  #renewalCount = 0;
   #cancelTimer: (() => void) | undefined;
 
   constructor(connection: KvConnection) {
@@ -92,6 +98,7 @@ export class LeaseKeeper {
       ...granted,
       times,
       renewedAtWallMs: this.#connection.clock.wallMs() - granted.getAgeMs(),
+      renewalNumber: 0,
       isGone: false,
       isRenewing: false,
       renewalError: undefined,
@@ -217,21 +224,15 @@ export class LeaseKeeper {
 
   async #renew(batch: readonly TrackedLease[]): Promise<void> {
     const { clock } = this.#connection;
-    const renewal = { getAgeMs: startStopwatch(clock), renewedAtWallMs: clock.wallMs() };
+    const cancelPatientRenewal = clock.after(PATIENT_RENEWAL.delayMs, () => {
+      // It must not go on retrying for leases that were given up.
+      const { signal } = batch.reduce((a, b) => (b.ttlMs > a.ttlMs ? b : a)).abortController;
+      const options = { timeoutMs: PATIENT_RENEWAL.timeoutMs, isPatient: true, signal };
+      if (!signal.aborted) this.#sendRenewal(batch, options).catch(() => {});
+    });
     for (const tracked of batch) tracked.isRenewing = true;
     try {
-      const options = { timeoutMs: RENEW_TIMEOUT_MS, signal: this.#connection.closed };
-      const timesAtSend = batch.map((tracked) => ({ tracked, knownTimes: tracked.times }));
-      const response = await this.#connection.send('renew', { leases: batch.map(({ id }) => id) }, options);
-      const endedIds = new Set(response.ended);
-      for (const [position, { tracked, knownTimes }] of timesAtSend.entries()) {
-        tracked.renewalError = undefined;
-        if (endedIds.has(tracked.id)) this.#markGone(tracked, LEASE_ENDED_REASON);
-        else this.#checkIdentity(tracked, knownTimes, response.times?.[position] ?? knownTimes);
-      }
-      if (response.times === undefined && batch.length <= VERIFIED_BATCH_SIZE_MAX)
-        await Promise.all(batch.map((tracked) => tracked.holder && this.#verifyStillExists(tracked, options)));
-      for (const tracked of batch) if (!tracked.abortController.signal.aborted) Object.assign(tracked, renewal);
+      await this.#sendRenewal(batch, { timeoutMs: RENEW_TIMEOUT_MS, signal: this.#connection.closed });
     } catch (error) {
       for (const tracked of batch) {
         tracked.renewalError = toRaftError(error);
@@ -240,7 +241,30 @@ export class LeaseKeeper {
           this.#markExpired(tracked, createLeaseLostError(tracked, 'it has expired according to the wall clock'));
       }
     }
+    cancelPatientRenewal();
     for (const tracked of batch) tracked.isRenewing = false;
+  }
+
+  async #sendRenewal(batch: readonly TrackedLease[], options: KvCallOptions): Promise<void> {
+    const { clock } = this.#connection;
+    const renewal = {
+      getAgeMs: startStopwatch(clock),
+      renewedAtWallMs: clock.wallMs(),
+      renewalNumber: ++this.#renewalCount,
+    };
+    const timesAtSend = batch.map((tracked) => ({ tracked, knownTimes: tracked.times }));
+    const response = await this.#connection.send('renew', { leases: batch.map(({ id }) => id) }, options);
+    const endedIds = new Set(response.ended);
+    for (const [position, { tracked, knownTimes }] of timesAtSend.entries()) {
+      tracked.renewalError = undefined;
+      if (endedIds.has(tracked.id)) this.#markGone(tracked, LEASE_ENDED_REASON);
+      else this.#checkIdentity(tracked, knownTimes, response.times?.[position] ?? knownTimes);
+    }
+    if (response.times === undefined && batch.length <= VERIFIED_BATCH_SIZE_MAX)
+      await Promise.all(batch.map((tracked) => tracked.holder && this.#verifyStillExists(tracked, options)));
+    for (const tracked of batch)
+      if (!tracked.abortController.signal.aborted && renewal.renewalNumber > tracked.renewalNumber)
+        Object.assign(tracked, renewal);
   }
 
   /** Releases the lease in the cluster, if it still exists there. Returns false if a request failed. */
