@@ -69,7 +69,7 @@ export class Applier {
   readonly #handlers: ApplierHandlers;
   readonly #waitingReads: Waiters<void>;
   /** For each waiting read, by its id: the log index that must be applied before it can proceed. */
-  readonly #awaitedIndexes = new Map<number, LogIndex>();
+  readonly #awaitedIndexes = new Map<number, { readonly index: LogIndex; readonly canForward: boolean }>();
   #position: AppliedPosition;
   #learnerOrigins: LearnerOrigins;
   #appliedBytes = 0;
@@ -136,12 +136,22 @@ export class Applier {
     this.#applyCommitted(entries ?? []).catch((error: unknown) => this.#handlers.onFailure(toRaftError(error)));
   }
 
-  /** Resolves when the entry at `index` is applied. Errors: `stopping`, `too-many`, `unreachable` (timeout). */
-  async waitUntilApplied(index: LogIndex, limits: WaitLimits): Promise<void> {
+  /**
+   * Resolves when the entry at `index` is applied. A caller that `canForward` asks the next leader after `not-leader`.
+   * Errors: `stopping`, `too-many`, `unreachable` (timeout), `not-leader`.
+   */
+  async waitUntilApplied(index: LogIndex, limits: WaitLimits, { canForward = false } = {}): Promise<void> {
     if (index <= this.lastApplied) return;
     if (this.#waitingReads.size >= PENDING_READS_MAX) throw createTooManyReadsError();
     const createTimeoutError = (timeoutPhrase: string) => createApplyTimeoutError(index, timeoutPhrase);
-    await this.#waitingReads.wait(limits, createTimeoutError, (readId) => this.#awaitedIndexes.set(readId, index));
+    await this.#waitingReads.wait(limits, createTimeoutError, (readId) =>
+      this.#awaitedIndexes.set(readId, { index, canForward }),
+    );
+  }
+
+  rejectWaits(which: 'all' | 'forwardable', error: RaftError): void {
+    for (const [readId, { canForward }] of this.#awaitedIndexes)
+      if (which === 'all' || canForward) this.#waitingReads.reject(readId, error);
   }
 
   /**
@@ -322,7 +332,7 @@ export class Applier {
 
   #finishBatch(): void {
     this.#determinism?.onBatchApplied(this.#position);
-    for (const [readId, index] of this.#awaitedIndexes) {
+    for (const [readId, { index }] of this.#awaitedIndexes) {
       if (index > this.lastApplied) continue;
       this.#awaitedIndexes.delete(readId);
       this.#waitingReads.resolve(readId);

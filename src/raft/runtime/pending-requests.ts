@@ -86,7 +86,7 @@ export class PendingRequests {
       case 'unknown':
         return this.#commands.reject(
           outcome.proposalId,
-          createCommandOutcomeUnknownError('was not committed before the leader lost contact with a majority'),
+          createCommandOutcomeUnknownError('was not committed before the leader stepped down'),
         );
       case 'readReady':
         return this.#reads.resolve(outcome.readId, outcome.readIndex);
@@ -124,6 +124,12 @@ export class PendingRequests {
     this.#recorder.recordApplyLatency(this.#clock.nowMs() - committedAtMs);
     if (result.type === 'refused') this.#commands.reject(proposalId, createSessionRefusalError(result.refusal));
     else this.#commands.resolve(proposalId, { index: result.index, term: result.term, response: result.response });
+  }
+
+  /** Rejects the commands that are committed, but that this node may never apply. */
+  abandonUnapplied(): void {
+    const error = createCommandOutcomeUnknownError('got no response before the leader stepped down');
+    for (const { proposalId } of this.#awaitingApply.splice(0)) this.#commands.reject(proposalId, error);
   }
 
   /** Rejects the command that made the state machine fail, and all other waiting commands. */

@@ -61,7 +61,7 @@ export class SharedReads {
     const group = { readId, size: 0 };
     const waitUntilReady = async (): Promise<void> => {
       try {
-        await applier.waitUntilApplied(await readIndex, limits);
+        await applier.waitUntilApplied(await readIndex, limits, { canForward: true });
       } finally {
         this.#waitingCount -= group.size;
         this.#groupCount--;
