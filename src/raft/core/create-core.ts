@@ -69,6 +69,7 @@ export function createCore(options: CoreOptions, restored: RestoredCoreState): C
     commitIndex: restored.commitIndex,
     leaderCommit: INDEX_ZERO,
     reportedCommitIndex: INDEX_ZERO,
+    commitIndexInDurableTerm: INDEX_ZERO,
     unapplied: 0,
     spareBytes: Number.POSITIVE_INFINITY,
     hasLostFiles: false,

@@ -122,10 +122,11 @@ function copyHardState({ currentTerm, votedFor, abstainThrough, outdatedBy }: Co
 /** Returns the newly committed, durable range and marks it reported. `entries` is null if some are only on disk. */
 function takeNewlyCommitted(state: CoreState): Effects['committed'] {
   const from = logIndex(state.reportedCommitIndex + 1);
-  const through = getApplicableIndex(state);
   // The commit hint and snapshots must not reach the disk before the term. After a crash, this node would follow a
   // deposed leader, which may lack these entries, and report a false log conflict.
-  if (through < from || state.durableTerm < state.currentTerm) return null;
+  if (state.durableTerm >= state.currentTerm) state.commitIndexInDurableTerm = state.commitIndex;
+  const through = logIndex(Math.min(getApplicableIndex(state), state.commitIndexInDurableTerm));
+  if (through < from) return null;
   state.reportedCommitIndex = through;
   return { from, through, entries: getWindowRange(state.log, from, through) };
 }

@@ -258,6 +258,8 @@ export interface CoreState {
   leaderCommit: LogIndex;
   /** The last index that the runtime was told to apply. It follows the lower of commitIndex and durableIndex. */
   reportedCommitIndex: LogIndex;
+  /** The commit index when the current term was last durable. Every leader from that term on has these entries. */
+  commitIndexInDurableTerm: LogIndex;
   /** The number of committed entries that the state machine had not applied at the last tick. */
   unapplied: number;
   /** This node's free disk space for entries at the last tick. */

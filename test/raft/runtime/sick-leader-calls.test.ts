@@ -60,6 +60,7 @@ it('a leader whose disk is slow fails no call, and its reads do not wait for tha
   await callUntilStepDown();
   expect(getOutcomes().reads).toEqual(['ok']);
 
-  await run(10_000);
+  // That makes two syncs. Storing the new term first would take three more.
+  await run(400);
   expect(getOutcomes().commands).toEqual(['ok']);
 });
