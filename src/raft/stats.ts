@@ -169,6 +169,8 @@ export interface LinkStats {
   readonly reachedMs: number | null;
   /** The time since the member last accepted this node's messages. A member that rejects them grants it no vote. */
   readonly acceptedMs: number | null;
+  /** The round trips of the last ten probes that were answered, oldest first. Missing if there are none. */
+  readonly roundTripsMs?: readonly number[];
 }
 
 /** A peer whose state has diverged from this node's, at a command with an index in (`after`, `through`]. */

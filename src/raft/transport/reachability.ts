@@ -12,6 +12,8 @@ const PAUSE_THRESHOLD_MS = 2_000;
 /** A member counts as reachable for this long after it was last reached. */
 const REACHABLE_WINDOW_MS = 2_500;
 
+const ROUND_TRIPS_KEPT = 10;
+
 interface Link {
   readonly url: string | null;
   readonly trackedSinceMs: number;
@@ -19,6 +21,7 @@ interface Link {
   reachedAtMs: number | null;
   /** When the member last accepted a message from this node; null if never. */
   acceptedAtMs: number | null;
+  roundTripsMs?: readonly number[];
 }
 
 /** Tracks which members this node can reach, from the replies to its messages and greetings. */
@@ -53,6 +56,11 @@ export class ReachabilityTracker {
     if (link !== undefined) link.reachedAtMs = this.#clock.nowMs();
   }
 
+  recordRoundTrip(id: NodeId, ms: number): void {
+    const link = this.#links.get(id);
+    if (link !== undefined) link.roundTripsMs = [...(link.roundTripsMs ?? []), Math.round(ms)].slice(-ROUND_TRIPS_KEPT);
+  }
+
   isReachable(id: NodeId): boolean {
     const reachedAtMs = this.#links.get(id)?.reachedAtMs ?? Number.NEGATIVE_INFINITY;
     return this.#clock.nowMs() - reachedAtMs < REACHABLE_WINDOW_MS;
@@ -66,11 +74,12 @@ export class ReachabilityTracker {
   getStats(): readonly LinkStats[] {
     const nowMs = this.#clock.nowMs();
     const toAgeMs = (atMs: number | null): number | null => (atMs === null ? null : nowMs - atMs);
-    return [...this.#links].map(([id, { trackedSinceMs, reachedAtMs, acceptedAtMs }]) => ({
+    return [...this.#links].map(([id, { trackedSinceMs, reachedAtMs, acceptedAtMs, roundTripsMs }]) => ({
       id,
       greetedForMs: nowMs - Math.max(trackedSinceMs, this.#getUninterruptedSinceMs()),
       reachedMs: toAgeMs(reachedAtMs),
       acceptedMs: toAgeMs(acceptedAtMs),
+      ...(roundTripsMs && { roundTripsMs }),
     }));
   }
 

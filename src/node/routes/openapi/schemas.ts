@@ -142,6 +142,7 @@ const linkStats = object<LinkStats>({
   greetedForMs: number,
   reachedMs: nullable(number),
   acceptedMs: nullable(number),
+  roundTripsMs: optional(array(number)),
 });
 
 const serviceEvent = object<ServiceEvent>({
