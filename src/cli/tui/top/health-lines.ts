@@ -85,13 +85,14 @@ export function renderClusterFacts({ nodes, leader, events, atMs }: ClusterOverv
   ];
 }
 
-function describeQuorum({ nodes, configuration, canElect }: ClusterOverview): string {
+function describeQuorum({ nodes, configuration, canElect, cutLinks }: ClusterOverview): string {
   const voters = nodes.filter(isVoter);
   if (voters.every((node) => node.isUnobserved)) return 'No node answers.';
   const respondingCount = voters.filter(({ state }) => state === 'running').length;
   const summary = `${respondingCount} of ${pluralize(voters.length, 'voter')} ${pluralizeNoun(respondingCount, 'is', 'are')} responding`;
   // A joint configuration needs a majority of both the old and the new voters, so no single number applies.
   if (configuration?.phase === 'joint') return `${summary}.`;
+  if (canElect && cutLinks?.length) return `${summary}, but some links are cut.`;
   if (canElect) return `${summary}: enough to elect a leader.`;
   const quorumSize = getQuorumSize(voters.length);
   if (respondingCount >= quorumSize) return `${summary}, but cannot reach each other.`;

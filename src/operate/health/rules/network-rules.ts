@@ -16,12 +16,14 @@ import {
 } from '../observation.ts';
 import { isStalling } from '../process-load.ts';
 import { STARTUP_GRACE_MS } from '../slow-writes.ts';
-import { canVote, isMajority } from '../voter-groups.ts';
+import { canVote, findLargestVoterGroup, isMajority } from '../voter-groups.ts';
 import { listNodesBeyondLeader } from '../write-quorum.ts';
-import { isCutOffFromLeader, suggestReconnection } from './availability-rules.ts';
+import { findMissingLeader, isCutOffFromLeader, suggestReconnection } from './availability-rules.ts';
 
 /** Only the first few broken links are listed, because they are repaired one at a time. */
 const LISTED_LINKS_MAX = 3;
+
+const CUT_ELECTION = 'No leader: a candidate must reach a majority whose logs are no newer than its own.';
 
 interface BrokenLink {
   readonly from: ObservedNode;
@@ -61,13 +63,15 @@ export function findCutOffLeader(observation: Observation): readonly Finding[] {
   return [{ code: 'partition', nodes, message, suggestions: [suggestion] }];
 }
 
-/** Reports members that follow the leader but cannot reach each other, which is harmless until a node fails. */
-export function findBrokenLinks(observation: Observation): readonly Finding[] {
-  const { leader, nodes, isCutByUser } = observation;
-  if (leader === null || findCutOffLeader(observation).length > 0) return [];
+/** Reports members that cannot reach each other although a majority is connected. That can prevent an election. */
+export function findBrokenLinks(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
+  const { leader, unresponsiveLeader, membershipSource, nodes, isCutByUser } = observation;
+  if (unresponsiveLeader !== null || findCutOffLeader(observation).length > 0) return [];
+  if (leader === null && !isMajority(findLargestVoterGroup(observation), membershipSource?.members ?? [])) return [];
+  const isExplained = (node: ObservedNode) => (leader ? isCutOffFromLeader(node, leader) : diagnosed.has(node));
   // A node whose event loop stalls fails to respond even if its links work.
   const healthyMembers = listMemberNodes(observation).filter(
-    (node) => canVote(node) && !isCutOffFromLeader(node, leader) && !isStalling(node),
+    (node) => canVote(node) && !isExplained(node) && !isStalling(node),
   );
   const links = healthyMembers.flatMap((from, i) =>
     healthyMembers.flatMap((to, j): readonly BrokenLink[] => {
@@ -85,9 +89,10 @@ export function findBrokenLinks(observation: Observation): readonly Finding[] {
     ...(unlistedCount > 0 ? [`and ${unlistedCount} more`] : []),
   ];
   const leaderName = formatNodeNames(nodes.filter(({ report }) => report === leader));
-  const riskNote = canSurviveWithout(observation, new Set([leader.status.id]))
-    ? ''
-    : ` If ${leaderName}, the leader, fails, the others may not be able to elect another one.`;
+  const riskNote =
+    leader === null || canSurviveWithout(observation, new Set([leader.status.id]))
+      ? ''
+      : ` If ${leaderName}, the leader, fails, the others may not be able to elect another one.`;
   const ends = healthyMembers.filter((node) => links.some(({ from, to }) => from === node || to === node));
   // If all broken links meet at one node, the nodes at their other ends are not the cause.
   const sharedEnds = ends.filter((node) => links.every(({ from, to }) => from === node || to === node));
@@ -101,6 +106,7 @@ export function findBrokenLinks(observation: Observation): readonly Finding[] {
         ...(isCutByUser ? [] : [suggestFirewallCheck(firstLink)]),
       ],
     },
+    ...findMissingLeader(observation, diagnosed).map((each) => ({ ...each, message: CUT_ELECTION, suggestions: [] })),
   ];
 }
 
