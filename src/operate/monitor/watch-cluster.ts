@@ -149,7 +149,9 @@ class NativeClusterPoller implements ClusterPoller {
     }
     const firstView = await this.#observeDirectly(waitMs);
     const hasLeader = firstView.observation.leader !== null;
-    const { results, context, observation } = hasLeader ? firstView : await this.#reprobeResponsiveNodes(firstView);
+    const { results, context, observation } = hasLeader
+      ? firstView
+      : await this.#reprobeResponsiveNodes(firstView, waitMs);
     throwIfForbidden(results);
     const peerProbes = await this.#probePeers(planPeerProbes(observation), waitMs);
     const restartCauses = await this.#readRestartCauses(observation);
@@ -173,9 +175,9 @@ class NativeClusterPoller implements ClusterPoller {
   }
 
   /** Probes again: a leader may have been elected while this poll waited for the old leader to time out. */
-  async #reprobeResponsiveNodes({ observation }: PollView): Promise<PollView> {
+  async #reprobeResponsiveNodes({ observation }: PollView, waitMs: number): Promise<PollView> {
     const urls = observation.nodes.filter(({ probeFailure }) => probeFailure === undefined).map(({ url }) => url);
-    await this.#probeAll(urls, POLL_WAIT_MS, performance.now());
+    await this.#probeAll(urls, waitMs, performance.now());
     return this.#buildDirectView();
   }
 

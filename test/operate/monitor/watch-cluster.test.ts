@@ -1,7 +1,8 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { NodeProbe } from '../../../src/client/node-probe.ts';
 import type { ClusterEvent, ClusterOverview } from '../../../src/operate/health/overview.ts';
-import { watchCluster } from '../../../src/operate/monitor/watch-cluster.ts';
+import { observeCluster, watchCluster } from '../../../src/operate/monitor/watch-cluster.ts';
 import { HEALTHY } from '../../cli/tui/overviews.ts';
 import { threeNodes } from '../health/reports.ts';
 
@@ -35,6 +36,24 @@ it('keeps the names of dead nodes, also of one that the user gave by another add
   downUrls = ['http://node-2'];
   expect(await poll()).toEqual(['node1 running', 'node2 stopped', 'node3 running']);
   await overviews.return(undefined);
+});
+
+it('waits for slow nodes without a leader, because a late report shows no cut link', async () => {
+  const leaderless = { status: { role: 'follower', leaderId: null } } as const;
+  const probe = vi.spyOn(NodeProbe.prototype, 'fetchReport').mockImplementation(async (url) => {
+    await sleep(450);
+    const response = threeNodes({ 1: leaderless }).find((each) => each.url === url)?.response;
+    return response?.type === 'report' ? response : { type: 'refused', reason: '' };
+  });
+  const relay = vi.spyOn(NodeProbe.prototype, 'fetchReportVia').mockResolvedValue(undefined);
+  onTestFinished(() => {
+    probe.mockRestore();
+    relay.mockRestore();
+  });
+  const servers = threeNodes().map(({ url }) => url);
+  const { nodes } = await observeCluster({ servers, localCluster: undefined, credentials: undefined });
+
+  expect(nodes.map(({ isLate }) => isLate)).toEqual([false, false, false]);
 });
 
 it('keeps the events of another system, and tells an outage once', async () => {
