@@ -45,7 +45,7 @@ export type Action =
   | ({ readonly action: 'check' } & Check)
   | { readonly action: 'start' | 'stop' | 'resume' | 'heal' | 'renew' }
   | { readonly action: 'examine' | 'recover' | 'restore' }
-  | { readonly action: 'transfer'; readonly reason?: string }
+  | { readonly action: 'transfer'; readonly reason?: string; readonly target?: NodeRef | undefined }
   | { readonly action: 'remove'; readonly replacement?: NodeRef }
   /** Adds a node that runs at `url`, or else a stopped one, which on another host joins through `target`. */
   | { readonly action: 'add'; readonly url?: string; readonly needsServer?: boolean; readonly target?: NodeRef }

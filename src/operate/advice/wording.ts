@@ -118,7 +118,7 @@ function wordAction(step: PlannedStep, { isLocal, tlsDirectory, recovery }: Surr
     case 'heal':
       return { command: suggest('cluster heal') };
     case 'transfer':
-      return { command: suggest('leader transfer'), reason: step.reason };
+      return { command: suggest('leader transfer', step.target ? [step.target.name] : []), reason: step.reason };
     case 'renew': {
       if (tlsDirectory !== undefined) return { command: suggest('tls renew', [tlsDirectory]) };
       const files = nodes.length === 1 ? `file of ${list} to its host` : 'files over the old ones on each host';

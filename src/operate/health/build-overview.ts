@@ -11,7 +11,7 @@ import { findForeignReport, hasProbeFailure, isRunning, type Observation, type O
 import type { ClusterOverview, NodeOverview } from './overview.ts';
 import { countFrequentElections, listUnreachableMajority } from './rules/availability-rules.ts';
 import { markLostLogsAsDown } from './rules/data-integrity-rules.ts';
-import { findSlowLink } from './rules/network-rules.ts';
+import { findSlowLink } from './rules/latency-rules.ts';
 import { isStateFull } from './rules/performance-rules.ts';
 import { mergeTraffic } from './traffic.ts';
 import { computeUpgradeProgress } from './upgrade.ts';

@@ -10,6 +10,7 @@ import * as clockRules from './rules/clock-rules.ts';
 import * as conflictRules from './rules/conflict-rules.ts';
 import * as dataRules from './rules/data-integrity-rules.ts';
 import * as heapRules from './rules/heap-rules.ts';
+import * as latencyRules from './rules/latency-rules.ts';
 import * as machineRules from './rules/machine-rules.ts';
 import * as networkRules from './rules/network-rules.ts';
 import * as performanceRules from './rules/performance-rules.ts';
@@ -47,10 +48,11 @@ const RULES: readonly HealthRule[] = [
   performanceRules.findReadOverload,
   performanceRules.findLargeWrites,
   performanceRules.findSlowDisks,
+  networkRules.findLostEntries,
   performanceRules.findWatchOverload,
   performanceRules.findOverload,
   performanceRules.findCpuStarvation,
-  networkRules.findSlowNetwork,
+  latencyRules.findSlowNetwork,
   performanceRules.findLaggingNodes,
   availabilityRules.findBlockedElection,
   networkRules.findBrokenLinks,

@@ -36,15 +36,6 @@ export function canSurviveWithout(observation: Observation, failedIds: ReadonlyS
   return listPotentialLeaders(observation).some((candidate) => countSpareVotes(candidate, failedIds, voterSets) >= 0);
 }
 
-/** Whether another node could become leader, counting the current leader's vote. */
-export function canTransferLeadership(observation: Observation): boolean {
-  const { id, members } = observation.leader?.status ?? { id: '', members: [] };
-  const voterSets = getVoterSets(members);
-  return listPotentialLeaders(observation).some(
-    (candidate) => candidate.id !== id && countSpareVotes(candidate, new Set(), voterSets) >= 0,
-  );
-}
-
 /**
  * Lists the voters that could lead. Only healthy voters that follow the leader qualify, because only they have all
  * committed entries. A running voter that is cut off from the leader cannot lead, but still counts as a supporter.

@@ -55,11 +55,15 @@ export function isHeavyTraffic(callsPerSecond: number, bytesPerSecond: number): 
   return callsPerSecond >= HEAVY_CALLS_PER_SECOND || bytesPerSecond >= HEAVY_BYTES_PER_SECOND;
 }
 
-/** Names the busiest client in each problem that its traffic is heavy enough to have caused. */
-export function nameHeavyClient(problems: readonly Problem[], nodes: readonly ObservedNode[]): readonly Problem[] {
-  const client = mergeTraffic(nodes)?.clients.find((each) =>
+export function findHeavyClient(nodes: readonly ObservedNode[]): Client | undefined {
+  return mergeTraffic(nodes)?.clients.find((each) =>
     isHeavyTraffic(each.readsPerSecond + each.writesPerSecond, each.bytesPerSecond),
   );
+}
+
+/** Names the busiest client in each problem that its traffic is heavy enough to have caused. */
+export function nameHeavyClient(problems: readonly Problem[], nodes: readonly ObservedNode[]): readonly Problem[] {
+  const client = findHeavyClient(nodes);
   if (client === undefined) return problems;
   const note = describeClient(nodes, client, client.readsPerSecond > client.writesPerSecond ? 'reads' : 'writes');
   // Elections may be shown in one message with their cause, which must not name the client twice.

@@ -4,8 +4,8 @@ import { findVoterSetWithoutQuorum } from '../../client/protocol/leadership.ts';
 import type { MemberStatus, NodeReport } from '../../client/protocol/schema.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { isLinkCut } from './links.ts';
-import type { Observation, ObservedNode } from './observation.ts';
-import { STUCK_WRITE_MS } from './slow-writes.ts';
+import type { NodeWithReport, Observation, ObservedNode } from './observation.ts';
+import { STARTUP_GRACE_MS, STUCK_WRITE_MS } from './slow-writes.ts';
 import { canVote } from './voter-groups.ts';
 
 /** A leader that is short of CPU reads messages late, so a healthy follower may seem silent for this long. */
@@ -44,8 +44,21 @@ function isDiskUnwritable({ stats: { disk, writingForMs } }: NodeReport): boolea
  * Whether a member has acknowledged no entry since the election (its `lagMs` is null), although every leader starts
  * by appending one. This happens if an already open connection delivers short messages, but no entries.
  */
-export function isReplicationStuck(id: string, leader: NodeReport): boolean {
+function isReplicationStuck(id: string, leader: NodeReport): boolean {
   return !isNewlyElected(leader) && leader.stats.peers.find((peer) => peer.id === id)?.lagMs === null;
+}
+
+/** Whether a follower answers heartbeats and lacks entries, but has had none to write for several seconds. */
+export function isDeprivedOfEntries(
+  { report: { status, stats }, isLate }: NodeWithReport,
+  leader: NodeReport,
+): boolean {
+  const peer = leader.stats.peers.find(({ id }) => id === status.id);
+  // A node that is late with its report may have just been paused, which is no fault of the link.
+  const isResponsive = stats.uptimeMs >= STARTUP_GRACE_MS && !isLate;
+  if (!isResponsive || peer?.snapshotBytes !== null || status.lastIndex >= leader.status.lastIndex) return false;
+  const isIdle = stats.writes?.count === 0 && stats.writingForMs === 0 && peer.lastContactMs < CONTACT_GRACE_MS;
+  return isReplicationStuck(status.id, leader) || (isIdle && (peer.lagMs ?? 0) >= STALLED_LAG_MS);
 }
 
 /** For this long after an election, voters are assumed to follow the leader, even without contact yet. */

@@ -89,7 +89,7 @@ describe('the overview of a cluster', () => {
     const told = overviewOf({ 1: leader });
 
     expect(told).toMatchObject({ writes: 'refused' });
-    expect(told.problems[0]?.message).toMatch(/^node2 gets no entries from node1, although they are in contact/);
+    expect(told.problems[0]?.message).toMatch(/^node1, the leader, cannot commit: node2 and node3 get its heartbeats/);
     expect(overviewOf({ 1: { ...leader, stats: { peers, leaderForMs: 100 } } })).toMatchObject({
       writes: 'accepted',
     });

@@ -224,6 +224,7 @@ describe.each(RUNS)('$size nodes, seed $seed', ({ size, seed }) => {
     const cluster = await boot();
     cluster.network = { ...cluster.network, delayMsMin: 70, delayMsMax: 90 };
     await expectBlame(cluster, cluster.voters, ['slow-network']);
+    expect(cluster.polls.at(-1)).toMatchObject({ problems: [{ nodes: cluster.voters.map(getName) }], steps: [] });
     expectNoDataAlarm(cluster);
   });
 

@@ -1,23 +1,17 @@
-// Health rules for the network between members: broken links, and round trips that are too slow.
+// Health rules for the network between members: broken links, and links that lose entries.
 
 import { toHostPort } from '../../../client/addresses.ts';
 import { stripScheme } from '../../../lib/node-url.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import { canSurviveWithout } from '../fault-tolerance.ts';
-import { type Finding, formatNodeNames } from '../finding.ts';
+import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import { canReach } from '../links.ts';
-import {
-  getElectionTimeoutMs,
-  isRunning,
-  listMemberNodes,
-  type NodeWithReport,
-  type Observation,
-  type ObservedNode,
-} from '../observation.ts';
+import { isRunning, listMemberNodes, type Observation, type ObservedNode } from '../observation.ts';
 import { isStalling } from '../process-load.ts';
-import { STARTUP_GRACE_MS } from '../slow-writes.ts';
+import { hasLedRecently } from '../successors.ts';
 import { canVote, findLargestVoterGroup, isMajority } from '../voter-groups.ts';
-import { listNodesBeyondLeader } from '../write-quorum.ts';
+import { isDeprivedOfEntries, listNodesBeyondLeader } from '../write-quorum.ts';
 import { findMissingLeader, isCutOffFromLeader, suggestReconnection } from './availability-rules.ts';
 
 /** Only the first few broken links are listed, because they are repaired one at a time. */
@@ -31,22 +25,6 @@ interface BrokenLink {
   /** Whether `to` reaches `from`; undefined if unknown. */
   readonly worksInReverse: boolean | undefined;
 }
-
-/** How many round trips should fit in one election timeout. Fewer than the minimum is reported as a problem. */
-const ROUND_TRIPS_RECOMMENDED = 10;
-const ROUND_TRIPS_PER_TIMEOUT_MIN = 5;
-
-/** A link counts as blocked after it has been silent for this long plus three round trips. */
-const BLOCKED_LINK_SILENCE_MS = 500;
-
-/**
- * The time window over which nodes report recent latencies. A link needs at least one sample per election timeout in
- * this window: a few isolated samples are messages that a partition delayed, not a measure of the network.
- */
-const LATENCY_WINDOW_MS = 5_000;
-
-/** With fewer, one response that a partition held up would decide the median. */
-const SAMPLES_MIN = 3;
 
 /** Reports a leader whose links leave it no majority, and that has not stepped down yet. */
 export function findCutOffLeader(observation: Observation): readonly Finding[] {
@@ -68,7 +46,7 @@ export function findBrokenLinks(observation: Observation, diagnosed: ReadonlySet
   const { leader, unresponsiveLeader, membershipSource, nodes, isCutByUser } = observation;
   if (unresponsiveLeader !== null || findCutOffLeader(observation).length > 0) return [];
   if (leader === null && !isMajority(findLargestVoterGroup(observation), membershipSource?.members ?? [])) return [];
-  const isExplained = (node: ObservedNode) => (leader ? isCutOffFromLeader(node, leader) : diagnosed.has(node));
+  const isExplained = (node: ObservedNode) => leader !== null && isCutOffFromLeader(node, leader);
   // A node whose event loop stalls fails to respond even if its links work.
   const healthyMembers = listMemberNodes(observation).filter(
     (node) => canVote(node) && !isExplained(node) && !isStalling(node),
@@ -121,46 +99,36 @@ function suggestFirewallCheck({ from, to, worksInReverse }: BrokenLink): string 
   return `Make sure that ${from.name} can connect to ${stripScheme(to.url)}${reverseNote}: check firewalls, routes and packet loss.`;
 }
 
-/** Reports latency so high that a few late messages cause an election. `diagnosed`: nodes already reported. */
-export function findSlowNetwork(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
-  const { leader } = observation;
-  if (leader !== null && [...diagnosed].some(({ id }) => id === leader.status.id)) return [];
-  const slowest = findSlowLink(observation, diagnosed);
-  if (slowest === undefined) return [];
-  const { from, to, roundTripMs, timeoutMs } = slowest;
-  const recommendedTimeoutMs = 100 * Math.ceil((ROUND_TRIPS_RECOMMENDED * roundTripMs) / 100);
-  const message = `A round trip between ${from.name} and ${to.name} takes ${Math.round(roundTripMs)} ms, which is long for an election timeout of ${timeoutMs} ms: they are far apart, or packets are being dropped.`;
-  const suggestions = [
-    `ping -c 20 ${quoteShellArg(toHostPort(to.url).host)}   # on ${from.name}: shows latency and packet loss`,
-    `If they are that far apart, start all nodes with --election-timeout-ms ${recommendedTimeoutMs}, one at a time.`,
-  ];
-  // Without a leader, list no node: `findMissingLeader` reports nothing if an earlier finding lists a node.
-  return [{ code: 'slow-network', nodes: leader === null ? [] : [to], message, suggestions }];
+/** Reports a leader whose heartbeats arrive, but whose entries reach no majority. */
+export function findLostEntries(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
+  const healthy = listMemberNodes(observation)
+    .filter(isRunning)
+    .filter((node) => !diagnosed.has(node));
+  const leader = healthy.find(({ report }) => report === observation.leader);
+  if (leader === undefined) return [];
+  const { status, stats } = leader.report;
+  const followers = healthy.filter((node) => node !== leader && !isStalling(node) && canReach(leader, node) !== false);
+  const deprived = followers.filter((node) => isDeprivedOfEntries(node, leader.report));
+  const served = healthy.filter((node) => !deprived.includes(node));
+  // A single link does not show which of its ends is at fault.
+  if (deprived[0] === undefined || deprived.length === 1 || isMajority(served, status.members)) return [];
+  const message = `${leader.name}, the leader, cannot commit: ${formatNodeNames(deprived)} get its heartbeats, but no entries. Its network may be dropping large packets or new connections.`;
+  const finding = { code: 'partition', nodes: [leader], message } as const;
+  const checks = [suggestMtuCheck(leader, deprived[0]), suggestReconnection([leader], deprived)];
+  if (!isMajority(followers, status.members)) return [{ ...finding, suggestions: checks }];
+  // Releases up to 0.9.0 report no round trips, and their transfer waits for the lost entries.
+  const canStepDown = stats.links?.some(({ roundTripsMs }) => roundTripsMs !== undefined);
+  const stop = { restart: `Stop ${leader.name} until the others have elected a leader.` };
+  // If the leadership has moved before, all links may have the fault, and another move would start a circle.
+  const suggestions: readonly Suggestion[] = followers.some(hasLedRecently)
+    ? [
+        ...checks,
+        canStepDown ? `If the links between the others pass these tests: ${suggest('leader transfer')}` : stop,
+      ]
+    : [canStepDown ? { action: 'transfer', nodes: [leader] } : stop, ...checks];
+  return [{ ...finding, suggestions }];
 }
 
-/** Returns the link with the longest round trip, if that is too long for the election timeout. */
-export function findSlowLink({ leader, nodes }: Observation, diagnosed: ReadonlySet<ObservedNode> = new Set()) {
-  const running = nodes.filter(isRunning).filter(({ report }) => report.stats.uptimeMs >= STARTUP_GRACE_MS);
-  const links = running
-    .filter(({ report }) => leader === null || report === leader)
-    .flatMap((from) => running.filter((to) => !diagnosed.has(to)).flatMap((to) => measureLink(from, to)))
-    .filter(
-      ({ from, sampleCount }) =>
-        sampleCount >= SAMPLES_MIN && sampleCount * getElectionTimeoutMs(from) >= LATENCY_WINDOW_MS,
-    );
-  const timeoutMs = Math.min(...running.map(getElectionTimeoutMs));
-  const slowest = links.toSorted((a, b) => b.roundTripMs - a.roundTripMs)[0];
-  if (slowest === undefined || slowest.roundTripMs * ROUND_TRIPS_PER_TIMEOUT_MIN < timeoutMs) return undefined;
-  return { ...slowest, timeoutMs };
-}
-
-/** Measures the median round trip. Returns `[]` if the link is blocked, or the receiver itself causes the delay. */
-function measureLink(from: NodeWithReport, to: NodeWithReport) {
-  const { roundTrip, lastContactMs = 0 } = from.report.stats.peers.find(({ id }) => id === to.id) ?? {};
-  const roundTripMs = roundTrip?.p50Ms ?? 0;
-  // Skip a blocked link: its samples are late responses, which do not measure the network.
-  if (lastContactMs > 3 * roundTripMs + BLOCKED_LINK_SILENCE_MS) return [];
-  const { disk, loopDelay } = to.report.stats.latencies;
-  const processingMs = (disk.recent.p99Ms ?? 0) + (loopDelay.recent.p99Ms ?? 0);
-  return roundTripMs > 3 * processingMs ? [{ from, to, roundTripMs, sampleCount: roundTrip?.count ?? 0 }] : [];
+export function suggestMtuCheck(from: ObservedNode, to: ObservedNode): string {
+  return `ping -c 3 -M do -s 1472 ${quoteShellArg(toHostPort(to.url).host)}   # on ${from.name}: tests an MTU of 1500`;
 }

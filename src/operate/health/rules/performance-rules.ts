@@ -9,9 +9,8 @@ import { suggest } from '../../../lib/text/suggestion.ts';
 import { SECOND_MS } from '../../../lib/time.ts';
 import { RECENT_SECONDS } from '../../../raft/runtime/telemetry/histogram.ts';
 import { findBetterElectionTimeoutMs, suggestElectionTimeout } from '../election-timeout.ts';
-import { canTransferLeadership } from '../fault-tolerance.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
-import { isRunning, type Observation, type ObservedNode } from '../observation.ts';
+import { isRunning, type NodeWithReport, type Observation, type ObservedNode } from '../observation.ts';
 import {
   hasReadOverload,
   isCpuSaturated,
@@ -20,9 +19,12 @@ import {
   OVERLOAD_PENDING_PROPOSALS,
 } from '../process-load.ts';
 import { detectSlowWrites, STARTUP_GRACE_MS, STUCK_WRITE_MS } from '../slow-writes.ts';
-import { describeBusiestClient, isHeavyTraffic } from '../traffic.ts';
-import { hasWriteQuorum, isReplicationStuck, listNodesBeyondLeader } from '../write-quorum.ts';
+import { mayFareNoBetter, suggestTransfer } from '../successors.ts';
+import { describeBusiestClient, findHeavyClient, isHeavyTraffic } from '../traffic.ts';
+import { hasWriteQuorum, isDeprivedOfEntries, isQuorumKeepingUp, listNodesBeyondLeader } from '../write-quorum.ts';
 import { suggestReconnection } from './availability-rules.ts';
+import { findSlowNetwork } from './latency-rules.ts';
+import { findLostEntries, suggestMtuCheck } from './network-rules.ts';
 
 /** A node is behind if its replication lag, or the number of entries it has yet to apply, reaches these limits. */
 const BEHIND_LAG_MS = 2_000;
@@ -84,10 +86,6 @@ export function findFailingDisks({ nodes }: Observation): readonly Finding[] {
 /** Reports slow or hung disks. Writes that are slow because of their size are left to `findLargeWrites`. */
 export function findSlowDisks(observation: Observation): readonly Finding[] {
   const { nodes } = observation;
-  // Suggest a leadership transfer only if some node has a faster disk and another node can lead.
-  const wouldTransferHelp =
-    nodes.some((node) => isRunning(node) && detectSlowWrites(node.report) === undefined) &&
-    canTransferLeadership(observation);
   return nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
     const slowWrites = detectSlowWrites(node.report);
     if (slowWrites === undefined || slowWrites.largeWriteSizes !== undefined) return [];
@@ -106,7 +104,7 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     const cause = `its disk is slow${isWriteStuck ? ' or hung' : ''}${mayLackCpu ? ', or it is short of CPU' : ''}`;
     const message = `fsync on ${nodeLabel} ${symptom}: ${cause}.`;
     const suggestions: Suggestion[] = [
-      ...(isLeader && wouldTransferHelp ? [{ action: 'transfer', nodes: [node] } as const] : []),
+      ...suggestTransfer(observation, node, (_, { report }) => 2 * estimateSyncMs(report) <= slowWrites.tookMs),
       ...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)),
       ...suggestClientTimeout(stats.latencies.disk.recent.p50Ms ?? 0),
       {
@@ -118,6 +116,10 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     ];
     return [{ code: 'slow-disk', nodes: [node], message, suggestions, delayMs: slowWrites.tookMs }];
   });
+}
+
+function estimateSyncMs({ stats }: NodeReport): number {
+  return Math.max(stats.latencies.disk.recent.p50Ms ?? 0, stats.writingForMs);
 }
 
 function suggestClientTimeout(syncMs: number): readonly string[] {
@@ -137,12 +139,17 @@ export function findReadOverload({ nodes }: Observation): readonly Finding[] {
 }
 
 /** Reports a leader that has too many proposals waiting, or has recently rejected requests for that reason. */
-export function findOverload({ leader, nodes }: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
+export function findOverload(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
+  const { leader, nodes } = observation;
   const leaderNode = nodes.find(({ report }) => report !== null && report === leader);
   if (leader === null || leaderNode === undefined || diagnosed.has(leaderNode)) return [];
   const { proposals, reads, refused } = leader.stats.queues;
   if (proposals < OVERLOAD_PENDING_PROPOSALS && refused === 0) return [];
   const commandsPerSecond = leader.stats.history.commandsPerSecond.at(-1) ?? 0;
+  // Any load queues up while the followers acknowledge nothing, or only late.
+  if (commandsPerSecond === 0 && !isQuorumKeepingUp(observation)) return [];
+  const hasSlowLinks = findSlowNetwork(observation, diagnosed).some((finding) => finding.nodes.includes(leaderNode));
+  if (hasSlowLinks && refused === 0 && findHeavyClient(nodes) === undefined) return [];
   const refusedNote = refused === 0 ? '' : `, and ${refused} were refused in the last five seconds`;
   const message = `The cluster is overloaded: ${proposals} commands are queued on ${leaderNode.name}, which commits ${commandsPerSecond} per second${refusedNote}.${describeBusiestClient(nodes, reads > proposals ? 'reads' : 'writes')}`;
   const suggestion = 'Send fewer commands at a time, or combine several changes into one command.';
@@ -190,7 +197,11 @@ export function findCpuStarvation(observation: Observation, diagnosed: ReadonlyS
     const message = wasPaused
       ? `${node.name} stalled for ${formatDuration(loopDelayMs)}: it was paused, or is short of CPU.`
       : `${node.name} is short of CPU: its timers fire up to ${loopDelayMs} ms late, and it uses ${cpuPercent}% of a core.`;
+    const isBetter = ({ report }: NodeWithReport, successor: NodeWithReport) =>
+      3 * (report.stats.latencies.loopDelay.recent.p99Ms ?? 0) <= loopDelayMs &&
+      !mayFareNoBetter(successor, observation);
     const suggestions: Suggestion[] = [
+      ...(wasPaused ? [] : suggestTransfer(observation, node, isBetter)),
       suggestCpuCheck(node, status.pid, node.name),
       ...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)),
     ];
@@ -201,6 +212,8 @@ export function findCpuStarvation(observation: Observation, diagnosed: ReadonlyS
 /** Reports nodes that are receiving a snapshot, or are behind in replicating or applying the log. */
 export function findLaggingNodes(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   const { leader, nodes } = observation;
+  const leaderNode = nodes.filter(isRunning).find(({ report }) => report === leader);
+  const isLeaderAtFault = leaderNode && diagnosed.has(leaderNode) && findLostEntries(observation, new Set()).length > 0;
   // Their lag follows from the cut link, which the network rules report.
   const beyondLeader = listNodesBeyondLeader(observation);
   return nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
@@ -213,12 +226,11 @@ export function findLaggingNodes(observation: Observation, diagnosed: ReadonlySe
     ];
     if (snapshotBytes !== null)
       return reportBehind(`${node.name} is receiving a snapshot: ${Math.round(snapshotBytes / 1e6)} MB so far.`);
-    // A node that is late with its report may have just been paused, which is no fault of the link.
-    const isResponsive = stats.uptimeMs >= STARTUP_GRACE_MS && !node.isLate;
-    if (leader !== null && missingEntries > 0 && isResponsive && isReplicationStuck(status.id, leader)) {
-      const leaderNodes = nodes.filter(({ report }) => report === leader);
-      const message = `${node.name} gets no entries from ${formatNodeNames(leaderNodes)}, although they are in contact: new connections between them may be failing, or the entries may be too large for the link.`;
-      return reportBehind(message, suggestReconnection(leaderNodes, [node]));
+    if (leaderNode !== undefined && isDeprivedOfEntries(node, leaderNode.report)) {
+      if (isLeaderAtFault) return [];
+      const message = `${node.name} gets no entries from ${leaderNode.name}, although they are in contact: new connections between them may be failing, or the entries may be too large for the link.`;
+      const suggestions = [suggestReconnection([leaderNode], [node]), suggestMtuCheck(leaderNode, node)];
+      return [{ code: 'node-behind', nodes: [node], message, suggestions }];
     }
     if (lagMs !== null && lagMs >= BEHIND_LAG_MS && missingEntries > 0) {
       const writesNote = hasWriteQuorum(observation) ? '' : ' Writes are waiting for it.';
@@ -282,7 +294,7 @@ export function findLargeWrites({ nodes }: Observation): readonly Finding[] {
 /** Reports nodes that are slow because they serve many watches. */
 export function findWatchOverload(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   return observation.nodes.filter(isRunning).flatMap((node): readonly Finding[] => {
-    const { stats, status } = node.report;
+    const { stats } = node.report;
     // Nodes of release 0.1.0, which may run in a mixed cluster, do not report `watches`.
     const { watches = 0, latencies } = stats;
     const coreFraction = stats.process?.cpu ?? 0;
@@ -292,10 +304,9 @@ export function findWatchOverload(observation: Observation, diagnosed: ReadonlyS
     const message =
       `${node.name} serves ${watches} watches, and each slows down the writes to its keys: ` +
       `it uses ${Math.round(100 * coreFraction)}% of a core, and its timers fire up to ${loopDelayMs} ms late.`;
+    const transfer = suggestTransfer(observation, node, (_, { report }) => 2 * (report.stats.watches ?? 0) <= watches);
     const suggestions = [
-      ...(status.role === 'leader' && canTransferLeadership(observation)
-        ? [{ action: 'transfer', nodes: [node], reason: `the watches stay on ${node.name}` } as const]
-        : []),
+      ...transfer.map((step) => ({ ...step, reason: `the watches stay on ${node.name}` })),
       'Watch a prefix instead of many keys, or open watches on other nodes.',
     ];
     return [{ code: 'many-watches', nodes: [node], message, suggestions }];
