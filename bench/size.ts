@@ -154,12 +154,13 @@ async function createLearner({ system, directory }: Cluster, leader: Node): Prom
   const dataDir = join(directory, '4');
   if (system === 'raft') {
     const flags = ['--id=4', `--data-dir=${dataDir}`, `--listen=${new URL(url).host}`, `--join=${leader.url}`];
-    return new Node(url, [...PROBE_PREFIX, process.execPath, ...raftArguments('node', 'run', '--learner', ...flags)]);
+    const command = [...PROBE_PREFIX, process.execPath, ...raftArguments('node', 'run', '--learner', ...flags)];
+    return new Node({ url, peerUrl: url, dataDir }, command);
   }
   const add = ['member', 'add', '4', '--learner', `--peer-urls=${peerUrl}`, `--endpoints=${leader.url}`];
   const peers = /ETCD_INITIAL_CLUSTER="(.*)"/.exec(await waitFor(() => run('etcdctl', ...add)))?.[1] ?? '';
   const member = { id: 4, dataDir, url, peerUrl, advertisedUrl: peerUrl, httpUrl: url, tls: undefined };
-  return new Node(url, [...buildEtcdCommand(member, peers), '--initial-cluster-state=existing']);
+  return new Node(member, [...buildEtcdCommand(member, peers), '--initial-cluster-state=existing']);
 }
 
 async function startAndCatchUp(cluster: Cluster, node: Node, leader: Node): Promise<Node> {

@@ -21,7 +21,7 @@ export interface ClusterOptions {
   /** Makes each sync take this much longer. */
   readonly syncMs?: number;
   readonly tls?: boolean;
-  readonly distance?: Distance;
+  readonly distance?: Pick<Distance, 'to'>;
   /** A command that runs each node, such as `env A=1`. */
   readonly prefix?: readonly string[];
   /** Leaves etcd with one address for gRPC and HTTP, which is its default, and slower with TLS. */
@@ -44,11 +44,15 @@ interface Member {
 
 export class Node {
   readonly url: string;
+  readonly peerUrl: string;
+  readonly dataDir: string;
   readonly #command: readonly string[];
   #process: ChildProcess | undefined;
 
-  constructor(url: string, command: readonly string[]) {
+  constructor({ url, peerUrl, dataDir }: Pick<Member, 'url' | 'peerUrl' | 'dataDir'>, command: readonly string[]) {
     this.url = url;
+    this.peerUrl = peerUrl;
+    this.dataDir = dataDir;
     this.#command = command;
   }
 
@@ -67,6 +71,11 @@ export class Node {
       if (!child.killed) throw new Error(`The node at ${this.url} exited:\n${log}`);
     });
     this.#process = child;
+  }
+
+  /** Avoids `ChildProcess.kill`, after which a crash would look intended. */
+  signal(name: NodeJS.Signals): void {
+    if (this.pid !== undefined) process.kill(this.pid, name);
   }
 
   async kill(): Promise<void> {
@@ -126,7 +135,7 @@ export class Cluster implements AsyncDisposable {
     const buildCommand = system === 'raft' ? buildRaftCommand : buildEtcdCommand;
     const wrapper = [...prefix, ...(syncMs === undefined ? [] : buildSlowDiskPrefix(system, syncMs))];
     const nodes = members.map(
-      (member) => new Node(member.url, [...wrapper, ...buildCommand(member, peers, checkout), ...flags]),
+      (member) => new Node(member, [...wrapper, ...buildCommand(member, peers, checkout), ...flags]),
     );
     return new Cluster(
       system,
@@ -144,6 +153,10 @@ export class Cluster implements AsyncDisposable {
   getTarget(leader: Node): Target {
     const urls = [leader, ...this.nodes.filter((node) => node !== leader)].map(({ url }) => url);
     return { system: this.system, urls, tls: this.tls };
+  }
+
+  issueAdminCertificate(): string {
+    return issueCertificate(join(this.directory, 'tls'), 'operator', '--role=admin').identity;
   }
 
   issueToken(): string {

@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import type { NodeStatus } from '../../src/client/protocol/schema.ts';
 import { openEtcd3, type TlsFiles } from './clients.ts';
 import type { System } from './rounds.ts';
-import { GRPC_CALLS, KEY, VALUE } from './workload.ts';
+import { encodeGrpcPut, GRPC_CALLS, KEY, VALUE } from './workload.ts';
 
 const STATUS_TIMEOUT_MS = 5_000;
 
@@ -43,9 +43,10 @@ export async function sendWrite(
   url: string,
   tls: TlsFiles | undefined,
   signal: AbortSignal,
+  value = VALUE,
 ): Promise<void> {
-  if (system === 'etcd') await sendGrpcPut(url, tls, signal);
-  else await sendHttp(`${url}/raft/command`, tls, signal, JSON.stringify({ op: 'put', key: KEY, value: VALUE }));
+  if (system === 'etcd') await sendGrpcPut(url, tls, signal, value);
+  else await sendHttp(`${url}/raft/command`, tls, signal, JSON.stringify({ op: 'put', key: KEY, value }));
 }
 
 function sendHttp(url: string, tls: TlsFiles | undefined, signal: AbortSignal, body?: string): Promise<string> {
@@ -59,8 +60,8 @@ function sendHttp(url: string, tls: TlsFiles | undefined, signal: AbortSignal, b
   });
 }
 
-function sendGrpcPut(url: string, tls: TlsFiles | undefined, signal: AbortSignal): Promise<void> {
-  const { path, body } = GRPC_CALLS.write;
+function sendGrpcPut(url: string, tls: TlsFiles | undefined, signal: AbortSignal, value: string): Promise<void> {
+  const { path } = GRPC_CALLS.write;
   const session = connect(url, readTlsOptions(tls));
   return new Promise<void>((resolve, reject) => {
     session
@@ -70,7 +71,7 @@ function sendGrpcPut(url: string, tls: TlsFiles | undefined, signal: AbortSignal
       .on('error', reject)
       .on('close', () => reject(new Error('etcd refused the write.')))
       .resume()
-      .end(body);
+      .end(encodeGrpcPut(value));
   }).finally(() => session.destroy());
 }
 

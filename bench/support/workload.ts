@@ -53,12 +53,10 @@ export interface Measurement {
 }
 
 const RANGE_REQUEST = Buffer.concat([Buffer.of(0x0a, KEY.length), Buffer.from(KEY)]);
-/** The value is field 2, and its length of 128 takes two bytes as a varint. */
-const PUT_REQUEST = Buffer.concat([RANGE_REQUEST, Buffer.of(0x12, 0x80, 0x01), Buffer.from(VALUE)]);
 
 /** The gRPC calls for etcd, encoded by hand because h2load sends a file. */
 export const GRPC_CALLS = {
-  write: { path: '/etcdserverpb.KV/Put', body: encodeGrpcFrame(PUT_REQUEST) },
+  write: { path: '/etcdserverpb.KV/Put', body: encodeGrpcPut(VALUE) },
   read: { path: '/etcdserverpb.KV/Range', body: encodeGrpcFrame(RANGE_REQUEST) },
 } as const;
 
@@ -66,6 +64,12 @@ export const GRPC_WATCH = {
   path: '/etcdserverpb.Watch/Watch',
   body: encodeGrpcFrame(Buffer.concat([Buffer.of(0x0a, RANGE_REQUEST.length), RANGE_REQUEST])),
 } as const;
+
+/** The value is field 2. It must be ASCII and shorter than 16 KiB, because its length gets a varint of two bytes. */
+export function encodeGrpcPut(value: string): Buffer {
+  const header = Buffer.of(0x12, 0x80 | (value.length & 0x7f), value.length >> 7);
+  return encodeGrpcFrame(Buffer.concat([RANGE_REQUEST, header, Buffer.from(value)]));
+}
 
 function encodeGrpcFrame(message: Buffer): Buffer {
   const header = Buffer.alloc(5);
