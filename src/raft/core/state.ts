@@ -287,7 +287,7 @@ export interface CoreState {
   leaderlessSinceMs: number;
   /**
    * Whether this node knows of an election that the last leader requested. Reset by a new leader or an election
-   * timeout. It only makes reads wait: no decision of the core depends on it.
+   * timeout. It only makes requests wait: no decision of the core depends on it.
    */
   expectsSuccessor: boolean;
   nextRequestId: number;

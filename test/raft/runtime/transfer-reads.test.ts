@@ -115,3 +115,25 @@ it('a read in flight waits for the next election if the target of a transfer die
 
   expect(await outcomeOf(cluster, outcomes)).toEqual(['ok']);
 });
+
+it.each([3, 5])('a command succeeds once, at every node and moment of a transfer among %i voters', async (size) => {
+  const { cluster, leader, target, run } = await start(size);
+  const transfer = serverOf(leader).transferLeadership(target.id);
+  const commands = [];
+  for (let i = 0; i < 50; i++) {
+    for (const node of cluster.nodes)
+      commands.push(
+        serverOf(node)
+          .command(encodeUtf8('put a 1'))
+          .then(
+            () => 'ok',
+            ({ code }) => code,
+          ),
+      );
+    await run(4);
+  }
+
+  expect(await outcomeOf(cluster, Promise.all(commands))).toEqual(commands.map(() => 'ok'));
+  expect(await outcomeOf(cluster, transfer)).toEqual({ leaderId: target.id });
+  expect(cluster.applied.filter(({ node }) => node === target.id)).toHaveLength(commands.length);
+});
