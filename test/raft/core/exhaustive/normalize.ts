@@ -26,6 +26,7 @@ export function normalize(core: CoreState): void {
   // These matter only for responses to clients, which the search does not check.
   reset(core, { proposals: [], pendingProposalBytes: 0, leaderCommit: INDEX_ZERO });
   if (core.role !== 'leader') reset(core, { termStartIndex: INDEX_ZERO, leaderId: null, termLeaderId: null });
+  if (core.durableTerm >= core.currentTerm) reset(core, { commitIndexInDurableTerm: core.commitIndex });
   if (core.abstainThrough === 0) reset(core, { startTerm: TERM_ZERO });
   // The oldest unfinished write becomes number 1.
   const finished = core.lastPersistSequence - core.pendingPersists.length;

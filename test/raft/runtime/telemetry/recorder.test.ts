@@ -151,7 +151,7 @@ it('a winner reports the votes that it counted, and no pre-vote or refusal', () 
   countSelfVote(draft, Number.POSITIVE_INFINITY);
   for (const id of ['2', '4', '5']) respond(id, 'requestVoteResponse', id !== '2');
   const recorder = new StatsRecorder(new SimClock(), () => null);
-  for (const event of draft.events) if (event.type !== 'conflict') recorder.recordCoreEvent(event);
+  for (const event of draft.events) if (event.type === 'role') recorder.recordCoreEvent(event);
 
   const stats = recorder.report(core, logIndex(0), { logBytes: 0, freeBytes: null, isAlmostFull: false });
   expect(stats.electionsWon).toEqual([{ term: core.currentTerm, votes: ['1', '4', '5'] }]);
