@@ -22,6 +22,9 @@ const COUNTED_WRITE_MS_MAX = 2_000;
 /** What a prompt write takes off that wait. Starting over instead would miss a disk that is only mostly slow. */
 const PROMPT_WRITE_CREDIT_MS = 500;
 
+/** The share of idle time that is taken off that wait, so that the stalls of a quiet cluster do not add up. */
+const IDLE_CREDIT = 0.1;
+
 /** A write takes up to this many turns of the event loop, so a busy process makes any disk look slow. */
 const WRITE_TURNS_MAX = 10;
 
@@ -64,6 +67,7 @@ export function recordLeaderWrite(state: CoreState): number {
   // The time in the queue belongs to the previous write.
   const startMs = Math.max(pendingPersists[0]?.sinceMs ?? nowMs, health.lastWriteEndMs);
   const tookMs = nowMs - startMs - WRITE_TURNS_MAX * health.lateMs;
+  health.diskWaitMs = Math.max(0, health.diskWaitMs - IDLE_CREDIT * (startMs - health.lastWriteEndMs));
   health.lastWriteEndMs = nowMs;
   const isSlow = state.commitIndex > state.durableIndex && isFarSlower(tookMs, estimateOthersWriteMs(state));
   if (!isSlow) health.diskWaitMs = Math.max(0, health.diskWaitMs - PROMPT_WRITE_CREDIT_MS);

@@ -67,6 +67,15 @@ describe('a leader with a slow disk', () => {
     expect(successors).toEqual([]);
   });
 
+  it('stays if its slow writes are far apart', () => {
+    const { write, pass, successors } = createLeader(3);
+    for (let i = 0; i < 8; i++) {
+      write(1, 900);
+      pass(10_000, () => true);
+    }
+    expect(successors).toEqual([]);
+  });
+
   it.each([
     [9, true],
     [1, false],
