@@ -21,7 +21,7 @@ async function start() {
     );
   };
   /** Calls every node by every path, until the leader has left office and its successor has had time to answer. */
-  const callUntilStepDown = async () => {
+  const callUntilStepDown = async (afterRound = () => {}) => {
     for (let round = 0; round < 100 && serverOf(leader).status().role === 'leader'; round++) {
       for (const server of cluster.nodes.map(serverOf)) {
         track(commands, server.command(PUT));
@@ -31,6 +31,7 @@ async function start() {
         track(reads, server[LOCAL].query(GET, {}));
       }
       await run(170);
+      afterRound();
     }
     expect(serverOf(leader).status().role).toBe('follower');
     await run(500);
@@ -45,13 +46,25 @@ async function start() {
 }
 
 it('a leader whose disk hangs gives up its commands, and its successor answers its reads', async () => {
-  const { leader, callUntilStepDown, getOutcomes } = await start();
+  const { leader, run, callUntilStepDown, getOutcomes } = await start();
   leader.isDiskHung = true;
   await callUntilStepDown();
+  await run(1_500);
 
   const { commands, reads } = getOutcomes();
   expect([commands[0], reads]).toEqual(['outcome-unknown', ['ok']]);
   expect(commands).not.toContain('waiting');
+});
+
+it('a leader that steps down over a short stall fails no call', async () => {
+  const { leader, run, callUntilStepDown, getOutcomes } = await start();
+  leader.syncMs = 1_300;
+  await callUntilStepDown(() => {
+    leader.syncMs = 0;
+  });
+  await run(3_000);
+
+  expect(getOutcomes()).toEqual({ commands: ['ok'], reads: ['ok'] });
 });
 
 it('a leader whose disk is slow fails no call, and its reads do not wait for that disk', async () => {
