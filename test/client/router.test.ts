@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { ClusterChoice } from '../../src/client/cluster-choice.ts';
 import { Deadline } from '../../src/client/deadline.ts';
 import type { NodeStatus } from '../../src/client/protocol/schema.ts';
@@ -68,4 +68,24 @@ it('stops waiting for the relayed status of a hung leader once it has a successo
   });
   expect(await router.findLeader(deadline)).toMatchObject({ server: '1', type: 'silent' });
   expect(await router.findLeader(deadline)).toMatchObject({ server: '2', type: 'status' });
+});
+
+it.each([
+  [300, '2', 7],
+  [10, '1', 3],
+])('after a transfer, calls of %i ms at the former leader lead to node %s', async (callMs, expected, requestCount) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { router, common, deadline, fetchReport } = createRouter(['1', '2', '3']);
+  await router.findWriteServer(deadline);
+  Object.assign(common, { leaderId: '2', leaderUrl: '2', term: 2 });
+  await vi.advanceTimersByTimeAsync(2_000);
+  const answer = { type: 'answered', status: 200, headers: {}, body: new Uint8Array() } as const;
+  for (const call of [new Deadline(5_000, undefined), new Deadline(5_000, undefined)]) {
+    await vi.advanceTimersByTimeAsync(callMs);
+    router.record('1', answer, call, () => classifyQueryResult('1', answer));
+  }
+
+  expect(await router.findWriteServer(deadline)).toBe(expected);
+  expect(fetchReport).toHaveBeenCalledTimes(requestCount);
 });
