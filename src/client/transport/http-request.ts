@@ -1,10 +1,11 @@
-import { type ClientRequest, type IncomingMessage, request as openRequest } from 'node:http';
+import type { ClientRequest, IncomingMessage } from 'node:http';
 import { isIP, type Socket } from 'node:net';
 import { onAbort } from '../../lib/abort.ts';
 import { concatBytes } from '../../lib/bytes.ts';
 import { RESPONSE_BYTES_MAX, STATUS_TIMEOUT_MS } from '../../lib/limits.ts';
 import type { HttpAgents } from '../../net/http/agents.ts';
 import type { ExchangeRequest, ExchangeResult, FailureCause } from '../../net/http/exchange.ts';
+import { openRequest } from '../../net/http/open-request.ts';
 import { describeTlsError, getErrorCode } from '../../net/http/tls-problem.ts';
 import { verifyResponse } from './verify-response.ts';
 

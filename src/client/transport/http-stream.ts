@@ -1,9 +1,10 @@
-import { type IncomingMessage, request as openRequest } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { TextDecoder } from 'node:util';
 import { onAbort } from '../../lib/abort.ts';
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RESPONSE_BYTES_MAX } from '../../lib/limits.ts';
 import type { HttpAgents } from '../../net/http/agents.ts';
+import { openRequest } from '../../net/http/open-request.ts';
 import { describeTlsError, getErrorCode } from '../../net/http/tls-problem.ts';
 import { sendUnverified } from './http-request.ts';
 import { createExchangeError, createTlsConnectError, parseNodeError } from './response-outcome.ts';

@@ -1,7 +1,7 @@
-import { request } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { HttpAgents } from '../../net/http/agents.ts';
+import { openUnpatchedRequest } from '../../net/http/open-request.ts';
 import { STREAM_TARGET } from '../../net/http/paths.ts';
 import { isPlaintextForbidden, type TlsOptions } from '../../net/http/tls-acceptor.ts';
 import { classifyTlsError, describeTlsError, type TlsFailureCause } from '../../net/http/tls-problem.ts';
@@ -40,7 +40,12 @@ export function createSocketDialer(
     }
     // Deno would send the target of CONNECT as the host, which `allowedHosts` refuses.
     const headers = { Host: new URL(url).host };
-    const connectRequest = request(new URL(url), { method: 'CONNECT', path: STREAM_TARGET, headers, agent });
+    const connectRequest = openUnpatchedRequest(new URL(url), {
+      method: 'CONNECT',
+      path: STREAM_TARGET,
+      headers,
+      agent,
+    });
     connectRequest.setTimeout(connectTimeoutMs, () => connectRequest.destroy());
     connectRequest.once('error', (error: NodeJS.ErrnoException) => {
       const problem = describeTlsError(error);

@@ -1,0 +1,29 @@
+// Packages such as nock and global-agent patch `node:http`, and replace the agent of each request with their own.
+
+import { type Agent, ClientRequest, OutgoingMessage, type RequestOptions, request } from 'node:http';
+
+type Options = RequestOptions & { readonly agent: Agent };
+
+/**
+ * Opens a request, with TLS if the agent has it. It tries `request` first, which tracers observe.
+ *
+ * With a replaced agent, `https.request` could connect without our certificates, and trust the public CAs.
+ * `http.request` throws instead, before it connects.
+ */
+export function openRequest(url: string, options: Options): ClientRequest {
+  try {
+    return request(url, options);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ERR_INVALID_PROTOCOL') throw error;
+    return openUnpatchedRequest(url, options);
+  }
+}
+
+/** Opens a request on a real socket of the agent. A mock socket has no certificate, and carries only HTTP. */
+export function openUnpatchedRequest(url: string | URL, options: Options): ClientRequest {
+  // nock replaces Node's class with a subclass.
+  let { prototype } = ClientRequest;
+  while (Object.getPrototypeOf(prototype) instanceof OutgoingMessage) prototype = Object.getPrototypeOf(prototype);
+  // Node's types lack this signature, which is the one that `request` calls.
+  return Reflect.construct(prototype.constructor, [url, options]);
+}
