@@ -40,7 +40,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:
-      image: node:20-bookworm
+      image: node:24-bookworm
       # Tests create namespaces, and wait until killed processes are reaped.
       options: --privileged --init
     steps:
@@ -81,7 +81,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 360
     container:
-      image: node:20-bookworm
+      image: node:24-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
