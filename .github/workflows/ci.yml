@@ -75,6 +75,16 @@ jobs:
       - uses: actions/checkout@v5
       - run: .ci/run containers
 
+  # A new advisory can appear on any day, so the audit gates no commit.
+  audit:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v5
+      # The bundled packages are devDependencies.
+      - run: npm audit --package-lock-only --include=dev
+
   # Random searches can fail on any commit, so they gate none.
   long:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
