@@ -1,12 +1,14 @@
 // scripts/check-package.ts also runs this file with each supported version of Node.
 
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { blocksOf, readDocument } from '../docs/markdown.ts';
 import { patient } from '../e2e/commands/runner.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
-import { createUserProject } from './user-project.ts';
+import { createUserProject, installTools } from './user-project.ts';
 
 const NAMES = '{ createClient, createServer, httpPeer, httpTransport }';
 /** Starts a server, and prints its response to a command. */
@@ -25,7 +27,38 @@ async function main() {
 void main();
 `;
 
-const { project, run, install, compile } = createUserProject(temporaryDirectory(afterAll));
+/** Uses each kind of connection over TLS: between nodes, for a call, and for a stream. Prints `blue`. */
+const TLS_PROGRAM = `
+import { createClient, Credentials, startNode } from 'raft-toolkit';
+const start = (id, join) =>
+  startNode({ id, join, dataDir: process.argv[2] + id, listen: '127.0.0.1:0', tls: 'tls/node-' + id + '.pem' });
+async function main() {
+  const first = await start('1');
+  const second = await start('2', first.url);
+  const client = createClient({ servers: second.url, credentials: new Credentials(['tls/app.pem']), timeoutMs: 60_000 });
+  const { index } = await client.put('color', 'blue');
+  for await (const _change of client.watch({ prefix: 'color', from: index })) break;
+  console.log(await client.get('color'));
+  client.close();
+  await Promise.all([first.stop(), second.stop()]);
+}
+void main();
+`;
+const TOOLS = [
+  'webpack@5.114.5',
+  'nock@14.0.17',
+  'global-agent@4.1.11',
+  // The official schema and its validator, with the packages that it needs for JSON.
+  '@cyclonedx/cyclonedx-library@10.5.1',
+  'ajv@8.20.0',
+  'ajv-formats@3.0.1',
+  'ajv-formats-draft2019@1.6.1',
+];
+
+const directory = temporaryDirectory(afterAll);
+const { project, run, install, compile } = createUserProject(directory);
+const bin = join(project, 'node_modules/.bin/raft');
+const dist = join(project, 'node_modules/raft-toolkit/dist');
 
 beforeAll(install);
 
@@ -61,7 +94,6 @@ it("runs the manual's commands on the sample etcd files", async () => {
 });
 
 it('runs a cluster with the installed raft command', async () => {
-  const bin = join(project, 'node_modules/.bin/raft');
   const runRaft = async (line: string) => (await run(bin, patient(line.split(' ')))).stdout;
   onTestFinished(async () => void (await run(bin, ['cluster', 'down'], { reject: false })));
 
@@ -70,4 +102,54 @@ it('runs a cluster with the installed raft command', async () => {
   expect(await runRaft('kv get color')).toBe('blue');
   await runRaft('cluster down');
   await runRaft('log verify node1');
+});
+
+it('lists the packages in its bundle, at their locked versions', () => {
+  const { packages } = JSON.parse(readFileSync(join(import.meta.dirname, '../../package-lock.json'), 'utf8'));
+  const files = readdirSync(dist, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.js'));
+  const code = files.map((file) => readFileSync(join(dist, file), 'utf8')).join('\n');
+  // esbuild puts the path of each module above its code.
+  const modules = code.matchAll(/^\/\/ ((?:\S*\/)?node_modules\/((?:@[^/]+\/)?[^/]+))\//gm);
+  const bundled = new Set([...modules].map(([, path = '', name]) => `pkg:npm/${name}@${packages[path].version}`));
+  const { components } = JSON.parse(readFileSync(join(dist, 'sbom.cdx.json'), 'utf8'));
+
+  expect(bundled.size).toBeGreaterThan(0);
+  expect(components.map(({ purl }: { purl: string }) => decodeURIComponent(purl)).sort()).toEqual([...bundled].sort());
+});
+
+describe('with other tools', () => {
+  const requireTool = createRequire(join(directory, 'package.json'));
+
+  beforeAll(async () => {
+    await installTools(directory, TOOLS);
+    writeFileSync(join(project, 'tls.mjs'), TLS_PROGRAM);
+    for (const line of ['init', 'issue --node 1', 'issue --node 2', 'issue app --role write'])
+      await run(bin, ['tls', ...line.split(' ')]);
+  }, 300_000);
+
+  it('has a valid CycloneDX list', async () => {
+    const text = readFileSync(join(dist, 'sbom.cdx.json'), 'utf8');
+    const { JsonStrictValidator } = requireTool('@cyclonedx/cyclonedx-library').Validation;
+
+    expect(await new JsonStrictValidator(JSON.parse(text).specVersion).validate(text)).toBeNull();
+  });
+
+  it('runs in a webpack bundle', async () => {
+    const stats = await promisify(requireTool('webpack'))({
+      mode: 'production',
+      target: 'node',
+      // Minifying would take most of this file's time.
+      optimization: { minimize: false },
+      entry: join(project, 'tls.mjs'),
+      // From there, the installed package cannot be imported.
+      output: { path: join(directory, 'webpack') },
+    });
+
+    expect((await run(process.execPath, ['../webpack/main.js', 'webpack-data'])).stdout).toBe('blue');
+    expect(stats.toJson('errors-warnings')).toMatchObject({ errors: [], warnings: [] });
+  });
+
+  it.each(['nock', 'global-agent/bootstrap'])('uses TLS although %s has patched node:http', async (tool) => {
+    expect((await run(process.execPath, ['--require', tool, 'tls.mjs', `${tool}-data`])).stdout).toBe('blue');
+  });
 });

@@ -4,6 +4,17 @@ import { execa } from 'execa';
 
 const ROOT = join(import.meta.dirname, '../..');
 
+/**
+ * Installs packages that only one test file needs into `directory`, so that `npm ci` stays small. A user project in the
+ * same directory can import them.
+ */
+export async function installTools(directory: string, packages: readonly string[]): Promise<void> {
+  const flags = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'];
+  // vitest.config.ts moves the certificates that the registry may need to another variable.
+  const env = { NODE_EXTRA_CA_CERTS: process.env.REGISTRY_CA_CERTS ?? '' };
+  await execa('npm', ['install', '--prefix', directory, ...flags, ...packages], { cwd: directory, env });
+}
+
 /** A project in `directory` that uses the packed package, as a user's does. */
 export function createUserProject(directory: string) {
   const project = join(directory, 'project');
