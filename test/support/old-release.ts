@@ -1,8 +1,18 @@
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { onTestFinished, type TestContext } from 'vitest';
@@ -12,6 +22,7 @@ import { type AtEnd, temporaryDirectory } from './temporary-directory.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const CACHE = join(ROOT, '.releases');
+const LOCK_FILE = 'package-lock.json';
 
 /** The commits of the releases whose nodes can run beside those of this version. */
 const COMMITS = {
@@ -60,12 +71,7 @@ export interface OldRelease {
 /** Returns a release, built from the git history by the first test that asks for it, and kept by its commit. */
 export async function loadRelease(release: Release): Promise<OldRelease> {
   const directory = join(CACHE, COMMITS[release]);
-  // The workers of one run share a parent, so what an aborted run left behind blocks nobody.
-  const staging = `${directory}.${process.ppid}`;
-  while (!existsSync(directory)) {
-    if (claim(staging)) await build(COMMITS[release], staging, directory);
-    else await sleep(100);
-  }
+  await createOnce(directory, (staging) => build(COMMITS[release], staging));
   // Vitest transforms what is imported, which takes seconds for a bundle.
   const library: Library = createRequire(import.meta.url)(join(directory, 'dist/index.js'));
   return { program: join(directory, 'bin/run.js'), library };
@@ -79,9 +85,27 @@ export function unpackSource(release: Release): string {
   return join(directory, 'src');
 }
 
+/** Lets one worker fill a directory that does not exist yet, while the others wait. */
+async function createOnce(directory: string, fill: (staging: string) => Promise<void>): Promise<void> {
+  // The workers of one run share a parent, so what an aborted run left behind blocks nobody.
+  const staging = `${directory}.${process.ppid}`;
+  while (!existsSync(directory)) {
+    if (!claim(staging)) {
+      await sleep(100);
+      continue;
+    }
+    try {
+      await fill(staging);
+      if (!existsSync(directory)) renameSync(staging, directory);
+    } finally {
+      rmSync(staging, { recursive: true, force: true });
+    }
+  }
+}
+
 /** Creates a directory, and returns false if another worker has created it first. */
 function claim(directory: string): boolean {
-  mkdirSync(CACHE, { recursive: true });
+  mkdirSync(dirname(directory), { recursive: true });
   try {
     mkdirSync(directory);
     return true;
@@ -92,43 +116,60 @@ function claim(directory: string): boolean {
 }
 
 /** Builds a commit with its own locked dependencies. The type declarations, which are slow to write, are left out. */
-async function build(commit: string, staging: string, directory: string): Promise<void> {
+async function build(commit: string, staging: string): Promise<void> {
   const source = mkdtempSync(join(tmpdir(), 'raft-release-'));
+  try {
+    await run(source, 'git', '-C', ROOT, 'archive', '--output', join(source, 'source.tar'), commit);
+    await run(source, 'tar', '-xf', 'source.tar');
+    symlinkSync(await providePackages(commit), join(source, 'node_modules'), 'junction');
+    await run(source, process.execPath, '--import', 'tsx', 'scripts/bundle.ts');
+    for (const name of ['bin', 'dist', 'package.json', 'oclif.manifest.json']) {
+      cpSync(join(source, name), join(staging, name), { recursive: true });
+    }
+  } finally {
+    rmSync(source, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Returns a `node_modules` with the locked packages of a commit. Installing is slow, so it is that of this checkout or
+ * of the newest release that has them all.
+ */
+async function providePackages(commit: string): Promise<string> {
+  const needed = listLockedPackages(readFileAt(commit, LOCK_FILE));
+  const hasAll = (lock: string) => {
+    const locked = new Set(listLockedPackages(lock));
+    return needed.every((each) => locked.has(each));
+  };
+  if (hasAll(readFileSync(join(ROOT, LOCK_FILE), 'utf8'))) return join(ROOT, 'node_modules');
+  const newest = Object.values(COMMITS).findLast((each) => hasAll(readFileAt(each, LOCK_FILE))) ?? commit;
+  const directory = join(ROOT, 'node_modules/.cache/releases', newest);
+  await createOnce(directory, async (staging) => {
+    for (const name of ['package.json', LOCK_FILE]) writeFileSync(join(staging, name), readFileAt(newest, name));
+    await run(staging, 'npm', 'ci', '--ignore-scripts', '--include=dev', '--prefer-offline', '--no-audit');
+  });
+  return join(directory, 'node_modules');
+}
+
+function listLockedPackages(text: string): readonly string[] {
+  const lock: { packages: Record<string, { version?: string; integrity?: string }> } = JSON.parse(text);
+  // The empty path is the project itself.
+  return Object.entries(lock.packages).flatMap(([path, { version, integrity }]) =>
+    path === '' ? [] : `${path} ${version} ${integrity}`,
+  );
+}
+
+function readFileAt(commit: string, path: string): string {
+  return execFileSync('git', ['show', `${commit}:${path}`], { cwd: ROOT, encoding: 'utf8' });
+}
+
+async function run(cwd: string, file: string, ...args: string[]): Promise<void> {
   // vitest.config.ts moves the certificates that the registry may need to another variable.
   const env = {
     ...process.env,
     NODE_EXTRA_CA_CERTS: process.env.REGISTRY_CA_CERTS ?? process.env.NODE_EXTRA_CA_CERTS,
   };
-  const run = (file: string, ...args: string[]) => promisify(execFile)(file, args, { cwd: source, env });
-  try {
-    await run('git', '-C', ROOT, 'archive', '--output', join(source, 'source.tar'), commit);
-    await run('tar', '-xf', 'source.tar');
-    // Installing takes most of the time.
-    if (hasLockedPackagesOf(source)) symlinkSync(join(ROOT, 'node_modules'), join(source, 'node_modules'), 'junction');
-    else await run('npm', 'ci', '--ignore-scripts', '--include=dev', '--prefer-offline', '--no-audit');
-    await run(process.execPath, '--import', 'tsx', 'scripts/bundle.ts');
-    for (const name of ['bin', 'dist', 'package.json', 'oclif.manifest.json']) {
-      cpSync(join(source, name), join(staging, name), { recursive: true });
-    }
-    if (!existsSync(directory)) renameSync(staging, directory);
-  } finally {
-    for (const path of [source, staging]) rmSync(path, { recursive: true, force: true });
-  }
-}
-
-/** Whether this checkout locks every package of another, at the same path and with the same contents. */
-function hasLockedPackagesOf(source: string): boolean {
-  const listPackages = (directory: string) => {
-    const lock: { packages: Record<string, { version?: string; integrity?: string }> } = JSON.parse(
-      readFileSync(join(directory, 'package-lock.json'), 'utf8'),
-    );
-    // The empty path is the project itself.
-    return Object.entries(lock.packages).flatMap(([path, { version, integrity }]) =>
-      path === '' ? [] : `${path} ${version} ${integrity}`,
-    );
-  };
-  const own = new Set(listPackages(ROOT));
-  return listPackages(source).every((each) => own.has(each));
+  await promisify(execFile)(file, args, { cwd, env });
 }
 
 /** A node that began with the old release, and runs `program` now. A cluster that this version begins has a higher level. */
