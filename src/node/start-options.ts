@@ -213,7 +213,8 @@ async function findId(
 function findFreePort({ host }: HostPort): Promise<HostPort> {
   return new Promise((resolvePort, reject) => {
     const server = createServer().once('error', reject);
-    server.listen(0, host, () => {
+    // Without `exclusive`, all workers of `node:cluster` get the same port.
+    server.listen({ port: 0, host, exclusive: true }, () => {
       const { port } = Object(server.address());
       server.close(() => resolvePort({ host, port }));
     });

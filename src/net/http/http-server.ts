@@ -224,7 +224,8 @@ export class HttpServer {
     await new Promise<void>((resolve, reject) => {
       // This listener stays registered: a later accept error (too many open files) must not crash the process.
       this.#server.on('error', (error) => reject(createListenError(error, host, options.port)));
-      this.#server.listen(options.port, host, resolve);
+      // Workers of `node:cluster` would otherwise share the port.
+      this.#server.listen({ port: options.port, host, exclusive: true }, resolve);
     });
     const address = this.#server.address();
     return { host, port: typeof address === 'object' && address !== null ? address.port : options.port };
