@@ -123,7 +123,8 @@ describe('a lock', () => {
     expect(await readLiveLock(directory, processes)).toMatchObject({ id: '7', url: 'http://127.0.0.1:9' });
     await expect(acquireLock(directory, processes, { id: '7' })).rejects.toMatchObject({
       code: 'already-running',
-      message: `Node 7 is already running on ${directory} at http://127.0.0.1:9, as process ${process.pid}.`,
+      message: `Node 7 is already running on ${directory} at http://127.0.0.1:9, in this process.`,
+      suggestions: [expect.stringContaining('await its stop()'), expect.stringContaining('worker thread')],
     });
     expect(await readdir(directory)).toEqual(filesOf(lock));
     // Any user may ask whether its holder lives.
@@ -133,6 +134,11 @@ describe('a lock', () => {
     await lock.release();
     expect(await readdir(directory)).toEqual([]);
     await (await acquireLock(directory, processes, { id: '7' })).release();
+  });
+
+  it('of this process needs no heartbeat, also through another mount', async () => {
+    await writeLock({ ...processes.self(), dev: '1' });
+    await expect(acquireLock(directory, processes, { id: '1' })).rejects.toThrow('in this process');
   });
 
   it('of a live process is respected, also without its socket', async () => {
@@ -285,7 +291,7 @@ describe('a lock', () => {
     it('is left to a live process that has the last claim', async () => {
       await writeLock(processes.self());
       await writeChain([...chain, await readFile(join(directory, 'lock'), 'utf8')]);
-      await expect(acquireLock(directory, processes, { id: '1' })).rejects.toThrow(`as process ${process.pid}`);
+      await expect(acquireLock(directory, processes, { id: '1' })).rejects.toThrow('in this process');
     });
   });
 
