@@ -118,3 +118,17 @@ function moveTo(slot: Slot, queue: LinkedList<Slot> | undefined): void {
   slot.queue = queue;
   queue?.append(slot);
 }
+
+/**
+ * Returns the server for an attempt, once the call has its place in the window. It looks for one before it waits too,
+ * so that an outage gives a waiting call the same error as any other.
+ */
+export async function enterWindow(
+  window: CallWindow,
+  slot: Slot,
+  findServer: (hasWaited: boolean) => Promise<string | undefined>,
+) {
+  const server = await findServer(false);
+  if (server === undefined || window.tryEnter(slot)) return server;
+  return (await window.wait(slot)) ? await findServer(true) : undefined;
+}

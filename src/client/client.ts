@@ -1,8 +1,10 @@
 // Kept apart from http-client.ts, so that commands can use a client without loading undici.
 
 import { parseBaseUrls } from '../lib/node-url.ts';
+import { checkOptions } from '../lib/sys/known-options.ts';
 import type { ClientOptions, RaftClient } from './client-types.ts';
 import { HttpClient } from './http-client.ts';
+import { OPTION_NAMES } from './option-names.ts';
 import { warnOfPlaintext } from './plaintext-warning.ts';
 import { UndiciConnections } from './transport/undici-connections.ts';
 
@@ -18,6 +20,7 @@ import { UndiciConnections } from './transport/undici-connections.ts';
  * ```
  */
 export function createClient(options: ClientOptions): RaftClient {
+  checkOptions('The client', options, OPTION_NAMES.client);
   if (options?.credentials !== undefined) warnOfPlaintext(parseBaseUrls(options.servers, 'https'));
   return new HttpClient(options, (agents, credentials) => new UndiciConnections(agents, credentials));
 }

@@ -1,5 +1,6 @@
 import { createUsageError } from '../lib/errors.ts';
 import { readTimeoutMs } from '../lib/number-option.ts';
+import { CALL_OPTIONS, checkOptions, READ_OPTIONS } from '../lib/sys/known-options.ts';
 import {
   assertDefinition,
   type HandlerInput,
@@ -82,18 +83,19 @@ export function createMachineCaller(
   { name: machine, commands, queries = {} }: Pick<UntypedDefinition, 'name' | 'commands' | 'queries'>,
   transport: CallTransport,
 ): MachineCaller<object, object> {
-  const createCalls = (handlers: object, send: (request: Uint8Array, options: object) => Promise<Uint8Array>) =>
+  const createCalls = (handlers: object, known: readonly string[], send: CallTransport['query']) =>
     Object.fromEntries(
       Object.keys(handlers).map((name) => [
         name,
         async (input: unknown, options?: MachineQueryOptions) => {
           const timeoutMs = readTimeoutMs('timeoutMs', options?.timeoutMs);
-          return decodeResponse(await send(encodeCall(machine, name, input), { ...options, timeoutMs, machine }));
+          const callOptions: object = { ...checkOptions(name, options, known), timeoutMs, machine };
+          return decodeResponse(await send(encodeCall(machine, name, input), callOptions));
         },
       ]),
     );
   return {
-    commands: createCalls(commands, async (request, options) => (await transport.command(request, options)).response),
-    queries: createCalls(queries, (request, options) => transport.query(request, options)),
+    commands: createCalls(commands, CALL_OPTIONS, async (...call) => (await transport.command(...call)).response),
+    queries: createCalls(queries, READ_OPTIONS, (...call) => transport.query(...call)),
   };
 }

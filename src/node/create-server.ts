@@ -5,6 +5,7 @@ import { createSafeLogger, type Logger } from '../lib/logger.ts';
 import { readTimeoutMs } from '../lib/number-option.ts';
 import { computeStateBytesMax } from '../lib/state-limit.ts';
 import { readHeapBytesMax, readTotalHeapBytesMax } from '../lib/sys/heap.ts';
+import { checkOptions } from '../lib/sys/known-options.ts';
 import { systemClock } from '../raft/clock.ts';
 import { toStateMachine } from '../raft/create-machine.ts';
 import { describeMachine, isDefinedName, WrongMachineError } from '../raft/machine/machine-name.ts';
@@ -64,6 +65,7 @@ const defaultStateBytesMax = computeStateBytesMax(
  * ```
  */
 export function createServer(options: CreateServerOptions): Server {
+  checkOptions('createServer', options, ['id', 'name', 'dataDir', 'apply', 'clusterId', 'timing', 'logger']);
   const id = readNodeId(options?.id);
   const { dataDir: directory, name = id, clusterId } = options;
   return createSystemServer({
@@ -94,6 +96,7 @@ function rejectCommand(): never {
 }
 
 function readTiming(timing: Timing | undefined): Timing {
+  checkOptions('The timing option', timing, Object.keys(DEFAULT_TIMING));
   const read = (name: keyof Timing) => readTimeoutMs(name, timing?.[name]) ?? DEFAULT_TIMING[name];
   const [heartbeatMs, minMs, maxMs] = [read('heartbeatMs'), read('electionTimeoutMsMin'), read('electionTimeoutMsMax')];
   if (heartbeatMs < minMs && minMs <= maxMs)

@@ -4,6 +4,7 @@ import { createUsageError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { getDefaultScheme, parseBaseUrl } from '../lib/node-url.ts';
 import { readNumber } from '../lib/number-option.ts';
+import { checkOptions } from '../lib/sys/known-options.ts';
 import { parseAllowedHosts } from '../net/http/host-guard.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
@@ -34,6 +35,8 @@ export interface HttpTransportOptions {
   readonly quickHttp?: boolean;
 }
 
+const OPTION_NAMES = ['host', 'port', 'advertise', 'logger', 'tls', 'allowedHosts', 'protocol', 'quickHttp'];
+
 /**
  * Starts an HTTP server for `server` (HTTPTransport in peterbourgon/raft), and resolves with its base URL. Call it
  * before `server.start()`. Until that call, the HTTP server serves only the node id. Errors: `address-in-use`,
@@ -47,6 +50,7 @@ export interface HttpTransportOptions {
  * ```
  */
 export async function httpTransport(server: Server, options: HttpTransportOptions): Promise<string> {
+  checkOptions('httpTransport', options, OPTION_NAMES);
   if (options === undefined) throw createUsageError('httpTransport needs options, such as { port: 7701 }.');
   const network = new HttpNetwork(server, {
     ...options,

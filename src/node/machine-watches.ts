@@ -1,5 +1,6 @@
 import type { CallOptions } from '../client/client-types.ts';
 import { readTimeoutMs } from '../lib/number-option.ts';
+import { checkOptions } from '../lib/sys/known-options.ts';
 import type { HandlerInput, UntypedDefinition } from '../raft/defined/definition.ts';
 import { decodeResponse, encodeCall } from '../raft/defined/protocol.ts';
 import type { LocalCaller } from './local-caller.ts';
@@ -26,6 +27,7 @@ export function createMachineWatches(
 }
 
 function watchQuery(caller: LocalCaller, query: Uint8Array, options?: CallOptions): AsyncGenerator<unknown, void> {
+  checkOptions('watch', options);
   const timeoutMs = readTimeoutMs('timeoutMs', options?.timeoutMs);
   const ended = new AbortController();
   const signals = options?.signal === undefined ? [ended.signal] : [ended.signal, options.signal];

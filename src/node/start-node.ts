@@ -8,6 +8,7 @@ import { concatBytes, isBytes } from '../lib/bytes.ts';
 import { createUsageError, getExitCode, RaftError } from '../lib/errors.ts';
 import { UPGRADE_TIMEOUT_MS } from '../lib/limits.ts';
 import { createSafeLogger, type Logger } from '../lib/logger.ts';
+import { checkOptions } from '../lib/sys/known-options.ts';
 import { escapeMultilineText } from '../lib/text/terminal-escape.ts';
 import { Credentials } from '../net/tls/credentials.ts';
 import { getBuiltInType, type MachineType, toDefinedType } from '../raft/create-machine.ts';
@@ -25,7 +26,7 @@ import { createMachineWatches, type MachineWatches } from './machine-watches.ts'
 import type { NodeOptions, RunningNode } from './open-node.ts';
 import { chooseOwnUrl, upgradeScheme } from './own-address.ts';
 import { runNode } from './run-node.ts';
-import { listMisspelledOptions, resolveStartOptions, type StartNodeOptions } from './start-options.ts';
+import { listOptionWarnings, resolveStartOptions, type StartNodeOptions } from './start-options.ts';
 import type { StartupSettings } from './startup-settings.ts';
 import type { WaitReason } from './wait-reason.ts';
 
@@ -114,8 +115,7 @@ export function startNode(
 export async function startNode(options: StartNodeOptions & { readonly machine?: unknown }): Promise<StartedNode> {
   const machineType = toMachineType(options?.machine);
   const logger = createSafeLogger(options?.logger ?? STDERR_LOGGER);
-  for (const warning of [...listMisspelledOptions(options ?? {}), ...(machineType.warnings ?? [])])
-    logger.warn(warning);
+  for (const warning of [...listOptionWarnings(options ?? {}), ...(machineType.warnings ?? [])]) logger.warn(warning);
   const { seeds, ...settings } = await resolveStartOptions(options ?? {}, machineType.name);
   const leadership = new Leadership(logger);
   const nodeOptions: NodeOptions = {
@@ -166,6 +166,7 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
       return server.status();
     },
     async ready(callOptions) {
+      checkOptions('ready', callOptions);
       // The caller still accepts the calls of tasks that are ending.
       if (drained !== undefined) throw new RaftError('stopping', 'This node is stopping.');
       await caller.waitUntilReady(() => current.waitReason?.text, callOptions);

@@ -16,7 +16,8 @@ import { hashText, INITIAL_HASH } from '../lib/hash.ts';
 import type { Logger } from '../lib/logger.ts';
 import { type Scheme, splitAddresses } from '../lib/node-url.ts';
 import { readInteger } from '../lib/number-option.ts';
-import { listMisspelledKeys } from '../lib/text/misspelled-keys.ts';
+import { listUnknownOptions } from '../lib/sys/known-options.ts';
+import { describeUnknownKey } from '../lib/text/misspelled-keys.ts';
 import { parseAllowedHosts } from '../net/http/host-guard.ts';
 import { Credentials } from '../net/tls/credentials.ts';
 import { resolvePemPath } from '../net/tls/pem.ts';
@@ -104,8 +105,9 @@ const OPTION_NAMES = [
   ...['electionTimeoutMs', 'heartbeatMs', 'keepDamaged', 'signal', 'logger', 'onFailure'],
 ];
 
-export function listMisspelledOptions(options: object): string[] {
-  return listMisspelledKeys(options, OPTION_NAMES, 'startNode');
+export function listOptionWarnings(options: object): string[] {
+  const unknown = listUnknownOptions(options, OPTION_NAMES);
+  return unknown.map((key) => describeUnknownKey(key, options, OPTION_NAMES, 'startNode'));
 }
 
 const formatOption: SettingFormatter = (flag, value) => {

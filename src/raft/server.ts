@@ -3,6 +3,7 @@ import { toBytes } from '../lib/bytes.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { createSafeLogger } from '../lib/logger.ts';
 import { readInteger } from '../lib/number-option.ts';
+import { CALL_OPTIONS, checkOptions } from '../lib/sys/known-options.ts';
 import { getLastTerm } from './core/log.ts';
 import { isQuorum } from './core/quorum.ts';
 import { SessionMachine } from './machine/session-machine.ts';
@@ -49,6 +50,10 @@ import type {
 import { LOCAL, READ_TYPED, REQUIRE_SCOPES, STORED } from './service.ts';
 import type { ChangeSelector } from './state-machine.ts';
 import type { ServiceStats } from './stats.ts';
+
+/** The routes pass the same options to commands and to reads. */
+const REQUEST_OPTIONS = [...CALL_OPTIONS, 'forwarded', 'caller', 'lacksAdmin', 'place', 'isReadOnly'];
+const WATCH_OPTIONS = [...REQUEST_OPTIONS, 'from', 'together', 'relay', 'watchesMax'];
 
 /**
  * A Raft server: runs the consensus core with its storage, state machine and network. Create it, set the initial
@@ -155,6 +160,7 @@ export class Server implements RaftService {
   }
 
   command(command: Uint8Array, options: CommandOptions = {}): Promise<CommandResult> {
+    checkOptions('Server.command', options, REQUEST_OPTIONS);
     // Not `async`, which would allocate another promise for each command: see `ClientRequests.submitCommand`.
     try {
       return this.#requireRunning().requests.submitCommand(toBytes(command), options);
@@ -164,10 +170,12 @@ export class Server implements RaftService {
   }
 
   commands(commands: readonly ClientCommand[], options: RequestOptions = {}): AsyncGenerator<CommandResult, void> {
+    checkOptions('Server.commands', options, REQUEST_OPTIONS);
     return this.#requireRunning().requests.submitCommands(commands, options);
   }
 
   async query(query: Uint8Array, consistency: Consistency, options: QueryOptions = {}): Promise<Uint8Array> {
+    checkOptions('Server.query', options, REQUEST_OPTIONS);
     const running = this.#requireRunning();
     if (consistency === 'stale' && running.isReplaying) await running.waitForReplay(options);
     return await running.machineService.query(query, consistency, options);
@@ -197,22 +205,27 @@ export class Server implements RaftService {
   }
 
   async readIndex(options: RequestOptions = {}): Promise<LogIndex> {
+    checkOptions('Server.readIndex', options, REQUEST_OPTIONS);
     return await this.#requireRunning().requests.readIndex(options);
   }
 
   async snapshot(options: RequestOptions = {}): Promise<StateSnapshot> {
+    checkOptions('Server.snapshot', options, REQUEST_OPTIONS);
     return await this.#requireRunning().requests.takeSnapshot(options);
   }
 
   async ready(options: RequestOptions = {}): Promise<void> {
+    checkOptions('Server.ready', options, REQUEST_OPTIONS);
     await this.#requireRunning().requests.waitUntilReady(options);
   }
 
   async changeConfiguration(request: MembershipRequest, options: RequestOptions = {}): Promise<MembershipResult> {
+    checkOptions('Server.changeConfiguration', options, REQUEST_OPTIONS);
     return await this.#requireRunning().requests.changeConfiguration(readMembershipRequest(request), options);
   }
 
   async transferLeadership(target: NodeId | null, options: RequestOptions = {}): Promise<TransferResult> {
+    checkOptions('Server.transferLeadership', options, REQUEST_OPTIONS);
     // Plain JavaScript may omit the target.
     return await this.#requireRunning().requests.transferLeadership(
       target == null ? null : readNodeId(target),
@@ -221,6 +234,7 @@ export class Server implements RaftService {
   }
 
   async finishUpgrade(options: RequestOptions = {}): Promise<UpgradeResult> {
+    checkOptions('Server.finishUpgrade', options, REQUEST_OPTIONS);
     return await this.#requireRunning().clusterLevel.finishUpgrade(toWaitLimits(options, this.#options.timing));
   }
 
@@ -229,10 +243,12 @@ export class Server implements RaftService {
   }
 
   async reserveStop(request: ReservationRequest, options: RequestOptions = {}): Promise<ReservationResult> {
+    checkOptions('Server.reserveStop', options, REQUEST_OPTIONS);
     return await this.#requireRunning().machineService.reserveStop(readReservationRequest(request), options);
   }
 
   async watch(selector: ChangeSelector, options: OpenWatchOptions = {}): Promise<Watch> {
+    checkOptions('Server.watch', options, WATCH_OPTIONS);
     if (selector === undefined)
       throw new RaftError('usage', "watch needs { type: 'key', key } or { type: 'prefix', prefix }.");
     const from = readInteger('from', options.from);

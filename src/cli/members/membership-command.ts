@@ -228,13 +228,14 @@ async function showChangeProgress(
   liveArea: LiveArea,
   signal: AbortSignal,
 ): Promise<void> {
-  const options = { ...toClientOptions(view), signal, timeoutMs: view.link.stretch(STATUS_TIMEOUT_MS) };
+  const limits = { signal, timeoutMs: view.link.stretch(STATUS_TIMEOUT_MS) };
+  const options = { ...toClientOptions(view), ...limits };
   const fetchRelayed = async (id: string) =>
     requirePresent(await fetchRelayedStatus(options.servers, id, options), "the leader's status").status;
   for (await sleep(POLL_MS, signal); !signal.aborted; await sleep(POLL_MS, signal)) {
     const lines = await client
       .leader({ signal, timeoutMs: Math.max(LEADER_TIMEOUT_MS, 2 * options.timeoutMs) })
-      .then(({ id, url }) => client.status(url, options).catch(() => fetchRelayed(id)))
+      .then(({ id, url }) => client.status(url, limits).catch(() => fetchRelayed(id)))
       .then((status) => renderChangeProgress(status, view))
       .catch(() => ['No leader. The next leader will finish or roll back the change.']);
     if (!signal.aborted) liveArea.show(lines);

@@ -4,6 +4,7 @@ import { encodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 import { readInteger, readNumber } from '../../lib/number-option.ts';
+import { checkOptions } from '../../lib/sys/known-options.ts';
 import { isUnknownOperationMessage } from '../../lib/text/legacy-messages.ts';
 import { sleepOnClock } from '../../lib/time.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
@@ -13,6 +14,7 @@ import type { KvRequest, KvResponse } from '../../raft/kv/protocol.ts';
 import type { LockState } from '../../raft/model/lock.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
 import { createKvRefusalError, findKvErrorMessage, parseKvResponse } from '../kv-response.ts';
+import { OPTION_NAMES } from '../option-names.ts';
 import {
   isTransientClusterError,
   type KvCallOptions,
@@ -70,7 +72,8 @@ export abstract class Coordinator implements Coordination {
     return this.#closeController.signal;
   }
 
-  async transaction(transaction: Transaction, options?: KvCallOptions): Promise<TransactionResult> {
+  async transaction(transaction: Transaction, callOptions?: KvCallOptions): Promise<TransactionResult> {
+    const options = checkOptions('transaction', callOptions);
     const [lease, ttlMs] = [readInteger('lease', transaction.lease), readInteger('ttlMs', transaction.ttlMs)];
     if (lease !== undefined && (await this.#leaseKeeper.isLeaseGone(lease, options)))
       throw new RaftError('lease-lost', `Nothing was written: lease ${lease} has expired or was revoked.`);
@@ -81,6 +84,7 @@ export abstract class Coordinator implements Coordination {
   }
 
   async lease(options: LeaseOptions = {}): Promise<Lease> {
+    checkOptions('lease', options, ['ttlMs']);
     const ttlMs = readInteger('ttlMs', options.ttlMs) ?? LEASE_TTL_MS;
     const getAgeMs = startStopwatch(this.#connection.clock);
     const { lease: id } = await this.send('grant', { ttlMs }, { signal: this.closed }).catch((error: unknown) => {
@@ -90,15 +94,18 @@ export abstract class Coordinator implements Coordination {
   }
 
   register(key: string, value: string, options: RegisterOptions = {}): Promise<Registration> {
+    checkOptions('register', options, ['ttlMs', 'onChange']);
     return keepKeyRegistered(this.#connection, key, () => this.#putWithLease(key, value, options), options);
   }
 
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
+    checkOptions('lock', options, OPTION_NAMES.lock);
     const retriesDuringOutage = (readNumber('waitMs', options.waitMs) ?? 0) > 0;
     return await this.#acquireLock(name, options, retriesDuringOutage);
   }
 
   async elect(name: string, options: ElectOptions = {}): Promise<Lock> {
+    checkOptions('elect', options, OPTION_NAMES.elect);
     return await this.#acquireLock(name, { ...options, slots: 1 }, /* retriesDuringOutage */ true);
   }
 
@@ -143,7 +150,7 @@ export abstract class Coordinator implements Coordination {
   }
 
   async #putWithLease(key: string, value: string, options: LeaseOptions): Promise<LeasedKey> {
-    const lease = await this.lease(options);
+    const lease = await this.lease({ ttlMs: options.ttlMs });
     try {
       const result = await this.transaction({ changes: [{ op: 'put', key, value }], lease: lease.id });
       assert(result.applied, 'A transaction without conditions was not applied');

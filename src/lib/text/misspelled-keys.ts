@@ -2,14 +2,24 @@ import { distance as editDistance } from 'fastest-levenshtein';
 
 /** Returns a warning for each key that nearly matches a known one. Programs may keep other keys in the same object. */
 export function listMisspelledKeys(object: object, knownKeys: readonly string[], owner: string): string[] {
-  return Object.keys(object).flatMap((key) => {
-    if (knownKeys.includes(key)) return [];
-    const meant =
-      knownKeys.find((known) => [known, toSingular(known)].map(normalize).includes(normalize(key))) ??
-      // Next to `state`, a key such as `stats` is not a typo.
-      knownKeys.find((known) => !(known in object) && isTypo(normalize(key), normalize(known)));
-    return meant === undefined ? [] : [`${owner} ignores the key ${JSON.stringify(key)}. Did you mean "${meant}"?`];
-  });
+  return Object.keys(object)
+    .filter((key) => !knownKeys.includes(key) && findMeantKey(key, object, knownKeys) !== undefined)
+    .map((key) => describeUnknownKey(key, object, knownKeys, owner));
+}
+
+export function describeUnknownKey(key: string, object: object, knownKeys: readonly string[], owner: string): string {
+  const meant = findMeantKey(key, object, knownKeys);
+  return `${owner} ignores the key ${JSON.stringify(key)}.${meant === undefined ? '' : ` Did you mean "${meant}"?`}`;
+}
+
+function findMeantKey(key: string, object: object, knownKeys: readonly string[]): string | undefined {
+  return (
+    knownKeys.find((known) =>
+      [known, toSingular(known), known.replace(/Ms$/, '')].map(normalize).includes(normalize(key)),
+    ) ??
+    // Next to `state`, a key such as `stats` is not a typo.
+    knownKeys.find((known) => !(known in object) && isTypo(normalize(key), normalize(known)))
+  );
 }
 
 const normalize = (key: string) =>

@@ -10,6 +10,7 @@ import {
   type SecureContextOptions,
 } from 'node:tls';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { checkOptions } from '../../lib/sys/known-options.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { DAY_MS } from '../../lib/time.ts';
 import { findFirstExpiry, findShortestPath, getAuthorityName, selectTrustAnchors } from './chain.ts';
@@ -86,6 +87,7 @@ export class Credentials {
 
   /** Loads the files. Throws `no-such-file`, `not-permitted`, `configuration`, or whatever `options.check` throws. */
   constructor(files: readonly string[], options: CredentialsOptions = {}) {
+    checkOptions('Credentials', options, ['check', 'warn']);
     this.files = files;
     this.#options = options;
     this.#filesFingerprint = readFilesFingerprint(files);

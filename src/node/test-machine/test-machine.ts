@@ -3,7 +3,7 @@ import type { MachineCaller } from '../../client/machine-client.ts';
 import { concatBytes } from '../../lib/bytes.ts';
 import { createUsageError, isError, RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
-import { listMisspelledKeys } from '../../lib/text/misspelled-keys.ts';
+import { checkOptions } from '../../lib/sys/known-options.ts';
 import { decodeSnapshot } from '../../logfmt/snapshot.ts';
 import { DefinedMachine } from '../../raft/defined/defined-machine.ts';
 import { decodeDefinedSnapshot } from '../../raft/defined/defined-snapshot.ts';
@@ -54,7 +54,7 @@ export function testMachine<State, Commands, Queries>(
 export function testMachine(machine: unknown, options?: TestMachineOptions): TestMachine<unknown, object, object> {
   assertDefinition(machine);
   listDefinitionWarnings(machine).forEach(warn);
-  listMisspelledKeys(options ?? {}, ['snapshot'], 'testMachine').forEach(warn);
+  checkOptions('testMachine', options, ['snapshot']);
   const start = options?.snapshot === undefined ? undefined : readStart(options.snapshot, machine.name);
   const pair = new MachinePair(machine, start?.machineSnapshot);
   // Without a snapshot, the initial states of earlier versions are all that `migrate` can be checked on.

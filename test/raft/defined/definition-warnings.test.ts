@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { startNode, testMachine } from '../../../src/index.ts';
-import { listMisspelledOptions } from '../../../src/node/start-options.ts';
+import { listOptionWarnings } from '../../../src/node/start-options.ts';
 
 const bare = { name: 'm', state: () => ({}), commands: { run() {} } };
 const schema = { '~standard': { validate: (value: unknown) => ({ value }) } };
@@ -28,12 +28,15 @@ it.each(['timer', 'Timers', 'timres', 'shemas', 'query', 'migration', 'verison']
 });
 
 it.each(['autojoin', 'auto_join', 'peer', 'tsl', 'electionTimeout', 'machines'])('warns of the option %s', (key) => {
-  expect(listMisspelledOptions({ [key]: 1 })).toHaveLength(1);
+  expect(listOptionWarnings({ [key]: 1 })).toEqual([expect.stringContaining('Did you mean')]);
 });
 
 it("accepts the program's own keys", () => {
   expect(collectWarnings({ stats: 1, states: 1, examples: 1, description: 1 })).toEqual([]);
-  expect(listMisspelledOptions({ pid: 1, ip: 1, ttl: 1, game: 1, leader: 1, listener: 1, cluster: 1 })).toEqual([]);
+});
+
+it.each(['pid', 'ip', 'ttl', 'game', 'leader', 'listener', 'cluster'])('does not take %s for a typo', (key) => {
+  expect(listOptionWarnings({ [key]: 1 })).toEqual([`startNode ignores the key "${key}".`]);
 });
 
 it('warns before startNode checks its options', async () => {
