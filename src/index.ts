@@ -8,6 +8,7 @@ export { createClient } from './client/client.ts';
 export type * from './client/client-types.ts';
 export type { Commands } from './client/command-series.ts';
 export type * from './client/coordination/types.ts';
+export { listWithIndex } from './client/list-with-index.ts';
 export {
   connect,
   type MachineCaller,

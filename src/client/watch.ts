@@ -34,7 +34,7 @@ export type WatchTarget =
 export type WatchOptions = WatchTarget & {
   /**
    * The index of the first change to report. By default, the watch starts after all writes that were acknowledged
-   * before the call.
+   * before it is first read, and may miss later ones until the `watching` notice. For a cache, see `listWithIndex`.
    */
   readonly from?: number;
   /** Stops the watch without an error. */

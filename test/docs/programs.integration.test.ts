@@ -2,6 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { LIST_ITEMS_MAX } from '../../src/lib/limits.ts';
+import { reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { blocksOf, exampleIn, ROOT, readDocument } from './markdown.ts';
 
@@ -43,4 +45,43 @@ it('the program with createServer in docs/guides/library.md works as it is print
   // On a busy machine there may be several elections, and each adds an entry.
   const withoutIndexes = (text: string) => text.replaceAll(/\d+/g, 'N');
   expect(withoutIndexes(stdout)).toBe(withoutIndexes(`${promised}\n`));
+});
+
+it('the cache in docs/guides/key-value.md misses no write between pages or during a failover', async () => {
+  const peers = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const run = saveProgram(`
+    import assert from 'node:assert/strict';
+    import { createClient, startNode } from 'raft-toolkit';
+    ${exampleIn(readDocument('docs/guides/key-value.md'), 'cache.mjs')}
+    const peers = ${JSON.stringify(peers)};
+    const nodes = await Promise.all(peers.map((listen, i) => startNode({ dataDir: 'data' + i, listen, peers })));
+    const writer = createClient({ servers: peers, timeoutMs: 60_000 });
+    const keys = Array.from({ length: ${2.5 * LIST_ITEMS_MAX} }, (_, i) => 'k/' + i).sort();
+    await writer.transaction({ changes: keys.map((key) => ({ op: 'put', key, value: 'old' })) });
+    // No key changes twice, so a later write cannot hide a missed one.
+    const write = () => writer.transaction({ changes: [{ op: 'put', key: keys.shift(), value: 'new' }, { op: 'delete', key: keys.shift() }] });
+    const { id } = await writer.leader();
+    const leader = nodes.find((node) => node.id === id);
+    // A watch uses the first server.
+    const client = createClient({ servers: [...new Set([leader, ...nodes])].map(({ url }) => url), timeoutMs: 60_000 });
+    const query = client.query.bind(client);
+    let pageCount = 0;
+    client.query = (...call) => (pageCount++, query(...call).finally(write));
+    let onUpdate;
+    const waitFor = (key) => new Promise((resolve) => (onUpdate = (values) => values.has(key) && resolve(values)));
+    const following = follow(client, 'k/', (values) => onUpdate(values));
+    await waitFor(keys.at(-1));
+    await Promise.all([waitFor('k/watching'), writer.put('k/watching', '')]);
+    const stopping = leader.stop();
+    for (let i = 0; i < 20; i++) await write();
+    await stopping;
+    const [cache] = await Promise.all([waitFor('k/end'), writer.put('k/end', '')]);
+    assert.deepEqual(cache, await writer.list('k/'));
+    await assert.rejects(listWithIndex(client, 'k/', { signal: AbortSignal.abort() }), { code: 'stopping' });
+    client.close();
+    await following;
+    console.log(pageCount + ' pages');
+    process.exit();`);
+  const { status, stdout, stderr } = run();
+  expect({ status, stdout }, stderr).toEqual({ status: 0, stdout: '3 pages\n' });
 });
