@@ -1,5 +1,6 @@
 import crypto from 'node:crypto';
-import { syncBuiltinESMExports } from 'node:module';
+// Deno has no named export `syncBuiltinESMExports`, and would refuse to load the library.
+import nodeModule from 'node:module';
 import { performance as nodePerformance } from 'node:perf_hooks';
 
 /** A use of the clock or of random numbers. */
@@ -55,10 +56,10 @@ export function trapGlobals(report: (call: ForbiddenCall) => void, includesImpor
       undoSteps.unshift(replaceProperty(owner, key, trapped));
     }
   }
-  if (includesImports) syncBuiltinESMExports();
+  if (includesImports) nodeModule.syncBuiltinESMExports();
   return () => {
     for (const undo of undoSteps) undo();
-    if (includesImports) syncBuiltinESMExports();
+    if (includesImports) nodeModule.syncBuiltinESMExports();
   };
 }
 
