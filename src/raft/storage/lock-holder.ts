@@ -12,7 +12,7 @@ import { findDescriptorPath } from '../../lib/sys/platform/descriptors.ts';
 import { retryWhileInUse } from '../../lib/sys/platform/files.ts';
 import { isAbsoluteStartTime } from '../../lib/sys/platform/processes.ts';
 import { findNamedPipe, isNamedPipeGone } from '../../lib/sys/platform/signals.ts';
-import { hasThreadExited } from '../../lib/sys/platform/threads.ts';
+import { hasThreadExited, type WorkerThread } from '../../lib/sys/platform/threads.ts';
 import type { ProcessIdentity, ProcessTable } from '../ports.ts';
 import { LOCK_FILE } from './layout.ts';
 
@@ -27,11 +27,9 @@ export interface DirectoryInode {
   readonly ino: string;
 }
 
-export interface LockHolder extends ProcessIdentity, DirectoryInode {
+export interface LockHolder extends WorkerThread, ProcessIdentity, DirectoryInode {
   /** A random value for each acquisition of the lock. It is also part of the name of the holder's socket. */
   readonly token: string;
-  /** Set if the holder is a worker thread: see `findWorkerThreadId`. */
-  readonly threadId?: number | undefined;
 }
 
 /** `unknown`: the holder is on another host, ran before a reboot, or has no socket. Only its heartbeat can tell. */
@@ -73,7 +71,7 @@ export async function checkHolderLiveness(
   // The lock file was copied from another directory, so nobody holds this one.
   if (holder.ino !== inode.ino) return 'dead';
   // A closed socket alone proves nothing: a dying thread closes it before its last writes have ended.
-  if (hasProcess && holder.threadId !== undefined && (await hasThreadExited(holder.pid, holder.threadId)))
+  if (hasProcess && (await hasThreadExited(holder.pid, holder)))
     return (await probeSocket(directory, holder.token)) === 'alive' ? 'alive' : 'dead';
   if (hasProcess) return (await isPidReused(holder.token)) ? 'unknown' : 'alive';
   // Unlike a socket, a named pipe cannot lead to a process in another container, so the heartbeat must decide.
