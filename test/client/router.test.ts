@@ -89,3 +89,15 @@ it.each([
   expect(await router.findWriteServer(deadline)).toBe(expected);
   expect(fetchReport).toHaveBeenCalledTimes(requestCount);
 });
+
+it('calls that fail with one error each get their own stack', async () => {
+  const { router, deadline } = createRouter([]);
+  const shared = new RaftError('configuration', 'It is another cluster.');
+  const call = () => router.runCall('read', deadline, () => Promise.reject(shared));
+  const callers = { saveUser: async () => void (await call()), loadUser: async () => void (await call()) };
+
+  const errors = await Promise.all(Object.values(callers).map((each) => each().catch((error) => error)));
+
+  expect(errors).toEqual([shared, shared]);
+  expect(errors.map(({ stack }) => stack)).toEqual(Object.keys(callers).map((name) => expect.stringContaining(name)));
+});
