@@ -13,6 +13,8 @@ export interface Row extends Requests {
   /** The node that gets the load, or all nodes. The leader is 0. */
   readonly position: number | 'all';
   readonly inFlight: number;
+  /** Requests per second. If it is set, `inFlight` is only a limit. */
+  readonly arrivalRate?: number;
 }
 
 export const MAIN_ROWS = [

@@ -89,3 +89,11 @@ export function printHeader(titles: readonly string[] = ['', 'raft', 'etcd', 'ra
 export function printRow(cells: readonly (string | number)[]): void {
   console.log(`| ${cells.join(' | ')} |`);
 }
+
+/** Formats the median and the range. */
+export function formatSpread(figures: readonly number[], digits: number): string {
+  if (figures.length === 0) return '';
+  const format = (figure: number): string =>
+    figure.toLocaleString('en-US', { minimumFractionDigits: digits, maximumFractionDigits: digits });
+  return `${format(computeMedian(figures))} (${format(Math.min(...figures))}–${format(Math.max(...figures))})`;
+}

@@ -5,6 +5,7 @@
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <math.h>
 #include <netinet/tcp.h>
 #include <openssl/ssl.h>
 #include <stdbool.h>
@@ -12,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/timerfd.h>
 #include <time.h>
 
 #define LEAD_IN_SECONDS 0.1
@@ -60,7 +62,7 @@ typedef struct {
 } Latencies;
 
 static bool is_grpc, is_filling, is_measuring, is_stopping;
-static int in_flight, connection_count, keys, write_percent, read_rate, poller;
+static int in_flight, connection_count, keys, write_percent, read_rate, arrival_rate, poller;
 static const char *value, *token, *session_prefix, *session_opened;
 // With a read rate, the same number of paced connections follows the ordinary ones.
 static Connection *connections;
@@ -217,7 +219,7 @@ static void finish_call(Connection *c, Call *call, bool is_accepted) {
   succeeded += is_success;
   answered_connections += !c->has_response;
   c->has_response = true;
-  start_call(c, call);
+  if (arrival_rate == 0) start_call(c, call);
 }
 
 // Returns the length of the first response, or 0 if it is incomplete.
@@ -280,7 +282,8 @@ static void start_due_reads(void) {
 static void poll_once(void) {
   struct epoll_event events[EVENTS_MAX];
   int ready = epoll_wait(poller, events, EVENTS_MAX, read_rate > 0 ? 1 : 50);
-  for (int i = 0; i < ready; i++) receive(events[i].data.ptr);
+  for (int i = 0; i < ready; i++)
+    if (events[i].data.ptr != NULL) receive(events[i].data.ptr);
   start_due_reads();
   if (read_time() - last_response > TIMEOUT_SECONDS) fail("A request got no response.");
 }
@@ -289,6 +292,37 @@ static void poll_for(double seconds) {
   pace_start = read_time();
   paced_sent = 0;
   while (read_time() < pace_start + seconds) poll_once();
+}
+
+// Takes the first free connection to the node, as a pool does. Returns false if all are busy.
+static bool start_due_call(int port, double due) {
+  for (int i = 0; i < in_flight; i++) {
+    Connection *c = &connections[i % connection_count];
+    Call *call = &c->calls[i / connection_count];
+    if (c->port != port || call->is_pending) continue;
+    start_call(c, call);
+    call->start = due;
+    flush(c);
+    return true;
+  }
+  return false;
+}
+
+static double draw_arrival_gap(void) { return -log(1 - drand48()) / arrival_rate; }
+
+// Sends Poisson arrivals to the nodes in turn. No request is dropped, and each is timed from when it was due, so a
+// stall counts against all the requests that it delays.
+static void send_arrivals(double seconds, int node_count) {
+  // The timeout of epoll has only milliseconds, and spinning would take a core from the nodes.
+  int timer = timerfd_create(CLOCK_MONOTONIC, 0);
+  if (epoll_ctl(poller, EPOLL_CTL_ADD, timer, &(struct epoll_event){EPOLLIN | EPOLLET}) != 0) fail("Cannot add a timer.");
+  double end = read_time() + seconds;
+  for (double due = read_time() + draw_arrival_gap(); due < end; due += draw_arrival_gap()) {
+    struct itimerspec alarm = {.it_value = {due, 1e9 * fmod(due, 1)}};
+    if (timerfd_settime(timer, TFD_TIMER_ABSTIME, &alarm, NULL) != 0) fail("Cannot set a timer.");
+    while (read_time() < due || !start_due_call(connections[sent % node_count].port, due)) poll_once();
+  }
+  poll_for(end - read_time());
 }
 
 static void open_connection(Connection *c, SSL_CTX *context) {
@@ -330,6 +364,9 @@ static void read_settings(void) {
   keys = atoi(get_setting("KEYS"));
   write_percent = atoi(get_setting("WRITE_PERCENT"));
   read_rate = atoi(get_setting("READ_RATE"));
+  arrival_rate = atoi(get_setting("ARRIVAL_RATE"));
+  srandom(atoi(get_setting("SEED")));
+  srand48(atoi(get_setting("SEED")));
   value = get_setting("VALUE");
   token = get_setting("TOKEN");
   session_prefix = get_setting("SESSION_PREFIX");
@@ -348,12 +385,13 @@ int main(int argc, char **argv) {
     flush(c);
   }
   // Handshakes, and the first requests of a connection, are not measured.
-  while (answered_connections < connection_count) poll_once();
+  while (answered_connections < connection_count || (arrival_rate > 0 && pending > 0)) poll_once();
   poll_for(LEAD_IN_SECONDS);
 
   Sample start = take_sample();
   is_measuring = true;
   if (is_filling) while (pending > 0) poll_once();
+  else if (arrival_rate > 0) send_arrivals(atof(get_setting("DURATION")), argc - 1);
   else poll_for(atof(get_setting("DURATION")));
   Sample end = take_sample();
 

@@ -15,13 +15,18 @@ interface TlsOptions {
   readonly isMultiplexed?: boolean;
   /** Reads per second beside the load, from as many further connections. */
   readonly readRate?: number;
+  /** Requests per second, at random times. Otherwise, each response starts the next request. */
+  readonly arrivalRate?: number;
+  /** Determines the keys, and the times of arrivals. */
+  readonly seed?: number;
   /** If given, each connection to raft writes in a new session that opens at this index. */
   readonly sessionsOpenedAt?: number | undefined;
 }
 
 export function buildGenerator(): string {
   const program = join(createDirectory(), 'tls-load');
-  execFileSync('cc', ['-O2', '-Wall', '-o', program, join(import.meta.dirname, 'tls-load.c'), '-lssl', '-lcrypto']);
+  const source = join(import.meta.dirname, 'tls-load.c');
+  execFileSync('cc', ['-O2', '-Wall', '-o', program, source, '-lssl', '-lcrypto', '-lm']);
   return program;
 }
 
@@ -48,7 +53,7 @@ export class TlsLoad {
     leader: Node,
     urls: readonly string[],
     { writePercent, inFlight, seconds }: Omit<MixedLoad, 'seconds'> & { readonly seconds: number | 'fill' },
-    { isMultiplexed = false, readRate = 0, sessionsOpenedAt }: TlsOptions = {},
+    { isMultiplexed = false, readRate = 0, arrivalRate = 0, seed = 1, sessionsOpenedAt }: TlsOptions = {},
   ): Promise<Measurement> {
     const sharedConnections = urls.length * Math.ceil(inFlight / urls.length / STREAMS_MAX);
     const env = {
@@ -61,6 +66,8 @@ export class TlsLoad {
       KEYS: String(MIXED_KEYS),
       WRITE_PERCENT: String(writePercent),
       READ_RATE: String(readRate),
+      ARRIVAL_RATE: String(arrivalRate),
+      SEED: String(seed),
       VALUE,
       TOKEN: this.#token,
       SESSION_PREFIX: randomBytes(14).toString('hex'),
