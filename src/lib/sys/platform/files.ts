@@ -1,7 +1,7 @@
 // How each system makes a change durable, and what it allows while a file is open.
 
 import fs from 'node:fs';
-import { readFile, rename } from 'node:fs/promises';
+import { readFile, rename, statfs } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { getSystemErrorCode } from '../../fs-errors.ts';
@@ -9,6 +9,9 @@ import { isLinux, isWindows } from './os.ts';
 
 /** Windows reports these for a directory that is not writable, or whose file system cannot flush one. */
 const NO_DIRECTORY_FLUSH_CODES: ReadonlySet<string | undefined> = new Set(['EPERM', 'EISDIR', 'EINVAL', 'ENOTSUP']);
+
+/** The types that Linux reports for file systems without a server. */
+const LOCAL_FILE_SYSTEMS = { ext: 0xef53, xfs: 0x58465342, btrfs: 0x9123683e, zfs: 0x2fc12fc1, tmpfs: 0x01021994 };
 
 const IN_USE_CODES: ReadonlySet<string | undefined> = new Set(['EPERM', 'EBUSY']);
 const IN_USE_TIMEOUT_MS = 5_000;
@@ -58,6 +61,12 @@ export function renameWhenFree(from: string, to: string): Promise<void> {
 /** Returns the same path with `/` as its separator, which every system accepts. */
 export function toSlashPath(path: string): string {
   return isWindows() ? path.replaceAll('\\', '/') : path;
+}
+
+/** False if in doubt, and except on Linux. */
+export async function isOnLocalFileSystem(path: string): Promise<boolean> {
+  const stats = isLinux() ? await statfs(path).catch(() => undefined) : undefined;
+  return stats !== undefined && Object.values(LOCAL_FILE_SYSTEMS).includes(stats.type);
 }
 
 /** Empty except on Linux. Device numbers would miss a bind mount, and mistake a btrfs subvolume for a mount. */
