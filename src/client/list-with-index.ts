@@ -21,6 +21,7 @@ export async function listWithIndex(
   const limits = checkOptions('listWithIndex', options);
   // The response to a query has no index. But a linearizable read reflects whatever any node has applied before it.
   const index = await (client as Partial<HttpClient>).fetchAppliedIndex?.(limits);
-  if (index === undefined) throw createUsageError("listWithIndex needs the result of createClient, or a node's client.");
+  if (index === undefined)
+    throw createUsageError("listWithIndex needs the result of createClient, or a node's client.");
   return { values: await client.list(prefix, limits), index };
 }
