@@ -4,7 +4,7 @@ import { countFlag, integerFlag, secondsFlag, serverFlags, sizeFlag } from '../c
 import { withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { BenchmarkProgress, describeLeaderLoss, renderBenchmarkResult } from '../cli/trials/benchmark-report.ts';
 import type { RaftClient } from '../client/client-types.ts';
-import { requireMachine } from '../client/http-client.ts';
+import { requireMachine } from '../client/require-machine.ts';
 import { createUsageError } from '../lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isLoopbackUrl } from '../lib/node-url.ts';
