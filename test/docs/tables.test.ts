@@ -53,17 +53,17 @@ it('the table of metrics in docs/reference/output.md has every metric that a nod
   expect(rows.flatMap(([, cell = '']) => codeIn(cell)).toSorted()).toEqual(names.toSorted());
 });
 
-/** A limit as docs/reference/output.md writes it. */
+/** A limit as docs/reference/limits.md writes it. */
 function written(name: string, value: number): string {
   if (/_MS(_|$)/.test(name)) return `${value / 1000} s`;
   if (!name.includes('_BYTES_')) return value.toLocaleString('en');
   return value % 2 ** 20 === 0 ? `${value / 2 ** 20} MiB` : `${value / 2 ** 10} KiB`;
 }
 
-describe('the limits of docs/reference/output.md', () => {
+describe('the limits of docs/reference/limits.md', () => {
   const values = new Map<string, unknown>(Object.entries(limits));
 
-  for (const [what, limit, name = ''] of tableUnder(readDocument('docs/reference/output.md'), '## Limits')) {
+  for (const [what, limit, name = ''] of tableUnder(readDocument('docs/reference/limits.md'), '## Sizes')) {
     it(`say of "${what}" what src/lib/limits.ts says`, () => {
       const constant = codeIn(name)[0] ?? '';
       const value = Number(values.get(constant));
