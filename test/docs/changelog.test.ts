@@ -3,8 +3,16 @@ import { readDocument } from './markdown.ts';
 
 const HEADINGS = ['Data safety', 'Added', 'Improved and fixed', 'Changes that scripts may notice'];
 
-it('every release in the changelog has the same headings', () => {
-  const [, ...releases] = readDocument('CHANGELOG.md').split(/^## /m);
-  expect(releases.length).toBeGreaterThan(1);
-  for (const release of releases) expect(release.match(/(?<=^#+ ).*/gm), release.split('\n')[0]).toEqual(HEADINGS);
+const [, NEWEST = '', ...EARLIER] = readDocument('CHANGELOG.md').split(/^## /m);
+
+const listHeadings = (release: string) => release.match(/(?<=^#+ ).*/gm);
+
+it('the newest release in the changelog has every heading', () => {
+  expect(listHeadings(NEWEST)).toEqual(HEADINGS);
+});
+
+it('earlier releases keep only data safety, features, and what scripts may notice', () => {
+  const kept = HEADINGS.filter((heading) => heading !== 'Improved and fixed');
+  expect(EARLIER.length).toBeGreaterThan(1);
+  for (const release of EARLIER) expect(listHeadings(release), release.split('\n')[0]).toEqual(kept);
 });

@@ -1,22 +1,32 @@
 import { expect, it } from 'vitest';
-import { documents, readDocument, tableUnder } from './markdown.ts';
+import { documents, proseOf, readDocument, tableUnder } from './markdown.ts';
 
-const HISTORY = /^CHANGELOG|\/(upgrade|earlier-releases|format)\.md$|\/decisions\//;
+const GUIDE = 'docs/guides/upgrade.md';
+const HISTORY = /^CHANGELOG|\/(upgrade|format)\.md$|\/decisions\//;
+const PAGES = [...documents(), 'bench/README.md'];
+const RELEASES = tableUnder(readDocument(GUIDE), '## Releases').slice(1);
+const VERSIONS = RELEASES.map(([version]) => version);
 
-it('only the upgrade pages, the changelog, the format and the decisions name an earlier release', () => {
-  const [, ...earlier] = tableUnder(readDocument('docs/guides/upgrade.md'), '## Releases').map(([version]) => version);
-  expect(earlier).toContain('0.1.0');
-  const named = [...documents(), 'bench/README.md']
-    .filter((page) => !HISTORY.test(page))
-    .flatMap((page) => {
-      const versions = readDocument(page).match(/\d+(\.\d+)+/g) ?? [];
-      return versions.filter((version) => earlier.includes(version)).map((version) => `${page}: ${version}`);
-    });
+/** Skips fenced blocks, UUIDs and 16-digit IDs, because sample output has hexadecimal numbers too. */
+function findCommits(markdown: string): readonly string[] {
+  const words = proseOf(markdown).match(/(?<![\w-])([\da-f]{7,12}|[\da-f]{40})(?![\w-])/g) ?? [];
+  return words.filter((word) => /\d/.test(word) && /[a-f]/.test(word));
+}
+
+it('only the upgrade guide, the changelog, the format and the decisions name an earlier release', () => {
+  expect(VERSIONS).toContain('0.1.0');
+  const named = PAGES.filter((page) => !HISTORY.test(page)).flatMap((page) => {
+    const versions = readDocument(page).match(/\d+(\.\d+)+/g) ?? [];
+    return versions.filter((version) => VERSIONS.includes(version)).map((version) => `${page}: ${version}`);
+  });
   expect(named).toEqual([]);
 });
 
-it('the upgrade guide has only the steps from the last release', () => {
-  const guide = readDocument('docs/guides/upgrade.md');
-  const [, last] = tableUnder(guide, '## Releases').map(([version]) => version);
-  expect(guide.match(/^## From \d.*/gm)).toEqual([`## From ${last}`]);
+it('only the table of releases names a commit', () => {
+  const named = PAGES.flatMap((page) => findCommits(readDocument(page)).map((commit) => `${page}: ${commit}`));
+  expect(named).toEqual(RELEASES.map(([, commit]) => `${GUIDE}: ${commit}`));
+});
+
+it('the upgrade guide has the steps from every release, newest first', () => {
+  expect(readDocument(GUIDE).match(/(?<=^## From ).*/gm)).toEqual(VERSIONS);
 });
