@@ -8,8 +8,10 @@ import { codeIn, documents, proseOf, ROOT, readDocument } from './markdown.ts';
 it.each([
   ['docs/README.md', (page: string) => !/\/decisions\/\d/.test(page)],
   ['docs/internals/decisions/README.md', (page: string) => page.includes('/decisions/')],
-])('the index %s links to each of its pages', (index, isListed) => {
-  const linked = linksOf(readDocument(index)).map((target) => posix.join(index, '..', target));
+])('the index %s has a line for each of its pages', (index, isListed) => {
+  const lines = readDocument(index).split('\n');
+  // A line belongs to the first page that it links to.
+  const linked = lines.flatMap((line) => linksOf(line).slice(0, 1)).map((target) => posix.join(index, '..', target));
   const pages = documents().filter((page) => page.startsWith('docs/') && page !== index && isListed(page));
   expect(pages.length).toBeGreaterThan(10);
   expect(pages.filter((page) => !linked.includes(page))).toEqual([]);
