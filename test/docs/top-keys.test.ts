@@ -6,7 +6,7 @@ import { ACTIONS_BY_KEY, createTopState } from '../../src/cli/tui/top/top-state.
 import { HEALTHY } from '../cli/tui/overviews.ts';
 import { codeIn, readDocument, tableIn } from './markdown.ts';
 
-const GUIDE = readDocument('docs/guides/operate.md');
+const GUIDE = readDocument('docs/guides/status.md');
 const PRINTABLE = Array.from({ length: 94 }, (_, i) => String.fromCharCode(33 + i));
 const KEYS_BY_LABEL: Record<string, Key> = {
   ...Object.fromEntries(PRINTABLE.map((character) => [character, { type: 'text', character }])),
@@ -33,13 +33,13 @@ function isBound(key: Key): boolean {
   return key.type === 'text' ? !after.message?.text.startsWith('Unknown key') : !isDeepStrictEqual(after, before);
 }
 
-it('docs/guides/operate.md lists exactly the keys that raft top responds to', () => {
+it('docs/guides/status.md lists exactly the keys that raft top responds to', () => {
   const rows = [...tableIn(GUIDE, 'top-keys'), ...tableIn(GUIDE, 'top-actions')];
   const bound = Object.entries(KEYS_BY_LABEL).flatMap(([label, key]) => (isBound(key) ? [label] : []));
   expect(rows.flatMap(([keys = '']) => codeIn(keys)).sort()).toEqual(bound.sort());
 });
 
-it('docs/guides/operate.md names the action of each key that changes the cluster', () => {
+it('docs/guides/status.md names the action of each key that changes the cluster', () => {
   const rows = tableIn(GUIDE, 'top-actions');
   const documented = rows.map(([key = '', action = '']) => [codeIn(key)[0], action.split(' ')[0]?.toLowerCase()]);
   expect(Object.fromEntries(documented)).toEqual(ACTIONS_BY_KEY);

@@ -56,6 +56,7 @@ function findOnCallExamples(): readonly Example[] {
     ...findInSection('docs/troubleshooting.md', 'Someone deleted the wrong keys'),
     ...findInSection('docs/troubleshooting.md', 'Nodes have diverged'),
     ...findInSection('docs/guides/logs.md', 'Read logs from elsewhere'),
+    ...findExamples(readDocument('docs/guides/status.md')),
     ...findExamples(readDocument('docs/guides/operate.md')),
   ];
 }
