@@ -1,5 +1,7 @@
 /**
  * What six operations on a large store cost the leader of three nodes, with default timeouts, beside etcd.
+ * Both get as many puts as raft needs for its first snapshot. A pause is the main thread's CPU time between two turns
+ * of a timer. Memory is RSS, without a forced collection; etcd's includes the mapped pages of its database.
  *
  *   npm run build && npx tsx bench/size.ts [--system raft|etcd] [size…]      DIR=where the data goes (a real disk)
  */

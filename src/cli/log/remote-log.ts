@@ -19,6 +19,7 @@ import { FollowedNode } from './followed-node.ts';
 import { LiveLog } from './live-log.ts';
 import { fetchMemberState } from './node-state.ts';
 
+/** How long a command waits for the node to catch up with its leader, before it warns and reads what is there. */
 const CATCH_UP_MS_MAX = 3_000;
 const CATCH_UP_POLL_MS = 25;
 

@@ -47,6 +47,7 @@ interface PeerContact {
 }
 
 const EVENTS_MAX = 300;
+/** Also limits how long a node remembers the name of a former member, such as one called `leader`. */
 const CONTACTS_MAX = 300;
 /** Keeps a flapping peer from displacing the others, and from inflating every report. */
 const CONTACTS_PER_PEER_MAX = 10;
