@@ -1,7 +1,6 @@
 /**
- * Shows what the simulator finds: builds it with one known bug after the other, and runs seeds until one fails. Prints the
- * results that docs/internals/testing.md summarizes. They mean something only if
- * `raft simulate --seeds 1..300 --duration 20` passes.
+ * Shows what the simulator finds: builds it with one known bug after the other, and runs seeds until one fails. The
+ * results mean something only if `raft simulate --seeds 1..300 --duration 20` passes.
  *
  *     [SEEDS=300] [BUGS=scripts/planted-bugs.json] npx tsx scripts/plant-bugs.ts [NUMBER...]
  */
