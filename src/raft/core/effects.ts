@@ -145,9 +145,12 @@ export interface LogConflict {
 
 /** A `conflict` repeats with each request that shows it. `CoreEvent` is a released type, so it cannot grow. */
 export type StepEvent =
-  | CoreEvent
+  | LoggedEvent
   | { readonly type: 'conflict'; readonly conflict: LogConflict }
   | { readonly type: 'sickLeaderStays'; readonly reason: string; readonly obstacle: string };
+
+/** A `role` event has `sickness` if a leader has handed over of its own accord. */
+export type LoggedEvent = CoreEvent & { readonly sickness?: LeaderSickness };
 
 /** How a leader holds the cluster back although its heartbeats arrive. */
 export type LeaderSickness = 'disk-stalled' | 'disk-slow' | 'entries-lost';
@@ -162,8 +165,6 @@ export type CoreEvent =
       readonly reason: string;
       /** Set if a leader steps down during a transfer: the node that it has asked to campaign. */
       readonly transferTarget?: NodeId;
-      /** Set if a leader has handed over of its own accord. */
-      readonly sickness?: LeaderSickness;
       /** Set if the node becomes leader: the nodes whose votes it has counted, including itself. */
       readonly votes?: readonly NodeId[];
     }

@@ -1,5 +1,5 @@
 import { SECOND_MS } from '../../../lib/time.ts';
-import type { CoreEvent, Persist } from '../../core/effects.ts';
+import type { LoggedEvent, Persist } from '../../core/effects.ts';
 import type { CoreState, PeerProgress } from '../../core/state.ts';
 import type { LogIndex, NodeId } from '../../model/brands.ts';
 import type { Configuration, Member } from '../../model/configuration.ts';
@@ -220,7 +220,7 @@ export class StatsRecorder {
     this.#events.earlierMembers = toMemberIds(configuration);
   }
 
-  recordCoreEvent(event: CoreEvent): void {
+  recordCoreEvent(event: LoggedEvent): void {
     this.#events.recordCoreEvent(event);
     if (event.type === 'role' && event.role === 'candidate') this.#totals.elections++;
     if (event.type === 'leader') {
@@ -374,7 +374,7 @@ class EventHistory {
     return this.#events.flatMap((event) => this.#transfers.get(event) ?? []);
   }
 
-  recordCoreEvent(event: CoreEvent): void {
+  recordCoreEvent(event: LoggedEvent): void {
     if (event.type === 'configuration') {
       this.#add({ type: 'configuration', index: event.index, ...toMemberIds(event.configuration) });
     } else if (event.type === 'role') {
