@@ -8,7 +8,7 @@ import { jsonLines, type RunningCommand, startRaft } from './runner.ts';
 
 /** Starts a cluster in the foreground and waits until it is ready. */
 async function startUp(cluster: TestCluster, size: number): Promise<RunningCommand> {
-  const up = cluster.start('cluster', 'up', '-n', String(size), '--base-port', '0');
+  const up = cluster.start('cluster', 'up', '-n', String(size), '--base-port', cluster.basePort);
   await up.line(/Ctrl-C stops all nodes/);
   return up;
 }
@@ -16,7 +16,7 @@ async function startUp(cluster: TestCluster, size: number): Promise<RunningComma
 describe('a cluster in the foreground', () => {
   it('outlives its terminal under nohup', async () => {
     await using cluster = await TestCluster.create();
-    const args = ['cluster', 'up', '-n', '1', '--base-port', '0', '--dir', cluster.dir];
+    const args = ['cluster', 'up', '-n', '1', '--base-port', cluster.basePort, '--dir', cluster.dir];
     const up = startRaft(args, { group: 'own', env: { _: '/usr/bin/nohup' } });
     onTestFinished(() => void up.child.kill('SIGKILL'));
     await up.line(/Ctrl-C stops all nodes/);
@@ -118,7 +118,7 @@ describe('a cluster in the foreground', () => {
 
   it('that is interrupted before it is ready leaves no process behind', async () => {
     await using cluster = await TestCluster.create();
-    const up = cluster.start('cluster', 'up', '-n', '2', '--base-port', '0');
+    const up = cluster.start('cluster', 'up', '-n', '2', '--base-port', cluster.basePort);
     await eventually('a node has started', async () => (await cluster.pids().catch(() => [])).length > 0);
     const pids = await cluster.pids();
 
@@ -132,7 +132,7 @@ describe('a cluster in the foreground', () => {
 
   it('prints one JSON object per line with --json', async () => {
     await using cluster = await TestCluster.create();
-    const up = cluster.start('cluster', 'up', '-n', '1', '--base-port', '0', '--json');
+    const up = cluster.start('cluster', 'up', '-n', '1', '--base-port', cluster.basePort, '--json');
     await up.line(/^\{"leader":"/);
     up.child.kill('SIGTERM');
 
@@ -149,7 +149,7 @@ describe('a cluster in the foreground', () => {
 
 it('what people read has names of nodes instead of ids, while members come and go', async () => {
   await using cluster = await TestCluster.create();
-  const up = cluster.start('cluster', 'up', '-n', '3', '--base-port', '0');
+  const up = cluster.start('cluster', 'up', '-n', '3', '--base-port', cluster.basePort);
   await up.line(/Ctrl-C stops all nodes/);
   const { name: killed } = await cluster.leader();
   const shown = [
@@ -174,7 +174,7 @@ it('what people read has names of nodes instead of ids, while members come and g
 
 it('a cluster in the foreground reports nodes that die, and stops all nodes at Ctrl-C', async () => {
   await using cluster = await TestCluster.create();
-  const up = cluster.start('cluster', 'up', '-n', '3', '--base-port', '0');
+  const up = cluster.start('cluster', 'up', '-n', '3', '--base-port', cluster.basePort);
   await up.line(/Ctrl-C stops all nodes/);
   expect((await cluster.run('kv', 'put', 'color', 'blue')).code).toBe(0);
 

@@ -10,7 +10,7 @@ import { startRaft } from './runner.ts';
 
 it('a cluster starts without the node whose certificate has expired, and says what helps', async () => {
   await using cluster = await TestCluster.create();
-  await cluster.do('cluster up -n 3 --tls --base-port 0 --detach', 'cluster down');
+  await cluster.do(`cluster up -n 3 --tls --base-port ${cluster.basePort} --detach`, 'cluster down');
   const tls = join(cluster.dir, 'tls');
   const expire = async (node: string) => {
     const { id } = await cluster.node(node);
@@ -70,9 +70,12 @@ it('a new cluster has all features even if its first leader was replaced before 
     import { setTimeout as delay } from 'node:timers/promises';
     while (process.argv.includes('--name=node3') && existsSync(${JSON.stringify(gate)})) await delay(20);`,
   );
-  const up = startRaft(['cluster', 'up', '-n', '3', '--base-port', '0', '--detach', '--dir', cluster.dir], {
-    env: { NODE_OPTIONS: `--import=${preload}` },
-  });
+  const up = startRaft(
+    ['cluster', 'up', '-n', '3', '--base-port', cluster.basePort, '--detach', '--dir', cluster.dir],
+    {
+      env: { NODE_OPTIONS: `--import=${preload}` },
+    },
+  );
   onTestFinished(async () => void (await up.ended));
   await eventually('the cluster is created', async () => existsSync(join(cluster.dir, 'cluster.json')));
   await cluster.leader();

@@ -11,6 +11,7 @@ import { findNodeProcess, type NodeProcess } from '../../../src/operate/local/no
 import { toTargetCluster } from '../../../src/operate/target-cluster.ts';
 import { createSystemProcessTable } from '../../../src/raft/processes.ts';
 import { eventually } from '../../support/eventually.ts';
+import { reserveBasePort } from '../../support/reserve-ports.ts';
 import type { CleanUp } from '../../support/temporary-directory.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { type Ended, patient, type RunningCommand, type RunOptions, raft, startRaft } from './runner.ts';
@@ -21,12 +22,15 @@ const WAIT_MS = 60_000;
 /** A cluster in a temporary directory. The test changes it with commands, and checks files and nodes. */
 export class TestCluster {
   readonly dir: string;
+  /** The value for `--base-port`. */
+  readonly basePort: string;
   readonly #remove: CleanUp;
   readonly #started: RunningCommand[] = [];
   readonly #runOptions: RunOptions;
 
-  private constructor(dir: string, remove: CleanUp, runOptions: RunOptions) {
+  private constructor(dir: string, basePort: string, remove: CleanUp, runOptions: RunOptions) {
     this.dir = dir;
+    this.basePort = basePort;
     this.#remove = remove;
     this.#runOptions = runOptions;
   }
@@ -38,13 +42,13 @@ export class TestCluster {
     const path = temporaryDirectory((cleanUp) => {
       remove = cleanUp;
     });
-    return new TestCluster(join(path, name), remove, options);
+    return new TestCluster(join(path, name), await reserveBasePort(), remove, options);
   }
 
   /** A running cluster of `size` nodes, detached. */
   static async up(size: number, options: RunOptions = {}): Promise<TestCluster> {
     const cluster = await TestCluster.create(undefined, options);
-    const up = await cluster.run('cluster', 'up', '-n', String(size), '--base-port', '0', '--detach');
+    const up = await cluster.run('cluster', 'up', '-n', String(size), '--base-port', cluster.basePort, '--detach');
     if (up.code === 0) return cluster;
     await cluster[Symbol.asyncDispose]();
     throw new Error(`The cluster did not start: ${up.stderr}`);

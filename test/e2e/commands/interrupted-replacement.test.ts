@@ -127,7 +127,7 @@ it.for(['prepared.json', 'before-rejoin-1/log', 'data/node.json'])(
 it('a local cluster is restored and then recovered, although each attempt is killed', async () => {
   await using cluster = await TestCluster.create();
   mkdirSync(join(cluster.dir, 'lost+found'), { recursive: true });
-  const up = ['cluster', 'up', '-n', '2', '--base-port', '0', '--detach', '--dir', cluster.dir];
+  const up = ['cluster', 'up', '-n', '2', '--base-port', cluster.basePort, '--detach', '--dir', cluster.dir];
   const restore = [...up, '--restore', getSnapshot()];
   for (const path of ['node1/prepared/node.json', 'node2/log']) {
     await killAfterRenameTo(path, restore);

@@ -52,7 +52,7 @@ let cluster: TestCluster;
 
 beforeAll(async () => {
   cluster = await TestCluster.create('raft-data');
-  await cluster.do('cluster up -n 1 --base-port 0 --detach');
+  await cluster.do(`cluster up -n 1 --base-port ${cluster.basePort} --detach`);
   await cluster.put({ color: 'blue' });
 });
 

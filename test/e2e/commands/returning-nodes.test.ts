@@ -39,7 +39,7 @@ async function followAdvice(cluster: TestCluster, command: string, code: number)
 
 it('config set goes from five nodes to three and back, later or at once, with TLS, removing the leader', async () => {
   await using cluster = await TestCluster.create(undefined, STEADY_LEADER);
-  await cluster.do('cluster up -n 5 --tls --base-port 0 --detach', 'kv put color blue');
+  await cluster.do(`cluster up -n 5 --tls --base-port ${cluster.basePort} --detach`, 'kv put color blue');
   const identityFile = join(cluster.dir, 'node5/node.json');
   const identity = await readFile(identityFile, 'utf8');
 
@@ -119,7 +119,7 @@ it('every other attempt to add a node works, or prints a command that does', asy
 
 it('a foreground cluster gets its nodes back, even if one exits again before the other has started', async () => {
   await using cluster = await TestCluster.create();
-  const up = cluster.start('cluster', 'up', '-n', '3', '--base-port', '0');
+  const up = cluster.start('cluster', 'up', '-n', '3', '--base-port', cluster.basePort);
   await up.line(/^Ctrl-C stops/);
   await change(cluster, 'config set node1', {});
   await eventually('the removed nodes have exited', async () => (await cluster.pids()).length === 1);
@@ -140,7 +140,7 @@ it('a foreground cluster gets its nodes back, even if one exits again before the
 
 it('a foreground cluster reports a removal even if no leader answers', async () => {
   await using cluster = await TestCluster.create();
-  const up = cluster.start('cluster', 'up', '-n', '2', '--base-port', '0');
+  const up = cluster.start('cluster', 'up', '-n', '2', '--base-port', cluster.basePort);
   await up.line(/^Ctrl-C stops/);
   await cluster.do('kv put color blue');
   // Keep the supervisor from noticing the exit until the leader is paused.

@@ -2,7 +2,7 @@ import { it } from 'vitest';
 import { TestCluster } from './cluster-runner.ts';
 import { type RunOptions, startRaft } from './runner.ts';
 
-const UP = ['cluster', 'up', '--base-port', '0', '--detach'];
+const UP = ['cluster', 'up', '--detach'];
 
 function withSyncsOf(ms: number): RunOptions {
   const preload = new URL('../../support/slow-disk.mjs', import.meta.url);
@@ -12,7 +12,7 @@ function withSyncsOf(ms: number): RunOptions {
 it.concurrent('with slow syncs, a cluster says what it waits for, and survives its leader', async ({ expect }) => {
   await using cluster = await TestCluster.create();
 
-  const up = startRaft([...UP, '-n', '3', '--dir', cluster.dir], withSyncsOf(550));
+  const up = startRaft([...UP, '-n', '3', '--base-port', cluster.basePort, '--dir', cluster.dir], withSyncsOf(550));
 
   await up.line(/^Waiting for node.* to start\.$/);
   expect(await up.ended).toMatchObject({ code: 0 });
@@ -25,9 +25,9 @@ it.concurrent('with slow syncs, a cluster says what it waits for, and survives i
 it.concurrent('a start that gives up names the cause and a longer timeout', async ({ expect }) => {
   await using cluster = await TestCluster.create(undefined, withSyncsOf(8_000));
 
-  const { code, stderr } = await cluster.run(...UP, '-n', '1');
+  const { code, stderr } = await cluster.run(...UP, '-n', '1', '--base-port', cluster.basePort);
 
-  expect(code).toBe(69);
+  expect(code, stderr).toBe(69);
   expect(stderr).toContain('Gave up after waiting 60 s for node1 to start.');
   expect(stderr).toContain(`raft cluster up --election-timeout-ms 2500 --dir ${cluster.dir}`);
   expect(await cluster.pids()).toEqual([]);
@@ -39,7 +39,8 @@ it.concurrent('the election timeout is remembered, also for added nodes, until i
     JSON.parse(await (await fetch(`${url}/raft/stats`)).text()).stats.electionTimeoutMs;
   const fetchTimeouts = async () => Promise.all((await cluster.read()).nodes.map(fetchTimeoutMs));
 
-  await cluster.do(`${UP.join(' ')} -n 1 --election-timeout-ms 1200`, 'cluster down', 'cluster up -d', 'cluster add');
+  await cluster.do(`${UP.join(' ')} -n 1 --base-port ${cluster.basePort} --election-timeout-ms 1200`);
+  await cluster.do('cluster down', 'cluster up -d', 'cluster add');
   expect(await fetchTimeouts()).toEqual([1_200, 1_200]);
 
   expect((await cluster.run(...UP, '--election-timeout-ms', '900')).stderr).toContain('To change its settings');

@@ -10,7 +10,7 @@ export const RESTORED = { isFirstScreen: true, isCursorShown: true, isCooked: tr
 /** A detached cluster of three nodes. */
 export async function threeNodes(): Promise<TestCluster> {
   const cluster = await TestCluster.create();
-  await cluster.do('cluster up -n 3 --base-port 0 --detach');
+  await cluster.do(`cluster up -n 3 --base-port ${cluster.basePort} --detach`);
   return cluster;
 }
 
