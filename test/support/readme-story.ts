@@ -47,7 +47,7 @@ export class ReadmeStory {
     await this.#open('raft log inspect node1.log', async (inspector) => {
       await inspector.shows((text) => text.includes('quit') && !text.includes('indexing'));
       inspector.type('/remove\r');
-      await inspector.shows(/> .*remove node4, remove node5/);
+      await inspector.shows(/> *\d+ .*remove node4, remove node5/);
       this.#options.onScreen?.('members', inspector);
     });
 
