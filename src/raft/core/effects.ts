@@ -88,7 +88,7 @@ export type Outcome =
   | { readonly type: 'committed'; readonly proposalId: number; readonly index: LogIndex; readonly term: Term }
   | { readonly type: 'rejected'; readonly proposalId: number; readonly reason: RejectReason }
   /** The command may still be committed: the node stepped down after it had appended the entry. */
-  | { readonly type: 'unknown'; readonly proposalId: number }
+  | { readonly type: 'unknown'; readonly proposalId: number; readonly hasLostQuorum: boolean }
   /** The read may be served once the state machine has applied `readIndex`. */
   | { readonly type: 'readReady'; readonly readId: number; readonly readIndex: LogIndex }
   | { readonly type: 'readRejected'; readonly readId: number; readonly reason: RejectReason };

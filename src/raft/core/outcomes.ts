@@ -28,9 +28,9 @@ export function settleProposals(draft: Draft, commitIndex: LogIndex): void {
 }
 
 /** Settles all pending proposals as unknown, when this node cannot find out whether they are committed. */
-export function abandonProposals(draft: Draft): void {
+export function abandonProposals(draft: Draft, { hasLostQuorum = false } = {}): void {
   const { state } = draft;
-  for (const { proposalId } of state.proposals) draft.outcomes.push({ type: 'unknown', proposalId });
+  for (const { proposalId } of state.proposals) draft.outcomes.push({ type: 'unknown', proposalId, hasLostQuorum });
   state.proposals = [];
   state.pendingProposalBytes = 0;
 }

@@ -59,7 +59,7 @@ export function becomeFollower(draft: Draft, newTerm: Term, leaderId: NodeId | n
   // a learner.)
   const wasRemoved = reason === 'removed' && !isSelfMember(state, state.configuration);
   if (reason === 'quorum-lost' || reason === 'entries-lost' || reason === 'disk-stalled' || wasRemoved)
-    abandonProposals(draft);
+    abandonProposals(draft, { hasLostQuorum: reason === 'quorum-lost' });
 }
 
 function findSickness({ transfer }: CoreState, reason: StepDownReason): LeaderSickness | undefined {

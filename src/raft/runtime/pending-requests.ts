@@ -86,7 +86,9 @@ export class PendingRequests {
       case 'unknown':
         return this.#commands.reject(
           outcome.proposalId,
-          createCommandOutcomeUnknownError('was not committed before the leader stepped down'),
+          createCommandOutcomeUnknownError(
+            `was not committed before the leader ${outcome.hasLostQuorum ? 'lost contact with a majority' : 'stepped down'}`,
+          ),
         );
       case 'readReady':
         return this.#reads.resolve(outcome.readId, outcome.readIndex);

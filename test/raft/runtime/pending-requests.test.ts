@@ -23,7 +23,8 @@ describe('a command that may still be committed has an unknown outcome', () => {
   const ENDINGS: Readonly<Record<string, (waiting: ReturnType<typeof proposed>) => unknown>> = {
     'when its time is up': ({ clock }) => clock.run(1_000),
     'when its client goes away': ({ client }) => client.abort(),
-    'when the leader loses its majority': ({ pending, proposalId }) => pending.settle({ type: 'unknown', proposalId }),
+    'when the leader loses its majority': ({ pending, proposalId }) =>
+      pending.settle({ type: 'unknown', proposalId, hasLostQuorum: true }),
     'when the node stops': ({ pending }) => pending.stop(),
     'when the node stops before a committed entry is applied': ({ pending, proposalId }) => {
       pending.settle({ type: 'committed', proposalId, index: logIndex(1), term: term(1) });

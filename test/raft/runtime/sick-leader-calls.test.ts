@@ -77,3 +77,15 @@ it('a leader whose disk is slow fails no call, and its reads do not wait for tha
   await run(400);
   expect(getOutcomes().commands).toEqual(['ok']);
 });
+
+it('a leader that loses its majority names that cause to a waiting command', async () => {
+  const { cluster, leader } = await calmCluster(3);
+  cluster.isLinkBlocked = () => true;
+  const failure = serverOf(leader).command(PUT).catch(toRaftError);
+  await cluster.clock.run(cluster.clock.nowMs() + 3_000);
+
+  expect(await failure).toMatchObject({
+    code: 'outcome-unknown',
+    message: expect.stringContaining('lost contact with a majority'),
+  });
+});
