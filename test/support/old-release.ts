@@ -35,6 +35,7 @@ const COMMITS = {
   '0.7.0': '726273f0',
   '0.8.0': '4a4e73f7',
   '0.9.0': '97499d43',
+  '0.10.0': 'adb7b0cc',
 } as const;
 
 export type Release = keyof typeof COMMITS;
