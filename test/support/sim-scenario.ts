@@ -3,6 +3,7 @@ import { requirePresent } from '../../src/lib/assert.ts';
 import { type RaftErrorCode, toRaftError } from '../../src/lib/errors.ts';
 import { nextInteger, type Prng } from '../../src/lib/prng.ts';
 import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
+import { DEFAULT_TIMING, type Timing } from '../../src/raft/model/timing.ts';
 import type { Server } from '../../src/raft/server.ts';
 import { SimCluster, type SimClusterOptions } from '../../src/testing/sim/cluster.ts';
 import { getNodeStatus, type SimNode } from '../../src/testing/sim/node.ts';
@@ -33,7 +34,7 @@ export function unreliableCluster(
 /** A cluster without faults, which has just elected its leader. */
 export async function calmCluster(
   size: number,
-  options: Partial<SimClusterOptions> = {},
+  { timing = DEFAULT_TIMING, ...options }: Partial<SimClusterOptions> & { readonly timing?: Timing } = {},
 ): Promise<{ cluster: SimCluster; leader: SimNode }> {
   const cluster = new SimCluster({
     seed: 1,
@@ -44,7 +45,10 @@ export async function calmCluster(
     createMachine: () => new KvMachine(),
     ...options,
   });
-  for (const node of cluster.nodes) cluster.start(node);
+  for (const node of cluster.nodes) {
+    node.timing = timing;
+    cluster.start(node);
+  }
   return { cluster, leader: await nextLeader(cluster) };
 }
 

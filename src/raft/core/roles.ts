@@ -55,10 +55,10 @@ export function becomeFollower(draft: Draft, newTerm: Term, leaderId: NodeId | n
   rejectHeldProposals(draft);
   abandonMembershipChange(draft);
   // Proposals normally stay pending, because this node learns their outcome from the new leader. It may never do so
-  // if it is cut off, cannot store entries, or has left the cluster. (`'removed'` also covers a leader that stays on as
-  // a learner.)
+  // if it is cut off, loses entries, or has left the cluster. (`'removed'` also covers a leader that stays on as a
+  // learner.) A stalled disk may return, so the runtime decides how long to wait for it.
   const wasRemoved = reason === 'removed' && !isSelfMember(state, state.configuration);
-  if (reason === 'quorum-lost' || reason === 'entries-lost' || reason === 'disk-stalled' || wasRemoved)
+  if (reason === 'quorum-lost' || reason === 'entries-lost' || wasRemoved)
     abandonProposals(draft, { hasLostQuorum: reason === 'quorum-lost' });
 }
 

@@ -128,10 +128,9 @@ export class PendingRequests {
     else this.#commands.resolve(proposalId, { index: result.index, term: result.term, response: result.response });
   }
 
-  /** Rejects the commands that are committed, but that this node may never apply. */
-  abandonUnapplied(): void {
-    const error = createCommandOutcomeUnknownError('got no response before the leader stepped down');
-    for (const { proposalId } of this.#awaitingApply.splice(0)) this.#commands.reject(proposalId, error);
+  /** Rejects the waiting commands, committed or not, because this node may never apply them. */
+  abandonCommands(): void {
+    this.#commands.rejectAll(createCommandOutcomeUnknownError('got no response before the leader stepped down'));
   }
 
   /** Rejects the command that made the state machine fail, and all other waiting commands. */

@@ -146,6 +146,10 @@ export class Waiters<T> {
     this.#remove(id)?.reject(error);
   }
 
+  rejectAll(error: RaftError): void {
+    for (const id of [...this.#waiters.keys()]) this.reject(id, error);
+  }
+
   #remove(id: number): Waiter<T> | undefined {
     const waiter = this.#waiters.get(id);
     this.#waiters.delete(id);
@@ -167,6 +171,6 @@ export class Waiters<T> {
   /** Rejects all pending waits with `error`. Later calls of `wait` are rejected too. */
   stop(error: RaftError): void {
     this.#isStopped = true;
-    for (const id of [...this.#waiters.keys()]) this.reject(id, error);
+    this.rejectAll(error);
   }
 }

@@ -1,7 +1,8 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { toRaftError } from '../../../src/lib/errors.ts';
 import { LOCAL } from '../../../src/raft/service.ts';
+import type { SimNode } from '../../../src/testing/sim/node.ts';
 import { calmCluster, serverOf } from '../../support/sim-scenario.ts';
 
 const [PUT, GET] = [encodeUtf8('put a b'), encodeUtf8('get a')];
@@ -49,7 +50,7 @@ it('a leader whose disk hangs gives up its commands, and its successor answers i
   const { leader, run, callUntilStepDown, getOutcomes } = await start();
   leader.isDiskHung = true;
   await callUntilStepDown();
-  await run(1_500);
+  await run(3_000);
 
   const { commands, reads } = getOutcomes();
   expect([commands[0], reads]).toEqual(['outcome-unknown', ['ok']]);
@@ -65,6 +66,53 @@ it('a leader that steps down over a short stall fails no call', async () => {
   await run(3_000);
 
   expect(getOutcomes()).toEqual({ commands: ['ok'], reads: ['ok'] });
+});
+
+// With the default timeout, the leader steps down after 1 s. With that of deploy/, it does so after 4 s.
+const STALLS = [
+  [250, 1_000, 'ok'],
+  [250, 2_000, 'ok'],
+  [250, 3_900, 'ok'],
+  [250, 4_300, 'outcome-unknown'],
+  [250, 20_000, 'outcome-unknown'],
+  [1_000, 1_000, 'ok'],
+  [1_000, 5_000, 'ok'],
+  [1_000, 6_900, 'ok'],
+  [1_000, 7_400, 'outcome-unknown'],
+  [1_000, 20_000, 'outcome-unknown'],
+] as const;
+
+describe.each(['up', 'down'])('with a follower %s', (follower) => {
+  it.each(STALLS)('a timeout of %i ms and a stall of %i ms, waiting writes get %s', async (minMs, stallMs, outcome) => {
+    const timing = { electionTimeoutMsMin: minMs, electionTimeoutMsMax: 2 * minMs, heartbeatMs: minMs / 10 };
+    const { cluster, leader } = await calmCluster(3, { timing });
+    const run = (ms: number) => cluster.clock.run(cluster.clock.nowMs() + ms);
+    const [entry, other] = cluster.nodes.filter((node) => node !== leader) as [SimNode, SimNode];
+    await run(2_000);
+    if (follower === 'down') cluster.kill(other);
+    await run(1_000);
+
+    const outcomes: string[] = [];
+    const write = (node: SimNode) =>
+      void serverOf(node)
+        .command(PUT)
+        .then(
+          () => outcomes.push('ok'),
+          (error: unknown) => outcomes.push(toRaftError(error).code),
+        );
+    leader.syncMs = stallMs;
+    write(leader);
+    await run(20);
+    leader.syncMs = 0;
+    write(entry);
+    await run(4 * minMs - 100);
+    write(leader);
+    write(entry);
+    // A failure must come at the end of the grace, which is before the requests' own timeout.
+    await run(outcome === 'ok' ? 5_000 : 3_300);
+
+    expect(outcomes).toEqual(Array(4).fill(outcome));
+  });
 });
 
 it('a leader whose disk is slow fails no call, and its reads do not wait for that disk', async () => {

@@ -123,6 +123,10 @@ export class StatsRecorder {
     return this.#writingSinceMs === null ? this.#clock.nowMs() - this.#lastWriteEndedAtMs : 0;
   }
 
+  get lastWriteEndedAtMs(): number {
+    return this.#lastWriteEndedAtMs;
+  }
+
   /** Whether the last write took longer than this, and so did most recent ones. */
   isDiskSlowerThan(limitMs: number): boolean {
     return (
