@@ -1,4 +1,4 @@
-import { randomInt } from 'node:crypto';
+import { randomBytes, randomInt } from 'node:crypto';
 import { resourceLimits } from 'node:worker_threads';
 import { createUsageError } from '../lib/errors.ts';
 import { createSafeLogger, type Logger } from '../lib/logger.ts';
@@ -74,6 +74,7 @@ export function createServer(options: CreateServerOptions): Server {
     machine: toStateMachine(options.apply ?? rejectCommand),
     logger: options.logger ?? NOOP_LOGGER,
     timing: readTiming(options.timing),
+    probeThreadPool,
     openStore: async (members) => {
       if (typeof directory !== 'string') throw createUsageError('createServer needs a dataDir.');
       const { disk, lock } = await lockDataDirectory(directory, id);
@@ -111,6 +112,11 @@ async function throwIfDataOfDefinedMachine(directory: string): Promise<void> {
   throw new WrongMachineError(`${directory} has the data of ${describeMachine(machine)}, not of an unnamed machine.`, [
     'Start it with startNode and that machine.',
   ]);
+}
+
+/** With a callback, Node generates the byte in its thread pool. */
+export function probeThreadPool(onDone: () => void): void {
+  randomBytes(1, onDone);
 }
 
 export function createSystemServer(options: Omit<ServerOptions, 'clock' | 'usage' | 'seed'>): Server {

@@ -44,7 +44,10 @@ import {
 import { VERSION } from './version.ts';
 import type { WaitReason } from './wait-reason.ts';
 
-export interface NodeOptions extends StartupSettings, Pick<ServerOptions, 'onRoleChange'>, Pick<NodeReport, 'healed'> {
+export interface NodeOptions
+  extends StartupSettings,
+    Pick<ServerOptions, 'onRoleChange' | 'probeThreadPool'>,
+    Pick<NodeReport, 'healed'> {
   /** Creates the state machine that the `machine` option names. Not needed for a built-in machine. */
   readonly createMachine?: MachineType['create'] | undefined;
   /** The cluster id. If undefined, a new data directory derives it from `peers`. */
@@ -267,6 +270,7 @@ function createNodeServer(
     machine,
     dataDir: directory,
     onRoleChange: options.onRoleChange,
+    probeThreadPool: options.probeThreadPool,
     logger,
     timing: { electionTimeoutMsMin: electionTimeoutMs, electionTimeoutMsMax: 2 * electionTimeoutMs, heartbeatMs },
     openStore: async (members) => {

@@ -19,6 +19,7 @@ import { INDEX_ZERO } from '../raft/model/brands.ts';
 import type { Server } from '../raft/server.ts';
 import type { ServiceStatus, UpgradeResult } from '../raft/service.ts';
 import type { StateMachine } from '../raft/state-machine.ts';
+import { probeThreadPool } from './create-server.ts';
 import type { Policy } from './decide-next.ts';
 import { Leadership, type LeaderTask } from './leadership.ts';
 import { LocalCaller } from './local-caller.ts';
@@ -122,6 +123,7 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
     ...settings,
     logger,
     createMachine: machineType.create,
+    probeThreadPool,
     onRoleChange: (role, term) => leadership.setTerm(role === 'leader' ? term : undefined),
   };
   const policy = { seeds, keepsDamagedData: options.keepDamaged === true };

@@ -20,6 +20,8 @@ export interface ServiceStats {
   readonly queues: Queues;
   /** How long the current disk write has taken so far; 0 if there is none. */
   readonly writingForMs: number;
+  /** Whether recent writes waited for Node's thread pool. Only a node that runs in a program reports it. */
+  readonly isThreadPoolFull?: boolean;
   readonly writes?: RecentWrites;
   readonly peers: readonly PeerStats[];
   /** The last 10 contacts with each peer, including former members, oldest first. At most 300 in all. */

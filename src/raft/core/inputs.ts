@@ -11,7 +11,7 @@ export type Input =
    * - `unapplied`: number of committed entries that the state machine has not applied; 0 by default.
    * - `spareBytes`: disk space available for entries; infinite by default.
    * - `hasLostFiles`: whether files that a restart needs are gone; false by default.
-   * - `lateMs`, `isSavingSnapshot`, `hasDiverged`: see `LeaderHealth`; 0 and false by default.
+   * - `lateMs`, `isSavingSnapshot`, `isThreadPoolFull`, `hasDiverged`: see `LeaderHealth`; 0 and false by default.
    * - `wallMs`: Unix time in milliseconds, to timestamp the entries of a new leader; 0 by default.
    */
   | {
@@ -22,6 +22,7 @@ export type Input =
       readonly hasLostFiles?: boolean;
       readonly lateMs?: number;
       readonly isSavingSnapshot?: boolean;
+      readonly isThreadPoolFull?: boolean;
       readonly hasDiverged?: boolean;
       readonly wallMs?: number;
     }

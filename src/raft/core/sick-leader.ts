@@ -36,6 +36,7 @@ export function createLeaderHealth(): LeaderHealth {
   return {
     lateMs: 0,
     isSavingSnapshot: false,
+    isThreadPoolFull: false,
     hasDiverged: false,
     lastWriteEndMs: 0,
     diskWaitMs: 0,
@@ -71,7 +72,7 @@ export function recordLeaderWrite(state: CoreState): number {
   health.lastWriteEndMs = nowMs;
   const isSlow = state.commitIndex > state.durableIndex && isFarSlower(tookMs, estimateOthersWriteMs(state));
   if (!isSlow) health.diskWaitMs = Math.max(0, health.diskWaitMs - PROMPT_WRITE_CREDIT_MS);
-  else if (!isBusyWithSnapshot(state))
+  else if (!isBusyWithSnapshot(state) && !health.isThreadPoolFull)
     health.diskWaitMs = Math.min(DISK_WAIT_MS_MAX, health.diskWaitMs + Math.min(nowMs - startMs, COUNTED_WRITE_MS_MAX));
   return tookMs;
 }

@@ -48,6 +48,7 @@ function dispatch(draft: Draft, input: Input): void {
       draft.state.wallMs = input.wallMs ?? 0;
       draft.state.health.lateMs = input.lateMs ?? 0;
       draft.state.health.isSavingSnapshot = input.isSavingSnapshot ?? false;
+      draft.state.health.isThreadPoolFull = input.isThreadPoolFull ?? false;
       draft.state.health.hasDiverged = input.hasDiverged ?? false;
       receiveDiskState(draft, input);
       return receiveTick(draft, input.elapsedMs);

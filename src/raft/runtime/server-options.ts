@@ -29,6 +29,8 @@ export interface ServerOptions {
   readonly stateBytesMax?: number;
   /** Overrides for the core's limits. Simulations use lower limits than production. */
   readonly coreLimits?: Partial<CoreLimits>;
+  /** Queues a job that needs no disk in the thread pool. Set only if the node shares that pool with a program. */
+  readonly probeThreadPool?: ((onDone: () => void) => void) | undefined;
   /** Must not throw. It is not called when the server stops. */
   readonly onRoleChange?: ((role: Role, term: Term) => void) | undefined;
   /**

@@ -44,6 +44,7 @@ export interface SimClusterOptions {
   readonly stateBytesMax?: number;
   readonly log?: (node: SimNode, text: string) => void;
   readonly coreLimits?: Partial<CoreLimits>;
+  readonly probeThreadPool?: (onDone: () => void) => void;
   /** Returns the taps: hooks that observe a process's disk writes and messages. Called at each start. */
   createTaps?(node: SimNode): readonly Tap[];
   /** Receives each applied command. If given, `SimCluster.applied` stays empty. */
@@ -220,6 +221,7 @@ export class SimCluster {
       logger: { info: log, warn: log },
       timing: node.timing,
       coreLimits: this.#options.coreLimits ?? {},
+      probeThreadPool: this.#options.probeThreadPool,
       seed: nextUint32(this.#prng),
       snapshotLogBytesMin: this.#options.snapshotLogBytesMin ?? SNAPSHOT_LOG_BYTES_MIN,
       stateBytesMax: this.#options.stateBytesMax ?? MACHINE_STATE_BYTES_MAX,

@@ -251,6 +251,17 @@ describe('a slow node', () => {
     ]);
   });
 
+  it("names a program's full thread pool beside the disk, and advises no transfer", () => {
+    expect(problems(threeNodes({ 1: { stats: { writingForMs: 3_000, isThreadPoolFull: true } } }))).toMatchObject([
+      {
+        code: 'slow-disk',
+        message:
+          "fsync on node1, the leader, has been running for 3 s: Node's thread pool is full, because its program is busy or its disk is slow or hung.",
+        suggestions: [expect.stringContaining('UV_THREADPOOL_SIZE'), expect.stringContaining('iostat')],
+      },
+    ]);
+  });
+
   it('is starved if its timers are late although it is not busy', () => {
     const late = { ...latencies, disk: latency(120), loopDelay: latency(80, 400) };
     const starved = { latencies: late, process: { cpu: 0.05, cpuMs: 0, memoryBytes: 0 } };

@@ -5,7 +5,7 @@ import type { Input } from '../../../src/raft/core/inputs.ts';
 import { becomeLeader } from '../../../src/raft/core/roles.ts';
 import type { InFlightRequest } from '../../../src/raft/core/state.ts';
 import { step } from '../../../src/raft/core/step.ts';
-import type { NodeId } from '../../../src/raft/model/brands.ts';
+import { type NodeId, nodeId } from '../../../src/raft/model/brands.ts';
 import { restoredCore } from '../../support/restored-core.ts';
 
 type Conditions = Omit<Extract<Input, { type: 'tick' }>, 'type' | 'elapsedMs'>;
@@ -46,7 +46,7 @@ function createLeader(size: number, conditions: Conditions = {}) {
       run({ type: 'lost', to: peer, requestId });
     pass(10, ({ isHeartbeat }) => isHeartbeat);
   };
-  return { core, events, successors, pass, write, loseEntries };
+  return { core, events, successors, run, listRequests, pass, write, loseEntries };
 }
 
 describe('a leader with a slow disk', () => {
@@ -61,10 +61,24 @@ describe('a leader with a slow disk', () => {
     expect(events.filter(({ type }) => type === 'sickLeaderStays')).toHaveLength(1);
   });
 
-  it.each([{ isSavingSnapshot: true }, { lateMs: 30 }, { hasDiverged: true }])('stays if %o', (conditions) => {
-    const { write, successors } = createLeader(3, conditions);
-    write(40, 300);
-    expect(successors).toEqual([]);
+  it.each([{ isSavingSnapshot: true }, { isThreadPoolFull: true }, { lateMs: 30 }, { hasDiverged: true }])(
+    'stays if %o',
+    (conditions) => {
+      const { write, successors } = createLeader(3, conditions);
+      write(40, 300);
+      expect(successors).toEqual([]);
+    },
+  );
+
+  it('leaves a requested transfer alone', () => {
+    const { core, run, write, pass } = createLeader(3);
+    write(16, 300);
+    run({ type: 'propose', proposals: [{ proposalId: 99, command: new Uint8Array(1) }] });
+    pass(290, () => true);
+    run({ type: 'transferLeadership', transferId: 7, target: nodeId('3') });
+    run({ type: 'persisted', sequence: core.lastPersistSequence });
+    expect(core.transfer).toMatchObject({ transferId: 7, target: '3' });
+    expect(core.health.handOvers).toEqual([]);
   });
 
   it('stays if its slow writes are far apart', () => {
@@ -110,6 +124,24 @@ describe('a leader whose entries are lost', () => {
       pass(100, ({ isHeartbeat }) => isHeartbeat);
     }
     expect(core.role).toBe('leader');
+  });
+
+  it('stays if no quorum without it answers, because nobody could succeed it', () => {
+    const { core, run, pass, loseEntries, listRequests } = createLeader(3);
+    const loseEntriesFor = (to: string) => {
+      for (const { peer, requestId } of listRequests(({ bytes }, peer) => bytes > 0 && peer === to))
+        run({ type: 'lost', to: peer, requestId });
+    };
+    const isHeartbeatOf2: RequestFilter = ({ isHeartbeat }, peer) => isHeartbeat && peer === '2';
+    loseEntries(400);
+    pass(400, ({ isHeartbeat }) => isHeartbeat);
+    loseEntriesFor('3');
+    pass(core.options.electionTimeoutMsMin + 10, isHeartbeatOf2);
+    loseEntriesFor('2');
+    pass(10, isHeartbeatOf2);
+    expect(core.role).toBe('leader');
+    pass(30, ({ isHeartbeat }) => isHeartbeat);
+    expect(core.role).toBe('follower');
   });
 
   it('stays during a divergence, and says so', () => {

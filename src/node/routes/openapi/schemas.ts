@@ -183,6 +183,7 @@ const serviceStats = object<ServiceStats>({
     readBacklogMs: optional(number),
   }),
   writingForMs: number,
+  isThreadPoolFull: optional(boolean),
   writes: optional(object({ count: integer, entries: integer, bytes: integer })),
   peers: array(peerStats),
   contacts: optional(array(object({ id: string, name: string, fromMs: number, toMs: number }))),

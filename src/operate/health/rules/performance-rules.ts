@@ -101,11 +101,19 @@ export function findSlowDisks(observation: Observation): readonly Finding[] {
     const symptom = isWriteStuck
       ? `has been running for ${formatDuration(stats.writingForMs)}`
       : `takes ${slowWrites.tookMs} ms`;
-    const cause = `its disk is slow${isWriteStuck ? ' or hung' : ''}${mayLackCpu ? ', or it is short of CPU' : ''}`;
-    const message = `fsync on ${nodeLabel} ${symptom}: ${cause}.`;
+    const isPoolFull = stats.isThreadPoolFull === true;
+    const slowDisk = `its disk is slow${isWriteStuck ? ' or hung' : ''}`;
+    const cause = isPoolFull ? `Node's thread pool is full, because its program is busy or ${slowDisk}` : slowDisk;
+    const message = `fsync on ${nodeLabel} ${symptom}: ${cause}${mayLackCpu ? ', or it is short of CPU' : ''}.`;
+    // A program's load may follow the leader, so a transfer would not help it.
+    const remedies = isPoolFull
+      ? [`Start ${node.name}'s program with a larger UV_THREADPOOL_SIZE, or run fewer calls such as scrypt at a time.`]
+      : [
+          ...suggestTransfer(observation, node, (_, { report }) => 2 * estimateSyncMs(report) <= slowWrites.tookMs),
+          ...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)),
+        ];
     const suggestions: Suggestion[] = [
-      ...suggestTransfer(observation, node, (_, { report }) => 2 * estimateSyncMs(report) <= slowWrites.tookMs),
-      ...suggestElectionTimeout(findBetterElectionTimeoutMs(observation)),
+      ...remedies,
       ...suggestClientTimeout(stats.latencies.disk.recent.p50Ms ?? 0),
       {
         url: node.url,

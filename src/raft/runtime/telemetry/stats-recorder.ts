@@ -123,6 +123,11 @@ export class StatsRecorder {
     return this.#writingSinceMs === null ? this.#clock.nowMs() - this.#lastWriteEndedAtMs : 0;
   }
 
+  /** How long the current disk write has taken so far; 0 if there is none. */
+  get writingForMs(): number {
+    return this.#writingSinceMs === null ? 0 : this.#clock.nowMs() - this.#writingSinceMs;
+  }
+
   get lastWriteEndedAtMs(): number {
     return this.#lastWriteEndedAtMs;
   }
@@ -139,7 +144,7 @@ export class StatsRecorder {
   }
 
   recordWriteEnd({ hardState, entries }: Pick<Persist, 'hardState' | 'entries'>): void {
-    const tookMs = this.#getCurrentWriteDurationMs();
+    const tookMs = this.writingForMs;
     this.#writingSinceMs = null;
     this.#lastWriteEndedAtMs = this.#clock.nowMs();
     this.#lastWriteMs = hardState === undefined ? tookMs : tookMs / HARD_STATE_SYNCS;
@@ -263,7 +268,7 @@ export class StatsRecorder {
         refused: this.#totals.refused - (this.#getRecentBaseline()?.refused ?? 0),
         readBacklogMs: this.#readBacklogMs - (this.#getRecentBaseline()?.readBacklogMs ?? 0),
       },
-      writingForMs: this.#getCurrentWriteDurationMs(),
+      writingForMs: this.writingForMs,
       writes: this.#countRecentWrites(),
       peers: this.#buildPeerStats(core),
       contacts: this.listContacts(),
@@ -294,10 +299,6 @@ export class StatsRecorder {
       writeTotals: { ...this.#writeTotals },
     });
     if (this.#totalsBySecond.length > HISTORY_SECONDS + 1) this.#totalsBySecond.shift();
-  }
-
-  #getCurrentWriteDurationMs(): number {
-    return this.#writingSinceMs === null ? 0 : this.#clock.nowMs() - this.#writingSinceMs;
   }
 
   #buildPeerStats(core: CoreState): readonly PeerStats[] {
