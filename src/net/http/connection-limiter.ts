@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { requirePresent } from '../../lib/assert.ts';
 import { CONNECTIONS_MAX, DESCRIPTORS_RESERVED, WATCHES_MAX } from '../../lib/limits.ts';
-import { getField } from './json.ts';
+import { readOpenFilesLimit } from '../../lib/sys/platform/open-files-limit.ts';
 
 interface ConnectionState {
   /** Connections are numbered as they become idle. The lowest number is closed first, and Infinity never. */
@@ -95,11 +95,9 @@ export class ConnectionLimiter {
 
 /**
  * Returns how many connections a server in this process may accept. Clients must not use up the file descriptors that
- * the log needs. If the OS reports no limit (`unlimited`, or on Windows), only `CONNECTIONS_MAX` applies.
+ * the log needs.
  */
-export function computeConnectionLimit(processReport: object = getProcessReport()): number {
-  const openFilesMax = Number(getField(getField(getField(processReport, 'userLimits'), 'open_files'), 'soft'));
-  if (Number.isNaN(openFilesMax)) return CONNECTIONS_MAX;
+export function computeConnectionLimit(openFilesMax = getOpenFilesLimit()): number {
   return Math.max(1, Math.min(CONNECTIONS_MAX, openFilesMax - DESCRIPTORS_RESERVED));
 }
 
@@ -109,10 +107,10 @@ export function computeWatchLimit(connectionsMax = computeConnectionLimit()): nu
   return Math.max(share, WATCHES_MAX - (CONNECTIONS_MAX - connectionsMax));
 }
 
-let cachedProcessReport: object | undefined;
+let cachedOpenFilesLimit: number | undefined;
 
-/** Creating a report blocks the event loop while Node lists every handle and resolves its address, so do it once. */
-function getProcessReport(): object {
-  cachedProcessReport ??= process.report.getReport();
-  return cachedProcessReport;
+/** Reading the limit can take a process report, which blocks the event loop, so do it once. */
+function getOpenFilesLimit(): number {
+  cachedOpenFilesLimit ??= readOpenFilesLimit();
+  return cachedOpenFilesLimit;
 }

@@ -469,14 +469,11 @@ describe.each([
 });
 
 describe('the number of connections', () => {
-  const withSoftLimit = (soft: unknown) => ({ userLimits: { open_files: { soft } } });
-
   it('leaves descriptors to the log, whatever the process may open', () => {
-    expect(computeConnectionLimit(withSoftLimit(1_024))).toBe(1_024 - DESCRIPTORS_RESERVED);
-    expect(computeConnectionLimit(withSoftLimit(1_000_000))).toBe(CONNECTIONS_MAX);
-    expect(computeConnectionLimit(withSoftLimit('unlimited'))).toBe(CONNECTIONS_MAX);
-    expect(computeConnectionLimit(withSoftLimit(64))).toBe(1);
-    expect(computeConnectionLimit({})).toBe(CONNECTIONS_MAX);
+    expect(computeConnectionLimit(1_024)).toBe(1_024 - DESCRIPTORS_RESERVED);
+    expect(computeConnectionLimit(1_000_000)).toBe(CONNECTIONS_MAX);
+    expect(computeConnectionLimit(Number.POSITIVE_INFINITY)).toBe(CONNECTIONS_MAX);
+    expect(computeConnectionLimit(64)).toBe(1);
   });
 
   it('is limited by what this process may open', () => {

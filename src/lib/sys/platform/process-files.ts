@@ -26,7 +26,7 @@ export function readStatFields(pid: number): readonly string[] {
 }
 
 /** Returns one character for each byte. */
-export function readProcFile(pid: number, name: string): string {
+export function readProcFile(pid: number | 'self', name: string): string {
   try {
     return isLinux() ? readFileSync(`/proc/${pid}/${name}`, 'latin1') : '';
   } catch {
