@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { areBytesEqual } from '../lib/bytes.ts';
 import { RaftError } from '../lib/errors.ts';
 import { isPermissionError } from '../lib/fs-errors.ts';
 import { quoteShellArg } from '../lib/text/quote.ts';
@@ -8,7 +9,7 @@ import type { NodeId } from '../raft/model/brands.ts';
 import type { Disk } from '../raft/storage/disk.ts';
 import { createDiskError } from '../raft/storage/disk-error.ts';
 import { STARTUP_FILE } from '../raft/storage/layout.ts';
-import { replaceFile } from '../raft/storage/small-file.ts';
+import { readSmallFile, replaceFile } from '../raft/storage/small-file.ts';
 import type { JoinOptions } from './join/decide-step.ts';
 import type { NodeTlsSettings } from './node-tls.ts';
 
@@ -59,7 +60,12 @@ export async function readStartupSettings(directory: string): Promise<StartupSet
   });
 }
 
-/** The caller must hold the directory lock. */
+/**
+ * Leaves an unchanged file alone, because a watcher such as nodemon restarts the program whenever a JSON file is
+ * written. The caller must hold the directory lock.
+ */
 export async function saveStartupSettings(disk: Disk, startup: StartupSettings): Promise<void> {
-  await replaceFile(disk, STARTUP_FILE, encodeCheckedJson(startup));
+  const bytes = encodeCheckedJson(startup);
+  const saved = await readSmallFile(disk, STARTUP_FILE, bytes.length, { isReadOnly: true }).catch(() => undefined);
+  if (saved === undefined || !areBytesEqual(saved, bytes)) await replaceFile(disk, STARTUP_FILE, bytes);
 }

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import {
@@ -63,6 +63,23 @@ async function startQueue(size: number) {
   await first.queries.size(undefined, PATIENT);
   return { ...plan, start, first, nodes: [first, ...others] };
 }
+
+it('writes no JSON file at a restart, unless a setting has changed', async () => {
+  const { getOptions } = await planCluster(1);
+  const options = getOptions(0);
+  const runAndListWrites = async (settings: StartNodeOptions) => {
+    await (await startNode(settings)).stop();
+    const names = readdirSync(options.dataDir, { recursive: true, encoding: 'utf8' });
+    const files = names.filter((name) => name.endsWith('.json')).map((name) => join(options.dataDir, name));
+    return files.map((path) => ({ path, changedAtNs: statSync(path, { bigint: true }).ctimeNs }));
+  };
+  const first = await runAndListWrites(options);
+
+  expect(await runAndListWrites(options)).toEqual(first);
+  expect(await runAndListWrites({ dataDir: options.dataDir })).toEqual(first);
+  await runAndListWrites({ ...options, electionTimeoutMs: 777 });
+  expect(readFileSync(join(options.dataDir, 'startup.json'), 'utf8')).toContain('"electionTimeoutMs": 777');
+});
 
 describe('a defined machine', () => {
   it('applies each call once, from any node and from a client, also while a node joins', async () => {

@@ -26,8 +26,8 @@ import { pickSettings } from './cluster-settings.ts';
 import { readLastLines } from './output.ts';
 import { hasExitedAfterRemoval } from './stop-record.ts';
 
-/** What a node prints at each start. Only this identifies one whose directory is gone. */
-const LISTENING_LINE = /^\S+ info (\S+) \((\d+)\) listens on (\S+), its data is in /;
+/** What a node prints at each start. Only this dates the start, and identifies a node whose directory is gone. */
+const LISTENING_LINE = /^(\S+) info (\S+) \((\d+)\) listens on (\S+), its data is in /;
 
 type NamedAddress = Pick<ClusterNode, 'id' | 'name' | 'url'>;
 type NodeFiles = Awaited<ReturnType<typeof readNodeFiles>>;
@@ -60,7 +60,7 @@ export async function rebuildCluster(dir: string): Promise<Cluster | undefined> 
   const initialPeers = identities.find(({ peers }) => peers.length > 0)?.peers ?? [];
   const nodes = kept.map((node) => toClusterNode(node, initialPeers));
   // A node that was removed or stayed down has missed later changes to the settings.
-  const [settings] = kept.toSorted((a, b) => b.savedAtMs - a.savedAtMs).flatMap((node) => node.settings ?? []);
+  const [settings] = kept.toSorted((a, b) => b.startedAtMs - a.startedAtMs).flatMap((node) => node.settings ?? []);
   if (settings === undefined || findRepeat(nodes) !== undefined) return undefined;
   const removed = dropped.map(({ address: { id }, name }) => ({ id, name }));
   return { dir, clusterId, machine: settings.machine, ...pickSettings(settings), initialPeers, nodes, removed };
@@ -121,13 +121,16 @@ async function readNodeFiles(dir: string, name: string) {
   const { dataDir } = paths;
   const settings = await readStartupSettings(dataDir).catch(() => undefined);
   const identity = await readStartingIdentity(dataDir);
+  const lastStart = await findLastStart(paths.outputPath);
+  const savedAtMs = (await stat(join(dataDir, STARTUP_FILE)).catch(() => undefined))?.mtimeMs ?? 0;
   return {
     name,
     ownName: identity?.name ?? settings?.name,
     paths,
     settings: settings?.name === name ? settings : undefined,
-    savedAtMs: (await stat(join(dataDir, STARTUP_FILE)).catch(() => undefined))?.mtimeMs ?? 0,
-    address: settings?.name === name ? toAddress(settings) : await findAddressInOutput(paths.outputPath),
+    /** A start saves only changed settings, and the output may have lost its line. */
+    startedAtMs: Math.max(savedAtMs, lastStart?.atMs ?? 0),
+    address: settings?.name === name ? toAddress(settings) : lastStart?.address,
     identity,
     hasData: identity !== undefined || !(await hasNoNodeFiles(dataDir)),
     hasLeft: await hasExitedAfterRemoval({ name, ...paths }),
@@ -146,9 +149,11 @@ function toAddress({ id, name, listen, tls }: StartupSettings): NamedAddress {
   return { id, name, url: `${tls === undefined ? 'http' : 'https'}://${listen.host}:${listen.port}` };
 }
 
-async function findAddressInOutput(path: string): Promise<NamedAddress | undefined> {
+async function findLastStart(path: string): Promise<{ address: NamedAddress; atMs: number } | undefined> {
   const lines = await readLastLines(path, Number.POSITIVE_INFINITY).catch(() => []);
-  const [, name = '', id, url] =
+  const [, time = '', name = '', id, url] =
     lines.map((line) => LISTENING_LINE.exec(line)).findLast((match) => match !== null) ?? [];
-  return id === undefined || url === undefined ? undefined : { id, name, url };
+  return id === undefined || url === undefined
+    ? undefined
+    : { address: { id, name, url }, atMs: Date.parse(time) || 0 };
 }

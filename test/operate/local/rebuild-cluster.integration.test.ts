@@ -39,7 +39,7 @@ async function createFiles(allowedHosts = ['localhost'], ports = [1, 2, 3]) {
     });
     writeFileSync(
       outputPath,
-      `2027-01-01T00:00:00.000Z info ${name} (${id}) listens on ${url}, its data is in ${directory}\n`,
+      `2020-01-01T00:00:00.000Z info ${name} (${id}) listens on ${url}, its data is in ${directory}\n`,
     );
   }
   const remove = (...paths: string[]) => {
@@ -109,6 +109,14 @@ it('does not take the outdated settings of a removed node', async () => {
   utimesSync(join(dir, 'node1/startup.json'), 1, 1);
   const cluster = await rebuildCluster(dir);
   expect(cluster?.electionTimeoutMs).toBeGreaterThan(250);
+});
+
+it('takes the settings of the node that started last, also if that start did not change them', async () => {
+  const { dir } = await createFiles();
+  utimesSync(join(dir, 'node2/startup.json'), 1, 1);
+  const output = join(dir, 'node2.out');
+  appendFileSync(output, readFileSync(output, 'utf8').replace('2020', '2999'));
+  expect(await rebuildCluster(dir)).toMatchObject({ electionTimeoutMs: 251 });
 });
 
 it('reports each mistake in cluster.json once, and keeps each edit in a copy that it names', async () => {
