@@ -20,7 +20,7 @@ not copy the directory to the nodes.`;
 
   async run(): Promise<void> {
     const { directory = DEFAULT_TLS_DIR } = (await this.parse(TlsInit)).args;
-    await CertificateAuthority.create(directory);
+    await CertificateAuthority.create(directory, this.noteText);
     const ca = directory === DEFAULT_TLS_DIR ? undefined : directory;
     this.printResult({ directory }, () =>
       this.renderSuggestions(

@@ -1,5 +1,6 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject, randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { assert } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
@@ -27,6 +28,10 @@ import { getCertificateValidity } from './validity.ts';
 const CERTIFICATE_FILE = 'ca.crt';
 const KEY_FILE = 'ca.key';
 const ISSUED_FILE_PATTERN = /\.pem$/;
+
+const GIT_IGNORE_FILE = '.gitignore';
+/** The patterns also match the temporary files that a killed process leaves behind. */
+const GIT_IGNORE_TEXT = `# These files contain private keys.\n${KEY_FILE}*\n*.pem*\n`;
 
 const AUTHORITY_LIFETIME_DAYS = 3_650;
 
@@ -56,8 +61,11 @@ export class CertificateAuthority {
     this.#key = key;
   }
 
-  /** Throws `cannot-create` if `directory` already contains a CA. */
-  static async create(directory: string): Promise<CertificateAuthority> {
+  /**
+   * In a new or empty directory, also makes git ignore the private keys, and tells the user through `note`. Throws
+   * `cannot-create` if `directory` already contains a CA.
+   */
+  static async create(directory: string, note?: (message: string) => void): Promise<CertificateAuthority> {
     // Other users need `ca.crt`.
     await makeDirectories(directory, PUBLIC_DIRECTORY_MODE).catch((cause: unknown) => {
       throw createWriteError(directory, cause);
@@ -66,14 +74,19 @@ export class CertificateAuthority {
       throw new RaftError('cannot-create', `${directory} already has a certificate authority.`, {
         suggestions: [`To replace it: ${suggest('tls renew', [directory, { 'new-ca': true }])}`],
       });
+    // A directory with other files is the user's, and so is the choice of what git sees there.
+    if ((await readdir(directory).catch(() => undefined))?.length === 0) {
+      const path = await writeTextFile(join(directory, GIT_IGNORE_FILE), GIT_IGNORE_TEXT, 0o644);
+      note?.(`Created ${path}, so that git ignores the private keys.`);
+    }
     const content = buildAuthorityContent();
     return CertificateAuthority.#save(directory, await selfSignCertificate(content), content.key);
   }
 
-  static async openOrCreate(directory: string): Promise<CertificateAuthority> {
+  static async openOrCreate(directory: string, note: (message: string) => void): Promise<CertificateAuthority> {
     return existsSync(join(directory, KEY_FILE))
       ? CertificateAuthority.open(directory)
-      : CertificateAuthority.create(directory);
+      : CertificateAuthority.create(directory, note);
   }
 
   /** Throws `no-such-file` if `directory` contains no CA, or `configuration` if the CA is unusable. */
@@ -125,7 +138,7 @@ export class CertificateAuthority {
 
   /** Issues a certificate to `<fileName>.pem` in the CA's directory, replacing any existing file. Returns its path. */
   async issueFile(fileName: string, request: CertificateRequest): Promise<string> {
-    return writePemFile(join(this.#directory, `${fileName}.pem`), await this.issue(request));
+    return writeTextFile(join(this.#directory, `${fileName}.pem`), await this.issue(request));
   }
 
   /** Returns the name, role, scope and hosts in `<fileName>.pem`, or undefined if there is no such certificate. */
@@ -177,8 +190,8 @@ export class CertificateAuthority {
 
   static async #save(directory: string, trustedPem: string, key: KeyObject): Promise<CertificateAuthority> {
     // `ca.key` repeats the certificates, so that the CA is still usable after a crash between the two writes.
-    await writePemFile(join(directory, KEY_FILE), `${toPem(key)}${trustedPem}`);
-    await writePemFile(join(directory, CERTIFICATE_FILE), trustedPem, 0o644);
+    await writeTextFile(join(directory, KEY_FILE), `${toPem(key)}${trustedPem}`);
+    await writeTextFile(join(directory, CERTIFICATE_FILE), trustedPem, 0o644);
     return new CertificateAuthority(directory, trustedPem, key);
   }
 
@@ -231,7 +244,7 @@ function toPem(key: KeyObject): string {
 }
 
 /** Replaces a file atomically and returns its path. Throws `cannot-create`, `disk-full` or `disk-failed`. */
-async function writePemFile(path: string, text: string, mode = 0o600): Promise<string> {
+async function writeTextFile(path: string, text: string, mode = 0o600): Promise<string> {
   await writeFileAtomic(path, [text], { overwrite: true, mode }).catch((cause: unknown) => {
     throw createWriteError(path, cause);
   });

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
+import { noteOfClusterFile } from './file-warnings.ts';
 import { TLS_DIR } from './names.ts';
 
 const CERTIFICATE_VALIDITY_DAYS = 3_650;
@@ -34,7 +35,7 @@ async function issueMissingCertificates(cluster: Cluster): Promise<void> {
   const missing = required.filter(({ file }) => !existsSync(join(directory, `${file}.pem`)));
   if (missing.length === 0) return;
   const { CertificateAuthority } = await import('../../net/tls/authority.ts');
-  const authority = await CertificateAuthority.openOrCreate(directory);
+  const authority = await CertificateAuthority.openOrCreate(directory, noteOfClusterFile);
   for (const { file, name, role } of missing)
     await authority.issueFile(file, { name, role, hosts: [], days: CERTIFICATE_VALIDITY_DAYS });
 }

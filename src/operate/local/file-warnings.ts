@@ -1,16 +1,20 @@
-// Carries warnings about `cluster.json` to the running command. Commands read the file in many places, and often
-// several times, so the reader reports here instead of relying on each caller.
+// Carries warnings and notes about a cluster's files to the running command. Commands read them in many places, and
+// often several times, so the reader reports here instead of relying on each caller.
 
 let print: ((message: string) => void) | undefined;
 const printed = new Set<string>();
 
-/** From now on, `listener` gets each distinct warning once. */
+/** From now on, `listener` gets each distinct message once. */
 export function setFileWarningListener(listener: typeof print): void {
   print = listener;
   printed.clear();
 }
 
 export function warnOfClusterFile(message: string): void {
+  noteOfClusterFile(`Warning: ${message}`);
+}
+
+export function noteOfClusterFile(message: string): void {
   if (!printed.has(message)) print?.(message);
   printed.add(message);
 }

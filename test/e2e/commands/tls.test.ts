@@ -18,6 +18,7 @@ beforeAll(async () => {
   cluster = await TestCluster.create('raft-data');
   const up = await raft(['cluster', 'up', '-n', '3', '--tls', '--base-port', '0', '-d', '--dir', cluster.dir]);
   expect(up).toMatchObject({ code: 0, stdout: expect.stringContaining('https://127.0.0.1:') });
+  expect(up.stderr).toContain(`Created ${join(cluster.dir, 'tls/.gitignore')}, so that git ignores`);
 });
 
 afterAll(() => cluster[Symbol.asyncDispose]());
@@ -131,6 +132,7 @@ it('a new node with a certificate takes peers without a scheme, also when its cl
   expect(await raft(['tls', 'init', tls])).toMatchObject({
     code: 0,
     stdout: expect.stringContaining('Keep ca.key secret.'),
+    stderr: `Created ${join(tls, '.gitignore')}, so that git ignores the private keys.\n`,
   });
   expect((await raft(['tls', 'issue', '--node', '7', '--ca', tls])).code).toBe(0);
   const { host } = new URL(await unusedUrl());
