@@ -4,9 +4,9 @@ import { Recorder, recordingFileFlag } from '../cli/cluster/recording.ts';
 import { dirFlags, integerFlag, secondsFlag } from '../cli/flags/flags.ts';
 import { createMachineFlag, loadMachine } from '../cli/flags/machine-flag.ts';
 import { STDIO_PATH } from '../cli/flags/parse-values.ts';
+import { checkDestination } from '../cli/io/check-path.ts';
 import { LiveArea } from '../cli/io/live-area.ts';
 import { writeNewFile } from '../cli/io/new-file.ts';
-import { warnIfUnexpanded } from '../cli/io/unexpanded-path.ts';
 import { createChaosActions, renderChaosSummary } from '../cli/trials/chaos-report.ts';
 import { VIOLATION_EXIT_CODE } from '../cli/trials/simulation-report.ts';
 import { requirePresent } from '../lib/assert.ts';
@@ -153,7 +153,7 @@ async function createMachineWorkload(
 }
 
 function parseHistoryPath(text: string): string {
-  if (text !== STDIO_PATH) return warnIfUnexpanded(text);
+  if (text !== STDIO_PATH) return checkDestination(text);
   throw createUsageError('--history needs a file, because the report goes to standard output.', [
     suggest('chaos', [{ history: 'history.ndjson' }]),
   ]);

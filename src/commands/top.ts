@@ -45,6 +45,7 @@ addresses, but no keys or values.`;
     }),
     record: recordingFileFlag({ description: 'Record the session to a new file until Ctrl-C.' }),
     replay: recordingFileFlag({
+      isInput: true,
       description: 'Play a recording, or the output of --json, instead of watching a cluster.',
     }),
     html: recordingFileFlag({

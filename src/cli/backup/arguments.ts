@@ -8,8 +8,12 @@ import { getTlsFilesFromEnv, type ServerFlags } from '../cluster/cluster-flags.t
 import { requiredArgument } from '../flags/arguments.ts';
 import { parseDurationMs } from '../flags/duration.ts';
 import { parseDirectory } from '../flags/parse-values.ts';
+import { checkBackupDestination } from '../io/check-path.ts';
 
 export const backupArgument = { backup: requiredArgument('The backup directory.', parseDirectory) };
+export const backupDestinationArgument = {
+  backup: requiredArgument('The backup directory.', (text) => parseDirectory(checkBackupDestination(text))),
+};
 
 const RETENTION_MS_MIN = 1_000;
 

@@ -16,14 +16,14 @@ import { buildPageData } from '../../operate/recording/page/page-data.ts';
 import type { Recording } from '../../operate/recording/read-recording.ts';
 import { RecordingWriter } from '../../operate/recording/write-recording.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
+import { checkDestination, checkPath } from '../io/check-path.ts';
 import { writeNewFile } from '../io/new-file.ts';
-import { warnIfUnexpanded } from '../io/unexpanded-path.ts';
 
 /** A flag for a recording's file. Rejects `-`, because standard output carries the screen or the report. */
-export const recordingFileFlag = Flags.custom<string>({
+export const recordingFileFlag = Flags.custom<string, { readonly isInput?: boolean }>({
   helpValue: 'FILE',
-  parse: async (text) => {
-    if (text !== STDIO_PATH) return warnIfUnexpanded(text);
+  parse: async (text, _context, { isInput = false }) => {
+    if (text !== STDIO_PATH) return isInput ? checkPath(text) : checkDestination(text);
     throw createUsageError('Expected a file, not - (standard input or output).', ['For a file with this name: ./-']);
   },
 });

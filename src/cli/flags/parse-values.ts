@@ -3,7 +3,7 @@
 import { isIP } from 'node:net';
 import { parseNodeUrl } from '../../client/addresses.ts';
 import { createInvalidValueError, createUsageError } from '../../lib/errors.ts';
-import { warnIfUnexpanded } from '../io/unexpanded-path.ts';
+import { checkDestination, checkPath } from '../io/check-path.ts';
 
 /** The file name that stands for standard input when reading, and for standard output when writing. */
 export const STDIO_PATH = '-';
@@ -19,10 +19,15 @@ export function parseWholeNumber(text: string, { min, max }: Limits): number {
 
 /** Parses the path of a directory. Rejects `-`, because a stream cannot be a directory. May print a warning. */
 export function parseDirectory(text: string): string {
-  if (text !== STDIO_PATH) return warnIfUnexpanded(text);
+  if (text !== STDIO_PATH) return checkPath(text);
   throw createUsageError('Expected a directory, not - (standard input or output).', [
     'For a directory with this name: ./-',
   ]);
+}
+
+/** Like `parseDirectory`, for a directory that the command creates if it is missing. */
+export function parseDestinationDirectory(text: string): string {
+  return parseDirectory(checkDestination(text));
 }
 
 /** Parses `FILE[,FILE…]`, the PEM files of a certificate. */

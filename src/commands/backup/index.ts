@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import * as Flags from '@oclif/core/flags';
 import { ALIASES } from '../../cli/aliases.ts';
-import { backupArgument, parseRetentionMs } from '../../cli/backup/arguments.ts';
+import { backupDestinationArgument, parseRetentionMs } from '../../cli/backup/arguments.ts';
 import { describeBackupEvent } from '../../cli/backup/backup-lines.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
@@ -24,7 +24,7 @@ docs/guides/backup.md explains retention, exit codes, and how to copy a backup w
     '<%= config.bin %> <%= command.id %> ./backup --once',
   ];
 
-  static override args = backupArgument;
+  static override args = backupDestinationArgument;
 
   static override flags = {
     keep: Flags.custom<number>({

@@ -5,6 +5,7 @@ import { renderReadyCluster } from '../../cli/cluster/ready-lines.ts';
 import { setUpCluster } from '../../cli/cluster/set-up-cluster.ts';
 import { countFlag, dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
+import { parseDestinationDirectory } from '../../cli/flags/parse-values.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { describeIgnoredFlags } from '../../cli/node/ignored-flags.ts';
 import { formatOutputLine } from '../../cli/node/output-line.ts';
@@ -45,7 +46,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
       max: MEMBERS_MAX,
       description: `Number of nodes in a new cluster. Default: ${CLUSTER_DEFAULTS.count}.`,
     }),
-    ...dirFlags,
+    dir: { ...dirFlags.dir, parse: async (text: string) => parseDestinationDirectory(text) },
     'base-port': integerFlag({
       min: 0,
       max: 65_535,

@@ -3,9 +3,9 @@ import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { requireRedirectedOutput } from '../../cli/io/binary-streams.ts';
+import { checkDestination } from '../../cli/io/check-path.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
-import { warnIfUnexpanded } from '../../cli/io/unexpanded-path.ts';
 import { defineLogArgument, findLog, findNativeLog } from '../../cli/log/find-log.ts';
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
@@ -49,7 +49,7 @@ pass a data directory or --committed.`;
     format: Flags.option({ description: 'Output format.', options: FORMATS, default: 'ndjson' as const })(),
     output: Flags.string({
       char: 'o',
-      parse: async (text) => warnIfUnexpanded(text),
+      parse: async (text) => checkDestination(text),
       description: 'Write to this new file. Default: - (standard output).',
       helpValue: 'FILE',
     }),

@@ -11,7 +11,7 @@ import {
 } from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
-import { directoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
+import { destinationDirectoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag, getMachineFlagValue } from '../../cli/flags/machine-flag.ts';
 import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/suggest-start.ts';
 import { parsePeers } from '../../client/addresses.ts';
@@ -66,7 +66,7 @@ the backup is from another cluster, a warning shows how many keys will be delete
       exclusive: ['to'],
       parse: async (text) => parsePeers(text),
     })(),
-    output: directoryFlag({
+    output: destinationDirectoryFlag({
       char: 'o',
       description: 'Create the data directories in this directory.',
       exclusive: ['to'],

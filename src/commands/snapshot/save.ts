@@ -5,8 +5,8 @@ import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { requestFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { requireRedirectedOutput } from '../../cli/io/binary-streams.ts';
+import { checkBackupDestination } from '../../cli/io/check-path.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
-import { warnIfUnexpanded } from '../../cli/io/unexpanded-path.ts';
 import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
 import { verifySnapshotFile } from '../../inspect/log/snapshot-file.ts';
 import { requirePresent } from '../../lib/assert.ts';
@@ -27,7 +27,9 @@ encoded. The file is verified before the command reports success.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %> backup.snapshot'];
 
-  static override args = { file: requiredArgument('The file to create, or - for standard output.', warnIfUnexpanded) };
+  static override args = {
+    file: requiredArgument('The file to create, or - for standard output.', checkBackupDestination),
+  };
 
   static override flags = requestFlags;
 

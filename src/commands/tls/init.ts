@@ -1,6 +1,6 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
-import { parseDirectory } from '../../cli/flags/parse-values.ts';
+import { parseDestinationDirectory } from '../../cli/flags/parse-values.ts';
 import { DEFAULT_TLS_DIR } from '../../cli/node/certificates.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { CertificateAuthority } from '../../net/tls/authority.ts';
@@ -15,7 +15,7 @@ not copy the directory to the nodes.`;
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> ~/raft-tls'];
 
   static override args = {
-    directory: optionalArgument(`Where to create the CA. Default: ./${DEFAULT_TLS_DIR}.`, parseDirectory),
+    directory: optionalArgument(`Where to create the CA. Default: ./${DEFAULT_TLS_DIR}.`, parseDestinationDirectory),
   };
 
   async run(): Promise<void> {

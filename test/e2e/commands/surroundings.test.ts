@@ -21,6 +21,21 @@ it.each([
   expect([code, existsSync(join(cwd, path))]).toEqual([0, true]);
 });
 
+const LOG = fixturePath('seed-log/mixed.log');
+
+it('writes to the directory that an earlier release made for an address, with a warning', async () => {
+  const cwd = temporaryDirectory();
+  mkdirSync(join(cwd, 's3:/bucket'), { recursive: true });
+  const { code, stderr } = await raft(['log', 'export', LOG, '--output', 's3://bucket/log.csv'], { cwd });
+
+  const path = join(cwd, 's3:/bucket/log.csv');
+  expect(stderr).toContain(`Warning: raft uses only local paths, so s3://bucket/log.csv is on this host, at ${path}.`);
+  expect([code, existsSync(path)]).toEqual([0, true]);
+
+  const refused = await raft(['log', 'export', LOG, '--output', 's3://other/log.csv'], { cwd });
+  expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('not to s3:// addresses') });
+});
+
 function runInDeletedDirectory(...args: readonly string[]) {
   const script = 'mkdir gone && cd gone && rmdir ../gone && exec "$@"';
   const options = { cwd: temporaryDirectory(), env: createEnvironment(), encoding: 'utf8' } as const;

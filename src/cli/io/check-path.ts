@@ -1,0 +1,66 @@
+import { existsSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { createUsageError } from '../../lib/errors.ts';
+import { hasSecret, maskUrlPasswords } from '../../lib/text/secret-text.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
+import { writeStderr } from './terminal.ts';
+
+/** A shell does not expand `--dir=~/data`, and `docker --env-file` keeps quotes and variables. */
+const UNEXPANDED_START = /^[~$"'“‘\s]/;
+
+/** A variable, a command, a comment, or the rest of a line of an environment file. */
+const UNEXPANDED_PART = /\$[\w{(]|%[A-Za-z_]\w+%|`|\s#|\p{Cc}|["'\s]$/u;
+
+/** The scheme and the host or bucket, as in `s3://bucket`. A single letter would be a drive on Windows. */
+const ADDRESS_START = /^([a-z][a-z\d+.-]+:\/\/)\/*[^/]*/i;
+
+/** A command may parse the same path several times. */
+const reportedPaths = new Set<string>();
+
+/**
+ * Like `checkPath`, for a file or directory that the command creates. Throws `usage` for an address, unless its local
+ * directory exists: earlier releases created that, and a backup that runs there must not stop.
+ */
+export function checkDestination(path: string, alternatives: readonly string[] = []): string {
+  const [start, scheme] = ADDRESS_START.exec(path) ?? [];
+  if (start === undefined || existsSync(start)) return checkPath(path);
+  throw createUsageError(`raft writes only to local paths, not to ${scheme} addresses.`, [
+    'Give a local path, then copy the result with another tool.',
+    ...alternatives,
+  ]);
+}
+
+/** Like `checkDestination`, for a backup or a snapshot. */
+export function checkBackupDestination(path: string): string {
+  return checkDestination(path, [`Or pipe a snapshot to your upload tool: ${suggest('snapshot save', ['-'])}`]);
+}
+
+/** Returns `path`, after a warning if it is probably not what the user meant. It is not refused: scripts may use it. */
+export function checkPath(path: string): string {
+  const warning = describeAddress(path) ?? describeUnexpanded(path);
+  if (warning === undefined || reportedPaths.has(path)) return path;
+  reportedPaths.add(path);
+  writeStderr(`Warning: ${warning}\n`);
+  return path;
+}
+
+function describeAddress(path: string): string | undefined {
+  const [start] = ADDRESS_START.exec(path) ?? [];
+  if (start === undefined || !existsSync(start)) return undefined;
+  const shown = maskUrlPasswords(path);
+  return `raft uses only local paths, so ${shown} is on this host, at ${resolve(shown)}. Nothing is uploaded or downloaded.`;
+}
+
+function describeUnexpanded(path: string): string | undefined {
+  const missingPart = findMissingPart(path);
+  const isUnexpanded = missingPart !== '' && (UNEXPANDED_START.test(path) || UNEXPANDED_PART.test(missingPart));
+  // CI systems often pass a key in place of its path, and the warning would print it.
+  if (!isUnexpanded || hasSecret(path)) return undefined;
+  return `The path ${JSON.stringify(path)} looks unexpanded, and does not exist yet. It is taken literally: ${resolve(path)}`;
+}
+
+function findMissingPart(path: string): string {
+  let existing = path;
+  while (!existsSync(existing) && dirname(existing) !== existing) existing = dirname(existing);
+  return path.startsWith(existing) ? path.slice(existing.length) : path;
+}

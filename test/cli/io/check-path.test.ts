@@ -1,0 +1,79 @@
+import { mkdirSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { Command } from '@oclif/core/command';
+import { expect, it, vi } from 'vitest';
+import { checkDestination, checkPath } from '../../../src/cli/io/check-path.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+function listWarnings(path: string): readonly unknown[] {
+  using write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  expect([checkPath(path), checkPath(path)]).toEqual([path, path]);
+  return write.mock.calls.map(([text]) => text);
+}
+
+it.each([
+  '~/data',
+  '~ann/data',
+  '"/srv/data"',
+  "'/srv/data'",
+  '$HOME/raft',
+  '/srv/$(POD_NAME)',
+  '%APPDATA%/raft',
+  '/srv/data # the big disk',
+  '/srv/data\r',
+  '/srv/data ',
+])('warns once of %j, with its absolute path', (path) => {
+  expect(listWarnings(path)).toEqual([expect.stringContaining(resolve(path))]);
+});
+
+it.each(['data', './~/data', '/srv/data~', "/srv/ann's data", '/srv/disk#2', '/srv/100%'])('accepts %j', (path) => {
+  expect(listWarnings(path)).toEqual([]);
+});
+
+it('accepts a path that exists, and a plain name in it', () => {
+  const path = join(temporaryDirectory(), '$HOME');
+  mkdirSync(path);
+  expect([...listWarnings(path), ...listWarnings(join(path, 'node1'))]).toEqual([]);
+});
+
+it.each(['./s3://bucket', 's3:/bucket', 'C://data', 'backup-12:00'])('takes the destination %j for a path', (path) => {
+  expect(checkDestination(path)).toBe(path);
+});
+
+/** Parses `text` as the value of one argument or flag of the command in `src/commands/<file>.ts`. */
+async function parseAs(file: string, name: string, text: string): Promise<unknown> {
+  const path = join(import.meta.dirname, `../../../src/commands/${file}.ts`);
+  const exported: Partial<Command.Class>[] = Object.values(await import(path));
+  const { args, flags } = exported.find((each) => each.flags !== undefined) ?? {};
+  const input = args?.[name] ?? flags?.[name];
+  return input?.parse(text as never, {} as never, input as never);
+}
+
+it.each([
+  ['backup/index', 'backup', 's3://'],
+  ['snapshot/save', 'file', 'gs://'],
+  ['snapshot/restore', 'output', 'file://'],
+  ['cluster/up', 'dir', 'S3://'],
+  ['node/run', 'data-dir', 'nfs://'],
+  ['tls/init', 'directory', 'git+ssh://'],
+  ['log/export', 'output', 'https://'],
+  ['log/salvage', 'output', 'b2://'],
+  ['log/undelete', 'output', 'oss://'],
+  ['top', 'record', 'sftp://'],
+  ['top', 'html', 'ftp://'],
+  ['chaos', 'history', 'smb://'],
+  ['chaos', 'record', 'az://'],
+  ['simulate', 'record', 'hdfs://'],
+])('%s refuses an address as its %s', async (file, name, scheme) => {
+  await expect(parseAs(file, name, `${scheme}bucket/raft`)).rejects.toMatchObject({
+    code: 'usage',
+    message: `raft writes only to local paths, not to ${scheme} addresses.`,
+  });
+});
+
+it.each([
+  ['backup/verify', 'backup'],
+  ['top', 'replay'],
+])('%s only reads its %s, so an address stays a missing file', async (file, name) => {
+  expect(await parseAs(file, name, 's3://bucket/raft')).toBe('s3://bucket/raft');
+});
