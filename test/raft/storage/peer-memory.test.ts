@@ -38,6 +38,19 @@ describe('what a node remembers of its peers', () => {
     expect(again.warning).toBeUndefined();
   });
 
+  it.each([{ term: term(2) }, { commitIndex: logIndex(6) }, { run: 'b', startCount: 2 }])(
+    'is saved again if only %j changes',
+    async (change) => {
+      const disk = new FakeDisk({ seed: 1 });
+      for (const peer of [FIRST, { ...FIRST, ...change }]) {
+        const memory = await memoryOn(disk);
+        memory.remember(ONE, peer);
+        await memory.close();
+        expect((await memoryOn(disk)).recall(ONE)).toEqual(peer);
+      }
+    },
+  );
+
   it('is kept for the members and the last 32 former ones', async () => {
     const disk = new FakeDisk({ seed: 1 });
     const memory = await memoryOn(disk);
