@@ -1,9 +1,10 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import { openStorage } from '../../../src/raft/storage/open-storage.ts';
 import { replaceFile } from '../../../src/raft/storage/small-file.ts';
 import { FakeDisk } from '../../../src/testing/sim/world/disk.ts';
+import { MountedDisk } from '../../../src/testing/sim/world/mounted-disk.ts';
 import { STORAGE_OPTIONS } from './workload.ts';
 
 const CONFLICT = { leaderId: nodeId('2'), term: term(2), index: logIndex(1) };
@@ -48,6 +49,19 @@ it('frees the space of a failed copy, and holds back writes during the next', as
   expect(disk.getUsedBytes()).toBe(usedBytes);
   await Promise.all([copy(), store.persist({ entries: [createEntry(2)] })]);
   await expectOneCopy(disk);
+});
+
+it.each(['succeeds', 'fails'])('closes every file of a copy that %s', async (outcome) => {
+  const { disk, copy } = await openWithEntry(1);
+  if (outcome === 'fails') disk.scheduleFault({ kind: 'fdatasync', nth: 2, error: 'EIO' });
+  using open = vi.spyOn(MountedDisk.prototype, 'open');
+  expect(await copy().catch(() => undefined)).toBe(outcome === 'fails' ? undefined : 'conflict-1');
+
+  expect(open).toHaveBeenCalledWith('conflict-partial/node.json', { create: true });
+  for (const [i, [path]] of open.mock.calls.entries()) {
+    const file = await open.mock.results[i]?.value;
+    await expect(async () => await file.size(), path).rejects.toThrow('closed');
+  }
 });
 
 it('starts with a warning if the record is damaged', async () => {
