@@ -1,14 +1,22 @@
 import { getErrorMessage, isError, RaftError } from './errors.ts';
 import { isLikelySecret } from './text/secret-text.ts';
 
+/**
+ * `EDQUOT` on Linux and on macOS. libuv has no name for it, so Node calls it an unknown system error. Neither system
+ * returns the other's number for a file.
+ */
+const QUOTA_ERRNOS: ReadonlySet<unknown> = new Set([-122, -69]);
+
 /** Returns the code of a system error, such as `ENOENT`. Undefined for other errors. */
 export function getSystemErrorCode(error: unknown): string | undefined {
   if (!isError(error) || !('code' in error)) return undefined;
+  if ('errno' in error && QUOTA_ERRNOS.has(error.errno)) return 'EDQUOT';
   return typeof error.code === 'string' ? error.code : undefined;
 }
 
 /** Formats a system error without Node's system call and path, such as `permission denied, EACCES`. */
 export function describeSystemError(error: unknown): string {
+  if (getSystemErrorCode(error) === 'EDQUOT') return 'disk quota exceeded, EDQUOT';
   const message = getErrorMessage(error);
   const [, code, description] = /^(E[A-Z0-9]+): (.+?)(?:, \w+(?: '.*')?)?$/s.exec(message) ?? [];
   return description === undefined ? message : `${description}, ${code}`;
