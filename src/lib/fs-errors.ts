@@ -32,6 +32,10 @@ export function isPermissionError(error: unknown): boolean {
   return code === 'EACCES' || code === 'EPERM';
 }
 
+export function isPermissionModelError(error: unknown): boolean {
+  return getSystemErrorCode(error) === 'ERR_ACCESS_DENIED';
+}
+
 /** Error codes of a write that exceeded the disk space, a quota or the file size limit. */
 const DISK_FULL_CODES: ReadonlySet<string | undefined> = new Set(['ENOSPC', 'EDQUOT', 'EFBIG']);
 

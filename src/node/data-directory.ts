@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RaftError, toRaftError } from '../lib/errors.ts';
-import { getSystemErrorCode } from '../lib/fs-errors.ts';
+import { getSystemErrorCode, isPermissionModelError } from '../lib/fs-errors.ts';
 import { APPEND_BYTES_MAX, APPEND_ENTRIES_MAX, SMALL_BODY_BYTES_MAX } from '../lib/limits.ts';
 import { decodeIdentity, type NodeIdentity } from '../logfmt/identity.ts';
 import { findLogOwner } from '../raft/defined/protocol.ts';
@@ -54,7 +54,9 @@ export async function openDataDisk(directory: string): Promise<NodeDisk> {
   try {
     return await NodeDisk.create(directory);
   } catch (error) {
-    const { code, message } = toRaftError(error);
+    const { code, message, cause } = toRaftError(error);
+    // Another directory would not help.
+    if (isPermissionModelError(cause)) throw error;
     throw new RaftError(
       code === 'not-permitted' ? code : 'cannot-create',
       `Could not create the data directory: ${message}`,

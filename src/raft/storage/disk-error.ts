@@ -1,6 +1,12 @@
 import { dirname } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
-import { classifyDiskError, describeSystemError, getSystemErrorCode, isPermissionError } from '../../lib/fs-errors.ts';
+import {
+  classifyDiskError,
+  describeSystemError,
+  getSystemErrorCode,
+  isPermissionError,
+  isPermissionModelError,
+} from '../../lib/fs-errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 
 /** Wraps a file system error as `disk-full`, `not-permitted`, `damaged` or `disk-failed`. */
@@ -16,6 +22,16 @@ export function createDiskError(operation: string, path: string, cause: unknown)
         'Then start the node again. No acknowledged write is lost.',
       ],
     });
+  }
+  if (isPermissionModelError(cause)) {
+    return new RaftError(
+      'not-permitted',
+      `Cannot ${operation} ${path}: raft does not support Node's permission model.`,
+      {
+        cause,
+        suggestions: ['Start Node without --permission or --experimental-permission. Check NODE_OPTIONS too.'],
+      },
+    );
   }
   if (isPermissionError(cause)) {
     return new RaftError('not-permitted', `Cannot ${operation} ${path}: ${reason}.`, {
