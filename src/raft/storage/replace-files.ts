@@ -1,7 +1,8 @@
 // The one way to replace a node's files, for a rejoin, a recovery and a restore. The caller holds the directory's lock.
 // The steps and their reasons are in docs/internals/decisions/0036-replacing-files.md.
 
-import { RaftError } from '../../lib/errors.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { encodeCheckedJson } from '../../logfmt/json-file.ts';
 import type { Disk } from './disk.ts';
 import { getParentDirectory, joinDiskPath, openSubdirectory, ROOT_DIRECTORY } from './disk-path.ts';
@@ -143,13 +144,19 @@ async function moveEntry(disk: Disk, name: string, { from, to }: Record<'from' |
     return await disk.move(source, target);
   const files = await disk.list(source);
   const ownFiles = files.filter((file) => findFate(`${name}/${file}`) !== undefined);
-  if (ownFiles.length === files.length && (await disk.stat(target)) === undefined)
-    return await disk.move(source, target);
+  const hasOnlyOwnFiles = ownFiles.length === files.length;
+  try {
+    if (hasOnlyOwnFiles && (await disk.stat(target)) === undefined) return await disk.move(source, target);
+  } catch (error) {
+    // overlayfs can move the files of a container's image, but not its directories.
+    if (getSystemErrorCode(toRaftError(error).cause) !== 'EXDEV') throw error;
+  }
   await disk.mkdir(target);
   await disk.fsyncDir(to);
   for (const file of ownFiles) await disk.move(`${source}/${file}`, `${target}/${file}`);
   await disk.fsyncDir(target);
   await disk.fsyncDir(source);
+  if (await isEmptyDirectory(disk, source)) await disk.removeTree(source);
 }
 
 /** Keeps repeated damage from filling the disk. */

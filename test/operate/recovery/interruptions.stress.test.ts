@@ -14,6 +14,7 @@ import { SessionMachine } from '../../../src/raft/machine/session-machine.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../../src/raft/model/configuration.ts';
 import type { Disk } from '../../../src/raft/storage/disk.ts';
+import { createDiskError } from '../../../src/raft/storage/disk-error.ts';
 import { openSubdirectory } from '../../../src/raft/storage/disk-path.ts';
 import { openStorage } from '../../../src/raft/storage/open-storage.ts';
 import { readGeneration } from '../../../src/raft/storage/pending-replacement.ts';
@@ -228,6 +229,31 @@ describe.each(Object.entries<Scenario>(SCENARIOS))('a %s', (_, scenario) => {
     },
     scaled(120_000, 1_800_000),
   );
+});
+
+describe.each(['rejoin', 'recovery'] as const)('a %s on overlayfs', (name) => {
+  /** overlayfs refuses to rename a directory of a container's image. */
+  function refuseDirectoryMoves(disk: Disk): Disk {
+    const move = async (from: string, to: string) => {
+      if ((await disk.readKind(from)) !== 'directory') return await disk.move(from, to);
+      throw createDiskError('move', from, Object.assign(new Error('cross-device link'), { code: 'EXDEV' }));
+    };
+    return { ...openSubdirectory(disk, '.'), move };
+  }
+  const scenario: Scenario = { ...SCENARIOS[name], run: (disk) => SCENARIOS[name].run(refuseDirectoryMoves(disk)) };
+
+  it.each(CRASHES)('serves no mixture, and is finished, after a %s at any operation', async (by) => {
+    for (let nth = 1, isInterrupted = true; isInterrupted; nth++) {
+      const fake = createDisk(scenario, `${nth}`);
+      isInterrupted = await interrupt(fake, scenario, nth, by);
+      const copy = new FakeDisk({ seed: nth, files: fake.copyFiles() });
+      copy.limitSpace(4 * 2 ** 20);
+      await scenario.checkInterrupted(refuseDirectoryMoves(copy.mount()), nth % 2 === 0);
+      if (isInterrupted) await scenario.run(fake.mount());
+      fake.powerLoss();
+      await scenario.checkFinished(fake);
+    }
+  });
 });
 
 it('a recovery of files that were just copied survives a power loss at any operation after its mark', async () => {
