@@ -1,10 +1,13 @@
 // Adds nodes to `cluster.json` and removes them. The Raft membership is changed elsewhere.
 
 import { existsSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
+import { readdir, rmdir } from 'node:fs/promises';
+import { join } from 'node:path';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { MEMBERS_MAX } from '../../lib/limits.ts';
+import { makeDirectories } from '../../lib/sys/owner.ts';
 import { renameWhenFree } from '../../lib/sys/platform/files.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { editCluster, generateNodeId } from './cluster-file.ts';
@@ -63,11 +66,23 @@ async function renameRemovedNodeFiles({ dir, nodes, removed }: Cluster, name?: s
   const old = removed.findLast((node) => node.name === name);
   if (old === undefined || nodes.some((node) => node.name.toLowerCase() === old.name.toLowerCase())) return undefined;
   const [from, to] = [getNodePaths(dir, old.name), getNodePaths(dir, `${old.name}-removed-${old.id}`)];
-  const move = async (source: string, target: string) => existsSync(source) && (await renameWhenFree(source, target));
+  const move = async (source: string, target: string) => existsSync(source) && (await moveTree(source, target));
   await move(from.dataDir, to.dataDir);
   await move(from.outputPath, to.outputPath);
   await move(getRotatedOutputPath(from.outputPath), getRotatedOutputPath(to.outputPath));
   return existsSync(to.dataDir) ? to.dataDir : undefined;
+}
+
+/** overlayfs can rename the files of a container's image, but not its directories. */
+async function moveTree(source: string, target: string): Promise<void> {
+  try {
+    await renameWhenFree(source, target);
+  } catch (error) {
+    if (getSystemErrorCode(error) !== 'EXDEV') throw error;
+    await makeDirectories(target);
+    for (const name of await readdir(source)) await moveTree(join(source, name), join(target, name));
+    await rmdir(source);
+  }
 }
 
 /** Includes the names of leftover files of removed nodes. A node's output files are `NAME.out` and `NAME.out.old`. */
