@@ -2,6 +2,8 @@
 # tls/prometheus.pem and tls/ca.crt in /etc/prometheus/raft.
 scrape_configs:
   - job_name: raft
+    # Prometheus's default, one minute, is too long for raft-alerts.yml.
+    scrape_interval: 5s
     scheme: https
     dns_sd_configs:
       - names: [_https._tcp.raft.raft.svc.cluster.local]

@@ -1,4 +1,5 @@
 # Alerts for Raft clusters. Load them with `rule_files` in prometheus.yml; each cluster is one scrape job.
+# Give that job a scrape_interval of at most 15s. With Prometheus's default of 1m, the alerts on rates never fire.
 groups:
   - name: raft
     rules:
