@@ -266,3 +266,7 @@ describe('the Compose file', () => {
     expect(services[host].ports).toEqual([expect.stringMatching(/^127\.0\.0\.1:\d+:7600$/)]);
   });
 });
+
+it.each(['raft', 'raft-backup'])('the journal calls %s.service by its name, and not env', (name) => {
+  expect(readDeployFile(`systemd/${name}.service`)).toContain(`\nSyslogIdentifier=${name}\n`);
+});
