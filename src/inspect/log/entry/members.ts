@@ -3,9 +3,20 @@
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import type { Problem } from '../../../logfmt/damage.ts';
-import { type Configuration, encodeConfiguration, type Member } from '../../../raft/model/configuration.ts';
+import {
+  type Configuration,
+  encodeConfiguration,
+  listAllMembers,
+  type Member,
+} from '../../../raft/model/configuration.ts';
 import { decodePayload, ENTRY_MARK, KIND_CONFIGURATION } from '../../../raft/model/entry.ts';
 import { RESERVATION_PREFIX } from '../../../raft/model/lock.ts';
+import {
+  type ComparedMembership,
+  compareMemberships,
+  type MemberChange,
+  selectChanges,
+} from '../../../raft/model/membership-changes.ts';
 import type { ForeignPayload } from '../../model/foreign-entry.ts';
 import type { SegmentItem } from '../log-file.ts';
 import { formatEntrySummary, listSearchableTexts } from './entry-summary.ts';
@@ -27,7 +38,7 @@ interface ConfigurationChange {
 
 export type Servers = NonNullable<ForeignPayload['servers']>;
 type AnyMember = { readonly id: string; readonly url: string | null };
-type Roles = Readonly<Record<'voters' | 'learners', readonly AnyMember[]>>;
+type Roles = ComparedMembership<AnyMember>;
 
 /** What is known about the members of a log's cluster. */
 export class MemberHistory {
@@ -104,10 +115,14 @@ export class MemberHistory {
   /** Lists the texts that `raft log inspect` searches: those of the entry itself, and its row if that names members. */
   listSearchableTexts(index: bigint, payload: AnyPayload): readonly string[] {
     const texts = listSearchableTexts(payload);
+    if (payload.kind === 'configuration') {
+      const brief = this.#describeConfiguration(index, payload.configuration, /* hasDetails */ false);
+      return [...texts, ...new Set([this.describe(index, payload, Infinity), formatTextPreview(brief, Infinity)])];
+    }
     const hasMembers =
       payload.kind === 'foreign'
         ? (payload.member ?? payload.servers) !== undefined
-        : payload.kind === 'configuration' || texts[0]?.includes(RESERVATION_PREFIX);
+        : texts[0]?.includes(RESERVATION_PREFIX);
     return hasMembers ? [...texts, this.describe(index, payload, Infinity)] : texts;
   }
 
@@ -117,30 +132,67 @@ export class MemberHistory {
     return this.names.get(id) ?? this.#known?.names.get(id) ?? fallback ?? `${id.slice(0, SHORT_ID_DIGITS)}…`;
   }
 
-  #describeConfiguration(index: bigint, { voters, oldVoters, learners }: Configuration): string {
-    const oldLearners = this.findChange(index - 1n)?.configuration?.learners ?? learners;
-    const before = { voters: oldVoters ?? voters, learners: oldLearners };
-    return this.#describeChange(before, { voters, learners }, oldVoters === null ? '' : ' (joint consensus)');
+  /** Without `hasDetails`, says only who enters a role or leaves. Searches written for that text must still match. */
+  #describeConfiguration(index: bigint, configuration: Configuration, hasDetails = true): string {
+    const changes = this.#compareWithPrevious(index, configuration);
+    const roles = this.#describeRoleChanges(changes, configuration.oldVoters === null ? '' : ' (joint consensus)');
+    const details = hasDetails ? this.#listDetails(changes) : [];
+    return (roles === undefined ? [...details, this.#listMembers(configuration)] : [roles, ...details]).join('; ');
   }
 
-  #describeChange({ voters: oldVoters, learners: oldLearners }: Roles, { voters, learners }: Roles, note = ''): string {
-    const listNames = (members: readonly AnyMember[]) => members.map((member) => this.formatName(member)).sort();
-    const changes = [
-      ...listNames(subtract(voters, oldVoters)).map((name) => `add ${name} as a voter`),
-      ...listNames(subtract(learners, oldLearners)).map((name) => `add ${name} as a learner`),
-      ...listNames(subtract([...oldVoters, ...oldLearners], [...voters, ...learners])).map((name) => `remove ${name}`),
-    ].join(', ');
-    if (changes !== '') return `${changes}${note}`;
-    return Object.entries({ voter: listNames(voters), learner: listNames(learners) })
+  #compareWithPrevious(index: bigint, { voters, oldVoters, learners }: Configuration): readonly MemberChange[] {
+    const previous = this.findChange(index - 1n)?.configuration;
+    // The entry itself says who voted before it, which also holds after a gap.
+    const formerVoters = oldVoters ?? voters.map((each) => previous?.voters.find(({ id }) => id === each.id) ?? each);
+    const formerLearners = (previous?.learners ?? learners).filter(({ id }) =>
+      formerVoters.every((voter) => voter.id !== id),
+    );
+    const earlier = this.#changes.flatMap((each) => (each.index < index && each.configuration) || []);
+    const formerIds = new Set(earlier.flatMap(listAllMembers).map(({ id }) => id));
+    return compareMemberships({ voters: formerVoters, learners: formerLearners }, { voters, learners }, formerIds);
+  }
+
+  #describeRoleChanges(changes: readonly MemberChange[], note = ''): string | undefined {
+    const entering = selectChanges(changes, 'added', 'promoted', 'demoted');
+    const clauses = [
+      ...this.#listNames(entering.filter(({ role }) => role === 'voter')).map((name) => `add ${name} as a voter`),
+      ...this.#listNames(entering.filter(({ role }) => role === 'learner')).map((name) => `add ${name} as a learner`),
+      ...this.#listNames(selectChanges(changes, 'removed')).map((name) => `remove ${name}`),
+    ];
+    return clauses.length === 0 ? undefined : `${clauses.join(', ')}${note}`;
+  }
+
+  #listDetails(changes: readonly MemberChange[]): readonly string[] {
+    return [
+      ...selectChanges(changes, 'moved').map(
+        ({ id, url, previousUrl = null }) => `move ${this.formatName({ id, url: previousUrl })} to ${url}`,
+      ),
+      ...this.#listNames(selectChanges(changes, 'promoted')).map((name) => `promote ${name}`),
+      ...this.#listNames(selectChanges(changes, 'demoted')).map((name) => `demote ${name}`),
+      ...this.#listNames(selectChanges(changes, 'rejoined')).map((name) => `${name} rejoins`),
+    ];
+  }
+
+  #listMembers({ voters, learners }: Roles): string {
+    return Object.entries({ voter: this.#listNames(voters), learner: this.#listNames(learners) })
       .filter(([, names]) => names.length > 0)
       .map(([role, names]) => `${pluralize(names.length, role)}: ${names.join(', ')}`)
       .join('; ');
   }
 
+  #listNames(members: readonly AnyMember[]): readonly string[] {
+    return members.map((member) => this.formatName(member)).sort();
+  }
+
   #describeForeign(index: bigint, payload: ForeignPayload): string {
     const { member, servers, description } = payload;
     const previous = servers && this.previousServers.get(`${index} ${description}`);
-    if (servers?.length) return this.#describeChange(toRoles(previous ?? servers), toRoles(servers));
+    if (servers?.length) {
+      const after = toRoles(servers);
+      return (
+        this.#describeRoleChanges(compareMemberships(toRoles(previous ?? servers), after)) ?? this.#listMembers(after)
+      );
+    }
     this.learnName(payload);
     const name = member && this.names.get(member.id);
     if (member === undefined || name === undefined) return description;
@@ -156,10 +208,8 @@ function isTooShortToPrecede(change: ConfigurationChange | undefined, next: Conf
 
 function toRoles(servers: Servers): Roles {
   const members = servers.map(({ id, address, role }) => ({ id, role, url: UUID_PATTERN.test(id) ? address : id }));
-  const voters = members.filter(({ role }) => role === 'voter');
-  return { voters, learners: subtract(members, voters) };
-}
-
-function subtract(members: readonly AnyMember[], others: readonly AnyMember[]): readonly AnyMember[] {
-  return members.filter(({ id }) => !others.some((other) => other.id === id));
+  return {
+    voters: members.filter(({ role }) => role === 'voter'),
+    learners: members.filter(({ role }) => role !== 'voter'),
+  };
 }

@@ -31,9 +31,36 @@ it('describes each configuration by what it changes', () => {
   const history = createHistory();
   expect(describeAt(history, 1, '12', '3')).toBe('add node3 as a learner');
   expect(describeAt(history, 2, '12', '34')).toBe('add node4 as a learner');
-  expect(describeAt(history, 3, '13', '4', '12')).toBe('add node3 as a voter, remove node2 (joint consensus)');
+  expect(describeAt(history, 3, '13', '4', '12')).toBe(
+    'add node3 as a voter, remove node2 (joint consensus); promote node3',
+  );
   expect(describeAt(history, 4, '13', '4')).toBe('2 voters: node1, node3; 1 learner: node4');
   expect(describeAt(history, 5, '13')).toBe('remove node4');
+});
+
+it('says who is demoted, and who was a member earlier', () => {
+  const history = createHistory();
+  describeAt(history, 1, '123', '4');
+  expect(describeAt(history, 2, '12', '3', '123')).toBe(
+    'add node3 as a learner, remove node4 (joint consensus); demote node3',
+  );
+  describeAt(history, 3, '12', '3');
+  expect(describeAt(history, 4, '12', '34')).toBe('add node4 as a learner; node4 rejoins');
+});
+
+it('shows a move once, and a search for the row without it still matches', () => {
+  const history = createHistory();
+  const toMember = (url: string) => ({ id: nodeId('1'), url, incarnation: null });
+  history.initialVoters = [toMember('http://a:1')];
+  const configuration = { voters: [toMember('http://b:1')], oldVoters: null, learners: [] };
+  const payload = { kind: 'configuration', configuration } as const;
+  for (const index of [1, 2]) history.observe(index, encodePayload(payload));
+
+  expect(history.describe(1n, payload)).toBe('move node1 to http://b:1; 1 voter: node1');
+  expect(history.describe(2n, payload)).toBe('1 voter: node1');
+  expect(history.listSearchableTexts(1n, payload)).toEqual(
+    expect.arrayContaining(['1 voter: node1', 'move node1 to http://b:1; 1 voter: node1']),
+  );
 });
 
 it('claims no change of learners after a gap in the log', () => {
