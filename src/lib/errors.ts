@@ -126,6 +126,21 @@ export class RaftError extends Error {
   }
 }
 
+/** The members that a change in progress leads to. */
+export type PendingMembers = Readonly<
+  Record<'voters' | 'learners', readonly { readonly id: string; readonly url: string | null }[]>
+>;
+
+/** A leader's refusal of a membership change, with the change that it is making instead. */
+export class ChangeInProgressError extends RaftError {
+  readonly pending: PendingMembers;
+
+  constructor(message: string, pending: PendingMembers, options: RaftErrorOptions) {
+    super('change-in-progress', message, options);
+    this.pending = pending;
+  }
+}
+
 export function getExitCode(code: RaftErrorCode): number {
   return ERROR_MAPPINGS[code].exitCode;
 }

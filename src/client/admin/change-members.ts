@@ -1,15 +1,15 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { isDeepStrictEqual } from 'node:util';
-import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { ChangeInProgressError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { repeatUntil } from '../../lib/sys/repeat-until.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { logIndex } from '../../raft/model/brands.ts';
+import { compareMemberships } from '../../raft/model/membership-changes.ts';
 import type { MembershipRequest, MembershipResult } from '../../raft/service.ts';
 import type { RaftClient } from '../client-types.ts';
 import { createLightClient } from '../http-client.ts';
-import type { Membership } from '../protocol/membership-plan.ts';
-import type { MemberStatus, NodeStatus } from '../protocol/schema.ts';
+import { getCurrentMembership, type Membership } from '../protocol/membership-plan.ts';
+import type { NodeStatus } from '../protocol/schema.ts';
 import {
   type ClusterEndpoints,
   type ClusterView,
@@ -91,13 +91,14 @@ async function attemptChange(
   const leader = requireLeader(view);
   const members = await plan(view, leader);
   const expectedConfigIndex = expect ?? (dependsOnCurrentMembers ? leader.configuration.index : undefined);
-  if (expect === undefined && hasExactMembers(leader, members))
+  const isExpected = expect === undefined || expect === leader.configuration.index;
+  if (isExpected && hasExactMembers(leader, members))
     return { index: leader.configuration.index, isChanged: false, members, view };
   const expectIndex = expectedConfigIndex === undefined ? null : logIndex(expectedConfigIndex);
   const request = { ...members, expectIndex, isForced, isDryRun };
   const client = createLightClient({ ...toClientOptions(view), timeoutMs }, targetCluster.choice);
   const send = (change: MembershipRequest) => {
-    const run = () => client.changeConfiguration(change, { timeoutMs });
+    const run = () => sendChange(client, change, timeoutMs);
     return change.isDryRun ? run() : withProgress(client, view, run);
   };
   try {
@@ -111,6 +112,30 @@ async function attemptChange(
   } finally {
     client.close();
   }
+}
+
+/**
+ * Sends a change again while the leader is making the same one for another caller. The leader then
+ * finds nothing left to do or, if that change has failed, makes this one.
+ */
+async function sendChange(client: RaftClient, change: MembershipRequest, timeoutMs: number): Promise<MembershipResult> {
+  const deadlineMs = performance.now() + timeoutMs;
+  for (let remainingMs = timeoutMs; ; remainingMs = Math.ceil(deadlineMs - performance.now())) {
+    try {
+      return await client.changeConfiguration(change, { timeoutMs: Math.max(1, remainingMs) });
+    } catch (error) {
+      const hasTimeLeft = performance.now() + 2 * CONFLICT_RETRY_DELAY_MS < deadlineMs;
+      if (!isSameChangePending(error, change) || !hasTimeLeft) throw error;
+    }
+    await delay(CONFLICT_RETRY_DELAY_MS);
+  }
+}
+
+/** Whether the leader has refused `change` because it is making the same one. Never for a conditional change. */
+export function isSameChangePending(error: unknown, change: MembershipRequest): boolean {
+  if (!(error instanceof ChangeInProgressError) || change.expectIndex !== null || change.isDryRun === true)
+    return false;
+  return compareMemberships(error.pending, change).length === 0;
 }
 
 /**
@@ -164,13 +189,6 @@ async function findCompletedChangeIndex(cluster: ClusterEndpoints, members: Memb
 }
 
 /** Whether exactly these voters and learners are in effect, with the same addresses, and no change is in progress. */
-export function hasExactMembers({ configuration, members }: NodeStatus, { voters, learners }: Membership): boolean {
-  const toKey = (suffrage: MemberStatus['part'], id: string, url: string | null | undefined): string =>
-    `${suffrage} ${id} ${url ?? ''}`;
-  const expected = [
-    ...voters.map(({ id, url }) => toKey('voter', id, url)),
-    ...learners.map(({ id, url }) => toKey('learner', id, url)),
-  ];
-  const current = members.map(({ part, id, url }) => toKey(part, id, url));
-  return configuration.phase === 'stable' && isDeepStrictEqual(expected.sort(), current.sort());
+export function hasExactMembers({ configuration, members }: NodeStatus, desired: Membership): boolean {
+  return configuration.phase === 'stable' && compareMemberships(getCurrentMembership(members), desired).length === 0;
 }

@@ -22,7 +22,16 @@ export function getStableMembership(status: MembershipView): Membership {
       suggestions: [suggest('config get', [], 'shows its progress')],
     });
   }
-  return { voters: listMemberAddresses(status, 'voter'), learners: listMemberAddresses(status, 'learner') };
+  return getCurrentMembership(status.members);
+}
+
+/** During joint consensus, a member keeps its old role. */
+export function getCurrentMembership(members: readonly Pick<MemberStatus, 'id' | 'url' | 'part'>[]): Membership {
+  const listAddresses = (...parts: readonly MemberStatus['part'][]) =>
+    members
+      .filter(({ part }) => parts.includes(part))
+      .map(({ id, url }) => ({ id: nodeId(id), url: url ?? undefined }));
+  return { voters: listAddresses('voter', 'leaving'), learners: listAddresses('learner', 'joining') };
 }
 
 /** Returns the membership with `member` as a voter or a learner, replacing any member with the same id. */
@@ -74,13 +83,6 @@ export function buildMembershipRequest(
   isForced: boolean,
 ): MembershipRequest {
   return { voters, learners, expectIndex: logIndex(status.configuration.index), isForced };
-}
-
-function listMemberAddresses({ members }: MembershipView, suffrage: MemberStatus['part']): readonly PeerAddress[] {
-  // `part` is the member's suffrage: voter, learner, joining or leaving.
-  return members
-    .filter(({ part }) => part === suffrage)
-    .map(({ id, url }) => ({ id: nodeId(id), url: url ?? undefined }));
 }
 
 export function createNotMemberError(name: string): RaftError {

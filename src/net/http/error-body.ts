@@ -1,5 +1,12 @@
 import { DENIAL_CAUSES, type Denial } from '../../lib/denial.ts';
-import { isRaftErrorCode, type LeaderHint, RaftError, type RaftErrorCode } from '../../lib/errors.ts';
+import {
+  ChangeInProgressError,
+  isRaftErrorCode,
+  type LeaderHint,
+  type PendingMembers,
+  RaftError,
+  type RaftErrorCode,
+} from '../../lib/errors.ts';
 import { getField, tryParseJsonBytes } from './json.ts';
 
 /** The JSON body of every error response to a client. */
@@ -10,6 +17,7 @@ export interface ErrorBody {
     readonly suggestions: readonly string[];
     readonly leader?: { readonly id: string; readonly url?: string };
     readonly denial?: Denial;
+    readonly pending?: PendingMembers;
   };
 }
 
@@ -42,10 +50,22 @@ export function parseErrorBody(body: Uint8Array): RaftError | undefined {
   if (typeof code !== 'string' || typeof message !== 'string' || !isRaftErrorCode(code)) return undefined;
   const suggestions = getField(error, 'suggestions');
   const leader = parseLeaderHint(getField(error, 'leader'));
-  return new RaftError(code, message, {
+  const options = {
     suggestions: Array.isArray(suggestions) ? suggestions.filter((line) => typeof line === 'string') : [],
     ...(leader === undefined ? {} : { leader }),
-  });
+  };
+  const pending = code === 'change-in-progress' ? parsePendingMembers(getField(error, 'pending')) : undefined;
+  return pending ? new ChangeInProgressError(message, pending, options) : new RaftError(code, message, options);
+}
+
+function parsePendingMembers(value: unknown): PendingMembers | undefined {
+  const [voters, learners] = [getField(value, 'voters'), getField(value, 'learners')];
+  if (!Array.isArray(voters) || !Array.isArray(learners)) return undefined;
+  const toMember = (member: unknown) => {
+    const url = getField(member, 'url');
+    return { id: String(getField(member, 'id')), url: typeof url === 'string' ? url : null };
+  };
+  return { voters: voters.map(toMember), learners: learners.map(toMember) };
 }
 
 function parseLeaderHint(value: unknown): LeaderHint | undefined {

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { getHttpStatus, type RaftError } from '../../lib/errors.ts';
+import { ChangeInProgressError, getHttpStatus, type RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { Role } from '../tls/roles.ts';
 import { DeniedError, type ErrorBody } from './error-body.ts';
@@ -120,5 +120,7 @@ export function buildErrorResponse(error: RaftError, status: number = getHttpSta
 export function toErrorBody(error: RaftError): ErrorBody {
   const { code, message, suggestions, leader } = error;
   const denial = error instanceof DeniedError ? error.denial : undefined;
-  return { error: { code, message, suggestions, ...(leader && { leader }), ...(denial && { denial }) } };
+  const pending = error instanceof ChangeInProgressError ? error.pending : undefined;
+  const details = { ...(leader && { leader }), ...(denial && { denial }), ...(pending && { pending }) };
+  return { error: { code, message, suggestions, ...details } };
 }

@@ -140,7 +140,7 @@ export async function editCluster(
   { dir }: Pick<Cluster, 'dir'>,
   edit: (cluster: Cluster) => Promise<Cluster>,
 ): Promise<Cluster> {
-  const lock = await lockForEdit(dir);
+  const lock = await lockClusterDirectory(dir);
   try {
     const loaded = await loadCluster(dir);
     if (loaded === undefined) throw new MissingClusterError('no-such-file', `There is no cluster in ${dir}.`);
@@ -193,8 +193,9 @@ export function generateNodeId(): string {
   return (randomBytes(8).readBigUInt64LE() | RANDOM_ID_MIN).toString();
 }
 
-async function lockForEdit(dir: string): Promise<HeldLock> {
-  const deadlineAtMs = performance.now() + EDIT_LOCK_TIMEOUT_MS;
+/** Waits `waitMs` for the cluster directory's lock. Throws `already-running` if another command still holds it then. */
+export async function lockClusterDirectory(dir: string, waitMs = EDIT_LOCK_TIMEOUT_MS): Promise<HeldLock> {
+  const deadlineAtMs = performance.now() + waitMs;
   for (;;) {
     try {
       return await acquireLock(dir, createSystemProcessTable(), { id: CLUSTER_FILE });

@@ -1,14 +1,16 @@
 // Starts the removed nodes of a local cluster that a membership change adds again. They keep their data, and catch up
 // like any new member. If the change fails, they find that they are still removed, and exit.
 
-import { type ChangeSubmitter, lacksLiveMajority } from '../../client/admin/change-members.ts';
+import { type ChangeSubmitter, isSameChangePending, lacksLiveMajority } from '../../client/admin/change-members.ts';
 import { type ClusterView, requireLeader } from '../../client/admin/cluster-view.ts';
 import { getStableMembership, type Membership } from '../../client/protocol/membership-plan.ts';
 import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
+import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { MembershipRequest } from '../../raft/service.ts';
+import { lockClusterDirectory } from './cluster-file.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { isRemovedNode } from './cluster-status.ts';
 import { isPortFree } from './free-ports.ts';
@@ -19,7 +21,7 @@ import { waitForResponses } from './readiness.ts';
 import { stopNodes } from './stop-nodes.ts';
 
 /** A removed node exits after a few election timeouts. On a busy host, that can be before the leader contacts it. */
-const ATTEMPTS_MAX = 3;
+const ATTEMPTS_MAX = 4;
 
 /** The errors if a node has exited too early, and if it cannot use its data. */
 const EARLY_EXIT_CODES: readonly RaftErrorCode[] = ['unreachable', 'unexpected'];
@@ -30,12 +32,15 @@ export function createLocalSubmitter(cluster: Cluster, note: (text: string) => v
   return async (request, view, send) => {
     const nodes = cluster.nodes.filter((node) => isReturning(node, request, view));
     if (nodes.length === 0) return await send(request);
-    const preview = await send(buildPreviewRequest(request, nodes, view));
+    const preview = await send(buildPreviewRequest(request, nodes, view)).catch((error: unknown) => {
+      if (!isSameChangePending(error, request)) throw error;
+    });
+    if (preview === undefined) return await send(request);
     note(`${request.isDryRun ? 'Would start' : 'Starting'} ${nodes.map(({ name }) => name).join(', ')} again.`);
     if (request.isDryRun) return preview;
     for (let attempt = 1; ; attempt++) {
       try {
-        await restartNodes(cluster, nodes);
+        await startNodes(cluster, nodes, /* restartsRunning */ attempt > 1);
         return await send(request);
       } catch (thrown) {
         const error = toRaftError(thrown);
@@ -67,9 +72,22 @@ function buildPreviewRequest(
   return { ...request, ...members, isDryRun: true, isForced: request.isForced || !lacksLiveMajority(view, request) };
 }
 
-async function restartNodes(cluster: Cluster, nodes: readonly ClusterNode[]): Promise<void> {
-  // A node that is still running is about to exit.
-  await stopNodes(nodes, { command: 'raft config' });
+/** A running node is about to exit, or an identical command has just started it. Such commands take turns. */
+async function startNodes(cluster: Cluster, nodes: readonly ClusterNode[], restartsRunning: boolean): Promise<void> {
+  const lock = await lockClusterDirectory(cluster.dir, MEMBERSHIP_CHANGE_TIMEOUT_MS);
+  try {
+    if (restartsRunning) await stopNodes(nodes, { command: 'raft config' });
+    const processes = await Promise.all(nodes.map((node) => findNodeProcess(node)));
+    await launchStoppedNodes(
+      cluster,
+      nodes.filter((_, i) => processes[i]?.state === 'stopped'),
+    );
+  } finally {
+    await lock.release();
+  }
+}
+
+async function launchStoppedNodes(cluster: Cluster, nodes: readonly ClusterNode[]): Promise<void> {
   for (const node of nodes) {
     if (!(await isPortFree(getNodePort(node))))
       throw createPortInUseError(getNodePort(node), `${node.name} was not started`);

@@ -54,7 +54,9 @@ export type RejectReason = 'not-leader' | 'overwritten' | 'too-many' | 'disk-ful
 
 /** Why a membership change was rejected. In each case the configuration is unchanged. */
 export type ChangeRefusal =
-  | { readonly reason: 'not-leader' | 'change-in-progress' }
+  | { readonly reason: 'not-leader' }
+  /** `target` has the members that the change in progress leads to. */
+  | { readonly reason: 'change-in-progress'; readonly target: Configuration }
   /** The current configuration, at `index`, is not the one that the client expected. */
   | { readonly reason: 'expectation-failed'; readonly index: LogIndex }
   /** C_new would lose its majority if the `reserved` nodes used their permission to stop. */

@@ -102,7 +102,8 @@ function findChangeRefusal(state: CoreState, request: ChangeRequest): ChangeRefu
   if (!isExpected || wouldReplaceVoter(configuration, request)) return { reason: 'expectation-failed', index };
   const isInProgress = state.change !== null || configuration.oldVoters !== null || !isConfigurationCommitted(state);
   // A non-voting leader steps down once the previous change is complete, so it could not finish a new change.
-  return isInProgress || !isSelfCurrentVoter(state) ? { reason: 'change-in-progress' } : null;
+  if (!isInProgress && isSelfCurrentVoter(state)) return null;
+  return { reason: 'change-in-progress', target: state.change?.target ?? configuration };
 }
 
 /**

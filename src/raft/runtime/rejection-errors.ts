@@ -1,11 +1,11 @@
 // Converts the core's reasons for rejecting a request into errors for clients.
 
-import { type LeaderHint, RaftError } from '../../lib/errors.ts';
+import { ChangeInProgressError, type LeaderHint, RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { ChangeRefusal, RejectReason, TransferRejectReason } from '../core/effects.ts';
 import type { CoreState } from '../core/state.ts';
-import { listAllMembers } from '../model/configuration.ts';
+import { listAllMembers, type Member } from '../model/configuration.ts';
 
 export function getLeaderHint(core: CoreState): LeaderHint | undefined {
   if (core.leaderId === null) return undefined;
@@ -57,9 +57,9 @@ export function createChangeRejectionError(refusal: ChangeRefusal, leader?: Lead
     case 'not-leader':
       return createRejectionError('not-leader', leader);
     case 'change-in-progress':
-      return new RaftError(
-        'change-in-progress',
+      return new ChangeInProgressError(
         'Another membership change is in progress. This one was not started.',
+        { voters: refusal.target.voters.map(toAddress), learners: refusal.target.learners.map(toAddress) },
         { suggestions: [suggest('config get', [], 'shows its progress')] },
       );
     // The request named a configuration index (`expectIndex`) that is no longer the latest.
@@ -91,6 +91,10 @@ export function createChangeRejectionError(refusal: ChangeRefusal, leader?: Lead
         { suggestions: [suggest('status', [], 'shows whether they are running')] },
       );
   }
+}
+
+function toAddress({ id, url }: Member): Pick<Member, 'id' | 'url'> {
+  return { id, url };
 }
 
 export function createTransferRejectionError(reason: TransferRejectReason, leader?: LeaderHint): RaftError {

@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest';
-import { hasExactMembers } from '../../../src/client/admin/change-members.ts';
-import { nodeId } from '../../../src/raft/model/brands.ts';
+import { hasExactMembers, isSameChangePending } from '../../../src/client/admin/change-members.ts';
+import { ChangeInProgressError, RaftError } from '../../../src/lib/errors.ts';
+import { parseErrorBody } from '../../../src/net/http/error-body.ts';
+import { toErrorBody } from '../../../src/net/http/route.ts';
+import { logIndex, nodeId } from '../../../src/raft/model/brands.ts';
 import { member, statusOf } from '../../cli/statuses.ts';
 
 const status = statusOf('1', { members: [member('1'), member('2'), member('3', { part: 'learner' })] });
@@ -22,4 +25,16 @@ it('a change counts as done only if exactly its members are in force', () => {
 
   const configuration = { index: 5, phase: 'joint', waitsFor: [] } as const;
   expect(hasExactMembers({ ...status, configuration }, { voters: [one, two], learners: [three] })).toBe(false);
+});
+
+it('only an unconditional change waits for the same one, and only if the leader names it', () => {
+  const pending = { voters: [one, two], learners: [three] };
+  const sent = toErrorBody(new ChangeInProgressError('In progress.', pending, {}));
+  const refusal = parseErrorBody(Buffer.from(JSON.stringify(sent)));
+  const same = { voters: [two, one], learners: [three], expectIndex: null, isForced: false };
+  expect(isSameChangePending(refusal, same)).toBe(true);
+
+  for (const other of [{ learners: [] }, { voters: [one, four] }, { expectIndex: logIndex(4) }, { isDryRun: true }])
+    expect(isSameChangePending(refusal, { ...same, ...other }), JSON.stringify(other)).toBe(false);
+  expect(isSameChangePending(new RaftError('change-in-progress', 'In progress.'), same)).toBe(false);
 });

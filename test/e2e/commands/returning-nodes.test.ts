@@ -47,7 +47,8 @@ it('config set goes from five nodes to three and back, later or at once, with TL
     await cluster.run('leader', 'transfer', 'node5');
     await change(cluster, 'config set node1 node2 node3');
     if (round === 0) await eventually('the removed nodes have exited', async () => (await cluster.pids()).length === 3);
-    await change(cluster, `config set ${FIVE}`);
+    // Identical commands at once all succeed.
+    await Promise.all(Array.from({ length: round === 0 ? 3 : 1 }, () => change(cluster, `config set ${FIVE}`)));
   }
 
   expect((await cluster.run('status')).stdout).not.toContain('has restarted');

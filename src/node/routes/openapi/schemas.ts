@@ -56,12 +56,20 @@ const denial = annotate(
   }),
 );
 
+const pendingMembers = array(object({ id, url: nullable(string) }));
+
 const error = object<ErrorBody['error']>({
   code: annotate('A stable error code; the message may change. Later versions may add codes.', string),
   message: string,
   suggestions: annotate('Suggested next steps, one line each.', array(string)),
   leader: optional(annotate('Omitted if no leader is known.', object({ id, url: optional(string) }))),
   denial: optional(denial),
+  pending: optional(
+    annotate(
+      'The members that the change in progress leads to.',
+      object({ voters: pendingMembers, learners: pendingMembers }),
+    ),
+  ),
 });
 
 export const errorBody = object<ErrorBody>({ error });
