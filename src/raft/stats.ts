@@ -305,6 +305,8 @@ export type ServiceEvent = { readonly atMs: number } & (
       /** The voters of C_old during joint consensus; otherwise null. */
       readonly oldVoters: readonly NodeId[] | null;
       readonly learners: readonly NodeId[];
+      /** The members that got another address, if any. An older node may omit it. */
+      readonly moved?: readonly { readonly id: string; readonly url: string }[];
     }
   /** A slow disk write, or a pause of the process, that lasted `tookMs`. */
   | { readonly type: 'slow'; readonly what: 'disk' | 'process'; readonly tookMs: number }

@@ -1,5 +1,5 @@
 import { compareNaturally, formatDuration } from '../../lib/text/format.ts';
-import type { NodeId } from '../../raft/model/brands.ts';
+import { type ComparedMembership, compareMemberships, type MemberChange } from '../../raft/model/membership-changes.ts';
 import type { MemberIds, ServiceEvent } from '../../raft/stats.ts';
 import { getEventKey } from './event-kind.ts';
 import type { Observation, ObservedNode } from './observation.ts';
@@ -106,25 +106,43 @@ function findMembersBefore({ index }: Members, nodes: readonly ObservedNode[]): 
 /** Names the members that changed. If that is unknown, lists all members. */
 function toMembershipEvent(event: Members, previous: MemberIds, getName: (id: string) => string): ClusterEvent {
   const { atMs, type, index, voters, learners } = event;
-  const ids = new Set([event, previous].flatMap((each) => each.voters.concat(each.oldVoters ?? [], each.learners)));
-  const [first, ...others] = [...ids].filter((id) => describeChange(id, previous, event) !== undefined);
+  const [first, ...others] = describeChanges(previous, event);
   if (first === undefined) {
     const voterNames = voters.map(getName).sort(compareNaturally);
     const names = [...learners.map((id) => `${getName(id)} (learner)`), ...voterNames];
     return { atMs, node: '', type, message: `members are now ${names.join(', ')}`, index };
   }
-  const rest = others.map((id) => `; ${getName(id)} ${describeChange(id, previous, event)}`).join('');
-  return { atMs, node: getName(first), type, message: describeChange(first, previous, event) + rest, index };
+  const rest = others.map(({ id, text }) => `; ${getName(id)} ${text}`).join('');
+  return { atMs, node: getName(first.id), type, message: first.text + rest, index };
 }
 
-function describeChange(id: NodeId, previous: MemberIds, event: MemberIds): string | undefined {
-  // During joint consensus (§6), a member keeps its old role.
-  const [wasVoter, isVoter] = [previous, event].map(({ oldVoters, voters }) => (oldVoters ?? voters).includes(id));
-  if (isVoter !== event.voters.includes(id)) return isVoter ? 'is leaving the voters' : 'is becoming a voter';
-  if (isVoter) return wasVoter ? undefined : 'became a voter';
-  if (!event.learners.includes(id)) return 'was removed';
-  if (wasVoter) return 'became a learner';
-  return previous.learners.includes(id) ? undefined : 'was added as a learner';
+function describeChanges(previous: MemberIds, event: Members): readonly { id: string; text: string }[] {
+  const current = toCurrentMembership(event);
+  const pending = compareMemberships(current, toCurrentMembership({ ...event, oldVoters: null }));
+  const done = compareMemberships(toCurrentMembership(previous), current).filter(({ id }) =>
+    pending.every((change) => change.id !== id),
+  );
+  return [
+    ...pending.map(({ id, type }) => ({
+      id,
+      text: type === 'promoted' ? 'is becoming a voter' : 'is leaving the voters',
+    })),
+    ...done.map((change) => ({ id: change.id, text: describeDoneChange(change) })),
+    ...(event.moved ?? []).map(({ id, url }) => ({ id, text: `moved to ${url}` })),
+  ];
+}
+
+/** During joint consensus (§6), a member keeps its old role. */
+function toCurrentMembership({ voters, oldVoters, learners }: MemberIds): ComparedMembership {
+  const voterIds = oldVoters ?? voters;
+  const learnerIds = [...voters, ...learners].filter((id) => !voterIds.includes(id));
+  return { voters: voterIds.map((id) => ({ id })), learners: learnerIds.map((id) => ({ id })) };
+}
+
+function describeDoneChange({ type, role }: MemberChange): string {
+  if (type === 'removed') return 'was removed';
+  if (role === 'voter') return 'became a voter';
+  return type === 'demoted' ? 'became a learner' : 'was added as a learner';
 }
 
 function listHealingEvents({ name: node, report }: ObservedNode): readonly ClusterEvent[] {

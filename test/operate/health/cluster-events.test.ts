@@ -48,6 +48,13 @@ it('names the member that changed, even if the members are the same as earlier',
   ]);
 });
 
+it('names a demotion and a move', () => {
+  const move = { ...configuration(4, '12', '3'), moved: [{ id: '2', url: 'http://b:2' }] };
+  expect(
+    listEvents(configuration(1, '123'), configuration(2, '12', '3', '123'), configuration(3, '12', '3'), move).slice(1),
+  ).toEqual(['node3|is leaving the voters', 'node3|became a learner', 'node2|moved to http://b:2']);
+});
+
 it('names the member of the first change since the nodes started', () => {
   const first = (event: ServiceEvent, voters: string, learners = '') => {
     const membersBeforeEvents = { voters: toIds(voters), oldVoters: null, learners: toIds(learners) };

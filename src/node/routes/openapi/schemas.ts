@@ -165,6 +165,7 @@ const serviceEvent = object<ServiceEvent>({
   voters: optional(array(string)),
   oldVoters: optional(nullable(array(string))),
   learners: optional(array(string)),
+  moved: optional(array(object({ id: string, url: string }))),
   by: optional(string),
   what: optional(enumeration('disk', 'process')),
   tookMs: optional(number),

@@ -3,6 +3,7 @@ import type { LoggedEvent, Persist } from '../../core/effects.ts';
 import type { CoreState, PeerProgress } from '../../core/state.ts';
 import type { LogIndex, NodeId } from '../../model/brands.ts';
 import type { Configuration, Member } from '../../model/configuration.ts';
+import { type ComparedMembership, compareMemberships, selectChanges } from '../../model/membership-changes.ts';
 import type { Clock, Hello } from '../../ports.ts';
 import type {
   Contact,
@@ -226,7 +227,7 @@ export class StatsRecorder {
   }
 
   recordInitialConfiguration(configuration: Configuration): void {
-    this.#events.earlierMembers = toMemberIds(configuration);
+    this.#events.recordInitialConfiguration(configuration);
   }
 
   recordCoreEvent(event: LoggedEvent): void {
@@ -356,6 +357,7 @@ function getReceivedSnapshotBytes(progress: PeerProgress | undefined): number | 
 class EventHistory {
   /** The configuration before the oldest event that is kept. */
   earlierMembers: MemberIds = { voters: [], oldVoters: null, learners: [] };
+  #members: ComparedMembership = { voters: [], learners: [] };
   readonly #clock: Clock;
   readonly #events: ServiceEvent[] = [];
   readonly #transfers = new WeakMap<ServiceEvent, TransferAttempt>();
@@ -379,9 +381,18 @@ class EventHistory {
     return this.#events.flatMap((event) => this.#transfers.get(event) ?? []);
   }
 
+  recordInitialConfiguration(configuration: Configuration): void {
+    this.earlierMembers = toMemberIds(configuration);
+    this.#members = configuration;
+  }
+
   recordCoreEvent(event: LoggedEvent): void {
     if (event.type === 'configuration') {
-      this.#add({ type: 'configuration', index: event.index, ...toMemberIds(event.configuration) });
+      const { index, configuration } = event;
+      const moves = selectChanges(compareMemberships(this.#members, configuration), 'moved');
+      const moved = moves.map(({ id, url }) => ({ id, url: url ?? '' }));
+      this.#members = configuration;
+      this.#add({ type: 'configuration', index, ...toMemberIds(configuration), ...(moved.length > 0 && { moved }) });
     } else if (event.type === 'role') {
       const { transferTarget: target, votes, sickness, ...roleChange } = event;
       const added = this.#add(roleChange);
