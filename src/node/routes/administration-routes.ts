@@ -5,6 +5,7 @@ import {
   parseSetConfigurationRequest,
   parseTransferRequest,
 } from '../../client/protocol/admin-json.ts';
+import { getCurrentMembership } from '../../client/protocol/membership-plan.ts';
 import { getHttpStatus, RaftError, toRaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import { tryParseJsonBytes } from '../../net/http/json.ts';
@@ -17,6 +18,7 @@ import {
   TEXT_CONTENT_TYPE,
 } from '../../net/http/route.ts';
 import { nodeId } from '../../raft/model/brands.ts';
+import { compareMemberships, selectChanges } from '../../raft/model/membership-changes.ts';
 import type { MemberFormatter } from '../../raft/runtime/telemetry/server-status.ts';
 import type { MembershipRequest, RaftService, RequestOptions, ServiceStatus } from '../../raft/service.ts';
 import type { AuditLog } from './audit-log.ts';
@@ -94,10 +96,21 @@ export function createAdministrationRoutes(
   ];
 }
 
-function describeChange({ voters, learners }: MembershipRequest, { members }: ServiceStatus, format: MemberFormatter) {
-  const removing = members.filter(({ id }) => ![...voters, ...learners].some((each) => each.id === id));
-  const groups = Object.entries({ voters, learners, removing }).filter(([, list]) => list.length > 0);
-  return `change the members to ${groups.map(([label, list]) => `${label} ${list.map(({ id }) => format(id)).join(', ')}`).join('; ')}`;
+function describeChange(request: MembershipRequest, status: ServiceStatus, format: MemberFormatter): string {
+  const { voters, learners, expectIndex } = request;
+  // A request that builds on another configuration asks for none of its differences from this one.
+  const isComparable = expectIndex === null || expectIndex === status.configuration.index;
+  const changes = isComparable ? compareMemberships(getCurrentMembership(status.members), request) : [];
+  const groups = Object.entries({
+    voters,
+    learners,
+    removing: selectChanges(changes, 'removed'),
+    adding: selectChanges(changes, 'added'),
+    promoting: selectChanges(changes, 'promoted'),
+    demoting: selectChanges(changes, 'demoted'),
+  }).flatMap(([label, list]) => (list.length === 0 ? [] : `${label} ${list.map(({ id }) => format(id)).join(', ')}`));
+  const moves = selectChanges(changes, 'moved').map(({ id, url }) => `moving ${format(id)} to ${url}`);
+  return `change the members to ${[...groups, ...moves].join('; ')}`;
 }
 
 /**

@@ -24,6 +24,9 @@ it("the nodes' output names who administered the cluster", async () => {
   await runAs('deploy', 'upgrade', 'finish');
   await runAs('ops', 'leader', 'transfer', follower.id);
   await runAs('planner', 'config', 'remove', leader.id, '--dry-run');
+  // A joining node builds its request on the members that it knows, which may be outdated.
+  const tls = await authority.issueFile('joiner', { name: 'joiner', role: 'admin', hosts: [], days: 1 });
+  await raft(['config', 'set', leader.id, '--expect', '999', '--server', leader.url, '--tls', tls]);
   await runAs('scaler', 'config', 'remove', leader.id);
 
   const output = cluster.nodes.map((node) => cluster.outputOf(node)).join('');
@@ -33,5 +36,6 @@ it("the nodes' output names who administered the cluster", async () => {
     `"ops" at 127.0.0.1 asked to transfer leadership to ${format(follower)}: ok`,
     `"scaler" at 127.0.0.1 asked to change the members to voters ${format(follower)}; removing ${format(leader)}: ok`,
   ]);
+  expect(output).toContain(`asked to change the members to voters ${format(leader)}: answered-no`);
   expect(output).toContain(`voters changing from ${cluster.nodes.map(format).join(', ')} to ${format(follower)}`);
 });
