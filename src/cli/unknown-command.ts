@@ -185,7 +185,7 @@ function truncateName(text: string): string {
 /** The arguments that can well begin with a dash. */
 const FREE_TEXT_ARGUMENTS: readonly string[] = ['key', 'prefix', 'text'];
 
-type CommandClass = Pick<typeof Command, 'id' | 'args' | 'flags'>;
+type CommandClass = Pick<typeof Command, 'id' | 'args' | 'flags' | 'strict' | 'usage'>;
 
 /** Replaces `HELP_SUGGESTION` with the command's usage line, or with the flag that the user probably meant. */
 export function addUsageSuggestions(
@@ -227,13 +227,16 @@ function suggestFirstRun(name: string, tokens: readonly Token[], unexpected: str
 }
 
 /** Formats the required flags and the arguments for a usage line, as in ` KEY VALUE` or ` --data-dir DIR [NODE]`. */
-export function formatUsageParameters({ args, flags }: CommandClass | Command.Loadable): string {
+export function formatUsageParameters({ args, flags, strict, usage }: CommandClass | Command.Loadable): string {
   const required = Object.entries(flags).filter(([, flag]) => flag.required === true);
   const words = [
     ...required.map(([name, flag]) => `--${name} ${'helpValue' in flag ? flag.helpValue : 'VALUE'}`),
-    ...Object.entries(args).map(([name, arg]) =>
-      arg.required === true ? name.toUpperCase() : `[${name.toUpperCase()}]`,
-    ),
+    ...Object.entries(args).map(([name, arg], i, all) => {
+      // A command with a usage of its own takes other things after its arguments.
+      const isList = strict === false && usage === undefined && i === all.length - 1;
+      const word = `${name.toUpperCase()}${isList ? '...' : ''}`;
+      return arg.required === true ? word : `[${word}]`;
+    }),
   ];
   return words.map((word) => ` ${word}`).join('');
 }

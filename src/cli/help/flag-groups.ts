@@ -25,7 +25,12 @@ export function listGroupedFlags(command: Command.Loadable): readonly Flag[] {
   const visible = Object.values(command.flags).filter(({ hidden }) => !hidden);
   return sortCommonFirst(visible, command)
     .toSorted((a, b) => findGroup(a) - findGroup(b))
-    .map((flag) => ({ ...flag, helpGroup: groups[findGroup(flag)]?.[0] ?? '' }));
+    .map((flag) => ({ ...showOneValue(flag), helpGroup: groups[findGroup(flag)]?.[0] ?? '' }));
+}
+
+/** oclif shows a repeatable flag as `--learner MEMBER...`, but each of ours takes one value at a time. */
+function showOneValue(flag: Flag): Flag {
+  return flag.type === 'option' ? { ...flag, multiple: false } : flag;
 }
 
 /** Puts flags with a short form first, then required ones, then those that the examples use. */
