@@ -1,3 +1,4 @@
+import { distance as editDistance } from 'fastest-levenshtein';
 import { createUsageError, RaftError } from './errors.ts';
 import { suggest } from './text/suggestion.ts';
 
@@ -43,9 +44,27 @@ export function requireNode<T extends KnownNode>(nodes: readonly T[], text: stri
       suggestions: [suggest('status', [], 'shows what is wrong')],
     });
   throw createUsageError(`The cluster has no node "${text}". Its nodes are ${names}.`, [
+    ...suggestNearestName(
+      nodes.map(({ name }) => name),
+      text,
+    ),
     ...(nodes.some(({ name }) => name === null) ? ['If the node is down, use its ID or address.'] : []),
     suggest('config get', [], 'lists the members'),
   ]);
+}
+
+const TYPO_DISTANCE_MAX = 2;
+
+/** Suggests the one name that `text` is closest to. A name with another number is another node, not a typo. */
+export function suggestNearestName(names: readonly (string | null)[], text: string): readonly string[] {
+  const getNumber = (name: string) => /\d+$/.exec(name)?.[0];
+  const [nearest, next] = names
+    .filter((name) => name !== null)
+    .filter((name) => getNumber(text) === undefined || getNumber(text) === getNumber(name))
+    .map((name) => ({ name, distance: editDistance(name.toLowerCase(), text.toLowerCase()) }))
+    .filter(({ name, distance }) => name !== text && distance <= TYPO_DISTANCE_MAX && 2 * distance < name.length)
+    .sort((a, b) => a.distance - b.distance);
+  return nearest === undefined || nearest.distance === next?.distance ? [] : [`Did you mean ${nearest.name}?`];
 }
 
 function matchesAddress(url: string, text: string, isSameHost: (a: string, b: string) => boolean): boolean {

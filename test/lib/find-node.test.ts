@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { findNode, requireNode } from '../../src/lib/find-node.ts';
+import { findNode, requireNode, suggestNearestName } from '../../src/lib/find-node.ts';
 
 const node = (id: string, name: string | null, url: string) => ({ id, name, url });
 const NODES = [
@@ -60,4 +60,16 @@ it('"leader" is the current leader, unless a node has that name', () => {
   expect(requireNode(nodes, 'leader', '2').id).toBe('3');
   expect(requireNode(nodes.slice(0, 2), 'leader', '2').id).toBe('2');
   expect(() => requireNode(nodes.slice(0, 2), 'leader', null)).toThrow(expect.objectContaining({ code: 'no-leader' }));
+});
+
+it.each([
+  ['nod3', ['Did you mean node3?']],
+  ['Ndoe2', ['Did you mean node2?']],
+  ['berlni', ['Did you mean berlin?']],
+  ['node4', []],
+  ['node', []],
+  ['b', []],
+  ['paris', []],
+])('for the unknown name %s, suggests %j', (text, suggestions) => {
+  expect(suggestNearestName(['node1', 'node2', 'node3', 'berlin', 'a', null], text)).toEqual(suggestions);
 });

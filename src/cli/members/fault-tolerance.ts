@@ -9,6 +9,8 @@ import { compareNaturally } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
+import { changesVoters, selectChanges } from '../../raft/model/membership-changes.ts';
+import { listChanges } from './change-report.ts';
 
 type Voters = readonly { readonly id: string; readonly url?: string | null | undefined }[];
 
@@ -19,12 +21,15 @@ interface Change {
 }
 
 /** Says how many nodes can fail, followed by `undo` if that number fell. Undefined if the voters are the same. */
-export function describeVoterChange({ view, members: { voters } }: Change, undo: string): string | undefined {
-  const before = listVoters(view);
-  if (before.length === voters.length && before.every(({ id }) => voters.some((each) => each.id === id)))
-    return undefined;
-  const tolerance = describeFaultTolerance(view, voters);
-  return countSpare(view, voters) < countSpare(view, before) ? `Warning: ${tolerance}\n${undo}` : tolerance;
+export function describeVoterChange({ view, members }: Change, undo: string): string | undefined {
+  if (!listChanges(view, members).some(changesVoters)) return undefined;
+  const tolerance = describeFaultTolerance(view, members.voters);
+  return countSpare(view, members.voters) < countSpare(view) ? `Warning: ${tolerance}\n${undo}` : tolerance;
+}
+
+export function compareFaultTolerance({ view, members }: Change): string {
+  const [before, after] = [countSpare(view), countSpare(view, members.voters)].map((count) => Math.max(0, count));
+  return `Nodes that can fail: ${before} before the change, ${after} after it.`;
 }
 
 export function describeFaultTolerance(view: ClusterView, voters: Voters = listVoters(view)): string {
@@ -38,14 +43,13 @@ export function describeFaultTolerance(view: ClusterView, voters: Voters = listV
 /** Returns the steps that restore the earlier members. `raft config set` restarts only the removed `localNodes`. */
 export function suggestUndo({ view, members }: Change, localNodes: readonly KnownNode[] = []): string {
   const before = view.leader?.members ?? [];
-  const findLocalName = ({ id, url }: MemberStatus) =>
+  const findLocalName = ({ id, url }: Pick<MemberStatus, 'id' | 'url'>) =>
     localNodes.find((node) => node.id === id && node.url === url)?.name;
   const toArguments = (list: readonly MemberStatus[]) =>
     list.map((member) => findLocalName(member) ?? `${member.id}=${member.url}`).sort(compareNaturally);
   const learner = toArguments(before.filter(({ part }) => part === 'learner'));
   const restore = suggest('config set', [...toArguments(listVoters(view)), { learner }]);
-  const kept = [...members.voters, ...members.learners];
-  const exited = before.filter((member) => !findLocalName(member) && kept.every(({ id }) => id !== member.id));
+  const exited = selectChanges(listChanges(view, members), 'removed').filter((member) => !findLocalName(member));
   if (exited.length === 0) return `To undo this: ${restore}`;
   const pods = exited.flatMap(({ url }) => detectPod(url) ?? []);
   const runner = detectPod(members.voters[0]?.url);
@@ -62,12 +66,16 @@ function listVoters({ leader }: ClusterView): readonly MemberStatus[] {
   return leader?.members.filter(({ part }) => part === 'voter' || part === 'leaving') ?? [];
 }
 
-/** Counts the live voters beyond a majority. A new member is alive, or the leader would not have accepted it. */
-function countSpare({ leader, isLocal, answers }: ClusterView, voters: Voters): number {
+function countSpare(view: ClusterView, voters: Voters = listVoters(view)): number {
+  return listHealthyVoters(view, voters).length - getQuorumSize(voters.length);
+}
+
+/** A new member counts as healthy, or the leader would not accept it. */
+export function listHealthyVoters(view: ClusterView, voters: Voters = listVoters(view)): Voters {
+  const { leader, isLocal, answers } = view;
   // The leader takes an election timeout to miss a node. A remote one may be unreachable only from this host.
   const down = leader?.members.filter(
     ({ id, isHeard }) => isHeard === false || (isLocal && answers.every(({ status }) => status?.id !== id)),
   );
-  const alive = voters.filter(({ id, url }) => !down?.some((member) => member.id === id && member.url === url));
-  return alive.length - getQuorumSize(voters.length);
+  return voters.filter(({ id, url }) => !down?.some((member) => member.id === id && member.url === url));
 }

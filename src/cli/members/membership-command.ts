@@ -22,7 +22,6 @@ import { fetchRelayedStatus } from '../../client/relayed-status.ts';
 import { requirePresent } from '../../lib/assert.ts';
 import { INDEX_MAX, MEMBERSHIP_CHANGE_TIMEOUT_MS, STATUS_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { compareNaturally } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { getField } from '../../net/http/json.ts';
@@ -30,12 +29,15 @@ import { pollUntil } from '../../operate/local/poll-until.ts';
 import { createLocalSubmitter } from '../../operate/local/returning-nodes.ts';
 import type { TargetCluster } from '../../operate/target-cluster.ts';
 import { getQuorumSize, type PeerAddress } from '../../raft/model/configuration.ts';
+import { changesVoters } from '../../raft/model/membership-changes.ts';
 import { BaseCommand } from '../base-command.ts';
 import { findCluster } from '../cluster/find-cluster.ts';
 import { integerFlag, secondsFlag, serverFlags } from '../flags/flags.ts';
 import { LiveArea } from '../io/live-area.ts';
+import { formatNames, listChanges, renderChanges, toChangesJson } from './change-report.ts';
 import { PHASE_DESCRIPTIONS } from './config-report.ts';
-import { describeFaultTolerance, describeVoterChange, suggestUndo } from './fault-tolerance.ts';
+import { compareFaultTolerance, describeFaultTolerance, describeVoterChange, suggestUndo } from './fault-tolerance.ts';
+import { listLoopbackWarnings } from './mistakes.ts';
 
 /** The flags of the `raft config` commands that change members. */
 export const membershipChangeFlags = {
@@ -103,7 +105,7 @@ export abstract class MembershipCommand extends BaseCommand {
     const targetCluster = await findCluster(flags, this.#isDryRun ? 'read' : 'change');
     const request = {
       targetCluster,
-      plan,
+      plan: this.#warnOfLoopback(plan),
       submit: targetCluster.localCluster && createLocalSubmitter(targetCluster.localCluster, this.note),
       dependsOnCurrentMembers,
       isDryRun: this.#isDryRun,
@@ -118,19 +120,35 @@ export abstract class MembershipCommand extends BaseCommand {
     // A new node may have the name of a member that is down, so a remembered name would seem to be the new node's.
     const isNew = ({ id }: PeerAddress) => change.view.known.every((node) => node.id !== id);
     const view = members.voters.concat(members.learners).some(isNew) ? { ...change.view, remembered: [] } : change.view;
-    // The other commands name the members that they change.
-    const changes = dependsOnCurrentMembers ? [] : describeChanges(change, view, this.#isDryRun);
+    const lines = renderChanges(change.view, members, this.#isDryRun);
+    const changes = toChangesJson(change.view, members);
     if (this.#isDryRun) {
       const needed = getQuorumSize(members.voters.length);
       const checkedView = await recheckMembers(view);
       const alive = members.voters.length - listUnresponsiveVoters(checkedView, members).length;
       const phases = computeChangePhases(members, checkedView);
-      const json = { index, ...toMembersJson(members, view), needed, alive, phases };
-      return this.printResult(json, () => [renderDryRun({ ...change, view }, needed, alive), ...changes].join('\n'));
+      const json = { index, ...toMembersJson(members, view), needed, alive, phases, changes };
+      const tolerance = compareFaultTolerance({ view: checkedView, members });
+      return this.printResult(json, () =>
+        [renderDryRun({ ...change, view }, needed, alive), tolerance, ...lines].join('\n'),
+      );
     }
-    const json = { index, changed: isChanged, ...toMembersJson(members, view) };
-    this.printResult(json, () => [describeResult({ ...change, view }), ...changes].join('\n'));
+    const json = { index, changed: isChanged, ...toMembersJson(members, view), changes };
+    this.printResult(json, () => [describeResult({ ...change, view }), ...lines].join('\n'));
     this.note(describeVoterChange(change, suggestUndo(change, targetCluster.localCluster?.nodes)));
+  }
+
+  /** Each warning is printed once, although a plan can run several times. */
+  #warnOfLoopback(plan: MembershipPlanner): MembershipPlanner {
+    const printed = new Set<string>();
+    return async (view, leader) => {
+      const members = await plan(view, leader);
+      for (const warning of listLoopbackWarnings(view, members)) {
+        if (!printed.has(warning)) this.noteText(warning);
+        printed.add(warning);
+      }
+      return members;
+    };
   }
 
   /** Says how many nodes can fail after a voter has joined. Never rejects, because the join has succeeded. */
@@ -174,18 +192,6 @@ function describeResult({ index, isChanged, members, view }: MembershipChangeRes
   return isChanged ? configurationText : `Nothing to change. ${configurationText}`;
 }
 
-/** Names the added and the removed members. The view in `change` still has the names of those that are down. */
-function describeChanges(change: MembershipChangeResult, newView: ClusterView, isDryRun: boolean): readonly string[] {
-  const before = change.view.leader?.members ?? [];
-  const after = [...change.members.voters, ...change.members.learners];
-  const added = after.filter(({ id }) => !before.some((member) => member.id === id));
-  const removed = before.filter(({ id }) => !after.some((member) => member.id === id));
-  return [
-    ...(added.length === 0 ? [] : [`${isDryRun ? 'Would add' : 'Added'} ${formatNames(added, newView)}.`]),
-    ...(removed.length === 0 ? [] : [`${isDryRun ? 'Would remove' : 'Removed'} ${formatNames(removed, change.view)}.`]),
-  ];
-}
-
 function toMembersJson({ voters, learners }: Membership, view: ClusterView): object {
   const toRows = (members: Membership['voters']) =>
     members.map(({ id, url = null }) => ({ id, name: findNodeName(view, id), url }));
@@ -194,13 +200,6 @@ function toMembersJson({ voters, learners }: Membership, view: ClusterView): obj
 
 function formatMembers({ voters, learners }: Membership, view: ClusterView): string {
   return `voters ${formatNames(voters, view)}${learners.length === 0 ? '' : `; learners ${formatNames(learners, view)}`}`;
-}
-
-function formatNames(members: readonly { readonly id: string }[], view: ClusterView): string {
-  return members
-    .map(({ id }) => getNodeNameOrId(view, id))
-    .toSorted(compareNaturally)
-    .join(', ');
 }
 
 export function renderChangeProgress(status: NodeStatus, view: ClusterView): readonly string[] {
@@ -246,7 +245,7 @@ async function showChangeProgress(
  * Computes the majorities that each phase of a membership change needs (§6), and how many more failures it tolerates.
  * `--dry-run --json` prints this for compatibility with older scripts.
  */
-function computeChangePhases({ voters }: Membership, view: ClusterView): readonly object[] {
+function computeChangePhases(members: Membership, view: ClusterView): readonly object[] {
   const currentMembers = view.leader?.members ?? [];
   const buildMajority = (
     configurationName: string,
@@ -266,9 +265,8 @@ function computeChangePhases({ voters }: Membership, view: ClusterView): readonl
     return { phase: name, majorities, tolerates: toleratedFailures < 0 ? null : toleratedFailures };
   };
   const currentVoters = currentMembers.filter(({ part }) => part === 'voter');
-  const [oldMajority, newMajority] = [buildMajority('C_old', currentVoters), buildMajority('C_new', voters)];
-  const hasSameVoters =
-    currentVoters.length === voters.length && currentVoters.every(({ id }) => voters.some((each) => each.id === id));
+  const [oldMajority, newMajority] = [buildMajority('C_old', currentVoters), buildMajority('C_new', members.voters)];
+  const hasSameVoters = !listChanges(view, members).some(changesVoters);
   return [
     buildPhase('C_old', oldMajority),
     ...(hasSameVoters ? [] : [buildPhase('C_old,new', oldMajority, newMajority)]),

@@ -2,6 +2,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
+import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { STEADY_LEADER } from '../../support/real-cluster.ts';
 import { TestCluster } from './cluster-runner.ts';
 import { patient, raft, startNode, startRaft, unusedUrl } from './runner.ts';
@@ -69,6 +70,9 @@ describe('the members of a cluster', () => {
       [['add', foreign.url], 78, /belongs to another cluster \(.*, not /],
       [['add', `stranger=${foreign.url}`], 2, /^Error: No node named "stranger" answers at /],
       [['remove', 'node99'], 2, /^Error: The cluster has no node "node99"\. Its nodes are /],
+      [['set', 'node1', 'raeder'], 2, /\n {2}Did you mean reader\?\n/],
+      [['promote', 'raeder'], 2, /\n {2}Did you mean reader\?\n/],
+      [['set'], 2, /\n {2}Usage: raft config set MEMBER\.\.\.\n/],
       [['set', 'reader', 'reader'], 2, /^Error: reader is listed twice\. Nothing was changed\./],
       [['set', 'reader', '--expect', '1'], 3, /^Error: The configuration has changed: its index is now \d+/],
     ];
@@ -140,7 +144,7 @@ describe('the members of a cluster', () => {
   it('keep changing when the command is interrupted', async () => {
     const { id } = await cluster.node('reader');
     const names = await voters();
-    const { url } = await cluster.node((await cluster.leader()).name);
+    const { id: leaderId, url } = await cluster.node((await cluster.leader()).name);
     const post = (path: string, body: string) => fetch(`${url}/raft/${path}`, { method: 'POST', body });
     const reader = await cluster.process('reader');
     const pid = reader.state === 'running' ? reader.identity.pid : 0;
@@ -154,13 +158,14 @@ describe('the members of a cluster', () => {
       const { phase } = (await cluster.leader()).configuration;
       return phase === 'catching-up';
     });
-    const other = await post('configuration', JSON.stringify({ voters: [{ id, url }] }));
+    const other = await post('configuration', JSON.stringify({ voters: [{ id: leaderId, url }] }));
     change.child.kill('SIGINT');
     const { configuration } = await cluster.leader();
     const ended = await change.ended;
     process.kill(pid, 'SIGCONT');
 
     expect(other.status).toBe(409);
+    expect((await other.json()).error.pending.voters).toContainEqual({ id, url: (await cluster.node('reader')).url });
     expect(configuration).toMatchObject({ phase: 'catching-up', waitsFor: [id] });
     expect(ended).toMatchObject({
       code: 130,
@@ -173,6 +178,42 @@ describe('the members of a cluster', () => {
       return phase === 'stable';
     });
     await cluster.do(`config set --learner reader ${names.join(' ')}`);
+  });
+});
+
+describe('raft config set', () => {
+  it('reports a move in its dry run, its result, the audit line, the events and the log', async () => {
+    const [leader, follower = '', ...others] = await voters();
+    const { id, url } = await cluster.node(follower);
+    const moved = url.replace('127.0.0.1', 'localhost');
+    const set = (to: string, ...flags: string[]) =>
+      cluster.run('config', 'set', leader, `${follower}=${to}`, ...others, '--learner', 'reader', ...flags);
+
+    expect((await set(moved, '--dry-run')).stdout).toContain(
+      `\nNodes that can fail: 1 before the change, 1 after it.\nWould move ${follower} from ${url} to ${moved}.\n`,
+    );
+    const { changes, index } = JSON.parse((await set(moved, '--json')).stdout);
+    expect(changes).toEqual([{ type: 'moved', id, name: follower, role: 'voter', url: moved, previousUrl: url }]);
+    const repeated = await set(moved, '--json', '--expect', String(index));
+    expect(JSON.parse(repeated.stdout)).toMatchObject({ changed: false, changes: [] });
+    expect((await set(url)).stdout).toContain(`\nMoved ${follower} from ${moved} to ${url}.\n`);
+
+    expect(await cluster.output(leader)).toContain(`; moving ${id} (${follower}) to ${moved}: ok\n`);
+    const { stats } = await (await fetch(`${(await cluster.node(leader)).url}/raft/stats`)).json();
+    expect(stats.events).toContainEqual(expect.objectContaining({ index, moved: [{ id, url: moved }] }));
+    expect((await cluster.run('log', 'inspect', leader)).stdout).toContain(`move ${follower} to ${moved};`);
+  });
+
+  it('on a terminal, leaves time to cancel before one name replaces the other voters', async () => {
+    const before = await voters();
+    const terminal = new PtyTerminal(['config', 'set', 'reader', '--dir', cluster.dir], { columns: 200, rows: 24 });
+    onTestFinished(() => terminal.close());
+
+    expect(await terminal.shows(/Press Ctrl-C to cancel/)).toContain('raft config add reader');
+    terminal.type('\x03');
+
+    await terminal.shows(/Nothing was changed\./);
+    expect(await voters()).toEqual(before);
   });
 });
 

@@ -1,0 +1,50 @@
+// Recognizes valid changes that are probably mistakes. Only the command line does: the leader must accept them, because
+// tunnels and moved clusters need them.
+
+import { type ClusterView, getNodeNameOrId } from '../../client/admin/cluster-view.ts';
+import type { Membership } from '../../client/protocol/membership-plan.ts';
+import { createUsageError } from '../../lib/errors.ts';
+import { isLoopbackUrl } from '../../lib/node-url.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
+import { type MemberChange, selectChanges } from '../../raft/model/membership-changes.ts';
+import { formatNames, listChanges } from './change-report.ts';
+import { listHealthyVoters } from './fault-tolerance.ts';
+
+/** Throws `usage` if a bare loopback address would move a member. `bareIds` are those that were given without a name. */
+export function rejectLoopbackMove(view: ClusterView, members: Membership, bareIds: readonly string[]): void {
+  const move = listLoopbackChanges(view, members).find(({ id, type }) => type === 'moved' && bareIds.includes(id));
+  if (move === undefined) return;
+  const name = getNodeNameOrId(view, move.id);
+  throw createUsageError(
+    `${move.url} is ${name}, which the other members reach at ${move.previousUrl}. A loopback address would cut it off from other hosts. Nothing was changed.`,
+    [`Use its name instead of that address: ${name}`],
+  );
+}
+
+export function listLoopbackWarnings(view: ClusterView, members: Membership): readonly string[] {
+  return listLoopbackChanges(view, members).map(
+    ({ id, url }) => `Warning: Members on other hosts cannot reach ${getNodeNameOrId(view, id)} at ${url}.`,
+  );
+}
+
+/** Lists the members that newly get a loopback address, while another has an address on the network. */
+function listLoopbackChanges(view: ClusterView, members: Membership): readonly MemberChange[] {
+  const usesNetwork = [...members.voters, ...members.learners].some(({ url }) => url && !isLoopbackUrl(url));
+  if (!usesNetwork) return [];
+  return selectChanges(listChanges(view, members), 'added', 'moved').filter(
+    ({ url, previousUrl }) => isLoopbackUrl(url ?? '') && !isLoopbackUrl(previousUrl ?? ''),
+  );
+}
+
+/** Warns if the only member that was named would replace most healthy voters. The user may have meant to add it. */
+export function describeLoneVoter(view: ClusterView, members: Membership, operand: string): string | undefined {
+  if (members.voters.length + members.learners.length > 1) return undefined;
+  const removed = selectChanges(listChanges(view, members), 'removed');
+  const healthy = listHealthyVoters(view);
+  const removedCount = healthy.filter(({ id }) => removed.some((change) => change.id === id)).length;
+  if (2 * removedCount <= healthy.length) return undefined;
+  return [
+    `Warning: This removes ${formatNames(removed, view)}, and leaves ${formatNames(members.voters, view)} as the only member.`,
+    `To add a member instead: ${suggest('config add', [operand])}`,
+  ].join('\n');
+}

@@ -1,0 +1,67 @@
+import { expect, it } from 'vitest';
+import { renderChanges } from '../../../src/cli/members/change-report.ts';
+import { compareFaultTolerance } from '../../../src/cli/members/fault-tolerance.ts';
+import { describeLoneVoter, listLoopbackWarnings, rejectLoopbackMove } from '../../../src/cli/members/mistakes.ts';
+import { buildClusterView } from '../../../src/client/admin/cluster-view.ts';
+import type { MemberStatus } from '../../../src/client/protocol/schema.ts';
+import { nodeId } from '../../../src/raft/model/brands.ts';
+import { member, statusOf } from '../statuses.ts';
+
+const at = (id: string, url = `http://node-${id}`) => ({ id: nodeId(id), url });
+const toVoters = (...voters: ReturnType<typeof at>[]) => ({ voters, learners: [] });
+
+function createView(...members: MemberStatus[]) {
+  const statuses = members.map(({ id }) =>
+    statusOf(id, { members, leaderId: '1', role: id === '1' ? 'leader' : 'follower' }),
+  );
+  return buildClusterView(
+    statuses.map((status) => ({ url: `http://node-${status.id}`, status })),
+    [],
+  );
+}
+
+const three = createView(member('1'), member('2'), member('3'));
+
+it.each(['http://localhost:1', 'https://127.0.0.2:1', 'http://[::1]:1'])('%s moves a member only by name', (url) => {
+  const members = toVoters(at('1', url), at('2'), at('3'));
+  expect(() => rejectLoopbackMove(three, members, ['1'])).toThrow(`${url} is node1, which the other members reach at`);
+  expect(() => rejectLoopbackMove(three, members, ['2', '3'])).not.toThrow();
+  expect(listLoopbackWarnings(three, members)).toEqual([
+    `Warning: Members on other hosts cannot reach node1 at ${url}.`,
+  ]);
+});
+
+it('a new member on a loopback address gets only a warning', () => {
+  const members = toVoters(at('1'), at('4', 'http://localhost:4'));
+  expect(() => rejectLoopbackMove(three, members, ['4'])).not.toThrow();
+  expect(listLoopbackWarnings(three, members)).toHaveLength(1);
+});
+
+it('a loopback address is no mistake if no member stays on the network, or if it replaces another', () => {
+  expect(listLoopbackWarnings(three, toVoters(at('1', 'http://localhost:1')))).toEqual([]);
+  const mixed = createView(member('1', { url: 'http://127.0.0.1:1' }), member('2'));
+  expect(listLoopbackWarnings(mixed, toVoters(at('1', 'http://localhost:1'), at('2')))).toEqual([]);
+});
+
+it('one name is suspicious only if it replaces most of the healthy voters', () => {
+  const down = (id: string) => member(id, { isHeard: false });
+  const warns = (view: typeof three, ...ids: string[]) =>
+    describeLoneVoter(view, toVoters(...ids.map((id) => at(id))), 'x') !== undefined;
+  expect([warns(three, '1'), warns(three, '4'), warns(three, '1', '4')]).toEqual([true, true, false]);
+  expect(warns(createView(member('1'), member('2')), '1')).toBe(false);
+  expect(warns(createView(member('1'), member('2'), down('3')), '1')).toBe(false);
+  expect(warns(createView(member('1'), member('2'), member('3'), down('4'), down('5')), '1')).toBe(true);
+});
+
+it('a dry run has a line for each kind of change, and counts the failures before and after', () => {
+  const view = createView(member('1'), member('2'), member('3'), member('4', { part: 'learner' }));
+  const members = { voters: [at('1'), at('4', 'http://new')], learners: [at('2'), at('5')] };
+  expect([...renderChanges(view, members, true), compareFaultTolerance({ view, members })]).toEqual([
+    'Would add 5.',
+    'Would remove node3.',
+    'Would promote node4.',
+    'Would demote node2.',
+    'Would move node4 from http://node-4 to http://new.',
+    'Nodes that can fail: 1 before the change, 0 after it.',
+  ]);
+});
