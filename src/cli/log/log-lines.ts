@@ -36,8 +36,10 @@ const KIND_LABELS: Readonly<Record<string, string>> = { session: 'command', conf
 
 export function formatInspectRow(row: InspectRow, indexName: IndexName = 'index'): string {
   if (row.type === 'entry') {
+    const previous = row.bounds?.previous;
+    const lowerBound = previous === undefined ? '' : `>${formatLocalTime(previous.timeMs)}`;
     // `timeIs` is the accuracy of the time.
-    const time = row.time === undefined ? '' : formatEntryTime(row.time, row.timeIs);
+    const time = row.time === undefined ? lowerBound : formatEntryTime(row.time, row.timeIs);
     const { index, term, overwritten, operation } = row;
     const kind = operation ?? KIND_LABELS[row.kind] ?? row.kind;
     const preview =

@@ -17,7 +17,7 @@ import { getWallTime, setWallTime, TIMESTAMP_BYTES } from '../../lib/time.ts';
 import type { LogIndex, Term } from './brands.ts';
 import { type Configuration, decodeConfiguration, encodeConfiguration } from './configuration.ts';
 import { decodeFormat1Session, FORMAT_1_LEVEL, type Format1Session } from './format-1.ts';
-import { decodeSessionBody, encodeSessionBody, type SessionPlace } from './session-command.ts';
+import { decodeSessionBody, encodeSessionBody, findSessionTimeOffset, type SessionPlace } from './session-command.ts';
 
 /** One entry of the replicated log (paper, figure 2: "log[]"). */
 export interface Entry {
@@ -191,6 +191,23 @@ export function findUnknownKind(command: Uint8Array): number | undefined {
 
 export function getPayloadTime(payload: Payload): number | undefined {
   return 'timeMs' in payload ? payload.timeMs : undefined;
+}
+
+/** Reads the time of the entry from `start` to `end`, for scans of a whole log. It does not validate the rest. */
+export function peekEntryTime(bytes: Uint8Array, start: number, end: number): number | undefined {
+  for (let i = 0; i < ENTRY_MARK.length; i++) if (bytes[start + i] !== ENTRY_MARK[i]) return undefined;
+  const hasCaller = bytes[start + ENTRY_MARK.length] === KIND_WITH_CALLER;
+  const inner = hasCaller ? start + CALLER_NAME_OFFSET + (bytes[start + MARK_AND_KIND_BYTES] ?? 0) : start;
+  if (bytes[inner] !== ENTRY_MARK[0]) return undefined;
+  const offset = findTimeOffset(bytes, inner);
+  return offset !== undefined && offset + TIMESTAMP_BYTES <= end ? getWallTime(bytes, offset) : undefined;
+}
+
+function findTimeOffset(bytes: Uint8Array, start: number): number | undefined {
+  const kindByte = bytes[start + ENTRY_MARK.length];
+  const body = start + MARK_AND_KIND_BYTES;
+  if (kindByte === KIND_SESSION) return findSessionTimeOffset(bytes, body);
+  return kindByte === KIND_WRAPPED_COMMAND || kindByte === KIND_NOOP || kindByte === KIND_LEVEL ? body : undefined;
 }
 
 /** Returns the level whose rules apply to an entry. An entry without a time is from data format 1. */

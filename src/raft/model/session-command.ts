@@ -74,6 +74,11 @@ export function decodeSessionBody(body: Uint8Array): SessionBody | undefined {
   return { place, timeMs, command: body.subarray(COMMAND_OFFSET) };
 }
 
+/** Returns the offset of the time in a body that begins at `start`; undefined if its layout has none. */
+export function findSessionTimeOffset(bytes: Uint8Array, start: number): number | undefined {
+  return bytes[start] === VERSION ? start + TIME_OFFSET : undefined;
+}
+
 /** Returns why a `SessionPlace` is invalid, as a clause for an error message; undefined if it is valid. */
 export function validateSessionPlace(place: SessionPlace): string | undefined {
   const { session, sequence, acknowledgedBelow, openedAt } = place;

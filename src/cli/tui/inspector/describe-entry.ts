@@ -1,6 +1,7 @@
 // Renders the payload of a log entry for the inspector's detail pane. A `foreign` entry comes from a log of etcd,
 // Consul, Nomad or Vault. A `level` entry raises the cluster's feature level.
 
+import { type ChangeBounds, hasClockGoneBack, type TimedEntry } from '../../../inspect/log/entry/change-times.ts';
 import { parseKvPayload } from '../../../inspect/log/entry/expression/entry-values.ts';
 import type { MemberHistory } from '../../../inspect/log/entry/members.ts';
 import {
@@ -56,6 +57,18 @@ function renderEntryFields(payload: AnyPayload, caller: string | undefined, memb
     ...servers.map(({ id, address, role }) => renderField(role, `${address}  ${id}  ${members.names.get(id) ?? ''}`)),
     ...(timeMs === undefined ? [] : [renderField('time', formatUtcTime(timeMs))]),
     ...(caller === undefined ? [] : [renderField('caller', caller)]),
+  ];
+}
+
+/** Renders what the log shows about the time of a change of members, and where to find the rest. */
+export function renderChangeTime(change: ChangeBounds, columns: number): readonly Line[] {
+  const renderBound = (label: string, entry: TimedEntry | undefined) =>
+    entry ? wrapField(label, `${formatUtcTime(entry.timeMs)} (entry ${entry.index}, term ${entry.term})`, columns) : [];
+  return [
+    ...renderBound('after', change.previous),
+    ...renderBound('before', change.next),
+    ...(hasClockGoneBack(change) ? wrapField('', 'The clock went back between these entries.', columns, 'note') : []),
+    ...wrapField('audit', `For the exact time and caller, see "audit:" in the leader's output`, columns),
   ];
 }
 

@@ -30,7 +30,7 @@ import {
   wrapToLines,
 } from '../screen/line.ts';
 import { splitAtWidth, wrapShellCommand } from '../screen/text-width.ts';
-import { describeEntry, renderField, wrapAndTruncate, wrapField } from './describe-entry.ts';
+import { describeEntry, renderChangeTime, renderField, wrapAndTruncate, wrapField } from './describe-entry.ts';
 import { highlightMatches } from './highlight.ts';
 import { renderEntryEffect } from './history-view.ts';
 import type { DetailFormat, InspectorState } from './inspector-state.ts';
@@ -145,7 +145,10 @@ function buildEntryDetail(
     const { deletedValue, undeleteCommand } = entryEffect ?? {};
     const commandLines = undeleteCommand === undefined ? [] : wrapShellCommand(undeleteCommand, columns);
     const advice = commandLines.flatMap((each) => splitAtWidth(each, columns)).map((each) => line(each, 'kind'));
-    const fields = [...advice, ...renderEntryEffect(entryEffect, columns, indexName), ...content.fields, ...maskedNote];
+    const change = log.changeTimes.find(row);
+    const changeTime = change === undefined ? [] : renderChangeTime(change, columns);
+    const effect = renderEntryEffect(entryEffect, columns, indexName);
+    const fields = [...advice, ...effect, ...changeTime, ...content.fields, ...maskedNote];
     const text = (deletedValue === undefined ? content.text : renderValueLines(deletedValue)).flatMap((each) =>
       pane === 'split' && LAST_APPLIED_PATTERN.test(each) ? each : splitAtWidth(each, columns),
     );

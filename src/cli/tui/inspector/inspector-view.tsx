@@ -5,6 +5,7 @@ import { Box } from 'ink';
 import type { ReactElement } from 'react';
 import type { SelectionLabel } from '../../../inspect/log/entry/selection.ts';
 import type { Backlog } from '../../../inspect/log/index/coverage.ts';
+import type { EntryRowContent } from '../../../inspect/log/index/row-content.ts';
 import type { IndexedRow, RowLookup } from '../../../inspect/log/index/row-index.ts';
 import { isPastCommitIndex } from '../../../inspect/log/known-commit.ts';
 import { formatLocalClock } from '../../../lib/sys/format-time.ts';
@@ -24,7 +25,14 @@ import {
   type RunningSearch,
   type ScreenMetrics,
 } from './inspector-state.ts';
-import { findRow, formatCountWithNoun, getDamageStyle, PAST_COMMIT_TEXT, renderEntryList } from './list-view.ts';
+import {
+  findRow,
+  findRowBound,
+  formatCountWithNoun,
+  getDamageStyle,
+  PAST_COMMIT_TEXT,
+  renderEntryList,
+} from './list-view.ts';
 import { renderTerms } from './log-map.ts';
 import { renderPrompt } from './prompt-line.ts';
 import type { InspectorData } from './screen-content.ts';
@@ -163,6 +171,7 @@ export function measureScreen(state: InspectorState, data: InspectorData): Scree
   const { side } = computeInspectorLayout(state);
   const { detail, kvPane } = renderPanes(state, data);
   const entries = data.rowContents.filter((content) => content.type === 'entry');
+  const hasTime = ({ row, timeMs }: EntryRowContent) => (timeMs ?? findRowBound(row, data.log)) !== undefined;
   const linesAbove = kvPane?.initialTop ?? 0;
   return {
     detailTopMin: 0 - linesAbove,
@@ -173,7 +182,7 @@ export function measureScreen(state: InspectorState, data: InspectorData): Scree
     ),
     detailFormat: detail?.format ?? state.chosenFormat ?? 'text',
     commandWidthMax: Math.max(0, ...entries.map(({ preview }) => measureText(preview))),
-    hasTimestamps: state.screenMetrics.hasTimestamps || entries.some(({ timeMs }) => timeMs !== undefined),
+    hasTimestamps: state.screenMetrics.hasTimestamps || entries.some(hasTime),
     unusedKeys: listUnusedKeys(state, data),
   };
 }

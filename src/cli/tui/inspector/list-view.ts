@@ -1,5 +1,6 @@
 // Renders the inspector's list: one row for each log entry or damaged region.
 
+import { hasClockGoneBack } from '../../../inspect/log/entry/change-times.ts';
 import type { RowContent } from '../../../inspect/log/index/row-content.ts';
 import type {
   IndexedDamage,
@@ -167,16 +168,15 @@ export function renderEntryList(
     // `>` shows the selected row even without colour. `'` shows a row that the user has bookmarked.
     const marker = span(isSelected ? '>' : marks.some((mark) => isBookmarked(number, mark, log)) ? "'" : ' ');
     const isPast = row.type === 'entry' && isPastCommitIndex(row, log.commitIndex);
-    const cells =
-      row.type === 'damage'
-        ? renderDamageCells(row, widths, columns)
-        : columns.map((column, i) =>
-            span(
-              padCell(column.format(row, content), column, widths[i] ?? 0) +
-                (isPast && i === columns.length - 1 ? '' : COLUMN_GAP),
-              column.style,
-            ),
-          );
+    const bound = row.type === 'entry' ? findRowBound(row, log) : undefined;
+    const renderCell = (column: Column, i: number) => {
+      // The mark of a bound goes in the gap before the time, so that the digits stay aligned.
+      const isBeforeBound = bound !== undefined && columns[i + 1] === TIME_COLUMN;
+      const gap = isBeforeBound ? ' ' : isPast && i === columns.length - 1 ? '' : COLUMN_GAP;
+      const text = bound !== undefined && column === TIME_COLUMN ? bound : column.format(row, content);
+      return span(padCell(text, column, widths[i] ?? 0) + gap, column.style);
+    };
+    const cells = row.type === 'damage' ? renderDamageCells(row, widths, columns) : columns.map(renderCell);
     const preview = previews[position] ?? [];
     const text = fitLine([marker, ...cells, ...(isPast ? markPastCommitIndex(preview) : preview)], listColumns - 2);
     const selectedStyle = row.type === 'damage' ? DAMAGE_BADGES[getDamageStyle(row)] : 'selected';
@@ -184,6 +184,20 @@ export function renderEntryList(
     return [...shown, span(' '), minimap[position] ?? span('')];
   });
   return [[span(' '), ...heading, span(formatCommandTitle(state), 'bold')], ...lines];
+}
+
+/**
+ * Formats a bound for the time of a change of members. A row has room for one, so the last of several entries shows
+ * the upper bound. Times are truncated to seconds, hence `≤`.
+ */
+export function findRowBound(row: IndexedEntry, { changeTimes }: RowLookup): string | undefined {
+  const change = changeTimes.find(row);
+  if (change === undefined) return undefined;
+  const { index, previous, next } = change;
+  const followsChange = changeTimes.find({ index: row.index - 1n, term: row.term }) !== undefined;
+  const endsChange = followsChange && next?.index === index + 1 && !hasClockGoneBack(change);
+  if (previous !== undefined && !endsChange) return `>${formatLocalClock(previous.timeMs)}`;
+  return next && `≤${formatLocalClock(next.timeMs)}`;
 }
 
 /** The mark replaces the gap before the preview, so that a row stays in place when it commits. The footer explains it. */

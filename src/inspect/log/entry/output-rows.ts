@@ -13,6 +13,7 @@ import type { LogLocation } from '../locate.ts';
 import type { SegmentItem } from '../log-file.ts';
 import type { LogProgress } from '../progress.ts';
 import { type ReadOptions, readLogBatches } from '../read-log.ts';
+import type { ChangeBounds, ChangeTimes } from './change-times.ts';
 import { formatConfigurationSummary } from './entry-summary.ts';
 import { parseKvPayload } from './expression/entry-values.ts';
 import type { MemberHistory } from './members.ts';
@@ -83,6 +84,8 @@ interface InspectEntry extends EntryFields {
   readonly preview: string;
   /** The verb of a key-value command or a level. Set only with the option `members`. */
   readonly operation?: string | undefined;
+  /** Set for a change of members, and only with the option `changeTimes`. */
+  readonly bounds?: ChangeBounds | undefined;
   /** Whether the entry was known to be committed when the command started. Omitted if the log does not record that. */
   readonly knownCommitted?: boolean;
 }
@@ -109,6 +112,8 @@ export interface OutputRowOptions extends ReadOptions {
   readonly previewMax?: number | undefined;
   /** If set, previews are written for people: in words, and with members by name. */
   readonly members?: MemberHistory | undefined;
+  /** If set, the changes of members in a native log have `bounds`. */
+  readonly changeTimes?: ChangeTimes | undefined;
   /** The policy for masking secrets; unmasked by default. The selection always matches against unmasked entries. */
   readonly secrets?: SecretMasker | undefined;
 }
@@ -129,26 +134,32 @@ export function readSelectedItems(location: LogLocation, options: OutputRowOptio
 /** Takes one step of an async generator for each selected item, because a step costs more than reading an entry. */
 async function* readRows<Row>(
   location: LogLocation,
-  { followed, selection, progress, matches, secrets, members, ...options }: OutputRowOptions,
+  { followed, selection, progress, matches, secrets, members, changeTimes, ...options }: OutputRowOptions,
   toRow: (item: SegmentItem) => Row,
 ): AsyncGenerator<Row, void> {
   const selector = selection && new Selector(selection, location, { isFollowing: followed !== undefined });
   const readBatches = location.segments[0].format === undefined ? readLogBatches : readForeignBatches;
   // A running node may have appended entries since the tail was found.
   let remainingCount = followed ? Infinity : (selection?.tail?.count ?? Infinity);
+  let shownChange: ChangeBounds | undefined;
   for await (const batch of followed ?? readBatches(selection?.skipEarlierSegments(location) ?? location, options))
     for (const stored of batch) {
       progress?.(stored);
       const segmentItem = moveToOrigin(stored, location);
       members?.observeItem(segmentItem);
+      const frame = stored.item.type === 'entry' && stored.segment.format === undefined ? stored.item.frame : undefined;
+      if (frame) changeTimes?.observe(Number(frame.index), Number(frame.term), frame.command);
       const decision = selector?.evaluate(segmentItem.item) ?? { isShown: true, shouldStop: false };
       matches?.observe(segmentItem.item, decision);
       if (decision.isShown) {
         if (stored.item.type === 'entry' && remainingCount-- === 0) return;
+        shownChange = (frame && changeTimes?.find(frame)) ?? shownChange;
         const itemWithTime = followed ? segmentItem : addEstimatedTime(segmentItem, selection);
         yield toRow(secrets === undefined ? itemWithTime : maskItemSecrets(itemWithTime, secrets));
       }
-      if (decision.shouldStop) return;
+      // The upper bound of a change may lie past the selection. In a followed log, it may never arrive.
+      const awaitsBound = !followed && shownChange !== undefined && shownChange.next === undefined;
+      if (decision.shouldStop && !awaitsBound) return;
     }
 }
 
@@ -203,7 +214,7 @@ function toDumpRow({ segment, item }: SegmentItem, location: Pick<LogLocation, '
 
 export function toInspectRow(
   { segment, item }: SegmentItem,
-  { previewMax, members, commitIndex }: OutputRowOptions = {},
+  { previewMax, members, changeTimes, commitIndex }: OutputRowOptions = {},
 ): InspectRow {
   if (item.type === 'problem') {
     const { kind, offset, length, detail, fatal } = item.problem;
@@ -228,6 +239,7 @@ export function toInspectRow(
       members?.describe(index, payload, previewMax ?? PREVIEW_CHARACTERS_MAX) ??
       formatPayloadPreview(payload, previewMax),
     ...(members && { operation: payload.kind === 'level' ? 'level' : parseKvPayload(payload)?.op }),
+    ...(changeTimes && payload.kind === 'configuration' && { bounds: changeTimes.find(item.frame) }),
     ...(commitIndex !== undefined && { knownCommitted: index <= commitIndex && item.isOverwritten !== true }),
   };
 }

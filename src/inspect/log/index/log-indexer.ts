@@ -176,6 +176,8 @@ export class LogIndexer implements Indexer {
   #createVisitor(lastEntry: { offset: number; end: number; rowCount: number }): ScanVisitor {
     return {
       frame: (offset, index, term, commandBytes, chunk, frameStart) => {
+        // An entry past the selection can still bound the time of one in it.
+        this.rows.changeTimes.observe(index, term, chunk, frameStart + FRAME_HEADER_BYTES, commandBytes);
         if (this.#isPastSelection) return;
         this.rows.members.observe(index, chunk, frameStart + FRAME_HEADER_BYTES, commandBytes);
         const decision = this.#selector?.evaluate({

@@ -5,6 +5,7 @@ import { requirePresent } from '../../../lib/assert.ts';
 import { DAMAGES_DESCRIBED_MAX } from '../../../lib/limits.ts';
 import { isPreallocated, type Problem } from '../../../logfmt/damage.ts';
 import { decodeFrameUnchecked, type Position } from '../../../logfmt/frame.ts';
+import { ChangeTimes } from '../entry/change-times.ts';
 import { MemberHistory } from '../entry/members.ts';
 import { OverwriteTracker } from '../entry/overwrites.ts';
 import type { KnownCommitIndex } from '../known-commit.ts';
@@ -106,6 +107,7 @@ export class RowIndex {
   readonly #earlierParts = new Map<number, readonly RecordLocation[]>();
 
   readonly members = new MemberHistory();
+  readonly changeTimes = new ChangeTimes();
 
   commitIndex: KnownCommitIndex;
 

@@ -172,6 +172,10 @@ export class FilteredLog implements RowLookup {
     return this.#fullLog.members;
   }
 
+  get changeTimes(): RowIndex['changeTimes'] {
+    return this.#fullLog.changeTimes;
+  }
+
   get extent(): RowExtent {
     return this.#fullLog.extent;
   }
