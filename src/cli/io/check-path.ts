@@ -11,8 +11,14 @@ const UNEXPANDED_START = /^[~$"'“‘\s]/;
 /** A variable, a command, a comment, or the rest of a line of an environment file. */
 const UNEXPANDED_PART = /\$[\w{(]|%[A-Za-z_]\w+%|`|\s#|\p{Cc}|["'\s]$/u;
 
-/** The scheme and the host or bucket, as in `s3://bucket`. A single letter would be a drive on Windows. */
-const ADDRESS_START = /^([a-z][a-z\d+.-]+:\/\/)\/*[^/]*/i;
+/**
+ * The host or bucket of `s3://bucket`, `host:/path` or `user@host:path`, with what precedes it. A single letter would be
+ * a drive on Windows.
+ */
+const ADDRESS_START = /^([a-z][a-z\d+.-]+:\/\/?|[\w.-]+@[\w.-]+:)\/*[^/]*/i;
+
+/** rclone and scp take `name:path` for an address, but it can also be an intended local name. */
+const POSSIBLE_ADDRESS = /^[a-z][\w.-]+:[a-z]/i;
 
 /** A command may parse the same path several times. */
 const reportedPaths = new Set<string>();
@@ -46,7 +52,8 @@ export function checkPath(path: string): string {
 
 function describeAddress(path: string): string | undefined {
   const [start] = ADDRESS_START.exec(path) ?? [];
-  if (start === undefined || !existsSync(start)) return undefined;
+  const isAddress = start === undefined ? POSSIBLE_ADDRESS.test(path) && !hasSecret(path) : existsSync(start);
+  if (!isAddress) return undefined;
   const shown = maskUrlPasswords(path);
   return `raft uses only local paths, so ${shown} is on this host, at ${resolve(shown)}. Nothing is uploaded or downloaded.`;
 }

@@ -36,7 +36,16 @@ it('accepts a path that exists, and a plain name in it', () => {
   expect([...listWarnings(path), ...listWarnings(join(path, 'node1'))]).toEqual([]);
 });
 
-it.each(['./s3://bucket', 's3:/bucket', 'C://data', 'backup-12:00'])('takes the destination %j for a path', (path) => {
+it.each(['s3:/bucket', 'host:/srv/b', 'me@10.0.0.1:backups'])('refuses the destination %j', (path) => {
+  expect(() => checkDestination(path)).toThrow('raft writes only to local paths');
+});
+
+it('warns once of a name that may be an address', () => {
+  expect(listWarnings('remote:bucket/raft')).toEqual([expect.stringContaining('is on this host')]);
+  expect(listWarnings('remote:bucket/raft')).toEqual([]);
+});
+
+it.each(['./s3://bucket', 'C://data', 'backup-12:00'])('takes the destination %j for a path', (path) => {
   expect(checkDestination(path)).toBe(path);
 });
 
