@@ -17,13 +17,25 @@ async function write(syncMs: number, getWaitMs: (probeCount: number) => number) 
     await outcomeOf(cluster, server.command(encodeUtf8('put a b')));
   const isFull = () => server.stats().isThreadPoolFull;
   const seen = { role: server.status().role, isFull: isFull(), warningCount: warnings.length };
-  return { cluster, seen, probeCount, isFull };
+  return { cluster, leader, seen, probeCount, isFull };
 }
 
 it('a leader whose writes wait for the pool stays, warns once, and reports it until its writes are fast again', async () => {
   const { cluster, seen, isFull } = await write(400, () => 300);
   expect(seen).toEqual({ role: 'leader', isFull: true, warningCount: 1 });
   await cluster.clock.run(cluster.clock.nowMs() + 5_100);
+  expect(isFull()).toBe(false);
+});
+
+it('occasional slow writes do not keep an old finding alive', async () => {
+  let waitMs = 300;
+  const { cluster, leader, isFull } = await write(400, () => waitMs);
+  waitMs = 0;
+  leader.syncMs = 80;
+  for (let i = 0; i < 3; i++) {
+    await cluster.clock.run(cluster.clock.nowMs() + 2_000);
+    await outcomeOf(cluster, serverOf(leader).command(encodeUtf8('put a b')));
+  }
   expect(isFull()).toBe(false);
 });
 

@@ -31,8 +31,7 @@ export interface ThreadPoolMonitorDeps {
 
 export class ThreadPoolMonitor {
   readonly #deps: ThreadPoolMonitorDeps;
-  #samples: readonly boolean[] = [];
-  #sampledAtMs = Number.NEGATIVE_INFINITY;
+  #samples: readonly { readonly atMs: number; readonly wasQueued: boolean }[] = [];
   #warnedAtMs = Number.NEGATIVE_INFINITY;
   #isSampling = false;
   #isProbeQueued = false;
@@ -44,7 +43,9 @@ export class ThreadPoolMonitor {
 
   /** Whether the pool was full during recent slow writes. */
   get isFull(): boolean {
-    return this.#hasRecentSamples && this.#samples.filter((wasQueued) => wasQueued).length >= QUEUED_SAMPLES_MIN;
+    if (this.#samples.length === 0) return false;
+    const sinceMs = this.#deps.clock.nowMs() - RECENT_SECONDS * SECOND_MS;
+    return this.#samples.filter(({ atMs, wasQueued }) => wasQueued && atMs > sinceMs).length >= QUEUED_SAMPLES_MIN;
   }
 
   /** Starts to sample if the current write is slow. Sampling ends with that write. */
@@ -56,21 +57,15 @@ export class ThreadPoolMonitor {
     this.#isStopped = true;
   }
 
-  get #hasRecentSamples(): boolean {
-    return this.#deps.clock.nowMs() - this.#sampledAtMs < RECENT_SECONDS * SECOND_MS;
-  }
-
   get #isWriteSlow(): boolean {
     return !this.#isStopped && this.#deps.getWritingForMs() >= SLOW_WRITE_MS;
   }
 
   async #sampleWhileSlow(): Promise<void> {
     this.#isSampling = true;
-    if (!this.#hasRecentSamples) this.#samples = [];
     while (this.#isWriteSlow) {
       const wasQueued = await this.#takeSample();
-      this.#samples = [...this.#samples, wasQueued].slice(-SAMPLES_MAX);
-      this.#sampledAtMs = this.#deps.clock.nowMs();
+      this.#samples = [...this.#samples, { atMs: this.#deps.clock.nowMs(), wasQueued }].slice(-SAMPLES_MAX);
       if (wasQueued && this.isFull) this.#warnIfDue();
     }
     this.#isSampling = false;
