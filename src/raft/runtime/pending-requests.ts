@@ -43,8 +43,8 @@ export class PendingRequests {
   }
 
   /** Calls `propose` with a new proposal id, and resolves when the command is applied. */
-  trackCommand(limits: WaitLimits, propose: (proposalId: number) => void): Promise<CommandResult> {
-    return this.#commands.wait(limits, createCommitTimeoutError, propose);
+  trackCommand(limits: WaitLimits, propose: (proposalId: number) => void, isRetryable = false): Promise<CommandResult> {
+    return this.#commands.wait(limits, createCommitTimeoutError, propose, isRetryable);
   }
 
   /** Resolves with the read index once a majority has confirmed this leader. Apply that index before reading. */
@@ -129,8 +129,9 @@ export class PendingRequests {
   }
 
   /** Rejects the waiting commands, committed or not, because this node may never apply them. */
-  abandonCommands(): void {
-    this.#commands.rejectAll(createCommandOutcomeUnknownError('got no response before the leader stepped down'));
+  abandonCommands(which: 'all' | 'retryable'): void {
+    const error = createCommandOutcomeUnknownError('got no response before the leader stepped down');
+    this.#commands.rejectAll(error, which);
   }
 
   /** Rejects the command that made the state machine fail, and all other waiting commands. */

@@ -65,6 +65,8 @@ const SWEEP_INTERVAL_MS = 50;
 interface Waiter<T> {
   readonly startedAtMs: number;
   readonly timeoutMs: number;
+  /** Whether the caller can safely repeat the request after an unknown outcome. */
+  readonly isRetryable: boolean;
   readonly createError: (timeoutPhrase: string) => RaftError;
   readonly resolve: (value: T) => void;
   readonly reject: (error: RaftError) => void;
@@ -96,6 +98,7 @@ export class Waiters<T> {
     { timeoutMs, signal }: WaitLimits,
     createError: (timeoutPhrase: string) => RaftError,
     submit: (id: number) => void,
+    isRetryable = false,
   ): Promise<T> {
     if (this.#isStopped || signal?.aborted === true) {
       const message = 'The request was cancelled, or the node stopped, before anything was done.';
@@ -108,6 +111,7 @@ export class Waiters<T> {
       this.#waiters.set(id, {
         startedAtMs: this.#clock.nowMs(),
         timeoutMs,
+        isRetryable,
         createError,
         resolve,
         reject,
@@ -146,8 +150,8 @@ export class Waiters<T> {
     this.#remove(id)?.reject(error);
   }
 
-  rejectAll(error: RaftError): void {
-    for (const id of [...this.#waiters.keys()]) this.reject(id, error);
+  rejectAll(error: RaftError, which: 'all' | 'retryable' = 'all'): void {
+    for (const [id, { isRetryable }] of [...this.#waiters]) if (which === 'all' || isRetryable) this.reject(id, error);
   }
 
   #remove(id: number): Waiter<T> | undefined {

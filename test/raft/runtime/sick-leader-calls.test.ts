@@ -1,13 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { toRaftError } from '../../../src/lib/errors.ts';
+import { decodeSessionId } from '../../../src/raft/model/session-command.ts';
 import { LOCAL } from '../../../src/raft/service.ts';
 import type { SimNode } from '../../../src/testing/sim/node.ts';
-import { calmCluster, serverOf } from '../../support/sim-scenario.ts';
+import { calmCluster, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
 
 const [PUT, GET] = [encodeUtf8('put a b'), encodeUtf8('get a')];
 /** Only the leader answers this query, so a follower forwards it. */
 const LEASE = encodeUtf8('{"op":"lease","lease":1}');
+const PLACE = { session: decodeSessionId(new Uint8Array(16)), sequence: 1, acknowledgedBelow: 1, openedAt: 1 };
 
 async function start() {
   const { cluster, leader } = await calmCluster(3);
@@ -114,6 +116,43 @@ describe.each(['up', 'down'])('with a follower %s', (follower) => {
     expect(outcomes).toEqual(Array(4).fill(outcome));
   });
 });
+
+it('a stall that resumes after one write fails the waiting commands, before their own timeout', async () => {
+  const { cluster, leader } = await calmCluster(3);
+  const run = (ms: number) => cluster.clock.run(cluster.clock.nowMs() + ms);
+  await run(2_000);
+  leader.syncMs = 1_500;
+  const first = serverOf(leader).command(PUT);
+  await run(20);
+  leader.syncMs = 60_000;
+  const second = serverOf(leader).command(PUT).catch(toRaftError);
+  await run(10_000);
+
+  expect(await first).toHaveProperty('index');
+  expect(await second).toMatchObject({ message: expect.stringContaining('before the leader stepped down') });
+});
+
+it.each([
+  ['up', 'outcome-unknown'],
+  ['down', 'ok'],
+])(
+  'with a follower %s, a command in a session gets %s, so that it waits only without a successor',
+  async (follower, outcome) => {
+    const timing = { electionTimeoutMsMin: 1_000, electionTimeoutMsMax: 2_000, heartbeatMs: 100 };
+    const { cluster, leader } = await calmCluster(3, { timing });
+    await cluster.clock.run(cluster.clock.nowMs() + 2_000);
+    if (follower === 'down') cluster.kill(cluster.nodes.find((node) => node !== leader) as SimNode);
+    leader.syncMs = 5_000;
+    const result = serverOf(leader)
+      .command(PUT, { place: PLACE })
+      .then(() => 'ok');
+    cluster.clock.after(20, () => {
+      leader.syncMs = 0;
+    });
+
+    expect(await outcomeOf(cluster, result)).toBe(outcome);
+  },
+);
 
 it('a leader whose disk is slow fails no call, and its reads do not wait for that disk', async () => {
   const { leader, run, callUntilStepDown, getOutcomes } = await start();

@@ -129,10 +129,6 @@ export class StatsRecorder {
     return this.#writingSinceMs === null ? 0 : this.#clock.nowMs() - this.#writingSinceMs;
   }
 
-  get lastWriteEndedAtMs(): number {
-    return this.#lastWriteEndedAtMs;
-  }
-
   /** Whether the last write took longer than this, and so did most recent ones. */
   isDiskSlowerThan(limitMs: number): boolean {
     return (
