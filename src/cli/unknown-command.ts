@@ -216,7 +216,7 @@ export function addUsageSuggestions(
 function suggestFirstRun(name: string, tokens: readonly Token[], unexpected: string): readonly string[] {
   if (name === 'node run' && tokens.every(({ flag }) => flag === '--json'))
     return [
-      `Start a single-node cluster: ${suggest('node run', [{ id: 1, 'data-dir': './node1', listen: '127.0.0.1:7600' }])}`,
+      `Start a single-node cluster: ${suggest('node run', [{ id: 1, 'data-dir': 'solo-data', listen: '127.0.0.1:7700' }])}`,
     ];
   const hasCount = tokens.some(({ flag = '' }) => /^(-n|--nodes)/.test(flag));
   if (name !== 'cluster up' || !/^\d+$/.test(unexpected) || hasCount) return [];

@@ -16,7 +16,7 @@ it('refuses "help" as a name in a terminal, unless that path exists', async () =
 });
 
 it.each([
-  ['node run', 2, 'node run --id 1 --data-dir ./node1 --listen 127.0.0.1:7600'],
+  ['node run', 2, 'node run --id 1 --data-dir solo-data --listen 127.0.0.1:7700'],
   ['-d cluster up 5', 2, 'cluster up -n 5 -d'],
   ['cluster up -d 5', 2, 'cluster up -d -n 5'],
   ['config set 1=a:1 b:2', 66, 'config set 1=a:1 b:2 --server a:1,b:2'],
