@@ -45,7 +45,7 @@ const TABLE = {
   damaged: {
     alone: {
       '--': ['exit 65', 'kept'],
-      '--auto-join': [/its data is damaged, and its cluster has no leader/, 'kept'],
+      '--auto-join': [/its data is damaged, and it finds no leader and no other running member/, 'kept'],
       '--auto-join --keep-damaged': ['exit 65', 'kept'],
     },
     withPeers: {
@@ -67,7 +67,7 @@ const TABLE = {
   'damaged, and of another cluster': {
     alone: {
       '--': ['exit 65', 'kept'],
-      '--auto-join': [/its data is damaged, and its cluster has no leader/, 'kept'],
+      '--auto-join': [/its data is damaged, and it finds no leader and no other running member/, 'kept'],
       '--auto-join --keep-damaged': ['exit 65', 'kept'],
     },
     withPeers: {

@@ -60,7 +60,10 @@ export function decideBootstrap(
   const unknown = answers.find((each) => each.type === 'unknown');
   const isBehindJoin = !self.peers.some(({ url }) => url === unknown?.url);
   if (unknown !== undefined)
-    return waitToBootstrap(`${unknown.url}${isBehindJoin ? ' (from --join)' : ''} ${unknown.problem}`);
+    return waitToBootstrap(
+      `${unknown.url}${isBehindJoin ? ' (from --join)' : ''} ${unknown.problem}`,
+      NEW_HOSTS_ADVICE,
+    );
   const digest = digestPeers(self.peers);
   const tokens: string[] = [];
   for (const { id, url } of self.peers) {
@@ -83,8 +86,11 @@ function listsToken(clusterId: string, { id, peers, token }: EmptyNode): boolean
   return digest === digestPeers(peers) && tokens[peers.findIndex((peer) => peer.id === id)] === token;
 }
 
-function waitToBootstrap(obstacle: string): Wait {
-  return { type: 'wait', reason: `it has no data, and needs a leader or all initial members: ${obstacle}` };
+/** A node cannot tell a retired host from one that is down, or has yet to start. */
+const NEW_HOSTS_ADVICE = 'If its cluster now runs on other hosts, add their addresses: --join URL,URL';
+
+function waitToBootstrap(obstacle: string, advice?: string): Wait {
+  return { type: 'wait', reason: `it has no data, and needs a leader or all initial members: ${obstacle}`, advice };
 }
 
 /** The nodes that answered for one cluster. `leader` is one that a majority follows. */
@@ -125,11 +131,16 @@ function waitToJoin({ state }: Volume, obstacle: string, advice?: string): Wait 
   return { type: 'wait', reason: `${VOLUME_CLAUSES[state]}${obstacle}`, advice };
 }
 
-function adviseWithoutLeader({ state }: Volume): string | undefined {
-  // A running node has no leader at every start of the cluster.
-  if (state === 'running') return undefined;
+function waitForLeader(volume: Volume, clusters: readonly SeenCluster[]): Wait {
+  const { id, state } = volume;
   const condition = `${state === 'empty' ? 'its disk is mounted, and ' : ''}the other nodes cannot elect a leader`;
-  return `If ${condition}, stop all nodes, copy their data directories to one host, and run: ${suggest('recover plan', ['DIRS'])}`;
+  const recover = `If ${condition}, stop all nodes, copy their data directories to one host, and run: ${suggest('recover plan', ['DIRS'])}`;
+  // A running node has no leader at every start of the cluster.
+  const advice = state === 'running' ? undefined : recover;
+  const isAlone = clusters.every(({ nodes }) => nodes.every((node) => node.id === id));
+  if (!isAlone) return waitToJoin(volume, 'its cluster has no leader', advice);
+  const obstacle = 'it finds no leader and no other running member';
+  return waitToJoin(volume, obstacle, advice === undefined ? NEW_HOSTS_ADVICE : `${NEW_HOSTS_ADVICE}. ${advice}`);
 }
 
 /**
@@ -143,7 +154,7 @@ export function chooseLeader(
 ): FoundLeader | Wait {
   const leaders = clusters.flatMap(({ leader }) => leader ?? []);
   const leader = leaders.find(({ clusterId }) => clusterId === volume.clusterId) ?? leaders[0];
-  if (leader === undefined) return waitToJoin(volume, 'its cluster has no leader', adviseWithoutLeader(volume));
+  if (leader === undefined) return waitForLeader(volume, clusters);
   if (volume.clusterId !== undefined && volume.clusterId !== leader.clusterId) return waitForOwnCluster(volume, leader);
   const isOnlyChoice = volume.state === 'empty' && leaders.length === 1 && agreesWithPeers(leader, peers);
   if (volume.clusterId === undefined && clusters.length > 1 && !isOnlyChoice)

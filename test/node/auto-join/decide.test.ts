@@ -53,6 +53,12 @@ describe('a node with an unused token', () => {
     expect(decideBootstrap(node('1'), answers)).toMatchObject(waiting(reason));
   });
 
+  it.each(['3', '4'])('says how to name other hosts if the initial ones are silent, as node %s', (id) => {
+    expect(decideBootstrap(node(id), [silent('1'), silent('2'), id === '3' ? empty('3') : silent('3')])).toMatchObject({
+      advice: expect.stringContaining('--join URL,URL'),
+    });
+  });
+
   it('follows a bootstrap that lists its token, even if another member has gone since', () => {
     expect(decideBootstrap(node('2'), [withData('1', clusterId), empty('2'), silent('3')])).toEqual(first);
   });
@@ -123,6 +129,17 @@ describe('a node that cannot bootstrap', () => {
       advice: expect.stringContaining('raft recover plan'),
     });
     expect(decideRejoin(volumeOf(state), statusOf('1', { configuration }))).toEqual(waiting('membership change'));
+  });
+
+  it.each([
+    ['empty', []],
+    ['damaged', []],
+    ['running', [leaderless('c', '2')]],
+  ] as const)('does not blame its cluster if it is %s and no other member answers', (state, clusters) => {
+    expect(chooseLeader(volumeOf(state), clusters, PEERS)).toEqual({
+      ...waiting('no other running member'),
+      advice: expect.stringContaining('--join URL,URL'),
+    });
   });
 
   it.each(['running', 'removed', 'outdated', 'damaged'] as const)(
