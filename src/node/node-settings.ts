@@ -115,7 +115,10 @@ export function resolveAutoJoinSettings(
   // Resolve as for a joining node, which never defaults to a cluster of its own.
   const servers = [...peers.flatMap(({ url }) => url ?? []), ...(flags.join?.servers ?? [])];
   const joinFlags = { ...flags, advertise, peers: undefined, join: { servers, part: 'voter' } } as const;
-  return resolveNodeSettings(joinFlags, savedSettings, dataDir, format);
+  const settings = resolveNodeSettings(joinFlags, savedSettings, dataDir, format);
+  // An interrupted rejoin has moved the log aside, so only its saved addresses may still lead to the cluster.
+  const unfinishedJoinUrls = savedSettings?.join?.servers ?? [];
+  return { ...settings, join: { ...joinFlags.join, servers: [...new Set([...servers, ...unfinishedJoinUrls])] } };
 }
 
 /** Reuses the saved machine only if it is built in: a data directory must never decide which code is loaded. */

@@ -18,7 +18,8 @@ export async function fetchAnswers(
   memberUrls: readonly string[] = [],
 ): Promise<readonly Answer[]> {
   const agents = new HttpAgents({}, credentials);
-  const urls = new Set([...seeds.peers.map(({ url = '' }) => url), ...memberUrls]);
+  const otherUrls = memberUrls.filter((url) => !seeds.services.includes(url));
+  const urls = new Set([...seeds.peers.map(({ url = '' }) => url), ...otherUrls]);
   const answers = await Promise.all([
     ...[...urls].map((url) => fetchAnswer(agents, url)),
     ...seeds.services.map((url) => fetchServiceAnswers(agents, url)),

@@ -126,7 +126,7 @@ export class ClusterJoin {
   }
 
   async #findLeader(): Promise<{ readonly type: 'leader'; readonly status: MembershipView } | Wait> {
-    const { server, seeds, dataDir, identity, credentials } = this.#context;
+    const { server, servers, seeds, dataDir, identity, credentials } = this.#context;
     // A ready node has applied all that the leader has committed, so it need not ask.
     const isReady = await server.ready({ timeoutMs: POLL_MS }).then(
       () => true,
@@ -135,7 +135,7 @@ export class ClusterJoin {
     const own = server.status();
     if (isReady && own.lastApplied >= (this.#addedAt ?? 0)) return { type: 'leader', status: own };
     const volume = { ...identity, id: server.id, dataDir, state: 'running' } as const;
-    if (seeds !== undefined) return await findLeader(volume, seeds, credentials, listUrls(own));
+    if (seeds !== undefined) return await findLeader(volume, seeds, credentials, [...servers, ...listUrls(own)]);
     using client = await this.#connect(own);
     const { url } = await client.leader({ signal: this.#stopController.signal });
     return { type: 'leader', status: await client.status(url) };

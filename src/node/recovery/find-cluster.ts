@@ -1,5 +1,5 @@
-// Finds the cluster that a stopped node may rejoin, from its own, possibly damaged, data. Under `--auto-join` the
-// addresses are given at every start, and `findLeader` chooses among the clusters that answer there.
+// Finds the cluster that a stopped node may rejoin, from its own, possibly damaged, data. Under `--auto-join`,
+// `findLeader` chooses among the clusters that answer at these addresses and at those in the flags.
 
 import type { ClusterEndpoints } from '../../client/admin/cluster-view.ts';
 import { fetchNodeIdentity } from '../../client/node-identity.ts';
@@ -37,6 +37,11 @@ export async function readRecordedPeers(dataDir: string, startup: StartupSetting
     logUrls: listOtherUrls(disk ? await readLastMembers(disk) : [], startup),
     snapshotUrls: listOtherUrls(snapshot ? listAllMembers(snapshot.configuration.configuration) : [], startup),
   };
+}
+
+/** Returns the other members of the latest configurations in the log and in the snapshot. */
+export function listRecordedMemberUrls({ logUrls, snapshotUrls }: RecordedPeers): readonly string[] {
+  return [...new Set([...logUrls, ...snapshotUrls])];
 }
 
 export function listOtherUrls(
@@ -91,9 +96,9 @@ export async function findClusterToRejoin(search: ClusterSearch): Promise<FoundC
  * peers may be down, or may have a new ID after a recovery.
  */
 async function choosePeers({ recorded, servers, credentials }: ClusterSearch): Promise<readonly string[]> {
-  const { clusterId, logUrls, snapshotUrls } = recorded;
+  const { clusterId } = recorded;
   if (clusterId === undefined) return servers;
-  const urls = [...new Set([...servers, ...logUrls, ...snapshotUrls])];
+  const urls = [...new Set([...servers, ...listRecordedMemberUrls(recorded)])];
   const identities = await Promise.all(urls.map((url) => fetchNodeIdentity(url, credentials).catch(() => undefined)));
   const confirmedUrls = urls.filter((_, position) => identities[position]?.clusterId === clusterId);
   return confirmedUrls.length > 0 ? confirmedUrls : servers;

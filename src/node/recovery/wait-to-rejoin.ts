@@ -18,6 +18,7 @@ import {
   type FoundCluster,
   findClusterToRejoin,
   listOtherUrls,
+  listRecordedMemberUrls,
   type RecordedPeers,
   readRecordedPeers,
 } from './find-cluster.ts';
@@ -68,7 +69,9 @@ export async function waitToRejoin(life: Life, cause: RejoinCause): Promise<Star
   for (; !signal.aborted; await sleep(POLL_MS, signal)) {
     await lock.requireHeld();
     try {
-      const plan = await (seeds === undefined ? planFromData(life, recorded) : planFromSeeds(life, seeds, volume));
+      const plan = await (seeds === undefined
+        ? planFromData(life, recorded)
+        : planFromSeeds(life, seeds, volume, recorded));
       if (plan.type === 'wait') {
         waitReason.report(plan.reason, 'info', plan.advice);
         continue;
@@ -121,9 +124,16 @@ async function planFromData({ options, tls }: Life, recorded: RecordedPeers): Pr
   });
 }
 
-async function planFromSeeds({ tls }: Life, seeds: Seeds, volume: Volume): Promise<Plan> {
+async function planFromSeeds(
+  { options, tls }: Life,
+  seeds: Seeds,
+  volume: Volume,
+  recorded: RecordedPeers,
+): Promise<Plan> {
   const credentials = tls?.credentials;
-  const found = await findLeader(volume, seeds, credentials);
+  // The hosts of all seeds may have been replaced.
+  const memberUrls = [...listRecordedMemberUrls(recorded), ...(options.join?.servers ?? [])];
+  const found = await findLeader(volume, seeds, credentials, memberUrls);
   if (found.type === 'wait') return found;
   const decision = decideRejoin(volume, found.status);
   if (decision.type === 'wait') return decision;

@@ -56,6 +56,11 @@ it('an unfinished join may start empty in spite of --established', () => {
   expect(plan({ established: true }, plan({ join }))).toMatchObject({ blankDirectory: 'initialize' });
 });
 
+it('--auto-join keeps the addresses of an interrupted rejoin, which its flags may lack', () => {
+  const resumed = plan({ peers, 'auto-join': true }, plan({ join }));
+  expect(resumed.join?.servers).toEqual([peers[0]?.url, ...join]);
+});
+
 it('--no-deny-file unsets the saved file', () => {
   expect(plan({ 'no-deny-file': true }, { ...plan({}), denyFile: '/denied' }).denyFile).toBeUndefined();
 });
