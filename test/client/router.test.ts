@@ -90,6 +90,25 @@ it.each([
   expect(fetchReport).toHaveBeenCalledTimes(requestCount);
 });
 
+it('learns of new members while its calls succeed, so that it outlives the last of its servers', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const up = ['1', '2', '3'];
+  const { router, common, deadline } = createRouter(up);
+  await router.findWriteServer(deadline);
+  common.members = ['1', '4', '5'].map((id) => ({ id, url: id, part: 'voter' }));
+  const answer = { type: 'answered', status: 200, headers: {}, body: new Uint8Array() } as const;
+  for (let call = 0; call < 10; call++) {
+    router.record('1', answer, new Deadline(5_000, undefined), () => classifyQueryResult('1', answer));
+    await vi.advanceTimersByTimeAsync(1_000);
+  }
+
+  up.splice(0, 3, '4', '5');
+  Object.assign(common, { leaderId: '4', leaderUrl: '4', term: 2 });
+
+  expect(await router.surveyForWriteServer(deadline)).toBe('4');
+});
+
 it('calls that fail with one error each get their own stack', async () => {
   const { router, deadline } = createRouter([]);
   const shared = new RaftError('configuration', 'It is another cluster.');
