@@ -4,6 +4,7 @@ import { systemClock } from '../../src/raft/clock.ts';
 import { type HistoryLimits, KvHistory } from '../../src/raft/kv/kv-history.ts';
 import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
 import { INDEX_ZERO, type LogIndex, logIndex, nodeId } from '../../src/raft/model/brands.ts';
+import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { DEFAULT_TIMING } from '../../src/raft/model/timing.ts';
 import { Watches, type WatchesDeps } from '../../src/raft/runtime/watches.ts';
 import type { StateMachine } from '../../src/raft/state-machine.ts';
@@ -15,6 +16,7 @@ export class WatchedMachine {
     role: 'leader',
     commitIndex: INDEX_ZERO,
     leaderCommit: INDEX_ZERO,
+    configuration: createConfiguration({ voters: [] }),
     pendingPersists: [],
     nowMs: 0,
     options: DEFAULT_TIMING,

@@ -18,7 +18,7 @@ const HEARTBEAT_STEP_MS = 250;
 export interface WatchesDeps {
   readonly machine: StateMachine;
   readonly clock: Clock;
-  readonly core: DiskState & Pick<CoreState, 'commitIndex' | 'leaderCommit'>;
+  readonly core: DiskState & Pick<CoreState, 'commitIndex' | 'leaderCommit' | 'configuration'>;
   readonly applier: Pick<Applier, 'lastApplied' | 'waitUntilApplied'>;
   getLeader(): LeaderHint | undefined;
   /** Returns a log index at or above that of every command acknowledged before the call (dissertation 6.4). */
@@ -134,9 +134,11 @@ class OpenWatch implements Watch {
   #resolveWait: () => void = () => {};
   /** The committed entries that this node lacked when it last gained on the leader. */
   #gap = { through: 0, size: 0, sinceMs: 0 };
+  #seenConfiguration: CoreState['configuration'];
 
   constructor(deps: WatchesDeps, subscription: Subscription) {
     this.#deps = deps;
+    this.#seenConfiguration = deps.core.configuration;
     this.#subscription = subscription;
     this.#nextIndex = subscription.from;
     this.#stopListening = subscription.history.listenForChanges?.(subscription.selector, (index) => {
@@ -149,7 +151,7 @@ class OpenWatch implements Watch {
 
   /** Waits for changes, or returns an empty heartbeat update. The first call does not wait. Undefined once closed. */
   async next(): Promise<WatchNews | undefined> {
-    const { clock } = this.#deps;
+    const { clock, core } = this.#deps;
     const isFirstCall = this.#phase === 'new';
     if (isFirstCall) this.#phase = 'open';
     const latestMs = clock.nowMs() + (isFirstCall ? 0 : WATCH_HEARTBEAT_MS);
@@ -158,6 +160,11 @@ class OpenWatch implements Watch {
       if (this.#phase === 'stopped') throw createStoppingError();
       if (this.#phase === 'closed') return undefined;
       this.#skipOtherEntries();
+      // Clients learn the members from heartbeats, which a busy watch would otherwise never send.
+      if (core.configuration !== this.#seenConfiguration) {
+        this.#seenConfiguration = core.configuration;
+        return this.#buildUpdate([]);
+      }
       const changes = this.#hasUnread
         ? await this.#subscription.readQueue.run(() => this.#readPage(), {}, countPageBytes)
         : [];

@@ -4,6 +4,7 @@ import { KvHistory } from '../../../src/raft/kv/kv-history.ts';
 import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { EchoMachine } from '../../../src/raft/machine/echo-machine.ts';
 import { INDEX_ZERO, logIndex } from '../../../src/raft/model/brands.ts';
+import { createConfiguration } from '../../../src/raft/model/configuration.ts';
 import type { Watch } from '../../../src/raft/service.ts';
 import type { ChangeSelector } from '../../../src/raft/state-machine.ts';
 import { WatchedMachine } from '../../support/watched-machine.ts';
@@ -46,6 +47,17 @@ describe('a watch of a server', () => {
     const heartbeat = watch.next();
     server.apply('put b 2');
     expect(await heartbeat).toEqual({ changes: [], index: 2, leader: undefined });
+  });
+
+  it('sends one heartbeat after a change of members, although it has changes to send', async () => {
+    const server = new WatchedMachine();
+    const watch = await server.watches.open(EVERYTHING, {});
+    server.apply('put a 1');
+    await watch.next();
+    server.core.configuration = createConfiguration({ voters: [] });
+    server.apply('put a 2');
+    expect(await watch.next()).toMatchObject({ changes: [], index: 1 });
+    expect(await watch.next()).toMatchObject({ changes: [{ index: 2 }] });
   });
 
   it('begins after what was acknowledged where no index is given', async () => {
