@@ -9,7 +9,8 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { encodeFrames } from '../../logfmt/frame.ts';
 import { ExpectedCluster, HttpAgents } from '../../net/http/agents.ts';
-import type { Entry } from '../../raft/model/entry.ts';
+import { listAllMembers } from '../../raft/model/configuration.ts';
+import { decodeConfigurationEntry, type Entry } from '../../raft/model/entry.ts';
 import type { TargetCluster } from '../target-cluster.ts';
 import { createDivergedHistoryError } from './identity.ts';
 import { sliceFromLastTimestamp } from './resume-point.ts';
@@ -67,6 +68,7 @@ export class BackupSource {
       const result = await this.#tryEachNode(from, requirements);
       if (!Array.isArray(result)) {
         this.#compactedSinceMs = undefined;
+        this.#addNewMembers(result.entries);
         return result;
       }
       const failure = pickFailureToReport(result);
@@ -115,6 +117,14 @@ export class BackupSource {
     );
     const times = pages.flatMap((page) => page?.serverTimeMs ?? []);
     return times.length === 0 ? Number.NaN : Math.min(...times);
+  }
+
+  /** All known nodes may be replaced before the next `refreshMembers`, which could then ask nobody. */
+  #addNewMembers(entries: readonly Entry[]): void {
+    const configuration = entries.flatMap(({ command }) => decodeConfigurationEntry(command) ?? []).at(-1);
+    if (configuration === undefined) return;
+    const urls = listAllMembers(configuration).flatMap(({ url }) => url ?? []);
+    this.#servers = [...new Set([...this.#servers, ...urls])];
   }
 
   /** Returns the first usable page, or the failure of each node. A node that fails moves to the end of the list. */
