@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { writeSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { createSafeLogger, type Logger } from '../../lib/logger.ts';
 import { createLineLogger } from '../../lib/sys/line-logger.ts';
@@ -16,12 +16,7 @@ import { rotateOutputIfFull } from '../../operate/local/output.ts';
 import { LostDirectoryError } from '../../raft/storage/identity.ts';
 import { loadOptionalMachine } from '../flags/machine-flag.ts';
 import { planNodeRun, type RunFlags, toNodeFlags } from './run-plan.ts';
-import {
-  OTHER_FLAGS_REASON,
-  suggestJoinWithSettings,
-  suggestRejoinCommand,
-  suggestReplacement,
-} from './suggest-start.ts';
+import { OTHER_FLAGS_REASON, suggestJoinWithSettings, suggestReplacement } from './suggest-start.ts';
 import { checkTlsMismatch } from './tls-mismatch.ts';
 
 const STDOUT_FD = 1;
@@ -88,7 +83,7 @@ export async function runForegroundNode(flags: RunFlags, host: Host): Promise<vo
     throw new RaftError(stopError.code, stopError.message, { suggestions: suggestReplacement(options, flags) });
   if (stopError !== null && stopError.code !== 'removed') throw stopError;
   // The node was removed from the cluster, which is not a failure.
-  if (stopError !== null) await logRemoval(options, stopError);
+  if (stopError !== null) await logRemoval(options, stopError, isLocal);
   logger.info(`${settings.name} has stopped`);
 }
 
@@ -117,10 +112,22 @@ async function requireNodeFiles(dataDir: string, flags: RunFlags): Promise<void>
   });
 }
 
-async function logRemoval({ id, dataDir, join, logger }: NodeOptions, removal: RaftError): Promise<void> {
-  const hasOtherPeers = (await readInitialPeers(dataDir)).some((peer) => peer.id !== id);
+async function logRemoval(options: NodeOptions, removal: RaftError, isLocal: boolean): Promise<void> {
+  const { name, dataDir, logger } = options;
+  // Only in a local cluster can `raft config add` start the node, which then keeps its data.
+  const command = isLocal ? suggest('config add', [name, { dir: dirname(dataDir) }]) : await suggestRejoin(options);
   logger.info(removal.message);
-  logger.info(`${READD_ADVICE} ${suggestRejoinCommand(dataDir, hasOtherPeers, join?.servers)}`);
+  logger.info(`${READD_ADVICE} ${command}`);
+}
+
+/** `raft node rejoin` needs `--server` unless the directory has initial members. The hosts in `--join` may be gone. */
+async function suggestRejoin(options: NodeOptions): Promise<string> {
+  const { listRecordedMemberUrls, readRecordedPeers } = await import('../../node/recovery/find-cluster.ts');
+  const recorded = await readRecordedPeers(options.dataDir, options);
+  const servers = listRecordedMemberUrls(recorded).join(',') || 'URL-OF-A-MEMBER';
+  return suggest('node rejoin', [
+    { 'data-dir': options.dataDir, server: recorded.initialUrls.length === 0 && servers },
+  ]);
 }
 
 /** Reads the cluster's initial members from the data directory. Empty for a node that joined a running cluster. */

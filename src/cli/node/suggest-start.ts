@@ -94,15 +94,6 @@ export function suggestJoinCommand(server = 'URL-OF-A-MEMBER', dataDir = 'DIR', 
   );
 }
 
-/** Returns the command that adds a removed node again, with `--server` if the data directory lists no peers. */
-export function suggestRejoinCommand(
-  dataDir: string,
-  hasKnownPeers: boolean,
-  servers: readonly string[] = ['URL-OF-A-MEMBER'],
-): string {
-  return suggest('node rejoin', [{ 'data-dir': dataDir, server: !hasKnownPeers && servers.join(',') }]);
-}
-
 /** Returns the commands that create the missing certificates of nodes with https addresses. */
 export function suggestCertificateCommands(nodes: readonly UnstartedNode[]): readonly string[] {
   const nodesWithoutCertificate = nodes.filter(
