@@ -6,7 +6,13 @@ import type { Pods } from '../advice/pod-wording.ts';
 import type { Condition, Situation } from '../advice/situation.ts';
 import type { PlannedStep } from '../advice/steps.ts';
 import { type Finding, PLANNED_STEPS } from './finding.ts';
-import { findForeignReport, hasKnownLeader, type Observation, type ObservedNode } from './observation.ts';
+import {
+  findForeignReport,
+  hasKnownLeader,
+  isRemovedInLogs,
+  type Observation,
+  type ObservedNode,
+} from './observation.ts';
 import type { ProblemCode } from './overview.ts';
 import { findLargestVoterGroup, hasLostData, isMajority } from './voter-groups.ts';
 
@@ -50,7 +56,9 @@ export function findPods({ nodes, leader, membershipSource }: Observation, isDat
 }
 
 function buildSituation(observation: Observation, findings: readonly Finding[], isLocal: boolean): Situation {
-  const { nodes, leader, unresponsiveLeader, membershipSource, unfinished, predecessor } = observation;
+  const { leader, unresponsiveLeader, membershipSource, unfinished, predecessor } = observation;
+  // Without a list of members, the planner counts every node as a voter.
+  const nodes = observation.nodes.filter((node) => !isRemovedInLogs(node, observation));
   const listNodesWith = (...codes: readonly ProblemCode[]) =>
     findings.flatMap((finding) => (codes.includes(finding.code) ? finding.nodes : []));
   const members = membershipSource?.members;

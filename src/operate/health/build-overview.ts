@@ -7,7 +7,14 @@ import { countToleratedFailures } from './fault-tolerance.ts';
 import { findAdvertisedUrl } from './indirect-nodes.ts';
 import { listLeaderships } from './leaderships.ts';
 import { listCutLinks } from './links.ts';
-import { findForeignReport, hasProbeFailure, isRunning, type Observation, type ObservedNode } from './observation.ts';
+import {
+  findForeignReport,
+  hasProbeFailure,
+  isRemovedInLogs,
+  isRunning,
+  type Observation,
+  type ObservedNode,
+} from './observation.ts';
 import type { ClusterOverview, NodeOverview } from './overview.ts';
 import { countFrequentElections, listUnreachableMajority } from './rules/availability-rules.ts';
 import { markLostLogsAsDown } from './rules/data-integrity-rules.ts';
@@ -73,14 +80,14 @@ function classifyWrites(observation: Observation): ClusterOverview['writes'] {
   return isUnknown ? 'unknown' : 'refused';
 }
 
-function buildNodeOverview(
-  node: ObservedNode,
-  { atMs, leader, membershipSource, nodes }: Observation,
-  { isLocal }: Surroundings,
-): NodeOverview {
+function buildNodeOverview(node: ObservedNode, observation: Observation, { isLocal }: Surroundings): NodeOverview {
+  const { atMs, leader, membershipSource, nodes } = observation;
   const { id, name, url, state, report, probeFailure, answeredAtMs = null } = node;
   const member = membershipSource?.members.find((each) => each.id === id);
   const hasNoConfiguration = report?.status.members.length === 0 || probeFailure?.directory?.type === 'new';
+  // A non-member was removed, unless it has never had a configuration.
+  const isUnlisted = id !== null && membershipSource !== null && !hasNoConfiguration;
+  const part = member?.part ?? (isUnlisted || isRemovedInLogs(node, observation) ? 'removed' : null);
   const peer = leader?.stats.peers.find((each) => each.id === id);
   const isLeader = leader !== null && leader.status.id === id;
   // A match index of 0 means that the leader has not reached the node yet.
@@ -118,8 +125,7 @@ function buildNodeOverview(
     ...(pastContacts.length === 0 ? {} : { pastContacts }),
     version: report?.status.version ?? null,
     role: report?.status.role ?? null,
-    // `part` is the membership status. A non-member was removed, unless it has never had a configuration.
-    part: id === null || membershipSource === null ? null : (member?.part ?? (hasNoConfiguration ? null : 'removed')),
+    part,
     term: report?.status.term ?? null,
     lastIndex: report?.status.lastIndex ?? null,
     commitIndex: report?.status.commitIndex ?? null,

@@ -125,6 +125,8 @@ export interface Observation {
   readonly unresponsiveLeader: ObservedNode | null;
   /** The status from which the membership is taken: the leader's, or else the one with the newest configuration. */
   readonly membershipSource: NodeStatus | null;
+  /** The local nodes that the logs show to be removed. Read only if there is no `membershipSource`. */
+  readonly removedIds?: readonly string[] | undefined;
   readonly peerProbes: readonly PeerProbe[];
   /** Whether `raft cluster partition` has blocked links in this cluster. */
   readonly isCutByUser: boolean;
@@ -153,6 +155,11 @@ export function listMemberNodes({ nodes, membershipSource }: Observation): reado
   return nodes.filter((node) => membershipSource?.members.some(({ id }) => id === node.id));
 }
 
+/** Whether the logs show that a node was removed, while no member answers. */
+export function isRemovedInLogs({ id }: ObservedNode, { membershipSource, removedIds = [] }: Observation): boolean {
+  return membershipSource === null && id !== null && removedIds.includes(id);
+}
+
 /** A second process that runs with the id of `node`, at another address. */
 export interface DuplicateProcess {
   readonly node: ObservedNode;
@@ -161,7 +168,10 @@ export interface DuplicateProcess {
 
 export interface ObservationContext
   extends Partial<
-    Pick<Observation, 'peerProbes' | 'isCutByUser' | 'userCuts' | 'lastErrors' | 'requestedStops' | 'unfinished'>
+    Pick<
+      Observation,
+      'peerProbes' | 'isCutByUser' | 'userCuts' | 'lastErrors' | 'requestedStops' | 'unfinished' | 'removedIds'
+    >
   > {
   /** The nodes in the local cluster's directory. They supply the id and name for an address that does not respond. */
   readonly knownNodes: readonly KnownNode[];
@@ -238,6 +248,7 @@ export function buildObservation(
     unresponsiveLeader: leader === undefined ? (silentLeader ?? null) : null,
     leader: reports.find(({ status }) => status === leader) ?? null,
     membershipSource,
+    removedIds: context.removedIds,
     peerProbes,
     isCutByUser,
     userCuts,

@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
-import { findLeaderWithQuorum } from '../../client/protocol/leadership.ts';
+import { findLeaderWithQuorum, findNewestConfigStatus } from '../../client/protocol/leadership.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
+import { readRemovedNodeIds } from './current-members.ts';
 import { omitDefaultDir } from './names.ts';
 import { findNodeProcess, type NodeState } from './node-process.ts';
 
@@ -30,7 +31,7 @@ export interface LocalClusterStatus {
   readonly nodes: readonly ClusterNodeRow[];
 }
 
-/** Reads the process state of `nodes`. Queries the running nodes to learn whether the stopped ones were removed. */
+/** Reads the process state of `nodes`, and whether the stopped ones were removed. */
 export async function readLocalClusterStatus(
   cluster: Cluster,
   nodes: readonly ClusterNode[],
@@ -61,15 +62,17 @@ async function readNodeRow(node: ClusterNode): Promise<Omit<ClusterNodeRow, 'rem
   return { id, name, url, pid, state: nodeProcess.state, dataDir, log: join(dataDir, 'log'), output: outputPath };
 }
 
-/** Returns the stopped nodes' ids that are not in the leader's configuration; none if there is no leader. */
+/** Returns the stopped nodes' ids that are not in the leader's configuration or, without a leader, in the logs. */
 async function findRemovedNodeIds(stopped: readonly ClusterNode[], cluster: Cluster): Promise<readonly string[]> {
   const processes = await Promise.all(cluster.nodes.map((node) => findNodeProcess(node)));
   const urls = processes.flatMap((nodeProcess) => (nodeProcess.state === 'running' ? nodeProcess.url : []));
-  const leader = findLeaderWithQuorum(
-    (await fetchNodeStatuses(urls, cluster)).filter((status) => status !== undefined),
-  );
-  if (leader === undefined) return [];
-  return stopped.filter((node) => isRemovedNode(node, leader)).map(({ id }) => id);
+  const statuses = (await fetchNodeStatuses(urls, cluster)).filter((status) => status !== undefined);
+  const leader = findLeaderWithQuorum(statuses);
+  const newest = leader ?? findNewestConfigStatus(statuses);
+  const unlistedIds = stopped.filter((node) => newest === undefined || isRemovedNode(node, newest)).map(({ id }) => id);
+  // Reading the logs is slow, so an election alone must not cause it.
+  if (leader !== undefined || unlistedIds.length === 0) return unlistedIds;
+  return (await readRemovedNodeIds(cluster)).filter((id) => unlistedIds.includes(id));
 }
 
 /** A node that has never had data (is not `established`) is still being added, and was not removed. */

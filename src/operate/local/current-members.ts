@@ -1,8 +1,9 @@
-// Finds the members of a local cluster before it is started. `cluster.json` also lists the nodes that
+// Finds the members of a local cluster that may have no leader. `cluster.json` also lists the nodes that
 // `raft config` has removed, and a node's own log may lack its removal or its return.
 
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { findLeaderWithQuorum } from '../../client/protocol/leadership.ts';
+import { getVoterGroups, hasMajorities } from '../../raft/model/configuration.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { hasExitedAfterRemoval } from './stop-record.ts';
 
@@ -23,11 +24,33 @@ export async function listNodesToStart({ nodes }: Cluster): Promise<readonly Clu
   return nodes.filter((node) => others.includes(node) || membership.members.some(({ id }) => id === node.id));
 }
 
+/**
+ * Returns the ids of the nodes that the logs show to be removed. The newest log alone is no proof, because its
+ * configuration may be uncommitted: the logs of a majority of its voters must leave the node out too.
+ */
+export async function readRemovedNodeIds({ nodes }: Cluster): Promise<readonly string[]> {
+  const membership = await readNewestMembership(nodes);
+  if (membership?.configuration === undefined) return [];
+  const { members, configuration, memberIdsByNode } = membership;
+  const isConfirmed = (id: string) =>
+    hasMajorities(getVoterGroups(configuration), (voter) => memberIdsByNode.get(voter)?.includes(id) === false);
+  const outsiders = nodes.filter(({ id, established }) => established && members.every((member) => member.id !== id));
+  return outsiders.map(({ id }) => id).filter(isConfirmed);
+}
+
 async function readNewestMembership(nodes: readonly ClusterNode[]) {
   const { listKnownMembers, readSurvivor } = await import('../recovery/read-survivor.ts');
   // If a directory cannot be read, its node says why when it starts.
   const logs = await Promise.all(nodes.map(({ name, dataDir }) => readSurvivor(name, dataDir).catch(() => [])));
   const intact = logs.flat().filter(({ damage }) => damage === undefined);
   const [newest] = intact.toSorted((a, b) => Number(b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex));
-  return newest && { members: listKnownMembers(newest), areAllLogsIntact: intact.length === nodes.length };
+  if (newest === undefined) return undefined;
+  return {
+    members: listKnownMembers(newest),
+    configuration: newest.configuration,
+    memberIdsByNode: new Map<string, readonly string[]>(
+      intact.map((log) => [log.identity.id, listKnownMembers(log).map(({ id }) => id)]),
+    ),
+    areAllLogsIntact: intact.length === nodes.length,
+  };
 }

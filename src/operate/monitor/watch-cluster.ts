@@ -26,6 +26,7 @@ import { ProblemDebouncer } from '../health/problem-debouncer.ts';
 import { listRestartingNodes } from '../health/rules/restart-rules.ts';
 import { peekCluster } from '../local/cluster-file.ts';
 import type { Cluster, ClusterNode } from '../local/cluster-format.ts';
+import { readRemovedNodeIds } from '../local/current-members.ts';
 import { examineDirectory } from '../local/examine-directory.ts';
 import { readLinkFaults } from '../local/link-faults.ts';
 import { TLS_DIR } from '../local/names.ts';
@@ -122,6 +123,8 @@ class NativeClusterPoller implements ClusterPoller {
   /** The nodes seen so far, so that they keep their names when they are down. Keyed by id, or by a second address. */
   readonly #knownNodes = new Map<string, KnownNode>();
   #lastClusterId: string | undefined;
+  /** Read once per outage: the logs are long, and do not change while no member runs. */
+  #removedIds: readonly string[] | undefined;
 
   constructor(options: TargetCluster) {
     this.#options = options;
@@ -157,7 +160,12 @@ class NativeClusterPoller implements ClusterPoller {
     const restartCauses = await this.#readRestartCauses(observation);
     for (const { id, name } of listStatuses(peerProbes))
       if (!this.#knownNodes.has(id)) this.#knownNodes.set(id, { id, name: name || null, url: '' });
-    const fullContext = { ...context, peerProbes, ...restartCauses };
+    const fullContext = {
+      ...context,
+      peerProbes,
+      ...restartCauses,
+      removedIds: await this.#readRemovedIds(observation),
+    };
     return { results, context: fullContext, observation: buildObservation(results, fullContext, observation.atMs) };
   }
 
@@ -286,6 +294,13 @@ class NativeClusterPoller implements ClusterPoller {
     this.#peerProbes.retainOnly(requests.map(({ key }) => key));
     await this.#peerProbes.poll(requests, { waitMs, freshSinceMs: this.#pollStartedAtMs });
     return this.#peerProbes.listLastResponses().filter((probe) => probe !== undefined);
+  }
+
+  async #readRemovedIds({ membershipSource }: Observation): Promise<readonly string[] | undefined> {
+    const { localCluster } = this.#options;
+    if (membershipSource !== null || localCluster === undefined) this.#removedIds = undefined;
+    else this.#removedIds ??= await readRemovedNodeIds((await peekCluster(localCluster.dir)) ?? localCluster);
+    return this.#removedIds;
   }
 
   /** Reads from the output of each local node that restarts repeatedly why it stopped. */

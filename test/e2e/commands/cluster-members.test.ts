@@ -36,6 +36,8 @@ it('nodes that were removed while they were down are shown as removed, and stop 
   const alone = await statesOf(cluster);
   await cluster.kill('node1');
   const none = await statesOf(cluster);
+  const statusWhileDown = await cluster.run('status');
+  const startWhileDown = await cluster.run('cluster', 'start', 'node3');
   const up = await cluster.run('cluster', 'up', '--detach');
   await eventually('they have stopped', async () => (await cluster.pids()).length === 2);
   const status = await cluster.run('status');
@@ -56,9 +58,12 @@ it('nodes that were removed while they were down are shown as removed, and stop 
     code: 69,
     stderr: expect.stringMatching(/^Error: node3 is not running\.\n/),
   });
-  // Only a leader knows who was removed.
-  expect(alone.slice(0, 3)).toEqual(['node1 running', 'node2 stopped', 'node3 stopped']);
-  expect(none).toEqual(['node1 stopped', 'node2 stopped', 'node3 stopped', 'reader stopped']);
+  expect(alone).toEqual(['node1 running', 'node2 stopped', 'node3 removed', 'reader removed']);
+  expect(none).toEqual(['node1 stopped', 'node2 stopped', 'node3 removed', 'reader removed']);
+  expect(statusWhileDown.stdout).toMatch(/^node3 +removed /m);
+  expect(statusWhileDown.stdout.replace(/^(node3|reader) .*/gm, '')).not.toMatch(/node3|reader/);
+  expect(startWhileDown).toMatchObject({ code: 78, stderr: named.stderr });
+  expect(await cluster.output('reader')).toContain(`To add it again: raft config add reader --dir ${cluster.dir}\n`);
   expect(up).toMatchObject({ code: 0, stdout: expect.stringMatching(/^node3 +removed /m) });
   expect(status.stdout).toMatch(/^node3 +removed +removed /m);
   expect((await cluster.read()).nodes.map(({ name }) => name)).toEqual(['node1', 'node2', 'reader']);

@@ -10,6 +10,7 @@ import {
 } from '../../../src/cli/backup/recovery.ts';
 import { requireClusterFiles } from '../../../src/operate/local/cluster-file.ts';
 import { type Cluster, encodeClusterFile, getNodePaths } from '../../../src/operate/local/cluster-format.ts';
+import { readRemovedNodeIds } from '../../../src/operate/local/current-members.ts';
 import { describeDataLoss } from '../../../src/operate/recovery/data-loss.ts';
 import { buildExamination } from '../../../src/operate/recovery/examination.ts';
 import { readSurvivor } from '../../../src/operate/recovery/read-survivor.ts';
@@ -38,6 +39,23 @@ async function createLocalCluster(...logs: readonly Log[]): Promise<Cluster> {
 
 const OLD: Log = [[1, 1], 2];
 const NEW: Log = [[1, 1, [1, 'write'], 1], 4];
+
+describe('the removed nodes of a stopped cluster', () => {
+  const withVoters = (...ids: readonly string[]) =>
+    createConfiguration({ voters: ids.map((id) => ({ id: nodeId(id), url: `http://${id}`, incarnation: null })) });
+  const three = withVoters('1', '2', '3');
+  const SHRUNK: Log = [[1, 1, [1, three]], 2];
+  const GROWN: Log = [[1, 1, [1, three], [1, withVoters('1', '2', '3', '4')]], 3];
+
+  it.for<readonly [string, readonly Log[], readonly string[]]>([
+    ['a majority has the removal', [SHRUNK, SHRUNK, OLD, OLD, OLD], ['4', '5']],
+    ['the removal may be uncommitted', [SHRUNK, OLD, OLD, OLD, OLD], []],
+    ['the other logs are gone', [SHRUNK], []],
+    ['one is being added again', [GROWN, SHRUNK, SHRUNK, OLD, OLD], ['5']],
+  ])('are read from the logs if %s', async ([, logs, ids]) => {
+    expect(await readRemovedNodeIds(await createLocalCluster(...logs))).toEqual(ids);
+  });
+});
 
 describe('a node that is not named', () => {
   const findLoss = async (dir: string, name = 'node1') => describeDataLoss((await loadRecoveryPlan([name], dir)).plan);

@@ -24,6 +24,7 @@ import {
   getElectionTimeoutMs,
   hasKnownLeader,
   hasProbeFailure,
+  isRemovedInLogs,
   isRunning,
   listMemberNodes,
   NO_RESPONSE_FAILURES,
@@ -74,7 +75,8 @@ export function findIncompatibleNodes({ nodes }: Observation): readonly Finding[
 
 /** Reports that too few voters are running and connected to form a quorum. */
 export function findLostQuorum(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
-  const { membershipSource, nodes, isCutByUser } = observation;
+  const { membershipSource, isCutByUser } = observation;
+  const nodes = observation.nodes.filter((node) => !isRemovedInLogs(node, observation));
   if (hasKnownLeader(observation) || nodes.some(({ state }) => state === 'incompatible')) return [];
   const nodesWithoutReport = nodes.filter(({ report }) => report === null);
   // No member responded, so the set of voters is unknown.
