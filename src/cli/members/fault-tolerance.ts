@@ -45,11 +45,16 @@ export function suggestUndo({ view, members }: Change, localNodes: readonly Know
   const before = view.leader?.members ?? [];
   const findLocalName = ({ id, url }: Pick<MemberStatus, 'id' | 'url'>) =>
     localNodes.find((node) => node.id === id && node.url === url)?.name;
-  const toArguments = (list: readonly MemberStatus[]) =>
+  const toArguments = (list: readonly Pick<MemberStatus, 'id' | 'url'>[]) =>
     list.map((member) => findLocalName(member) ?? `${member.id}=${member.url}`).sort(compareNaturally);
   const learner = toArguments(before.filter(({ part }) => part === 'learner'));
   const restore = suggest('config set', [...toArguments(listVoters(view)), { learner }]);
-  const exited = selectChanges(listChanges(view, members), 'removed').filter((member) => !findLocalName(member));
+  const changes = listChanges(view, members);
+  const removed = selectChanges(changes, 'removed');
+  const exited = removed.filter((member) => !findLocalName(member));
+  // `raft status` and a removed node's own output name this way back too.
+  if (exited.length === 0 && changes.every(({ type, role }) => type === 'removed' && role === 'voter'))
+    return `To undo this: ${suggest('config add', toArguments(removed))}`;
   if (exited.length === 0) return `To undo this: ${restore}`;
   const pods = exited.flatMap(({ url }) => detectPod(url) ?? []);
   const runner = detectPod(members.voters[0]?.url);
