@@ -165,7 +165,10 @@ describe('the members of a cluster', () => {
     process.kill(pid, 'SIGCONT');
 
     expect(other.status).toBe(409);
-    expect((await other.json()).error.pending.voters).toContainEqual({ id, url: (await cluster.node('reader')).url });
+    expect(JSON.parse(await other.text()).error.pending.voters).toContainEqual({
+      id,
+      url: (await cluster.node('reader')).url,
+    });
     expect(configuration).toMatchObject({ phase: 'catching-up', waitsFor: [id] });
     expect(ended).toMatchObject({
       code: 130,
@@ -199,7 +202,7 @@ describe('raft config set', () => {
     expect((await set(url)).stdout).toContain(`\nMoved ${follower} from ${moved} to ${url}.\n`);
 
     expect(await cluster.output(leader)).toContain(`; moving ${id} (${follower}) to ${moved}: ok\n`);
-    const { stats } = await (await fetch(`${(await cluster.node(leader)).url}/raft/stats`)).json();
+    const { stats } = JSON.parse(await (await fetch(`${(await cluster.node(leader)).url}/raft/stats`)).text());
     expect(stats.events).toContainEqual(expect.objectContaining({ index, moved: [{ id, url: moved }] }));
     expect((await cluster.run('log', 'inspect', leader)).stdout).toContain(`move ${follower} to ${moved};`);
   });
