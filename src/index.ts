@@ -120,6 +120,7 @@ export type {
   History,
   Latencies,
   Latency,
+  LeaderGap,
   LinkStats,
   LogConflictStats,
   MemberIds,

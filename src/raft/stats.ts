@@ -58,7 +58,22 @@ export interface ServiceStats {
   /** The step-downs in `events` that happened during a leadership transfer. An older node may omit it. */
   readonly transfers?: readonly TransferAttempt[];
   /** The elections in `events` that this node won, with the votes that it had counted. An older node may omit it. */
-  readonly electionsWon?: readonly { readonly term: Term; readonly votes: readonly NodeId[] }[];
+  readonly electionsWon?: readonly {
+    readonly term: Term;
+    readonly votes: readonly NodeId[];
+    readonly gap?: LeaderGap;
+  }[];
+}
+
+/**
+ * The time without a leader before an election, from the last contact of the winner's voters with the old leader to
+ * the winner's first commit. It is missing before that commit, in a new cluster, and in earlier releases.
+ */
+export interface LeaderGap {
+  /** Null if the voters cannot tell when it began, as after they have all restarted. */
+  readonly lengthMs: number | null;
+  /** When it ended, on the winner's wall clock. */
+  readonly toMs: number;
 }
 
 export interface Totals {

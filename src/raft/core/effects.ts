@@ -151,8 +151,11 @@ export type StepEvent =
   | { readonly type: 'conflict'; readonly conflict: LogConflict }
   | { readonly type: 'sickLeaderStays'; readonly reason: string; readonly obstacle: string };
 
-/** A `role` event has `sickness` if a leader has handed over of its own accord. */
-export type LoggedEvent = CoreEvent & { readonly sickness?: LeaderSickness };
+/** A `role` event has `sickness` if a leader has handed over of its own accord, and `leaderGapMs` for a new leader. */
+export type LoggedEvent = CoreEvent & {
+  readonly sickness?: LeaderSickness;
+  readonly leaderGapMs?: number | null | undefined;
+};
 
 /** How a leader holds the cluster back although its heartbeats arrive. */
 export type LeaderSickness = 'disk-stalled' | 'disk-slow' | 'entries-lost';

@@ -6,6 +6,7 @@ import { listAllMembers } from '../model/configuration.ts';
 import { hasCompleteData, mustAbstain } from './abstention.ts';
 import { findSelfRemovalIndex, getLatestConfiguration, isConfigurationCommitted } from './configuration-log.ts';
 import { type Draft, reply } from './draft.ts';
+import { reportLeaderContact } from './leader-gap.ts';
 import { getLastTerm } from './log.ts';
 import type { PreVote, PreVoteResponse, RequestVote, RequestVoteResponse, TimeoutNow } from './messages.ts';
 import { hasRecentContact } from './peers.ts';
@@ -77,7 +78,9 @@ export function receiveRequestVote(draft: Draft, from: NodeId, requestId: number
     // Only a granted vote resets the election timer.
     resetElectionTimer(state);
   }
-  reply(draft, from, requestId, { type: 'requestVoteResponse', term: state.currentTerm, voteGranted });
+  const leaderContact = voteGranted ? reportLeaderContact(state, request) : undefined;
+  const response = { type: 'requestVoteResponse', term: state.currentTerm, voteGranted } as const;
+  reply(draft, from, requestId, { ...response, ...(leaderContact && { leaderContact }) });
 }
 
 /**
@@ -158,6 +161,8 @@ export function receiveVoteResponse(
   if (state.ballot?.requests.get(requestId) !== from || response.type !== expectedType) return;
   state.ballot.requests.delete(requestId);
   if (response.voteGranted) state.ballot.granted.add(from);
+  if (response.type === 'requestVoteResponse' && response.leaderContact !== undefined)
+    state.ballot.leaderContacts.set(from, { ...response.leaderContact, reportedAtMs: state.nowMs });
   countVotes(draft);
 }
 

@@ -5,6 +5,7 @@ import { decodeLevelEntry, type Entry, findUnknownKind } from '../model/entry.ts
 import { adoptLeaderCommit } from './commit.ts';
 import { isWaitingForDisk } from './disk-timing.ts';
 import { appendEntries, type Draft, reply, truncateLog } from './draft.ts';
+import { recordLeaderContact } from './leader-gap.ts';
 import { getFirstIndexOfTermAt, getTermAt } from './log.ts';
 import { findCommittedConflict } from './log-conflict.ts';
 import type { AppendEntries, AppendEntriesResponse, Conflict, InstallSnapshot } from './messages.ts';
@@ -71,6 +72,7 @@ function acceptLeader(draft: Draft, { term, leaderId }: AppendEntries | InstallS
   becomeFollower(draft, term, leaderId, term > state.currentTerm ? 'newer-term' : 'leader-found');
   resetElectionTimer(state);
   state.leaderContactMs = state.nowMs;
+  recordLeaderContact(state, state.nowMs);
   // There is a leader, so forget any earlier sign that this node was removed or is blocking an election.
   state.leaderlessSinceMs = state.nowMs;
   state.removalReportedMs = null;

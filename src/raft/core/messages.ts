@@ -21,6 +21,15 @@ export interface RequestVoteResponse {
   readonly type: 'requestVoteResponse';
   readonly term: Term;
   readonly voteGranted: boolean;
+  readonly leaderContact?: LeaderContact;
+}
+
+/** What a voter knows of the time without a leader (leader-gap.ts). */
+export interface LeaderContact {
+  /** The time since it last heard from a leader; null if it has not since it started. */
+  readonly agoMs: number | null;
+  /** Whether its log ends with the same entry as the candidate's. */
+  readonly hasSameLog: boolean;
 }
 
 /** PreVote (dissertation 9.6): asks whether the receiver would vote in `nextTerm`, without changing any term. */

@@ -5,6 +5,7 @@ import { encodePayload } from '../model/entry.ts';
 import { advanceCommitIndex } from './commit.ts';
 import { appendEntries, type Draft, getNextPersistSequence } from './draft.ts';
 import type { LeaderSickness, Role } from './effects.ts';
+import { measureLeaderGapMs, recordQuorumContact } from './leader-gap.ts';
 import { abandonMembershipChange, abandonProposals, rejectReads } from './outcomes.ts';
 import { resetPeers } from './peers.ts';
 import { replicateToAll } from './replication.ts';
@@ -27,6 +28,7 @@ export type StepDownReason =
 export function becomeFollower(draft: Draft, newTerm: Term, leaderId: NodeId | null, reason: StepDownReason): void {
   const { state } = draft;
   const wasLeader = state.role === 'leader';
+  if (wasLeader) recordQuorumContact(state);
   if (newTerm > state.currentTerm) {
     state.currentTerm = newTerm;
     state.termsWithoutCommit++;
@@ -83,6 +85,7 @@ export function becomePreCandidate(draft: Draft): void {
   if (hasRecentBallot) return;
   state.ballot = {
     requests: new Map(),
+    leaderContacts: new Map(),
     granted: new Set([state.options.id]),
     beganMs: state.nowMs,
     ownVoteSequence: null,
@@ -111,6 +114,7 @@ export function becomeCandidate(draft: Draft, reason: CampaignReason): void {
   resetElectionTimer(state);
   state.ballot = {
     requests: new Map(),
+    leaderContacts: new Map(),
     granted: new Set(),
     beganMs: state.nowMs,
     ownVoteSequence: getNextPersistSequence(state),
@@ -149,7 +153,8 @@ function enterRole(draft: Draft, role: Role, reason: string, sickness?: LeaderSi
   const { role: previous, transfer, ballot, currentTerm } = draft.state;
   draft.state.role = role;
   const targetField = previous === 'leader' && transfer?.sentMs != null && { transferTarget: transfer.target };
-  const votesField = role === 'leader' && ballot !== null && { votes: [...ballot.granted] };
+  const votesField = role === 'leader' &&
+    ballot !== null && { votes: [...ballot.granted], leaderGapMs: measureLeaderGapMs(draft.state, ballot) };
   const details = { ...targetField, ...votesField, ...(sickness && { sickness }) };
   draft.events.push({ type: 'role', role, previous, term: currentTerm, reason, ...details });
 }

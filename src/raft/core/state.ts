@@ -9,6 +9,7 @@ import type { DeliveryBaseline, FlowControl } from './flow-control.ts';
 import type { Proposal } from './inputs.ts';
 import type { CoreLog } from './log.ts';
 import type { MembershipChange } from './membership-state.ts';
+import type { LeaderContact } from './messages.ts';
 import { containsId, type LoggedConfiguration } from './quorum.ts';
 
 /** The fixed settings of a core. Times are in milliseconds. */
@@ -134,6 +135,7 @@ export interface Ballot {
   /** Maps the id of each unanswered request to the voter that it was sent to. */
   readonly requests: Map<number, NodeId>;
   readonly granted: Set<NodeId>;
+  readonly leaderContacts: Map<NodeId, LeaderContact & { readonly reportedAtMs: number }>;
   /** Moved forward by a pause of the process. */
   beganMs: number;
   /** The `PendingPersist.sequence` of the disk write that saves the node's own vote; null in a pre-vote. */
@@ -167,6 +169,15 @@ export interface Transfer {
   readonly deadlineMs: number;
   /** When TimeoutNow was last sent; null until the target has caught up. */
   sentMs: number | null;
+}
+
+/** What leader-gap.ts knows about this node. Unlike the timers, a pause of the process does not move these times. */
+export interface LastLeader {
+  /** When this node last heard from any leader, or led a majority; null if not since it started. */
+  contactMs: number | null;
+  /** False if that contact came just after a pause, and so may be much older. */
+  isContactDated: boolean;
+  resumedAtMs: number;
 }
 
 /** What sick-leader.ts knows about this node. */
@@ -287,6 +298,7 @@ export interface CoreState {
    * non-voter, or started. Moved forward by a pause of the process.
    */
   leaderlessSinceMs: number;
+  readonly lastLeader: LastLeader;
   /**
    * Whether this node knows of an election that the last leader requested. Reset by a new leader or an election
    * timeout. It only makes requests wait: no decision of the core depends on it.

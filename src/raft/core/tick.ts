@@ -4,6 +4,7 @@
 import { isWaitingForDisk } from './disk-timing.ts';
 import type { Draft } from './draft.ts';
 import { campaign } from './election.ts';
+import { recordQuorumContact } from './leader-gap.ts';
 import { advanceMembershipChange } from './membership-change.ts';
 import { dropUnresponsiveRemovedPeers, hasRecentContact } from './peers.ts';
 import { isQuorum } from './quorum.ts';
@@ -60,6 +61,8 @@ export function computeTickDelayMs(state: CoreState): number {
  * instead would keep them from ever expiring in a process that pauses repeatedly.
  */
 function resumeAfterPause(state: CoreState, pausedMs: number): void {
+  if (state.role === 'leader') recordQuorumContact(state);
+  state.lastLeader.resumedAtMs = state.nowMs;
   state.electionDeadlineMs += pausedMs;
   state.leaderlessSinceMs += pausedMs;
   state.quorumGraceUntilMs += pausedMs;

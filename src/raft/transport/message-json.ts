@@ -1,11 +1,11 @@
 // Encodes and decodes Raft RPCs in the JSON format of peterbourgon/raft, a Go library. `conflict_index`,
-// `conflict_term`, `leadership_transfer`, `removed_at`, `unapplied`, `spare_bytes` and `lost_files` are our
-// additions, which that library ignores.
+// `conflict_term`, `leadership_transfer`, `removed_at`, `leader_ago_ms`, `same_log`, `unapplied`, `spare_bytes` and
+// `lost_files` are our additions, which that library ignores.
 
 import { assertNever } from '../../lib/assert.ts';
 import { isObjectOrArray, type JsonObject } from '../../lib/json.ts';
 import { FRAME_COMMAND_BYTES_MAX, INDEX_MAX } from '../../lib/limits.ts';
-import type { AppendEntriesResponse, Conflict, Request, Response } from '../core/messages.ts';
+import type { AppendEntriesResponse, Conflict, Request, RequestVoteResponse, Response } from '../core/messages.ts';
 import { type LogIndex, logIndex, type NodeId, parseNodeId, TERM_ZERO, type Term, term } from '../model/brands.ts';
 import type { Entry } from '../model/entry.ts';
 
@@ -63,10 +63,14 @@ function toBase64({ buffer, byteOffset, length }: Uint8Array): string {
   return Buffer.from(buffer, byteOffset, length).toString('base64');
 }
 
+function formatLeaderContact({ leaderContact }: RequestVoteResponse): string {
+  return leaderContact ? `,"leader_ago_ms":${leaderContact.agoMs},"same_log":${leaderContact.hasSameLog}` : '';
+}
+
 function formatResponse(response: Response): string {
   switch (response.type) {
     case 'requestVoteResponse':
-      return `{"term":${response.term},"vote_granted":${response.voteGranted}}\n`;
+      return `{"term":${response.term},"vote_granted":${response.voteGranted}${formatLeaderContact(response)}}\n`;
     case 'preVoteResponse':
       return (
         `{"term":${response.term},"vote_granted":${response.voteGranted}` +
@@ -219,7 +223,12 @@ function parseResponse(type: RequestType, fields: JsonObject): Response {
   const termField = { term: requireTerm(fields, 'term') };
   switch (type) {
     case 'requestVote':
-      return { type: 'requestVoteResponse', ...termField, voteGranted: requireBoolean(fields, 'vote_granted') };
+      return {
+        type: 'requestVoteResponse',
+        ...termField,
+        voteGranted: requireBoolean(fields, 'vote_granted'),
+        ...parseLeaderContact(fields),
+      };
     case 'preVote': {
       const removedAtField = 'removed_at' in fields ? { removedAt: requireIndex(fields, 'removed_at') } : {};
       return {
@@ -241,6 +250,12 @@ function parseResponse(type: RequestType, fields: JsonObject): Response {
     default:
       return assertNever(type, 'request type');
   }
+}
+
+function parseLeaderContact(fields: JsonObject): Pick<RequestVoteResponse, 'leaderContact'> {
+  if (!('leader_ago_ms' in fields)) return {};
+  const agoMs = fields.leader_ago_ms === null ? null : requireInteger(fields, 'leader_ago_ms', Number.MAX_SAFE_INTEGER);
+  return { leaderContact: { agoMs, hasSameLog: requireBoolean(fields, 'same_log') } };
 }
 
 function parseAppendResult(fields: JsonObject): Omit<AppendEntriesResponse, 'type' | 'term'> {

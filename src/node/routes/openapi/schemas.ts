@@ -247,7 +247,15 @@ const serviceStats = object<ServiceStats>({
     object({ voters: array(string), oldVoters: nullable(array(string)), learners: array(string) }),
   ),
   transfers: optional(array(object({ term: integer, target: string }))),
-  electionsWon: optional(array(object({ term: integer, votes: array(string) }))),
+  electionsWon: optional(
+    array(
+      object({
+        term: integer,
+        votes: array(string),
+        gap: optional(object({ lengthMs: nullable(number), toMs: number })),
+      }),
+    ),
+  ),
 });
 
 export const nodeReport = object<NodeReport>({

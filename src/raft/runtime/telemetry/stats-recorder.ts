@@ -164,6 +164,11 @@ export class StatsRecorder {
     this.#totals.commands++;
   }
 
+  /** Records that this node, as the leader, has committed an entry of its own term. */
+  recordOwnCommit(): void {
+    this.#events.closeLeaderGap();
+  }
+
   recordOverloadRejection(): void {
     this.#totals.refused++;
   }
@@ -353,6 +358,10 @@ function getReceivedSnapshotBytes(progress: PeerProgress | undefined): number | 
 class EventHistory {
   /** The configuration before the oldest event that is kept. */
   earlierMembers: MemberIds = { voters: [], oldVoters: null, learners: [] };
+  /** Set from this node's election to its first commit. */
+  #openGap:
+    | { readonly event: ServiceEvent; readonly electedAtMs: number; readonly leaderGapMs: number | null }
+    | undefined;
   #members: ComparedMembership = { voters: [], learners: [] };
   readonly #clock: Clock;
   readonly #events: ServiceEvent[] = [];
@@ -390,14 +399,25 @@ class EventHistory {
       this.#members = configuration;
       this.#add({ type: 'configuration', index, ...toMemberIds(configuration), ...(moved.length > 0 && { moved }) });
     } else if (event.type === 'role') {
-      const { transferTarget: target, votes, sickness, ...roleChange } = event;
+      const { transferTarget: target, votes, sickness, leaderGapMs, ...roleChange } = event;
       const added = this.#add(roleChange);
       // A sick leader's transfer is no planned one, so the events show its reason.
       if (target !== undefined && sickness === undefined) this.#transfers.set(added, { term: event.term, target });
       if (votes !== undefined) this.#electionsWon.set(added, { term: event.term, votes });
+      this.#openGap =
+        leaderGapMs === undefined ? undefined : { event: added, electedAtMs: this.#clock.nowMs(), leaderGapMs };
     } else {
       this.#add(event);
     }
+  }
+
+  closeLeaderGap(): void {
+    const won = this.#openGap && this.#electionsWon.get(this.#openGap.event);
+    if (this.#openGap === undefined || won === undefined) return;
+    const { event, electedAtMs, leaderGapMs } = this.#openGap;
+    const lengthMs = leaderGapMs === null ? null : Math.round(leaderGapMs + this.#clock.nowMs() - electedAtMs);
+    this.#electionsWon.set(event, { ...won, gap: { lengthMs, toMs: this.#clock.wallMs() } });
+    this.#openGap = undefined;
   }
 
   recordIfSlow(what: 'disk' | 'process', tookMs: number): void {

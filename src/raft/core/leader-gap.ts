@@ -1,0 +1,55 @@
+// Measures how long the cluster had no leader before an election, for `raft top`. No decision of the core depends on it.
+//
+// Whatever the old leader did with a majority involved one of the new leader's voters. So the gap began no later than
+// the last contact that any of them had. Nodes exchange only durations, so no two clocks are compared.
+
+import { getLastTerm } from './log.ts';
+import type { LeaderContact, RequestVote } from './messages.ts';
+import { computeQuorumValue } from './quorum.ts';
+import type { Ballot, CoreState } from './state.ts';
+
+/** For this share of an election timeout after a pause, a message may have waited since the pause began. */
+const BACKLOG_TIMEOUTS = 1 / 2;
+
+export function recordLeaderContact({ lastLeader, options }: CoreState, atMs: number): void {
+  const sinceResumeMs = atMs - lastLeader.resumedAtMs;
+  lastLeader.contactMs = atMs;
+  lastLeader.isContactDated = sinceResumeMs < 0 || sinceResumeMs >= BACKLOG_TIMEOUTS * options.electionTimeoutMsMin;
+}
+
+/** A leader's own contact ends with that of its majority, not when it steps down. Call it before peers are reset. */
+export function recordQuorumContact(state: CoreState): void {
+  const atMs = computeQuorumValue(state.configuration, (id) =>
+    id === state.options.id ? state.nowMs : (state.peers.get(id)?.contactMs ?? Number.NEGATIVE_INFINITY),
+  );
+  if (Number.isFinite(atMs)) recordLeaderContact(state, atMs);
+}
+
+/** Returns what a voter tells its candidate; undefined if it cannot tell, or has never had a leader. */
+export function reportLeaderContact(
+  { lastLeader, log, nowMs }: CoreState,
+  candidate: Pick<RequestVote, 'lastLogIndex' | 'lastLogTerm'>,
+): LeaderContact | undefined {
+  if (log.lastIndex === 0 || !lastLeader.isContactDated) return undefined;
+  return {
+    agoMs: lastLeader.contactMs === null ? null : Math.round(nowMs - lastLeader.contactMs),
+    hasSameLog: candidate.lastLogIndex === log.lastIndex && candidate.lastLogTerm === getLastTerm(log),
+  };
+}
+
+/** Returns the time without a leader at the moment of winning: null if it is unknown, undefined in a new cluster. */
+export function measureLeaderGapMs(state: CoreState, ballot: Ballot): number | null | undefined {
+  const { log, nowMs, options } = state;
+  if (log.lastIndex === 0) return undefined;
+  const own = reportLeaderContact(state, { lastLogIndex: log.lastIndex, lastLogTerm: getLastTerm(log) });
+  const witnesses: { readonly agoMs: number; readonly hasSameLog: boolean }[] = [];
+  for (const id of ballot.granted) {
+    const contact = id === options.id ? own && { ...own, reportedAtMs: nowMs } : ballot.leaderContacts.get(id);
+    // This voter may have had a leader until just now. One of an earlier release reports nothing.
+    if (contact === undefined) return null;
+    const { agoMs, hasSameLog, reportedAtMs } = contact;
+    if (agoMs !== null) witnesses.push({ agoMs: agoMs + nowMs - reportedAtMs, hasSameLog });
+  }
+  // A voter that has restarted remembers no contact. A witness with the whole log shows that it missed no write.
+  return witnesses.some(({ hasSameLog }) => hasSameLog) ? Math.min(...witnesses.map(({ agoMs }) => agoMs)) : null;
+}
