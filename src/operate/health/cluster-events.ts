@@ -25,7 +25,9 @@ export function mergeNodeEvents({ nodes, knownNodes }: Observation): readonly Cl
       const base = { atMs, node: node.name, type: toClusterEventType(event), message };
       if (event.type === 'leader') {
         const votes = listKnownVotes(event.leaderId, event.term, nodes).map((id) => ({ id, name: getName(id) }));
-        return [{ ...base, node: getName(event.leaderId), term: event.term, ...(votes.length > 0 && { votes }) }];
+        const { gap } = findElectionWon(event.leaderId, event.term, nodes) ?? {};
+        const details = { ...(votes.length > 0 && { votes }), ...(gap && { gap }) };
+        return [{ ...base, node: getName(event.leaderId), term: event.term, ...details }];
       }
       if (event.type === 'removed') return [{ ...base, index: event.index }];
       if (event.type === 'slow') return [event.what === 'process' ? { ...base, pausedMs: event.tookMs } : base];
@@ -51,13 +53,15 @@ export function mergeNodeEvents({ nodes, knownNodes }: Observation): readonly Cl
 
 /** Lists the votes that the winner counted, and those that nodes still in its term report. Following is not voting. */
 function listKnownVotes(leaderId: string, term: number, nodes: readonly ObservedNode[]): readonly string[] {
-  const ids = nodes.flatMap(({ report }) => {
-    if (report === null) return [];
-    const { status, stats } = report;
-    const won = status.id === leaderId ? stats.electionsWon?.find((each) => each.term === term) : undefined;
-    return [...(won?.votes ?? []), ...(status.term === term && status.votedFor === leaderId ? [status.id] : [])];
-  });
-  return [...new Set(ids)];
+  const reported = nodes.flatMap(({ report }) =>
+    report?.status.term === term && report.status.votedFor === leaderId ? [report.status.id] : [],
+  );
+  return [...new Set([...(findElectionWon(leaderId, term, nodes)?.votes ?? []), ...reported])];
+}
+
+function findElectionWon(leaderId: string, term: number, nodes: readonly ObservedNode[]) {
+  const winner = nodes.find(({ report }) => report?.status.id === leaderId);
+  return winner?.report?.stats.electionsWon?.find((each) => each.term === term);
 }
 
 /** A node that truncates its log reports the configuration that it returns to. */

@@ -1,5 +1,6 @@
 import type { ConfigurationStatus, MemberStatus, NodeStatus } from '../../client/protocol/schema.ts';
 import type { LockSummary } from '../../raft/model/lock.ts';
+import type { LeaderGap } from '../../raft/stats.ts';
 import type { Step } from '../advice/steps.ts';
 
 /** A cluster at one point in time, as `raft status --json` and `raft top --json` print it. Times are in milliseconds. */
@@ -267,6 +268,8 @@ export interface ClusterEvent {
   readonly term?: number;
   /** If the node became leader, the nodes that are known to have voted for it. Others may have too. Absent if none. */
   readonly votes?: readonly { readonly id: string; readonly name: string }[];
+  /** If the node became leader, its own measurement of the time without a leader. */
+  readonly gap?: LeaderGap;
   /** Whether the node stepped down because it transferred leadership. */
   readonly isTransfer?: boolean;
   /** The log index of the configuration, if the members changed. Missing in recordings of earlier releases. */

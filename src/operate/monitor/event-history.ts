@@ -25,7 +25,9 @@ export class ClusterEventHistory {
       // Several nodes may report the same event. Keep the earliest time.
       const atMs = Math.min(event.atMs, this.#eventsByKey.get(key)?.atMs ?? event.atMs);
       const votes = mergeVotes(this.#eventsByKey.get(key), event);
-      this.#eventsByKey.set(key, { ...event, atMs, ...(votes.length > 0 && { votes }) });
+      // Only the winner of an election reports the gap before it, and may have exited since.
+      const gap = event.gap ?? this.#eventsByKey.get(key)?.gap;
+      this.#eventsByKey.set(key, { ...event, atMs, ...(votes.length > 0 && { votes }), ...(gap && { gap }) });
     }
     for (const node of overview.nodes) if (!node.isUnobserved) this.#recordStateChange(node, overview);
     if (this.#previousOverview === undefined)

@@ -1,19 +1,22 @@
-// Keeps a cluster's events and outages for `raft top`. Outages are measured as on the page of a recording.
+// Keeps a cluster's events and outages for `raft top`. A new leader reports the gap before it. Other outages, and
+// those of earlier releases, are estimated from the polls as on the page of a recording.
 
+import { sum } from '../../lib/math.ts';
 import { getEventKey, isKind } from '../health/event-kind.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
-import type { ClusterEvent, ClusterOverview } from '../health/overview.ts';
+import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
 import { ELECTION_MS_MAX, findWriteInterruptions, mergeOverlapping, NOTICEABLE_GAP_MS } from './interruptions.ts';
 import { buildRecordedTimeline } from './lanes.ts';
 import { omitRemovedNodes } from './polls.ts';
 
 interface OutageSpan extends TimeSpan {
-  /** Whether the outage may have been longer, because its start or end was not observed. */
-  readonly isLowerBound?: boolean;
+  readonly isStartUnseen?: boolean;
 }
 
-/** A time in which writes were not possible. */
-export interface Outage extends OutageSpan {
+/** A time without a leader, or in which polls saw that writes were not possible. */
+export interface Outage extends TimeSpan {
+  /** How well the length is known. Only `reported` comes from the nodes, and measures the time without a leader. */
+  readonly accuracy: 'reported' | 'estimate' | 'lower-bound' | 'unknown';
   readonly isOngoing: boolean;
   /** The event at its start, which need not be its cause. */
   readonly eventBefore: ClusterEvent | undefined;
@@ -33,6 +36,9 @@ const CONTEXT_POLLS = 60;
 
 /** How far the time of an event can be from the start or end of the outage that it belongs to. */
 const EVENT_LAG_MS_MAX = 500;
+
+/** An outage has an unknown length if the polls missed this many times as much of it as they saw. */
+const UNSEEN_RATIO_MAX = 2;
 
 export class OutageLog {
   readonly intervalMs: number;
@@ -68,26 +74,31 @@ export class OutageLog {
     this.#cachedSpans ??= this.#findSpans(overview);
     const played = this.#recorded.filter(({ atMs }) => atMs < overview.atMs).map((poll) => poll.events);
     const events = mergeEvents(overview, [this.#events, ...played.reverse()]);
-    const allElections = events.filter((event) => isKind(event, 'elected'));
+    const elections = events.filter((event) => isKind(event, 'elected'));
     const unknownSpans = clipSpans(this.#cachedSpans.unknown, 0, overview.atMs);
-    const outages = clipSpans(this.#cachedSpans.refused, 0, overview.atMs)
-      .map(({ fromMs, toMs, isLowerBound }): Outage => {
-        const isOngoing = toMs === overview.atMs && !overview.canWrite;
-        const touches = (span: TimeSpan) => span.fromMs <= toMs && span.toMs >= fromMs;
-        const elections = allElections.filter(({ atMs }) => atMs > fromMs);
-        return {
-          fromMs,
-          toMs,
-          isOngoing,
-          isLowerBound: isLowerBound || unknownSpans.some(touches),
-          eventBefore: findEventBefore({ fromMs, toMs }, events, this.intervalMs),
-          election:
-            elections.find(({ atMs }) => atMs <= toMs) ??
-            elections.findLast(({ atMs }) => atMs <= toMs + EVENT_LAG_MS_MAX),
-        };
-      })
+    const gaps = elections.flatMap(toReportedOutage);
+    const polled = gaps
+      .filter(({ accuracy }) => accuracy === 'reported')
+      .reduce(
+        (spans, gap) => subtractGap(spans, gap, this.intervalMs),
+        clipSpans(this.#cachedSpans.refused, 0, overview.atMs),
+      )
+      .map((span) => toPolledOutage(span, overview, elections, unknownSpans))
       // A leader that does not answer this host may still be serving.
       .filter(({ isOngoing }) => !isOngoing || overview.writes === 'refused');
+    const reported = gaps.filter(({ accuracy, election, fromMs, toMs }) =>
+      accuracy === 'reported' ? toMs - fromMs >= NOTICEABLE_GAP_MS : polled.every((each) => each.election !== election),
+    );
+    const lagMs = Math.max(EVENT_LAG_MS_MAX, ...overview.nodes.map(estimateHeartbeatMsMax));
+    const outages = [...polled, ...reported]
+      .sort((a, b) => a.toMs - b.toMs)
+      .map((outage): Outage => {
+        const hasStart = outage.accuracy !== 'unknown';
+        return {
+          ...outage,
+          eventBefore: hasStart ? findEventBefore(outage, events, this.intervalMs, lagMs) : undefined,
+        };
+      });
     return { events, outages, unknownSpans };
   }
 
@@ -100,6 +111,52 @@ export class OutageLog {
       mergeOverlapping([...old, ...clipSpans(recent, settled.toMs, Number.POSITIVE_INFINITY)]).slice(-ITEMS_MAX);
     return { refused: join(settled.refused, refusedSpans), unknown: join(settled.unknown, unknownSpans) };
   }
+}
+
+type UnexplainedOutage = Omit<Outage, 'eventBefore'>;
+
+function toReportedOutage(election: ClusterEvent): readonly UnexplainedOutage[] {
+  if (election.gap === undefined) return [];
+  const { lengthMs, toMs } = election.gap;
+  const accuracy = lengthMs === null ? 'unknown' : 'reported';
+  return [{ fromMs: toMs - (lengthMs ?? 0), toMs, accuracy, isOngoing: false, election }];
+}
+
+/** Keeps only what the polls saw well outside a reported gap, such as writes that stopped while a leader remained. */
+function subtractGap(spans: readonly OutageSpan[], gap: TimeSpan, intervalMs: number): readonly OutageSpan[] {
+  return spans.flatMap((span) => {
+    if (span.fromMs > gap.toMs + EVENT_LAG_MS_MAX || span.toMs < gap.fromMs - EVENT_LAG_MS_MAX) return span;
+    const before = { ...span, toMs: Math.min(span.toMs, gap.fromMs) };
+    const after = { fromMs: Math.max(span.fromMs, gap.toMs), toMs: span.toMs };
+    return [before, after].filter(({ fromMs, toMs }) => toMs - fromMs > intervalMs + EVENT_LAG_MS_MAX);
+  });
+}
+
+/** `elections` are newest first. */
+function toPolledOutage(
+  { fromMs, toMs, isStartUnseen }: OutageSpan,
+  { atMs: nowMs, canWrite }: ClusterOverview,
+  elections: readonly ClusterEvent[],
+  unknownSpans: readonly TimeSpan[],
+): UnexplainedOutage {
+  const isOngoing = toMs === nowMs && !canWrite;
+  const touching = unknownSpans.filter((span) => span.fromMs <= toMs && span.toMs >= fromMs);
+  const unseenMs = isStartUnseen ? Number.POSITIVE_INFINITY : sum(touching.map((span) => span.toMs - span.fromMs));
+  // A bound that may be far too short would be quoted as the length.
+  const isUnknown = toMs - fromMs < NOTICEABLE_GAP_MS || (!isOngoing && unseenMs > UNSEEN_RATIO_MAX * (toMs - fromMs));
+  const knownAccuracy = isStartUnseen || touching.length > 0 ? 'lower-bound' : 'estimate';
+  const later = elections.filter(({ atMs }) => atMs > fromMs);
+  // A poll can see refused writes just after an election, before the new leader's first commit.
+  const election =
+    later.find(({ atMs }) => atMs <= toMs) ??
+    later.findLast(({ atMs }) => atMs <= toMs + EVENT_LAG_MS_MAX) ??
+    elections.find(({ atMs }) => !isOngoing && atMs <= fromMs && atMs >= toMs - ELECTION_MS_MAX);
+  return { fromMs, toMs, accuracy: isUnknown ? 'unknown' : knownAccuracy, isOngoing, election };
+}
+
+/** A reported gap begins at the last heartbeat, which precedes the fault. By default, that is a tenth of this timeout. */
+function estimateHeartbeatMsMax({ electionTimeoutMs }: NodeOverview): number {
+  return (electionTimeoutMs ?? 0) / 5;
 }
 
 function clipSpans(spans: readonly OutageSpan[], fromMs: number, toMs: number): readonly OutageSpan[] {
@@ -124,12 +181,13 @@ function mergeEvents(
   return merged.slice(0, ITEMS_MAX);
 }
 
-/** Finds the outages that began before the first poll, from the events that the nodes still have. */
+/** Finds the outages that began before the first poll, and that no leader reports, from the nodes' events. */
 function findEarlierOutages(first: ClusterOverview): readonly OutageSpan[] {
   const { atMs, nodes, writes, leader, problems } = first;
   const events = problems.some(({ code }) => code === 'clock-differs') ? [] : first.events;
   const elections = events.filter((event) => isKind(event, 'elected'));
   const spans = [undefined, ...elections].flatMap((election, i): readonly OutageSpan[] => {
+    if (election?.gap !== undefined) return [];
     if (election === undefined && (writes !== 'refused' || leader !== null)) return [];
     const [previous, toMs] = [elections[i], election?.atMs ?? atMs];
     const between = events.filter((event) => event.atMs > (previous?.atMs ?? 0) && event.atMs <= toMs);
@@ -147,30 +205,36 @@ function findEarlierOutages(first: ClusterOverview): readonly OutageSpan[] {
     );
     const hasLostLeader =
       loss && (!election || between.some((each) => each.node === election.node && isKind(each, 'leaderless')));
-    return hasLostLeader ? [{ fromMs: loss.atMs, toMs, isLowerBound: true }] : [];
+    return hasLostLeader ? [{ fromMs: loss.atMs, toMs, isStartUnseen: true }] : [];
   });
-  return writes === 'refused' ? [...spans, { fromMs: atMs, toMs: atMs, isLowerBound: true }] : spans;
+  return writes === 'refused' ? [...spans, { fromMs: atMs, toMs: atMs, isStartUnseen: true }] : spans;
 }
 
-/** Prefers a failure or a change to the loss of contact that follows from it. A failure can be dated a poll early. */
+/**
+ * Prefers a failure or a change to the loss of contact that follows from it. A failure can be dated a poll early, or
+ * `lagMs` late. From the outage's second half, only the old leader's failure counts, which was noticed late.
+ */
 function findEventBefore(
   span: TimeSpan,
   events: readonly ClusterEvent[],
   intervalMs: number,
+  lagMs: number,
 ): ClusterEvent | undefined {
-  // A stall and a restart are reported when they are over.
-  const getLeadMs = ({ atMs, pausedMs, awayMs }: ClusterEvent) => span.fromMs - atMs + (pausedMs ?? awayMs ?? 0);
-  const lagMsMax = Math.min(EVENT_LAG_MS_MAX, span.toMs - span.fromMs);
+  // A stall is reported when it is over.
+  const getLeadMs = ({ atMs, pausedMs = 0 }: ClusterEvent) => span.fromMs - atMs + pausedMs;
+  const oldLeader = events.find((event) => isKind(event, 'elected') && event.atMs < span.fromMs)?.node;
+  const getLagMsMax = (event: ClusterEvent) => {
+    const isOldLeaderFailure = isKind(event, 'failed') && event.node === oldLeader;
+    return Math.min(lagMs, (span.toMs - span.fromMs) / (isOldLeaderFailure ? 1 : 2));
+  };
   const nearest = events
-    .filter((event) => getLeadMs(event) >= -lagMsMax && getLeadMs(event) <= intervalMs + ELECTION_MS_MAX)
+    .filter((event) => getLeadMs(event) >= -getLagMsMax(event) && getLeadMs(event) <= intervalMs + ELECTION_MS_MAX)
     .sort((a, b) => Math.abs(getLeadMs(a)) - Math.abs(getLeadMs(b)));
   const isUnexplainedStall = (event: ClusterEvent) =>
     isKind(event, 'stalled') && !nearest.some(({ node, state }) => node === event.node && state === 'paused');
   return (
     nearest.find(
       (event) => isKind(event, 'failed', 'fault', 'transferred', 'configuration') || isUnexplainedStall(event),
-    ) ??
-    nearest.find((event) => !isKind(event, 'elected')) ??
-    events.findLast((event) => isKind(event, 'leaderless') && event.atMs >= span.fromMs && event.atMs <= span.toMs)
+    ) ?? nearest.find((event) => !isKind(event, 'elected') && event.atMs < span.fromMs)
   );
 }

@@ -5,7 +5,6 @@ import { formatDuration } from '../../../lib/text/format.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import type { ClusterEvent, ClusterOverview } from '../../../operate/health/overview.ts';
 import { formatPreciseDuration } from '../../../operate/recording/describe-failure.ts';
-import { NOTICEABLE_GAP_MS } from '../../../operate/recording/interruptions.ts';
 import { type Outage, OutageLog } from '../../../operate/recording/outage-log.ts';
 import { type Line, line, type Span, span } from '../screen/line.ts';
 import { measurePage, type PageText } from '../screen/page-view.ts';
@@ -50,11 +49,13 @@ function renderEventsPage(state: TopState, overview: ClusterOverview): EventsPag
     .filter(({ rows }) => rows.some(({ text }) => includesIgnoreCase(text, filter)))
     .sort((a, b) => b.atMs - a.atMs)
     .flatMap((item) => renderItem(item, overview.atMs, measurePage(state.size).columns));
-  const accuracy = `Lengths are estimates: the nodes are polled every ${formatDuration(outageLog.intervalMs)}`;
+  const accuracy = `Times without writes are estimates: the nodes are polled every ${formatDuration(outageLog.intervalMs)}`;
   return {
     title: outages.length === 0 ? 'Events' : `Events, ${pluralize(outages.length, 'outage')}`,
     lines: lines.length > 0 ? lines : [line(filter === '' ? 'No events yet.' : 'No event matches the filter.', 'dim')],
-    legend: outages.length === 0 ? [] : [line(accuracy, 'dim')],
+    legend: outages.every((each) => each.accuracy === 'reported' || each.accuracy === 'unknown')
+      ? []
+      : [line(accuracy, 'dim')],
     keyHints: { scroll: 'j k move', back: '/ filters, Esc goes back' },
   };
 }
@@ -64,17 +65,30 @@ function describeEvent({ type, node, message }: ClusterEvent): string {
 }
 
 function describeOutage(outage: Outage, nowMs: number): readonly Span[] {
-  const { fromMs, toMs, isOngoing, isLowerBound, eventBefore, election } = outage;
-  const estimate = `${isLowerBound ? 'at least' : 'about'} ${formatPreciseDuration(toMs - fromMs)}`;
-  const length = toMs - fromMs < NOTICEABLE_GAP_MS ? 'an unknown time' : estimate;
-  const start = isLowerBound ? '' : `, from ${formatRecentTime(fromMs, nowMs)}`;
+  const { fromMs, accuracy, isOngoing, eventBefore, election } = outage;
+  const hasStart = accuracy === 'reported' || accuracy === 'estimate';
+  const start = hasStart ? `, from ${formatRecentTime(fromMs, nowMs)}` : '';
   const before = eventBefore ? describeEvent(eventBefore) : 'none seen';
   const leader = election ? `${election.node}, in term ${election.term}` : isOngoing ? 'none yet' : 'no election seen';
   return [
-    span(`Outage${isOngoing ? ', ongoing' : ''}: no writes for ${length}${start}`, isOngoing ? 'alarm' : 'warning'),
+    span(`Outage${isOngoing ? ', ongoing' : ''}: ${describeLength(outage)}${start}`, isOngoing ? 'alarm' : 'warning'),
     span(`├ event before: ${before}`),
     span(`╰ new leader: ${leader}`),
   ];
+}
+
+function describeLength({ fromMs, toMs, accuracy, election }: Outage): string {
+  const length = formatPreciseDuration(toMs - fromMs);
+  switch (accuracy) {
+    case 'reported':
+      return `no leader for ${length}`;
+    case 'estimate':
+      return `no writes for about ${length}`;
+    case 'lower-bound':
+      return `no writes for at least ${length}`;
+    case 'unknown':
+      return `${election === undefined ? 'no writes' : 'no leader'} for an unknown time`;
+  }
 }
 
 function renderItem({ atMs, rows }: Item, nowMs: number, columns: number): readonly Line[] {

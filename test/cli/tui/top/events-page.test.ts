@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { toPlainText } from '../../../../src/cli/tui/screen/line.ts';
 import { buildEventsPage } from '../../../../src/cli/tui/top/events-page.ts';
 import { reduceTop } from '../../../../src/cli/tui/top/top-reducer.ts';
@@ -59,10 +59,53 @@ it('finds an outage from before the first poll only if the events show one', () 
   expect(show(buildEvent(5_400, 'node2', { type: 'answers', message: 'went down' }))).toBe(
     'Outage: no writes for about 0.4 s\n├ event before: node2 went down\n╰ new leader: node1, in term 3',
   );
-  expect(show(buildEvent(5_200, 'node1', { leaderlessMs: 200 }))).toContain('at least 0.2 s');
+  expect(show(buildEvent(5_200, 'node1', { leaderlessMs: 200 }))).toContain(
+    'no leader for an unknown time\n├ event before: none seen',
+  );
   expect(show(buildEvent(30_000, 'node1', { leaderlessMs: 200 }))).toBe('');
   expect(show(buildEvent(30_000, 'node3', {}))).toBe('');
   expect(show(buildEvent(5_010, 'node2', { isTransfer: true }))).toBe('');
+});
+
+describe('a gap that the new leader reports', () => {
+  const elect = (agoMs: number, lengthMs: number | null) =>
+    buildEvent(agoMs, 'node1', { term: 3, gap: { lengthMs, toMs: HEALTHY.atMs - agoMs } });
+  const cut = buildEvent(12_300, '', { type: 'fault', message: 'node2 is cut off' });
+  const lateLoss = buildEvent(5_100, 'node1', { leaderlessMs: 100 });
+  const showAfterwards = (...events: ClusterEvent[]) => showOutages([{ ...HEALTHY, events }]);
+  /** Polls that see refused writes from `fromAgoMs` until the election five seconds ago. */
+  const showLive = (fromAgoMs: number, ...events: ClusterEvent[]) =>
+    showOutages(
+      Array.from({ length: 31 }, (_, i) => {
+        const atMs = HEALTHY.atMs - (30 - i) * 1_000;
+        const isRefused = atMs >= HEALTHY.atMs - fromAgoMs && atMs < HEALTHY.atMs - 5_000;
+        const writes = isRefused && ({ writes: 'refused', canWrite: false } as const);
+        return { ...HEALTHY, ...writes, atMs, events: events.filter((event) => event.atMs <= atMs) };
+      }),
+    );
+
+  it('is the same in a top that was open, and in one that was opened afterwards', () => {
+    const events = [elect(5_000, 7_500), lateLoss, cut];
+    const expected =
+      'Outage: no leader for 7.5 s\n├ event before: Fault: node2 is cut off\n╰ new leader: node1, in term 3';
+    expect([showAfterwards(...events), showLive(13_000, ...events)]).toEqual([expected, expected]);
+  });
+
+  it('is not blamed on its own end, however short it is', () => {
+    const kill = buildEvent(5_100, 'node3', { type: 'answers', message: 'went down' });
+    const restart = buildEvent(5_200, 'node2', { type: 'started', awayMs: 7_300 });
+    for (const lengthMs of [7_500, 400])
+      expect(showAfterwards(elect(5_000, lengthMs), lateLoss, kill, restart)).toContain('event before: none seen');
+  });
+
+  it('hides neither writes that stopped long before it, nor what the polls saw of an unknown one', () => {
+    expect(showLive(20_000, elect(5_000, 20))).toMatch(/^Outage: no writes for about 15 s\n.*\n.*term 3$/);
+    expect(showLive(20_000, elect(5_000, null))).toMatch(/^Outage: no writes for about 15 s\n.*\n.*term 3$/);
+    expect(showAfterwards(elect(5_000, null), lateLoss)).toMatch(
+      /^Outage: no leader for an unknown time\n.*\n.*term 3$/,
+    );
+    expect(showAfterwards(elect(5_000, 20))).toBe('');
+  });
 });
 
 it('keeps a lasting outage in one piece, and invents none, when old polls are dropped', () => {
