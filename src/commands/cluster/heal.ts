@@ -4,7 +4,8 @@ import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { requireClusterFiles } from '../../operate/local/cluster-file.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
-import { setLinkFaults } from '../../operate/local/link-faults.ts';
+import { hasLinkFaults, readLinkFaults, setLinkFaults } from '../../operate/local/link-faults.ts';
+import { recordNetworkChange } from '../../operate/local/network-events.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
 import { fetchClusterOverview } from '../../operate/monitor/watch-cluster.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
@@ -23,7 +24,10 @@ export class ClusterHeal extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(ClusterHeal);
     const cluster = await requireClusterFiles(flags.dir);
+    const hadFaults = hasLinkFaults(await readLinkFaults(cluster));
+    const atMs = Date.now();
     await setLinkFaults(cluster, NO_LINK_FAULTS);
+    if (hadFaults) await recordNetworkChange(cluster, { atMs, isolated: [] });
     // Wait for the nodes to reconnect. Until then, `raft status` would report their links as broken.
     const isConnected = await pollUntil(async () => (await areAllLinksUp(cluster)) || undefined, RECONNECT_TIMEOUT_MS);
     this.printResult({ dir: cluster.dir, network: NO_LINK_FAULTS }, () => 'Removed all injected network faults.');

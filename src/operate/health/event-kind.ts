@@ -3,6 +3,9 @@ import type { ClusterEvent } from './overview.ts';
 /** What recordings store as if it were a fault, after the last one of `raft chaos` or `raft simulate`. */
 export const NO_MORE_FAULTS = 'no more faults';
 
+/** The event of `raft cluster heal`. Its type is `other`, because screens label the type `fault` as a fault. */
+export const NETWORK_HEALED = 'the network was healed with raft cluster heal';
+
 /** `leaderless`: the node stepped down, or lost contact with its leader. `reconnected` is about the observing host. */
 export type EventKind =
   | ('elected' | 'transferred' | 'leaderless')
@@ -22,6 +25,7 @@ export function classifyEvent({ type, node, message, state, term, isTransfer, pa
     case 'fault':
       return message === NO_MORE_FAULTS ? 'faults-ended' : 'fault';
     case 'other':
+      if (message === NETWORK_HEALED) return 'faults-ended';
       return node === '' ? 'reconnected' : 'other';
     default:
       return type;

@@ -257,8 +257,8 @@ export interface ClusterEvent {
   readonly node: string;
   /**
    * The kind of event. `answers`: this host saw the node exit, stop responding or respond again. `role`: a node
-   * became leader, stepped down or lost contact with its leader. `fault`: a test injected a fault; only in recordings
-   * of tests. `healed`: a node moved damaged data aside.
+   * became leader, stepped down or lost contact with its leader. `fault`: a test or `raft cluster partition` injected
+   * a fault. `healed`: a node moved damaged data aside.
    */
   readonly type: 'started' | 'answers' | 'role' | 'configuration' | 'slow' | 'healed' | 'other' | 'fault';
   readonly message: string;

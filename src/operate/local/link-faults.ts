@@ -12,19 +12,23 @@ import {
 } from '../../lib/link-faults.ts';
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
-import { NETWORK_FILE } from './names.ts';
+import { NETWORK_EVENTS_FILE, NETWORK_FILE } from './names.ts';
 
 /** Writes the network faults, and waits long enough for all running nodes to apply them. */
 export async function setLinkFaults({ dir }: Pick<Cluster, 'dir'>, faults: LinkFaults): Promise<void> {
   const file = join(dir, NETWORK_FILE);
-  if (faults.cuts.length === 0 && faults.delayMs === 0) await clearLinkFaults({ dir });
-  else await writeFileAtomic(file, [`${JSON.stringify(faults, null, 2)}\n`], { overwrite: true });
+  if (hasLinkFaults(faults)) await writeFileAtomic(file, [`${JSON.stringify(faults, null, 2)}\n`], { overwrite: true });
+  else await rm(file, { force: true });
   await delay(2 * LINK_FAULTS_POLL_MS);
 }
 
-/** Removes all network faults. Unlike `setLinkFaults`, does not wait for the nodes to notice. */
+export function hasLinkFaults({ cuts, delayMs }: LinkFaults): boolean {
+  return cuts.length > 0 || delayMs !== 0;
+}
+
+/** Removes the network faults of a stopped cluster, and their events: the nodes have lost their own events too. */
 export async function clearLinkFaults({ dir }: Pick<Cluster, 'dir'>): Promise<void> {
-  await rm(join(dir, NETWORK_FILE), { force: true });
+  for (const name of [NETWORK_FILE, NETWORK_EVENTS_FILE]) await rm(join(dir, name), { force: true });
 }
 
 export async function readLinkFaults({ dir }: Pick<Cluster, 'dir'>): Promise<LinkFaults> {

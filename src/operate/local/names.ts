@@ -12,6 +12,9 @@ export const CLUSTER_FILE = 'cluster.json';
 /** The file with the network faults that a test has injected, if any. */
 export const NETWORK_FILE = 'network.json';
 
+/** The file with the latest partitions and heals, which `raft top` lists as events. */
+export const NETWORK_EVENTS_FILE = 'network-events.json';
+
 /** The subdirectory with the node and admin certificates, if the cluster uses TLS. */
 export const TLS_DIR = 'tls';
 

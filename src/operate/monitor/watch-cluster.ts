@@ -30,10 +30,12 @@ import { readRemovedNodeIds } from '../local/current-members.ts';
 import { examineDirectory } from '../local/examine-directory.ts';
 import { readLinkFaults } from '../local/link-faults.ts';
 import { TLS_DIR } from '../local/names.ts';
+import { readNetworkEvents } from '../local/network-events.ts';
 import { findNodeProcess, type NodeProcess } from '../local/node-process.ts';
 import { readLastError } from '../local/output.ts';
 import { readRequestedStopTimes, readStopCause } from '../local/stop-record.ts';
 import { findUnfinished } from '../local/unfinished.ts';
+import { withEvents } from '../recording/with-faults.ts';
 import type { ClusterPoller, TargetCluster } from '../target-cluster.ts';
 import { ContactTracker } from './contact-tracker.ts';
 import { ClusterEventHistory } from './event-history.ts';
@@ -134,13 +136,16 @@ class NativeClusterPoller implements ClusterPoller {
 
   async poll(waitMs: number): Promise<ClusterOverview> {
     const { localCluster, servers } = this.#options;
+    // Read first, so that no event is later than the overview.
+    const networkEvents = localCluster ? await readNetworkEvents(localCluster) : [];
     const { results, context, observation } = await this.observe(waitMs);
     const judged = results.map((each) => deferToPeers(each, observation, servers));
-    return buildOverview(localCluster ? observation : buildObservation(judged, context, observation.atMs), {
+    const overview = buildOverview(localCluster ? observation : buildObservation(judged, context, observation.atMs), {
       isLocal: localCluster !== undefined,
       isInPod: isInPod(),
       tlsDirectory: localCluster && join(localCluster.dir, TLS_DIR),
     });
+    return withEvents(overview, networkEvents);
   }
 
   async observe(waitMs: number): Promise<PollView> {

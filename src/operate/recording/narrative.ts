@@ -7,7 +7,7 @@ import { formatDuration } from '../../lib/text/format.ts';
 import { joinWithAnd, pluralize } from '../../lib/text/pluralize.ts';
 import { mergeBusyHosts } from '../health/busy-hosts.ts';
 import { describeWriteAvailability, getNodeLabel } from '../health/describe-overview.ts';
-import { isKind } from '../health/event-kind.ts';
+import { isKind, NETWORK_HEALED } from '../health/event-kind.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview, Problem, ProblemCode } from '../health/overview.ts';
 import { classifyPhase } from '../monitor/timeline/phase.ts';
@@ -207,6 +207,7 @@ function collectClusterEvents(events: readonly ClusterEvent[]): readonly Narrati
     // In recordings of earlier releases, a configuration has no index, and `node` is the node that reported it.
     if (type === 'configuration')
       eventsByKey.set(`${index ?? message}`, { atMs, text: `${(index !== undefined && node) || 'The'} ${message}.` });
+    if (message === NETWORK_HEALED) eventsByKey.set(`${atMs} ${message}`, { atMs, text: 'The network was healed.' });
     if (isKind(event, 'other', 'healed')) eventsByKey.set(`${atMs} ${node}`, { atMs, text: `${node} ${message}.` });
   }
   return [...eventsByKey.values()];

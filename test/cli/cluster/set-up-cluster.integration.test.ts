@@ -6,6 +6,7 @@ import { setUpCluster } from '../../../src/cli/cluster/set-up-cluster.ts';
 import { NO_LINK_FAULTS } from '../../../src/lib/link-faults.ts';
 import { createCluster, requireCluster } from '../../../src/operate/local/cluster-file.ts';
 import { readLinkFaults, selectBlockedLinks, setLinkFaults } from '../../../src/operate/local/link-faults.ts';
+import { readNetworkEvents, recordNetworkChange } from '../../../src/operate/local/network-events.ts';
 import * as nodeProcess from '../../../src/operate/local/node-process.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
@@ -25,10 +26,12 @@ it('heals the partition of the last run', async () => {
   const cluster = await createStoppedCluster();
   await setLinkFaults(cluster, { cuts: selectBlockedLinks(cluster.nodes, () => true), delayMs: 0 });
   expect((await readLinkFaults(cluster)).cuts).toHaveLength(2);
+  await recordNetworkChange(cluster, { atMs: 1, isolated: ['node1'] });
 
   await setUp(cluster.dir);
 
   expect(await readLinkFaults(cluster)).toEqual(NO_LINK_FAULTS);
+  expect(await readNetworkEvents(cluster)).toEqual([]);
 });
 
 it('saves the new path of a machine file', async () => {

@@ -1,6 +1,7 @@
 import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { CLUSTER_FILE } from '../../../src/operate/local/names.ts';
 import { eventually } from '../../support/eventually.ts';
 import { TestCluster } from '../commands/cluster-runner.ts';
@@ -54,6 +55,17 @@ describe('a partition', () => {
       return new Set(statuses.map((status) => `${status?.leaderId} ${status?.lastApplied}`)).size === 1;
     });
     expect((await cluster.run('cluster', 'status')).stdout).not.toContain('heal');
+  });
+
+  it('and its heal are events afterwards, unlike a heal of nothing', async () => {
+    await cluster.do('cluster heal');
+
+    const { events }: ClusterOverview = JSON.parse((await cluster.run('top', '--json', '--once')).stdout);
+
+    expect(events.filter(({ message }) => message.includes('raft cluster'))).toMatchObject([
+      { type: 'other', message: 'the network was healed with raft cluster heal' },
+      { type: 'fault', message: expect.stringMatching(/^node\d was cut off with raft cluster partition$/) },
+    ]);
   });
 
   it('is refused if it names all nodes', async () => {

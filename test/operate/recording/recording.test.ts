@@ -5,12 +5,16 @@ import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { createPrng, nextInteger } from '../../../src/lib/prng.ts';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
+import { classifyEvent } from '../../../src/operate/health/event-kind.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
 import type { ClusterOverview, NodeOverview } from '../../../src/operate/health/overview.ts';
+import { NETWORK_EVENTS_FILE } from '../../../src/operate/local/names.ts';
+import { readNetworkEvents, recordNetworkChange } from '../../../src/operate/local/network-events.ts';
 import { buildRecordedTimeline } from '../../../src/operate/recording/lanes.ts';
 import { buildHeadline, buildNarrative } from '../../../src/operate/recording/narrative.ts';
 import { buildPageData } from '../../../src/operate/recording/page/page-data.ts';
 import { readRecording } from '../../../src/operate/recording/read-recording.ts';
+import { withEvents } from '../../../src/operate/recording/with-faults.ts';
 import { RecordingWriter } from '../../../src/operate/recording/write-recording.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { threeNodes } from '../health/reports.ts';
@@ -335,6 +339,32 @@ describe('a real recording of a killed, a paused and an isolated leader', () => 
     expect(findStartMs('node2', 'no-contact') - findStartMs('node3', 'down')).toBe(0);
   });
 });
+
+it('tells of a partition and its heal', async () => {
+  const cluster = { dir: temporaryDirectory() };
+  await recordNetworkChange(cluster, { atMs: START_MS + 100, isolated: ['node2', 'node3'] });
+  await recordNetworkChange(cluster, { atMs: START_MS + 200, isolated: [] });
+  const events = await readNetworkEvents(cluster);
+  const overviews = [second(0), withEvents(second(1), events)];
+
+  const story = buildNarrative(buildRecordedTimeline(1_000, overviews).lanes, overviews);
+
+  expect(events.map(classifyEvent)).toEqual(['fault', 'faults-ended']);
+  expect(story.slice(1, -1)).toEqual([
+    { atMs: START_MS + 100, text: 'Fault: node2 and node3 were cut off with raft cluster partition.' },
+    { atMs: START_MS + 200, text: 'The network was healed.' },
+  ]);
+});
+
+it.each(['', '{}', '[null]', '[{"atMs":1}]', '[{"isolated":[]}]'])(
+  'ignores the malformed network events %j',
+  async (text) => {
+    const dir = temporaryDirectory();
+    writeFileSync(join(dir, NETWORK_EVENTS_FILE), text);
+
+    expect(await readNetworkEvents({ dir })).toEqual([]);
+  },
+);
 
 describe('a real recording of raft chaos', () => {
   it('blames each gap on the failure of its own leader, even one that no poll saw', async () => {
