@@ -4,7 +4,7 @@
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN_VALUE } from '../../../lib/text/format.ts';
 import { parseStopReason } from '../../../lib/text/legacy-messages.ts';
-import { getNodeLabel, hideZeroLag } from '../../../operate/health/describe-overview.ts';
+import { formatNodeRole, getNodeLabel, hideZeroLag } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import { findNodeStateSinceMs } from '../../../operate/monitor/timeline/phase.ts';
 import { EMPTY_LINE, fitLine, type Line, line, span } from '../screen/line.ts';
@@ -36,7 +36,7 @@ export function renderNodeDetail(
   const sections = [
     renderOutage(node, overview, columns, output),
     renderAllProblems(problems, overview, columns),
-    renderFields(node, columns),
+    renderFields(node, columns, overview.leader),
     charts,
     renderClusterEvents(events, overview, columns),
   ];
@@ -79,11 +79,12 @@ function inferExitReason(output: readonly string[]): string {
   return `it was stopped: ${reason}`;
 }
 
-export function renderFields(node: NodeOverview, columns: number): readonly Line[] {
+/** `leaderId` is the leader with a quorum. */
+export function renderFields(node: NodeOverview, columns: number, leaderId = node.id): readonly Line[] {
   // Most values are unknown for a node that is not running, so leave those fields out.
   const isShown = ([, value]: Field) => node.state === 'running' || value !== UNKNOWN_VALUE;
   const metrics = listMetrics(hideZeroLag(node)).filter(isShown).map(renderField);
-  const statusFields = listStatusFields(node).filter(isShown).map(renderField);
+  const statusFields = listStatusFields(node, leaderId).filter(isShown).map(renderField);
   if (columns < SIDE_BY_SIDE_WIDTH_MIN) return [...metrics, ...statusFields];
   return Array.from({ length: Math.max(metrics.length, statusFields.length) }, (_, i) => [
     ...fitLine(metrics[i] ?? EMPTY_LINE, LEFT_FIELD_WIDTH),
@@ -116,10 +117,10 @@ function formatSnapshot({ snapshotIndex }: NodeOverview): string {
   return snapshotIndex === 0 ? 'none yet' : `at index ${snapshotIndex}`;
 }
 
-function listStatusFields(node: NodeOverview): readonly Field[] {
+function listStatusFields(node: NodeOverview, leaderId: string | null): readonly Field[] {
   return [
     ['process', node.isUnobserved ? 'unknown' : node.state],
-    ['role', formatNullable(node.role)],
+    ['role', node.role === null ? UNKNOWN_VALUE : formatNodeRole(node, leaderId)],
     ['membership', formatNullable(node.part)],
     ['term', formatNullable(node.term)],
     ['last index', formatNullable(node.lastIndex)],

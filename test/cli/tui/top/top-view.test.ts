@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { renderRows } from '../../../../src/cli/tui/screen/canvas.ts';
 import { measureText } from '../../../../src/cli/tui/screen/text-width.ts';
+import { renderNodeDetail } from '../../../../src/cli/tui/top/node-detail.ts';
 import { createTopState } from '../../../../src/cli/tui/top/top-state.ts';
 import { formatTopText } from '../../../../src/cli/tui/top/top-text.ts';
 import { renderTopScreen } from '../../../../src/cli/tui/top/top-view.tsx';
+import { requirePresent } from '../../../../src/lib/assert.ts';
 import type { ClusterOverview, NodeOverview } from '../../../../src/operate/health/overview.ts';
 import { Timeline } from '../../../../src/operate/monitor/timeline/timeline.ts';
 import { expectFrame } from '../expect-frame.ts';
@@ -31,6 +33,15 @@ describe('the frames of raft top', () => {
       expectFrame(`top-${size}-${name}`, lines.join('\n'));
     });
   }
+});
+
+it("a node's pane names its role as the table does", () => {
+  const node = requirePresent(
+    LEADER_DIED.nodes.find(({ role }) => role === 'pre-candidate'),
+    'a pre-candidate',
+  );
+  const text = renderNodeDetail(node, LEADER_DIED, 80).flatMap((spans) => spans.map((each) => each.text));
+  expect(text.join('')).toMatch(/role +pre-vote/);
 });
 
 it.each(Object.entries(SIZES))('the pages on %s are as they were', (size, [columns, rows]) => {
