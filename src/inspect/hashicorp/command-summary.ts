@@ -8,7 +8,8 @@ import type { ForeignPayload, RequestedChange } from '../model/foreign-entry.ts'
 import type { Program } from '../model/metadata.ts';
 import { decodeGoTimeMs } from './raft-log.ts';
 
-export interface CommandSummary extends Pick<ForeignPayload, 'description' | 'changes' | 'client' | 'nomad'> {
+export interface CommandSummary
+  extends Pick<ForeignPayload, 'description' | 'changes' | 'client' | 'nomad' | 'endsLease'> {
   /** The program that wrote the command; undefined if its encoding does not identify one. */
   readonly program?: Program;
 }

@@ -22,8 +22,8 @@ export function decodeHashicorpPayload(entry: Pick<HashicorpEntry, 'type' | 'dat
   const { type, data, timeMs } = entry;
   const shownKind = KINDS_BY_LOG_TYPE[type] ?? 'unknown';
   if (shownKind === 'command') {
-    const { description, changes, client, nomad } = summarizeCommand(data);
-    return { kind: 'foreign', shownKind, timeMs, description, changes, client, nomad };
+    const { description, changes, client, nomad, endsLease } = summarizeCommand(data);
+    return { kind: 'foreign', shownKind, timeMs, description, changes, client, nomad, endsLease };
   }
   if (type !== CONFIGURATION_LOG_TYPE)
     return { kind: 'foreign', shownKind, timeMs, description: type === BARRIER_LOG_TYPE ? 'barrier' : '', changes: [] };

@@ -65,6 +65,8 @@ export interface ForeignPayload {
   readonly description: string;
   /** The keys that the entry writes or deletes, in order. A filter matches the entry if it matches any of them. */
   readonly changes: readonly RequestedChange[];
+  /** Whether the entry ends a lease of etcd or a session of Consul, and so changes keys that it does not name. */
+  readonly endsLease?: boolean | undefined;
   /** On whose behalf the entry was written, if known: a Consul node or a Vault mount. */
   readonly client?: string | undefined;
   /** The name of the ACL token that sent the request, if the log or a snapshot shows it. */

@@ -27,7 +27,7 @@ export async function readClipboardText(
     storeKeyPosition,
     copyRequest,
   }: Pick<InspectorState, 'areSecretsMasked' | 'storeKeyPosition' | 'copyRequest'>,
-  { deletedValue = '', undeleteCommand }: Partial<EntryEffect> = {},
+  { deletedValue = '', undeleteCommand, operation }: Partial<EntryEffect> = {},
 ): Promise<ClipboardText | undefined> {
   if (copyRequest?.what === 'undelete command')
     return undeleteCommand === undefined ? undefined : { label: 'the undelete command', text: undeleteCommand };
@@ -38,7 +38,7 @@ export async function readClipboardText(
   // An entry of etcd, Consul, Nomad or Vault can write several keys. `storeKeyPosition` selects one of them.
   if (payload.kind === 'foreign') {
     const operations = listKeyOperations(payload);
-    const key = operations[storeKeyPosition % operations.length]?.key;
+    const key = operations[storeKeyPosition % operations.length]?.key ?? operation?.key;
     const change = payload.changes.find((each) => each.key === key);
     const text = (change && formatWrittenValue(change)) || deletedValue;
     const what = text.includes(decodeUtf8(SECRET_MASK)) ? 'masked value' : 'value';

@@ -27,11 +27,13 @@ export interface KeyOperation {
 }
 
 export interface EntryEffect {
-  /** Undefined if the entry changes no key. */
+  /** Undefined if the entry changes no key, or while `leaseKeys` are unknown. */
   readonly operation: KeyOperation | undefined;
   /** The position of the selected key among the keys that the entry writes, counted from 1. */
   readonly keyPosition: number;
   readonly keyCount: number;
+  /** The keys of the lease that the entry ends, which it does not name itself. Empty while they are unknown. */
+  readonly leaseKeys?: readonly string[] | undefined;
   /** Whether the entry belongs to a client session, and so may be a retry of an earlier command. */
   readonly mayBeRetry: boolean;
   /** The key's changes around this entry. The type is `reading` while they load. */
@@ -39,6 +41,14 @@ export interface EntryEffect {
   /** These two are set only for a delete in etcd. */
   readonly deletedValue?: string | undefined;
   readonly undeleteCommand?: string | undefined;
+}
+
+interface EntryWrites {
+  readonly bytes: RowBytes;
+  readonly mayBeRetry: boolean;
+  /** Undefined for the end of a lease, until the replay has found its keys. */
+  operations: readonly KeyOperation[] | undefined;
+  leaseKeys?: readonly string[];
 }
 
 interface EffectLoaderOptions extends KeyHistoryLoaderOptions {
@@ -87,9 +97,7 @@ export class EntryEffectLoader {
   readonly #indexer: Pick<Indexer, 'location'>;
   #snapshotIndex = 0n;
   #isKubernetes = false;
-  #writes:
-    | { readonly bytes: RowBytes; readonly operations: readonly KeyOperation[]; readonly mayBeRetry: boolean }
-    | undefined;
+  #writes: EntryWrites | undefined;
 
   /** Drops the cached history from row `rowCount` on. Called when a node is about to overwrite those rows. */
   readonly #onTruncate = (rowCount: number) => {
@@ -146,24 +154,36 @@ export class EntryEffectLoader {
     if (!isShown && !hasPendingKeyChangeJump(state)) return this.#stopLoading();
     const row = findRow(this.#log, state.cursor);
     if (row === undefined || bytes === undefined || !isSameRow(row, bytes.row)) return undefined;
-    const { operations, mayBeRetry } = this.#decodeWrites(bytes);
+    const writes = this.#decodeWrites(bytes);
+    if (row.type === 'entry' && writes.operations === undefined) {
+      const result = this.#findObstacle() ?? this.#historyLoader.queryKeys(row.index, this.#findLastEntryIndex());
+      if (result.type !== 'keys') return { ...NO_KEY_EFFECT, leaseKeys: [], history: result };
+      writes.leaseKeys = result.keys;
+      writes.operations = result.keys.map((key) => ({ key, op: 'delete' }));
+    }
+    const { operations = [], leaseKeys, mayBeRetry } = writes;
     // The user presses `o` to cycle through the keys that the entry writes. `storeKeyPosition` counts the presses.
     const operation = operations[state.storeKeyPosition % operations.length];
     if (row.type === 'damage' || operation === undefined) return this.#stopLoading() ?? NO_KEY_EFFECT;
-    const reason = this.#live?.requestSnapshot(this.#indexer.location);
-    const history: KeyHistoryResult =
-      reason !== undefined
-        ? { type: 'unavailable', reason }
-        : this.#historyLoader.query({ key: operation.key, index: row.index }, this.#findLastEntryIndex());
+    const history =
+      this.#findObstacle() ??
+      this.#historyLoader.query({ key: operation.key, index: row.index }, this.#findLastEntryIndex());
     return {
       operation,
       keyPosition: operations.indexOf(operation) + 1,
       keyCount: operations.length,
+      leaseKeys,
       mayBeRetry,
       // The next change may not have arrived.
       history: history.type === 'changes' && state.backlog?.laterCount ? { ...history, isReading: true } : history,
       ...this.#describeDeletion(operation, history),
     };
+  }
+
+  /** A remote log cannot be replayed until its snapshot has arrived. */
+  #findObstacle() {
+    const reason = this.#live?.requestSnapshot(this.#indexer.location);
+    return reason === undefined ? undefined : ({ type: 'unavailable', reason } as const);
   }
 
   #describeDeletion(operation: KeyOperation, history: KeyHistoryResult): Partial<EntryEffect> {
@@ -191,21 +211,28 @@ export class EntryEffectLoader {
     this.#historyLoader.cancelQuery();
   }
 
-  #decodeWrites(bytes: RowBytes) {
+  #decodeWrites(bytes: RowBytes): EntryWrites {
     const { row } = bytes;
     if (this.#writes?.bytes !== bytes) {
       // An overwritten entry was never applied.
       const isCurrentEntry = row.type === 'entry' && row.isOverwritten !== true;
       const entry = isCurrentEntry ? decodeRowEntry({ ...bytes, row }) : undefined;
       const payload = entry && decodeEntryPayload(entry);
+      const namedOperations = payload ? listKeyOperations(payload) : [];
       this.#writes = {
         bytes,
-        operations: payload ? listKeyOperations(payload) : [],
+        operations: payload && isLeaseEnd(payload) ? undefined : namedOperations,
         mayBeRetry: payload?.kind === 'session',
       };
     }
     return this.#writes;
   }
+}
+
+function isLeaseEnd(payload: AnyPayload): boolean {
+  if (payload.kind === 'foreign') return payload.endsLease === true;
+  const op = parseKvPayload(payload)?.op;
+  return op === 'expire' || op === 'release';
 }
 
 /** Lists the keys that an entry writes, once each. Omits range deletes, whose keys depend on the state. */

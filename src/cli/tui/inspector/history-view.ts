@@ -20,6 +20,8 @@ const SEE_DIFF_TEXT = 'changed';
 /** The maximum number of lines for the summary of an effect. The diff below it shows the full change. */
 const SUMMARY_LINES_MAX = 3;
 
+const LEASE_KEY_LINES_MAX = 2;
+
 const DIFF_CONTEXT_LINES = 2;
 
 export function renderEntryEffect(
@@ -27,10 +29,10 @@ export function renderEntryEffect(
   columns: number,
   indexName: IndexName,
 ): readonly Line[] {
-  if (entryEffect?.operation === undefined) return [];
-  const { operation, history, keyPosition, keyCount } = entryEffect;
-  const keyText = `${operation.key} (${keyPosition} of ${keyCount}; o shows the next)`;
-  const keyLabelLines = keyCount === 1 ? [] : [renderField('key', keyText, 'kind')];
+  if (entryEffect === undefined) return [];
+  const { operation, history, leaseKeys } = entryEffect;
+  if (operation === undefined && leaseKeys === undefined) return [];
+  const keyLabelLines = renderKeyLabels(entryEffect, columns);
   switch (history.type) {
     case 'reading':
       // Reserve the usual number of lines, so that the content below does not jump when loading finishes.
@@ -41,7 +43,9 @@ export function renderEntryEffect(
     case 'changes': {
       const { change } = history;
       const { summary, diff } =
-        change === undefined ? { summary: describeNoChange(entryEffect), diff: [] } : describeChange(operation, change);
+        change === undefined || operation === undefined
+          ? { summary: describeNoChange(entryEffect), diff: [] }
+          : describeChange(operation, change);
       const style = change !== undefined && change.refusal == null ? 'plain' : 'note';
       const summaryLines = wrapField('effect', summary, columns, style, SUMMARY_LINES_MAX);
       // A diff of at most one removed and one added line would only repeat the summary.
@@ -54,6 +58,18 @@ export function renderEntryEffect(
     default:
       return assertNever(history, 'answer');
   }
+}
+
+/** Names the keys that the headline does not, and the selected one of several. */
+function renderKeyLabels({ operation, keyPosition, keyCount, leaseKeys = [] }: EntryEffect, columns: number): Line[] {
+  // More keys than columns cannot be visible, and are slow to wrap.
+  const names = leaseKeys.slice(0, columns).map((key) => JSON.stringify(key));
+  const label = names.length === 1 ? 'key' : 'keys';
+  const selection = `${operation?.key} (${keyPosition} of ${keyCount}; o shows the next)`;
+  return [
+    ...(names.length === 0 ? [] : wrapField(label, names.join(', '), columns, 'kind', LEASE_KEY_LINES_MAX)),
+    ...(keyCount > 1 ? [renderField('key', selection, 'kind')] : []),
+  ];
 }
 
 function describeEffect(change: KeyChange): string {

@@ -51,6 +51,7 @@ interface RequestSummary {
   readonly describe: () => string;
   readonly changes?: readonly RequestedChange[];
   readonly member?: ForeignMember;
+  readonly endsLease?: boolean;
 }
 
 /** Decodes the data of an etcd entry. Never throws: unrecognized data gets the kind `unknown`. */
@@ -77,13 +78,14 @@ export function decodeEtcdPayload(type: number, data: Uint8Array): ForeignPayloa
 
 function createPayload(
   shownKind: ForeignPayload['shownKind'],
-  { describe, changes = [], member }: RequestSummary,
+  { describe, changes = [], member, endsLease }: RequestSummary,
 ): ForeignPayload {
   return {
     kind: 'foreign',
     shownKind,
     changes,
     member,
+    endsLease,
     get description() {
       return describe();
     },
@@ -207,7 +209,8 @@ function summarizeRequest(message: ProtoMessage): RequestSummary | undefined {
   for (const field of message.fieldNumbers) {
     const describeRequest = DESCRIBERS_BY_FIELD[field];
     const request = message.getMessage(field);
-    if (describeRequest !== undefined && request !== undefined) return { describe: () => describeRequest(request) };
+    if (describeRequest !== undefined && request !== undefined)
+      return { describe: () => describeRequest(request), endsLease: field === RaftRequest.leaseRevoke };
   }
   return undefined;
 }

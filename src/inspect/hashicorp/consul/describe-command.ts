@@ -49,7 +49,9 @@ export function summarizeConsulCommand(data: Uint8Array): CommandSummary | undef
     return type === CHECKPOINT_TYPE ? { program: 'Consul', description: name, changes: [] } : undefined;
   if (isConsulMessage(fields)) {
     const summary = summarizeMessage('Consul', name, { fields, changes: listKeyChanges(fields) });
-    return { ...summary, client: findNodeName(fields) };
+    const endsLease =
+      isMsgpackMap(fields) && fields.has('Session') && formatMsgpackValue(fields.get('Op')) === 'destroy';
+    return { ...summary, client: findNodeName(fields), endsLease };
   }
   // Another program built on hashicorp/raft may also write a type byte followed by MessagePack.
   return { description: `message ${type}: ${formatMsgpackValue(fields)}`, changes: listKeyChanges(fields) };

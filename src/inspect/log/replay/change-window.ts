@@ -27,6 +27,7 @@ export interface RecordedChange<Item> {
 
 /** A node in the linked list of one key's changes, which runs from newest to oldest. */
 interface ChangeLink<Item> {
+  readonly key: string;
   readonly index: bigint;
   readonly isRefused: boolean;
   readonly item: Item;
@@ -89,7 +90,7 @@ export class ChangeWindow<Item> {
     const previous = this.#latestByKey.get(key);
     const isPastWindow = this.#isPastWindow(change);
     if (isPastWindow && (isRefused || this.#isPastWindow(previous))) return;
-    const link = { index, isRefused, item, bytes: CHANGE_OVERHEAD_BYTES + valueBytes, previous };
+    const link = { key, index, isRefused, item, bytes: CHANGE_OVERHEAD_BYTES + valueBytes, previous };
     this.#latestByKey.set(key, link);
     if (isPastWindow) return this.#addOutsideBytes(link.bytes);
     this.#windowChanges.push(link);
@@ -116,6 +117,11 @@ export class ChangeWindow<Item> {
     return { change: change?.item, previous: previous?.item, next: next?.item };
   }
 
+  /** Lists the keys that an entry in the window changed. */
+  listKeys(index: bigint): readonly string[] {
+    return this.#windowChanges.filter((link) => link.index === index && !link.isRefused).map(({ key }) => key);
+  }
+
   /** Returns the key's latest accepted change. Undefined if that is past the window: a later one may be missing. */
   findLatest(key: string): Item | undefined {
     let link = this.#latestByKey.get(key);
@@ -127,10 +133,10 @@ export class ChangeWindow<Item> {
     return change !== undefined && this.#lastIndex !== undefined && change.index > this.#lastIndex;
   }
 
-  /** Moves the oldest change out of the window, to just before it. Returns false if only one change is left. */
+  /** Moves the oldest change out of the window, to just before it. Returns false if only one entry is left. */
   #dropOldestChange(): boolean {
     const link = this.#windowChanges[this.#droppedCount];
-    if (link === undefined || this.#droppedCount === this.#windowChanges.length - 1) return false;
+    if (link === undefined || link.index === this.#windowChanges.at(-1)?.index) return false;
     this.#droppedCount++;
     this.#firstIndex = link.index + 1n;
     this.#windowBytes -= link.bytes;

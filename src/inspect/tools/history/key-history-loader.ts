@@ -50,6 +50,10 @@ export type KeyHistoryResult =
   | { readonly type: 'reading' }
   | { readonly type: 'unavailable'; readonly reason: string };
 
+type ChangedKeysResult =
+  | { readonly type: 'keys'; readonly keys: readonly string[] }
+  | Exclude<KeyHistoryResult, KeyChangeContext>;
+
 /** If the snapshot or database of a foreign log is larger than this, only the queried key is loaded from it. */
 const FULL_STATE_BYTES_MAX = 128 * 1024 * 1024;
 
@@ -111,6 +115,14 @@ export class KeyHistoryLoader {
     const result = this.#getCachedOrCompute(pass, target);
     if (!pass.hasReadEnough(result)) this.#resumePass(pass);
     return result;
+  }
+
+  /** Like `query`, but finds the keys that an entry changed, for an entry that does not name them. */
+  queryKeys(index: bigint, lastEntryIndex?: bigint): ChangedKeysResult {
+    if (this.#hasTooManyKeys) return { type: 'unavailable', reason: 'Unknown, because the log has too many keys.' };
+    // A pass tracks all keys, so a query for any key reads the entry.
+    const result = this.query({ key: '', index }, lastEntryIndex);
+    return result.type === 'changes' ? { type: 'keys', keys: this.#pass?.listKeys(index) ?? [] } : result;
   }
 
   #getCachedOrCompute(pass: LogPass, target: KeyAtEntry): KeyHistoryResult {
@@ -261,6 +273,10 @@ class LogPass {
       ...gapField,
       isReading: next === undefined && !this.hasEnded,
     };
+  }
+
+  listKeys(index: bigint): readonly string[] {
+    return this.#window.listKeys(index);
   }
 
   findOrigin({ key, index }: KeyAtEntry): EntryOrigin | undefined {
