@@ -68,7 +68,10 @@ export async function startStoppedNodes(
 
 const STATE_AFTER_SIGNAL = { SIGKILL: 'stopped', SIGSTOP: 'paused', SIGCONT: 'running' } as const;
 
-/** Sends a signal to the named nodes, and waits for its effect. Throws `unreachable` if one of them is not running. */
+/**
+ * Sends a signal to the named nodes, and waits for its effect. Throws `unreachable` if one of them is not running.
+ * Without names, SIGCONT goes to all nodes that are not stopped.
+ */
 export async function signalNodes(
   dir: string | undefined,
   names: readonly string[],
@@ -78,13 +81,16 @@ export async function signalNodes(
   if (signal !== 'SIGKILL') requireSignals('Pausing or resuming a node');
   const cluster = await requireClusterFiles(dir);
   const nodes = await selectNodes(cluster, names);
+  const skipsStopped = signal === 'SIGCONT' && names.length === 0;
+  const liveNodes: ClusterNode[] = [];
   for (const node of nodes) {
-    if ((await findNodeProcess(node)).state !== 'stopped') continue;
-    throw new RaftError('unreachable', `${node.name} is not running.`, {
-      suggestions: [`Start it: ${suggest('cluster start', [node.name])}`],
-    });
+    if ((await findNodeProcess(node)).state !== 'stopped') liveNodes.push(node);
+    else if (!skipsStopped)
+      throw new RaftError('unreachable', `${node.name} is not running.`, {
+        suggestions: [`Start it: ${suggest('cluster start', [node.name])}`],
+      });
   }
-  await signalAndWait(nodes, signal, command);
+  await signalAndWait(liveNodes, signal, command);
   return await readLocalClusterStatus(cluster, nodes);
 }
 

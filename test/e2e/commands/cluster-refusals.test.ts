@@ -201,7 +201,7 @@ describe('a cluster of three', () => {
     });
     expect([69, 75]).toContain(write.code);
     expect(leader.code).toBe(69);
-    await cluster.do('cluster resume node1 node2', 'kv put found again');
+    await cluster.do('cluster kill node3', 'cluster resume', 'kv put found again');
   });
 });
 
