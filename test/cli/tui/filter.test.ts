@@ -66,12 +66,24 @@ describe('a filter', () => {
     screen.close();
   });
 
+  it('shows that Esc clears it, before Esc leaves the viewer', async () => {
+    await using dir = await TempDir.make();
+    const screen = await Inspected.open(await dir.write('a.log', puts(100)), SIZE);
+    screen.state = { ...screen.state, quitsOnEscape: true };
+    await screen.press('&k70<enter>');
+    expect(screen.frame).toContain('Esc clear filter');
+    await screen.press('<esc>');
+    expect([screen.rowCount, screen.at, screen.state.exitReason]).toEqual([100, '70', undefined]);
+    expect(screen.frame).not.toContain('clear filter');
+    screen.close();
+  });
+
   it('that matches nothing or is invalid says so, and gives back the row', async () => {
     await using dir = await TempDir.make();
     const screen = await Inspected.open(await dir.write('a.log', puts(100)), SIZE);
     await screen.press(':50<enter>&nothing<enter>');
     expect(screen.frame).toContain('0 of 100 entries match: &nothing');
-    expect(screen.frame).toContain('To see all entries, press & and Enter.');
+    expect(screen.frame).toContain('To see all entries, press Esc.');
     await screen.press('jkGgetTnN[]sx<enter><enter>&<enter>');
     expect(screen.at).toBe('50');
     await screen.press('&k7<enter>&(<enter>');

@@ -316,12 +316,13 @@ function handleCommandKey(state: InspectorState, key: Key, log: RowNavigation): 
   }
 }
 
-/** Stops a search, a jump or the filter's scan; the filter itself stays. If none is running, returns to the list. */
+/** Stops a search, a jump or the filter's scan. If none is running, returns to the list, and then clears the filter. */
 function handleEscape(state: InspectorState, log: RowNavigation): InspectorState {
   const { search, pendingJump, filter, pane } = state;
   const isScanning = filter?.scannedFraction !== undefined && !filter.isStopped;
   if (search === undefined && pendingJump === undefined && !isScanning) {
     if (pane === 'detail') return scrollToCursor({ ...state, pane: 'split', detailTop: 0 }, log);
+    if (filter?.pattern) return setFilter(state, '');
     // In a table, Esc first ends the search.
     return state.quitsOnEscape && (state.selectedLog === undefined || state.pattern === undefined)
       ? { ...state, exitReason: 'quit' }

@@ -277,10 +277,13 @@ export function renderStatusBar(
 
 function renderKeyBar(state: InspectorState, { log, entryEffect }: InspectorData, columns: number): Line {
   const formatKey: KeyHelp = ['x', state.screenMetrics.detailFormat === 'hex' ? 'text' : 'hex'];
+  const hasFilter = state.pane !== 'detail' && Boolean(state.filter?.pattern);
+  const areRowsFiltered = areRowsLoaded({ progress: undefined, filter: state.filter });
   const mayHaveKey = entryEffect?.keyCount !== 0;
   const keys: readonly (KeyHelp | false)[] = [
     ['?', 'help'],
     ['q', 'quit'],
+    hasFilter && ['Esc', areRowsFiltered ? 'clear filter' : 'stop filtering'],
     state.pane === 'detail' ? ['Esc', 'list'] : ['Enter', 'view'],
     entryEffect?.undeleteCommand !== undefined && ['Y', 'copy undelete'],
     ['/', 'search'],
@@ -353,7 +356,7 @@ function renderNoMatchNote(
   const hasPromptFilter = state.filter !== undefined;
   const rangeSuffix = !hasPromptFilter && selectionLabel?.hasIndexRange === true ? ' that were read' : '';
   const summary = `0 of ${formatCountWithNoun(log.readCount, 'entry', 'entries')}${rangeSuffix} match: ${filterLabels.join(' ')}`;
-  const keys = [state.filter?.hidesLeases && 'L', state.filter?.pattern && '& and Enter']
+  const keys = [state.filter?.hidesLeases && 'L', state.filter?.pattern && 'Esc']
     .filter(Boolean)
     .join(', then ');
   const advice = hasPromptFilter ? `press ${keys}.` : 'quit (q) and start again without these flags.';

@@ -14,7 +14,7 @@ export function jumpToIndex(state: InspectorState, index: bigint, log: RowNaviga
   if (state.filter !== undefined)
     return {
       ...state,
-      message: `${state.indexName === 'index' ? 'Index' : 'Revision'} ${index} is filtered out. Press & and Enter to show all rows.`,
+      message: `${state.indexName === 'index' ? 'Index' : 'Revision'} ${index} is filtered out. Press ${state.filter.pattern ? 'Esc' : 'L'} to clear the filter.`,
     };
   if (nearest === undefined) return { ...state, message: 'The log is empty.' };
   const lastIndex = findLastIndex(log);
