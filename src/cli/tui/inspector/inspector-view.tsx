@@ -13,7 +13,16 @@ import { groupDigits } from '../../../lib/text/format.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { Page, Panel, Screen } from '../screen/components.tsx';
 import { INSPECTOR_KEY_HELP, type KeyHelp, renderKeys, TABLE_KEY_HELP } from '../screen/keys.ts';
-import { fitLine, type Line, line, PANEL_FRAME, span, type TerminalSize, wrapToLines } from '../screen/line.ts';
+import {
+  fitLine,
+  type Line,
+  line,
+  measureLine,
+  PANEL_FRAME,
+  span,
+  type TerminalSize,
+  wrapToLines,
+} from '../screen/line.ts';
 import { buildHelpPage, measurePage, type PageText } from '../screen/page-view.ts';
 import { measureText } from '../screen/text-width.ts';
 import { renderNamedMembers } from './describe-entry.ts';
@@ -77,12 +86,15 @@ export function renderInspectorScreen({ size, help, isWide, list, details, ...ba
 
 export function buildInspectorView(state: InspectorState, data: InspectorData): InspectorView {
   const { size, helpTop, cursor } = state;
-  const { pane, isWide, side } = computeInspectorLayout(state);
+  const { pane, isWide, side, detailColumns } = computeInspectorLayout(state);
   const { detail, kvPane, overviews = [], spareRows = 0 } = renderPanes(state, data);
   const sideSize = isWide ? { height: side.rows + PANEL_FRAME.rows } : { width: side.columns + PANEL_FRAME.columns };
   const sides = kvPane ? [{ ...buildKvPanel(kvPane), ...sideSize }] : overviews;
   const lower = detail?.dump ? buildDumpPanel(detail.dump) : buildStatePreview(data, { ...side, rows: spareRows });
-  const details = [...(detail ? buildDetailPanels(detail, findRow(data.log, cursor), lower) : []), ...sides];
+  const details = [
+    ...(detail ? buildDetailPanels(detail, findRow(data.log, cursor), lower, detailColumns) : []),
+    ...sides,
+  ];
   const list = pane === 'detail' ? undefined : buildListPanel(state, data);
   const help = helpTop === undefined ? undefined : { page: buildInspectorHelp(state), top: helpTop };
   return { size, help, isWide, list, details, ...renderStatusBar(state, (room) => renderKeyBar(state, data, room)) };
@@ -131,13 +143,21 @@ function buildDetailPanels(
   detail: DetailPane,
   row: IndexedRow | undefined,
   lower: PanelContent | undefined,
+  columns: number,
 ): readonly PanelContent[] {
   const { title, lines, lineCount, location = '' } = detail;
   const tone = row?.type === 'damage' ? getDamageStyle(row) : 'dim';
   const panel = { title: line(title, tone === 'dim' ? 'bold' : tone), tone, children: lines } as const;
   const scrollHint = renderScrollHint(lineCount - lines.length);
-  if (lower === undefined) return [{ ...panel, footer: line(location, 'dim'), titleRight: scrollHint }];
-  return [{ ...panel, height: Math.max(DETAIL_ROWS_MIN, lines.length) + PANEL_FRAME.rows }, lower];
+  if (lower !== undefined)
+    return [{ ...panel, height: Math.max(DETAIL_ROWS_MIN, lines.length) + PANEL_FRAME.rows }, lower];
+  const wouldCutTitle = lineCount > lines.length && measureText(`${title}  `) + measureLine(scrollHint) > columns;
+  return [
+    {
+      ...panel,
+      ...(wouldCutTitle ? { footer: scrollHint } : { footer: line(location, 'dim'), titleRight: scrollHint }),
+    },
+  ];
 }
 
 /** Builds the panels of the members at the selected row and of the terms, each as high as its content. */
@@ -356,9 +376,7 @@ function renderNoMatchNote(
   const hasPromptFilter = state.filter !== undefined;
   const rangeSuffix = !hasPromptFilter && selectionLabel?.hasIndexRange === true ? ' that were read' : '';
   const summary = `0 of ${formatCountWithNoun(log.readCount, 'entry', 'entries')}${rangeSuffix} match: ${filterLabels.join(' ')}`;
-  const keys = [state.filter?.hidesLeases && 'L', state.filter?.pattern && 'Esc']
-    .filter(Boolean)
-    .join(', then ');
+  const keys = [state.filter?.hidesLeases && 'L', state.filter?.pattern && 'Esc'].filter(Boolean).join(', then ');
   const advice = hasPromptFilter ? `press ${keys}.` : 'quit (q) and start again without these flags.';
   return [summary, `To see all entries, ${advice}`].flatMap((text) => wrapToLines(text, columns, 'note'));
 }
