@@ -29,6 +29,7 @@ import {
   jumpRememberingOrigin,
   jumpToEnd,
   jumpToIndex,
+  jumpToTarget,
   locateBookmark,
   moveCursor,
   restoreCursor,
@@ -116,6 +117,7 @@ function handleRowsAdded(before: InspectorState, log: RowNavigation): InspectorS
   const afterJump = { ...state, pendingJump: undefined, message: undefined };
   if (pendingJump === 'start') return setCursor(state.backlog?.earlierCount ? state : afterJump, 0, log);
   if (pendingJump === 'end' && isEndLoaded(state)) return setCursor(afterJump, log.rowCount - 1, log);
+  if (typeof pendingJump === 'object') return jumpToTarget(state, pendingJump, log);
   if (typeof pendingJump === 'bigint') {
     const match = log.findRowByIndex(pendingJump);
     if (match?.isExact === true || areRowsLoaded(state)) return jumpToIndex(afterJump, pendingJump, log);

@@ -126,8 +126,8 @@ export interface InspectorState {
   readonly rowBeforeJump: Bookmark | undefined;
   /** Selects one of the keys that the selected entry writes, modulo the number of those keys. */
   readonly storeKeyPosition: number;
-  /** A jump to a log index or either end that waits for rows, or a `KeyChangeJump` that waits for a key's history. */
-  readonly pendingJump: bigint | 'start' | 'end' | KeyChangeJump | undefined;
+  /** A jump to an entry or either end that waits for rows, or a `KeyChangeJump` that waits for a key's history. */
+  readonly pendingJump: bigint | EntryTarget | 'start' | 'end' | KeyChangeJump | undefined;
   /** Each new request triggers a copy to the clipboard. */
   readonly copyRequest: { readonly what: 'value' | 'undelete command' } | undefined;
   /** A message that the status line shows until it expires or a key is pressed. */
@@ -142,6 +142,9 @@ export interface InspectorState {
   readonly quitsOnEscape?: boolean | undefined;
   readonly exitReason: 'quit' | 'interrupted' | undefined;
 }
+
+/** An entry that a node has reported: the one at an index, or the first one of a term. */
+export type EntryTarget = { readonly by: 'index' | 'term'; readonly value: bigint };
 
 export type InspectorEvent =
   | { readonly type: 'key'; readonly key: Key }

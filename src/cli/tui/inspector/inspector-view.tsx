@@ -326,7 +326,8 @@ function renderKeyBar(state: InspectorState, { log, entryEffect }: InspectorData
 
 function listActivities(state: InspectorState): readonly string[] {
   const { progress, search, filter, isFollowing, pendingJump, indexName } = state;
-  const target = typeof pendingJump === 'bigint' ? `${indexName} ${pendingJump}` : `the ${pendingJump}`;
+  const jump = typeof pendingJump === 'bigint' ? { by: indexName, value: pendingJump } : pendingJump;
+  const target = typeof jump === 'object' ? `${jump.by} ${jump.value}` : `the ${jump}`;
   return [
     search === undefined ? '' : describeSearch(search),
     pendingJump === undefined ? '' : `going to ${target} (Esc stops)`,

@@ -4,7 +4,13 @@
 import { lacksEntries } from '../../../inspect/log/index/coverage.ts';
 import type { RowNavigation } from '../../../inspect/log/index/row-index.ts';
 import { type Bookmark, createBookmark, findBookmark } from './bookmark.ts';
-import { areRowsLoaded, computeInspectorLayout, type InspectorState, isEndLoaded } from './inspector-state.ts';
+import {
+  areRowsLoaded,
+  computeInspectorLayout,
+  type EntryTarget,
+  type InspectorState,
+  isEndLoaded,
+} from './inspector-state.ts';
 
 /** Jumps to the entry with a log index. If that part of the log is not loaded yet, the jump is deferred. */
 export function jumpToIndex(state: InspectorState, index: bigint, log: RowNavigation): InspectorState {
@@ -28,6 +34,29 @@ export function jumpToIndex(state: InspectorState, index: bigint, log: RowNaviga
     ...jumpRememberingOrigin(state, nearest.row, log),
     message: `There is no ${state.indexName} ${index}.${hint}`,
   };
+}
+
+/** Jumps to an entry that a node has reported, once it is loaded. If this log lacks it, the message says why. */
+export function jumpToTarget(state: InspectorState, target: EntryTarget, log: RowNavigation): InspectorState {
+  const { by, value } = target;
+  const row = by === 'index' ? log.findRowByIndex(value)?.row : findTermStart(value, log);
+  const found = createBookmark(row ?? log.rowCount - 1, log);
+  // The oldest entry that is left need not be the first of its term.
+  const mayBeCompacted = row === 0 && found !== undefined && found.index > (by === 'index' ? value : 1n);
+  const isExact = found?.[by] === value && !found.isDamage && !mayBeCompacted;
+  if (!isExact && !areRowsLoaded(state)) return setCursor(state, state.cursor, log);
+  const reason = mayBeCompacted
+    ? `Entries before ${found.index} were compacted`
+    : `This log has no entry ${by === 'index' ? value : `of term ${value}`}`;
+  const message = isExact ? undefined : `${reason}, so the nearest row is selected.`;
+  return { ...jumpRememberingOrigin(state, row ?? log.rowCount - 1, log), message };
+}
+
+/** Returns the first row of `term`, or else of the next higher term. */
+function findTermStart(term: bigint, log: RowNavigation): number | undefined {
+  let row: number | undefined = 0;
+  while (row !== undefined && (createBookmark(row, log)?.term ?? -1n) < term) row = log.findNextTermChange(row);
+  return row;
 }
 
 /** Returns the last log index, or undefined if the log ends in damage, which may hide more entries. */

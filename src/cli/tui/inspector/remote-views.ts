@@ -24,7 +24,9 @@ export async function inspectMembers(
   { signal, onOpen, ...viewOptions }: ViewOptions & OpeningOptions,
 ): Promise<InspectorExit> {
   const options = { ...viewOptions, quitsOnEscape: onOpen !== undefined };
-  using cluster = await openMemberLogs(flags, names, (each) => each.follow(options.isFollowing ? Infinity : 1), signal);
+  // The entry of an event is usually recent, so the newest entries are fetched first.
+  const firstShownIndex = options.isFollowing || options.startAt !== undefined ? Infinity : 1;
+  using cluster = await openMemberLogs(flags, names, (each) => each.follow(firstShownIndex), signal);
   signal?.throwIfAborted();
   onOpen?.();
   const inspectOne = async (chosen: MirroredMember | undefined, view: ViewOptions) => {

@@ -27,6 +27,7 @@ import { reduceInspector } from './inspector-reducer.ts';
 import {
   areRowsLoaded,
   createInspectorState,
+  type EntryTarget,
   type InspectorEvent,
   type InspectorState,
   type TimeSearch,
@@ -56,7 +57,7 @@ export interface InspectRequest extends IndexerOptions {
   /** Whether to start at the end of the log and stay there as it grows. */
   readonly isFollowing: boolean;
   /** The entry to select at first. */
-  readonly startIndex?: bigint | undefined;
+  readonly startAt?: bigint | EntryTarget | undefined;
   readonly areSecretsMasked: boolean;
   readonly ignoresCase?: boolean | undefined;
   /** Set if another screen has opened this one. */
@@ -138,8 +139,8 @@ class Inspector {
     });
     const indexName = getIndexName(request.location);
     // With --follow or a selection, the user has already said which entries to show.
-    const isSeekingDamage = !isFollowing && request.selectionLabel === undefined && request.startIndex === undefined;
-    const options = { isFollowing, isSeekingDamage, areSecretsMasked, indexName, pendingJump: request.startIndex };
+    const isSeekingDamage = !isFollowing && request.selectionLabel === undefined && request.startAt === undefined;
+    const options = { isFollowing, isSeekingDamage, areSecretsMasked, indexName, pendingJump: request.startAt };
     this.#state = {
       ...createInspectorState(getTerminalSize()),
       ...options,

@@ -27,7 +27,7 @@ const CHECK_INTERVAL_MS = 500;
 
 export type ViewOptions = Pick<
   InspectRequest,
-  'isFollowing' | 'areSecretsMasked' | 'ignoresCase' | 'startIndex' | 'quitsOnEscape'
+  'isFollowing' | 'areSecretsMasked' | 'ignoresCase' | 'startAt' | 'quitsOnEscape'
 >;
 
 interface TableOptions extends ViewOptions {
@@ -124,9 +124,9 @@ class TableScreen {
     const { selectedLog = 0, cursor, isFollowing } = this.#state;
     const column = this.#table.columns[selectedLog];
     const log = column && { ...column.log, location: column.indexer.location, memberNames: column.rows.members.names };
-    const startIndex = isFollowing || cursor >= this.#rows.rowCount ? undefined : this.#rows.at(cursor).index;
+    const startAt = isFollowing || cursor >= this.#rows.rowCount ? undefined : this.#rows.at(cursor).index;
     const { inspectColumn, areSecretsMasked, ignoresCase } = this.#options;
-    const options = { areSecretsMasked, ignoresCase, isFollowing, startIndex };
+    const options = { areSecretsMasked, ignoresCase, isFollowing, startAt };
     return log && (await (inspectColumn?.(selectedLog, options) ?? runInspector({ ...log, ...options })));
   }
 
