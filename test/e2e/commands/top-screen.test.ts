@@ -44,7 +44,7 @@ describe('raft top on a terminal', () => {
     expect(await terminal.left()).toMatchObject({ code: 0, ...RESTORED });
   });
 
-  it('transfers leadership with --server', async () => {
+  it('transfers leadership with --server, and opens the log at the election', async () => {
     const { name, url } = JSON.parse((await cluster.run('leader', 'show', '--json')).stdout);
     const terminal = new PtyTerminal(['top', '--server', url], SMALL);
     onTestFinished(() => terminal.close());
@@ -55,6 +55,14 @@ describe('raft top on a terminal', () => {
     terminal.type('y');
     await terminal.shows(row(target, '★ LEADER'));
     expect(JSON.parse((await cluster.run('leader', 'show', '--json')).stdout).name).toBe(target);
+
+    terminal.type(`e/${target} became leader\r`);
+    const selected = /^│ > \S+ +node\d became leader in term (\d+)/m;
+    const [, term] = selected.exec(await terminal.shows(selected)) ?? [];
+    terminal.type('\r');
+    await terminal.shows(new RegExp(`^╭ ${target} .*> +\\d+ +${term} +\\S+ +noop`, 'ms'));
+    terminal.type('q');
+    await terminal.shows(selected);
   });
 
   it('kills and restarts the leader, and names it as the cause', async () => {

@@ -7,8 +7,15 @@ import type { ClusterEvent, ClusterOverview } from '../../../operate/health/over
 import { formatPreciseDuration } from '../../../operate/recording/describe-failure.ts';
 import { type Outage, OutageLog } from '../../../operate/recording/outage-log.ts';
 import { type Line, line, type Span, span } from '../screen/line.ts';
-import { measurePage, type PageText } from '../screen/page-view.ts';
+import { getPageScrollMax, measurePage, type PageText } from '../screen/page-view.ts';
 import { measureText, wrapParagraph } from '../screen/text-width.ts';
+import {
+  type EventSubject,
+  type EventsViewport,
+  isSelectable,
+  placeSelection,
+  type SelectableRow,
+} from './event-selection.ts';
 import { describeVotes, getEventStyle } from './health-lines.ts';
 import { includesIgnoreCase } from './node-order.ts';
 import type { TopState } from './top-state.ts';
@@ -17,46 +24,79 @@ import type { TopState } from './top-state.ts';
 interface Item {
   readonly atMs: number;
   readonly rows: readonly Span[];
+  readonly subject?: EventSubject | undefined;
 }
 
-type EventsPage = PageText & { readonly title: string };
+type EventsPage = PageText & { readonly title: string; readonly selectable: readonly SelectableRow[] };
+
+const MARKER = '> ';
 
 /** A long page takes too much time to build again for each key that scrolls it. */
 let cache: { readonly inputs: readonly unknown[]; readonly page: EventsPage } | undefined;
 
-export function buildEventsPage(state: TopState, overview: ClusterOverview): EventsPage {
-  const inputs = [overview, state.outageLog, state.filter, state.size.columns];
+export function buildEventsPage(
+  state: TopState,
+  overview: ClusterOverview,
+): EventsPage & { readonly viewport: EventsViewport } {
+  const inputs = [overview, state.outageLog, state.filter, state.size.columns, state.canOpenLogs];
   if (cache === undefined || cache.inputs.some((input, i) => input !== inputs[i]))
     cache = { inputs, page: renderEventsPage(state, overview) };
-  return cache.page;
+  const { page } = cache;
+  const top = Math.min(state.page?.top ?? 0, getPageScrollMax(page, state.size));
+  const height = measurePage(state.size).rows;
+  const viewport = placeSelection({ rows: page.selectable, height, top }, state.selectedEvent);
+  const { selected } = viewport;
+  if (selected === undefined) return { ...page, viewport };
+  // The first line of a row may be scrolled out of view.
+  const marked = Math.max(selected.start, viewport.top);
+  return { ...page, viewport, lines: page.lines.with(marked, markLine(page.lines[marked] ?? [])) };
+}
+
+function markLine([time, ...text]: Line): Line {
+  return [span(MARKER + time?.text.slice(MARKER.length)), ...text.map((each) => span(each.text, 'selected'))];
 }
 
 function renderEventsPage(state: TopState, overview: ClusterOverview): EventsPage {
   const { filter, outageLog = new OutageLog(1_000, [overview]) } = state;
   const { events, outages, unknownSpans } = outageLog.read(overview);
   const items: readonly Item[] = [
-    ...outages.map((outage) => ({ atMs: outage.toMs, rows: describeOutage(outage, overview.atMs) })),
+    ...outages.map((outage) => ({
+      atMs: outage.toMs,
+      rows: describeOutage(outage, overview.atMs),
+      subject: { outage },
+    })),
     ...unknownSpans.map(({ fromMs, toMs }) => ({
       atMs: toMs,
       rows: [span(`Write availability unknown for about ${formatPreciseDuration(toMs - fromMs)}`, 'note')],
     })),
     ...events.map((event) => {
       const text = `${describeEvent(event)}${event.votes ? `; ${describeVotes(event.votes)}` : ''}`;
-      return { atMs: event.atMs, rows: [span(text, getEventStyle(event))] };
+      return {
+        atMs: event.atMs,
+        rows: [span(text, getEventStyle(event))],
+        subject: isSelectable(event) ? { event } : undefined,
+      };
     }),
   ];
-  const lines = items
+  const shown = items
     .filter(({ rows }) => rows.some(({ text }) => includesIgnoreCase(text, filter)))
-    .sort((a, b) => b.atMs - a.atMs)
-    .flatMap((item) => renderItem(item, overview.atMs, measurePage(state.size).columns));
-  const accuracy = `Times without writes are estimates: the nodes are polled every ${formatDuration(outageLog.intervalMs)}`;
+    .sort((a, b) => b.atMs - a.atMs);
+  const lines: Line[] = [];
+  const selectable: SelectableRow[] = [];
+  for (const item of shown) {
+    const start = lines.length;
+    lines.push(...renderItem(item, overview.atMs, measurePage(state.size).columns));
+    if (item.subject) selectable.push({ subject: item.subject, start, end: lines.length });
+  }
+  const enterHint = state.canOpenLogs && selectable.length > 0 ? 'Enter opens the log, ' : '';
+  const hasEstimates = outages.some(({ accuracy }) => accuracy === 'estimate' || accuracy === 'lower-bound');
+  const caveat = `Times without writes are estimates: the nodes are polled every ${formatDuration(outageLog.intervalMs)}`;
   return {
     title: outages.length === 0 ? 'Events' : `Events, ${pluralize(outages.length, 'outage')}`,
     lines: lines.length > 0 ? lines : [line(filter === '' ? 'No events yet.' : 'No event matches the filter.', 'dim')],
-    legend: outages.every((each) => each.accuracy === 'reported' || each.accuracy === 'unknown')
-      ? []
-      : [line(accuracy, 'dim')],
-    keyHints: { scroll: 'j k move', back: '/ filters, Esc goes back' },
+    legend: hasEstimates ? [line(caveat, 'dim')] : [],
+    keyHints: { scroll: 'j k move', back: `${enterHint}Esc goes back, / filters` },
+    selectable,
   };
 }
 
@@ -92,7 +132,7 @@ function describeLength({ fromMs, toMs, accuracy, election }: Outage): string {
 }
 
 function renderItem({ atMs, rows }: Item, nowMs: number, columns: number): readonly Line[] {
-  const time = `${formatRecentTime(atMs, nowMs)}  `;
+  const time = `${' '.repeat(MARKER.length)}${formatRecentTime(atMs, nowMs)}  `;
   const width = Math.max(1, columns - time.length);
   return rows
     .flatMap((row) =>

@@ -1,6 +1,7 @@
 // Filters and sorts the nodes that `raft top` lists.
 
 import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
+import { isKind } from '../../../operate/health/event-kind.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import type { SortKey, TopState } from './top-state.ts';
 
@@ -40,4 +41,16 @@ export function filterAndSortNodes(
 
 export function includesIgnoreCase(text: string, query: string): boolean {
   return text.toLowerCase().includes(query.toLowerCase());
+}
+
+/** Picks the node most likely to have every entry: the last leader, or while it is down, the one furthest ahead. */
+export function findFullestLog({ nodes, leader, events }: ClusterOverview): NodeOverview | undefined {
+  const members = nodes.filter(({ part }) => part !== 'removed');
+  const running = members.filter(({ state }) => state === 'running');
+  const candidates = running.length > 0 ? running : members;
+  const lastWinner = events.find((event) => isKind(event, 'elected'))?.node;
+  return (
+    candidates.find(({ id, name }) => (leader === null ? name === lastWinner : id === leader)) ??
+    candidates.toSorted((a, b) => (b.commitIndex ?? 0) - (a.commitIndex ?? 0))[0]
+  );
 }

@@ -16,6 +16,7 @@ import { runTable, type ViewOptions } from '../inspector/table/run-table.ts';
 import { getTerminalSize } from '../screen/full-screen.ts';
 import { getKeyName } from '../screen/keys.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
+import { findFullestLog } from './node-order.ts';
 import { findSelectedNode } from './top-pages.ts';
 import { reduceTop } from './top-reducer.ts';
 import { createTopState, type NodeActionRequest, type TopEvent, type TopState } from './top-state.ts';
@@ -104,25 +105,29 @@ class TopScreen {
     }
   }
 
-  /** Opens the selected node's log, or all logs, in the inspector until the user quits it. Sampling continues meanwhile. */
+  /** Opens one log, or all, in the inspector until the user quits it. Sampling continues meanwhile. */
   async #openInspector(showsAll: boolean): Promise<InspectorExit | undefined> {
-    const nodeName = this.#getSelectedNodeName();
+    const { logTarget } = this.#state;
+    // A frozen screen may show a leader that is down by now.
+    const node = logTarget
+      ? findFullestLog(this.#latestOverview ?? EMPTY_OVERVIEW)
+      : findSelectedNode(this.#state, this.#overview ?? EMPTY_OVERVIEW);
+    const nodeName = node === undefined ? '' : getNodeLabel(node);
     let message: TopState['message'];
     try {
       const { nodeFiles, serverFlags } = this.#request;
-      const options = { isFollowing: true, areSecretsMasked: true };
-      if (nodeFiles === undefined) {
-        const id = findSelectedNode(this.#state, this.#overview ?? EMPTY_OVERVIEW)?.id ?? nodeName;
-        return serverFlags && (await this.#inspectRemote(serverFlags, showsAll ? [] : [id], options));
-      }
+      const startAt = logTarget === 'end' ? undefined : logTarget;
+      const options = { startAt, isFollowing: startAt === undefined, areSecretsMasked: true };
+      if (nodeFiles === undefined)
+        return serverFlags && (await this.#inspectRemote(serverFlags, showsAll ? [] : [node?.id ?? nodeName], options));
       if (showsAll) return await runTable(await nodeFiles.openAllLogs(), options);
       const log = await nodeFiles.locateLog(nodeName);
-      return await runInspector({ ...log, name: nodeName, ...options });
+      return await runInspector({ ...log, name: nodeName, ...options, quitsOnEscape: logTarget !== undefined });
     } catch (error) {
       message = { text: toRaftError(error).message, isFailure: true };
       return undefined;
     } finally {
-      this.#state = { ...this.#state, exitReason: undefined, size: getTerminalSize(), message };
+      this.#state = { ...this.#state, exitReason: undefined, logTarget: undefined, size: getTerminalSize(), message };
     }
   }
 

@@ -30,7 +30,7 @@ export function buildCurrentPage(
   state: TopState,
   overview: ClusterOverview,
   knownTimeline?: Timeline,
-): (PageText & { readonly title: string }) | undefined {
+): (PageText & { readonly title: string; readonly viewport?: { readonly top: number } }) | undefined {
   const { page } = state;
   const size = measurePage(state.size);
   if (page === undefined) return undefined;
@@ -92,7 +92,7 @@ const GENERAL_KEY_HELP: readonly KeyHelp[] = [
   ['Enter', 'show the details of the node, or why it is down'],
   ['l', 'show the output of its process'],
   ['i a', 'open its Raft log, or all logs side by side; q returns here'],
-  ['e', 'list events, and each outage with its length'],
+  ['e', 'list events and outages; Enter opens the log at the selected one'],
   ['/', 'filter nodes, events and output'],
   ['! c', 'list all problems and their fixes, or the busiest clients'],
   ['s', 'sort by name, lag, disk, rtt, event loop, cpu or memory'],

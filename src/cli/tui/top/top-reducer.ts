@@ -7,6 +7,8 @@ import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import { getKeyName, type Key } from '../screen/keys.ts';
 import { PANEL_FRAME } from '../screen/line.ts';
 import { getPageScrollMax, scrollPage } from '../screen/page-view.ts';
+import { type EventSubject, moveEventSelection } from './event-selection.ts';
+import { buildEventsPage } from './events-page.ts';
 import { filterAndSortNodes, getNextSortKey } from './node-order.ts';
 import { adjustZoom } from './timeline-view.ts';
 import { planLayout } from './top-layout.ts';
@@ -122,10 +124,42 @@ function handleNodePageKey(state: TopState, key: Key, overview: ClusterOverview)
 function handleEventsPageKey(state: TopState, key: Key, overview: ClusterOverview): TopState {
   const name = getKeyName(key);
   if (name === 'escape' && state.filter !== '') return { ...state, filter: '' };
+  if (name === 'enter') return openEventInLog(state, overview);
   if (isBackKey(key) || name === 'e') return { ...state, page: undefined, filter: '' };
   if (name === '?') return handleGeneralKey({ ...state, filter: '' }, key, overview);
   if (['/', 'p', 'q'].includes(name)) return handleGeneralKey(state, key, overview);
-  return scrollCurrentPage(state, key, overview) ?? state;
+  const page = buildEventsPage(state, overview);
+  const scrolledTop = scrollPage(page, state.size, page.viewport.top, key);
+  if (scrolledTop === undefined) return state;
+  const { top, selected } = moveEventSelection(page.viewport, key, scrolledTop);
+  return { ...state, page: { type: 'events', top }, selectedEvent: selected?.subject };
+}
+
+/** Holds on to an outage that is in view. Any other row gives way to a new outage, which the user may be waiting for. */
+function openEventsPage(state: TopState, overview: ClusterOverview): TopState {
+  const opened: TopState = { ...state, page: { type: 'events', top: 0 }, selectedEvent: undefined };
+  const subject = buildEventsPage(opened, overview).viewport.selected?.subject;
+  return subject && 'outage' in subject ? { ...opened, selectedEvent: subject } : opened;
+}
+
+function openEventInLog(state: TopState, overview: ClusterOverview): TopState {
+  const selectedEvent = buildEventsPage(state, overview).viewport.selected?.subject;
+  const show = (text: string) => ({ ...state, selectedEvent, message: { text, isFailure: false } });
+  // `system` is set only for an etcd cluster.
+  if (overview.system) return show(`Run on a member's host: ${suggest('log inspect', ['/var/lib/etcd'])}`);
+  if (!state.canOpenLogs) return show('A recording has no log entries.');
+  if (selectedEvent === undefined) return show('No row in view has a log entry.');
+  const logTarget = findLogTarget(selectedEvent);
+  if (logTarget === undefined) return show('No election seen, so no entry to open.');
+  return { ...state, selectedEvent, logTarget, exitReason: 'inspect' };
+}
+
+/** An election leads to the first entry of its term, and an ongoing outage to where the writes stopped. */
+function findLogTarget(subject: EventSubject): TopState['logTarget'] {
+  if ('outage' in subject && subject.outage.isOngoing) return 'end';
+  const { index, term } = ('event' in subject ? subject.event : subject.outage.election) ?? {};
+  if (index !== undefined) return { by: 'index', value: BigInt(index) };
+  return term === undefined ? undefined : { by: 'term', value: BigInt(term) };
 }
 
 function handleGeneralKey(state: TopState, key: Key, overview: ClusterOverview): TopState {
@@ -155,7 +189,7 @@ function handleGeneralKey(state: TopState, key: Key, overview: ClusterOverview):
     case '!':
       return { ...state, page: { type: 'problems', top: 0 } };
     case 'e':
-      return { ...state, page: { type: 'events', top: 0 } };
+      return openEventsPage(state, overview);
     case 'c':
       return { ...state, page: { type: 'clients', top: 0 } };
     case '?':

@@ -1,7 +1,9 @@
 import type { TopNodeActions } from '../../../operate/local/node-actions.ts';
 import type { OutageLog } from '../../../operate/recording/outage-log.ts';
+import type { EntryTarget } from '../inspector/inspector-state.ts';
 import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
+import type { EventSubject } from './event-selection.ts';
 
 export type SortKey = 'name' | 'lag' | 'disk' | 'rtt' | 'event loop' | 'cpu' | 'memory';
 
@@ -51,6 +53,10 @@ export interface TopState {
   readonly page:
     | { readonly type: 'help' | 'problems' | 'clients' | 'events' | 'node' | 'output'; readonly top: number }
     | undefined;
+  /** What the user has selected on the events page. Until then, the selection follows the latest events. */
+  readonly selectedEvent?: EventSubject | undefined;
+  /** Where `inspect` opens the log. Without it, the selected node's log opens. */
+  readonly logTarget?: EntryTarget | 'end' | undefined;
   readonly output: NodeOutput | undefined;
   /** The history for the events page. Without it, the page has only what the current overview reports. */
   readonly outageLog?: OutageLog;

@@ -62,7 +62,7 @@ export function renderTopScreen(
         title={line(page.title, 'bold')}
         page={page}
         size={size}
-        top={Math.min(state.page?.top ?? 0, getPageScrollMax(page, size))}
+        top={page.viewport?.top ?? Math.min(state.page?.top ?? 0, getPageScrollMax(page, size))}
         status={notice}
       >
         <Confirmation state={state} overview={overview} />
