@@ -100,6 +100,14 @@ function renderEventsPage(state: TopState, overview: ClusterOverview): EventsPag
   };
 }
 
+/** Renders the headline of the latest outage, for the first page. Empty if there was none. */
+export function renderLatestOutage({ outageLog }: TopState, overview: ClusterOverview): Line {
+  const [latest] = outageLog?.read(overview).outages.toSorted((a, b) => b.toMs - a.toMs) ?? [];
+  if (latest === undefined) return [];
+  const headline = describeOutage(latest, overview.atMs).slice(0, 1);
+  return latest.isOngoing ? headline : [span(`${formatRecentTime(latest.toMs, overview.atMs)} `, 'dim'), ...headline];
+}
+
 function describeEvent({ type, node, message }: ClusterEvent): string {
   return `${type === 'fault' ? 'Fault:' : node} ${message}`.trimStart();
 }

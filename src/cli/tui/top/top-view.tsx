@@ -11,6 +11,7 @@ import { Page, Panel, Rows, Screen } from '../screen/components.tsx';
 import { type Line, line, measureLine, PANEL_FRAME, span, wrapSpans } from '../screen/line.ts';
 import { getPageScrollMax } from '../screen/page-view.ts';
 import { renderTimeTicks } from './chart.ts';
+import { renderLatestOutage } from './events-page.ts';
 import {
   describeLeader,
   describeMembershipChange,
@@ -42,6 +43,7 @@ import { Confirmation, renderKeyBar, renderNotice } from './top-status.tsx';
 interface ViewProps extends TimelineInput {
   readonly state: TopState;
   readonly layout: TopLayout;
+  readonly latestOutage: Line;
 }
 
 export const WAITING_SCREEN = <Rows>{[line('Connecting to the nodes...', 'dim')]}</Rows>;
@@ -71,7 +73,8 @@ export function renderTopScreen(
   const nodes = filterAndSortNodes(overview, state);
   const layout = planLayout(size, overview.nodes.length);
   const selectedUrl = findSelectedNode(state, overview)?.url ?? '';
-  const view = { state, overview, timeline, nodes, zoom, selectedUrl, layout };
+  const latestOutage = renderLatestOutage(state, overview);
+  const view = { state, overview, timeline, nodes, zoom, selectedUrl, layout, latestOutage };
   const { isFramed, healthHeight } = layout;
   const brief = fitProblems(overview, { columns: Number.POSITIVE_INFINITY, rows: 2 });
   const moreHint = isFramed ? [] : brief.moreHint;
@@ -102,7 +105,7 @@ function renderStatus(overview: ClusterOverview, columns: number, wrapColumns = 
   return withTerm.length === status.length ? withTerm : status;
 }
 
-function Health({ overview, layout }: ViewProps): ReactNode {
+function Health({ overview, layout, latestOutage }: ViewProps): ReactNode {
   const { problems, atMs, system } = overview;
   const { isWide, healthHeight: height, healthWidth } = layout;
   const columns = healthWidth - PANEL_FRAME.columns;
@@ -118,11 +121,12 @@ function Health({ overview, layout }: ViewProps): ReactNode {
   const facts = renderClusterFacts(overview, columns);
   if (!isWide) {
     const hasRoom = measureLine([...title, ...leader, clock]) + 4 <= columns;
+    const gap = moreHint.length > 0 && latestOutage.length > 0 ? line('  ') : [];
     return (
       <Panel
         title={title}
         titleRight={hasRoom ? [...leader, span('  '), clock] : [clock]}
-        footer={moreHint}
+        footer={[...moreHint, ...gap, ...latestOutage]}
         tone={tone}
         height={height}
       >
@@ -132,7 +136,7 @@ function Health({ overview, layout }: ViewProps): ReactNode {
   }
   return (
     <Box height={height}>
-      <Panel title={title} titleRight={[clock]} tone={tone} width={healthWidth}>
+      <Panel title={title} titleRight={[clock]} footer={latestOutage} tone={tone} width={healthWidth}>
         {[...body, ...facts]}
       </Panel>
       <Panel title={line('Problems', 'bold')} footer={moreHint} tone={tone}>
@@ -142,7 +146,8 @@ function Health({ overview, layout }: ViewProps): ReactNode {
   );
 }
 
-function Nodes({ overview, nodes, selectedUrl, state, layout: { tableHeight: height } }: ViewProps): ReactNode {
+function Nodes({ overview, nodes, selectedUrl, state, layout, latestOutage }: ViewProps): ReactNode {
+  const { tableHeight: height, isFramed } = layout;
   const visible = selectVisibleNodes(nodes, selectedUrl, height - 3);
   const count = visible.length < overview.nodes.length ? `${visible.length} of ${overview.nodes.length} nodes, ` : '';
   const title = line('Nodes', 'bold');
@@ -151,11 +156,14 @@ function Nodes({ overview, nodes, selectedUrl, state, layout: { tableHeight: hei
   const reads = formatCount(overview.traffic?.readsPerSecond ?? null);
   const rates = span(`reads/s ${reads}  writes/s ${formatCount(overview.history.writesPerSecond.at(-1) ?? null)}  `);
   const hasRoom = measureLine([...title, rates, ...order]) + 4 <= state.size.columns - PANEL_FRAME.columns;
+  const storeSize = overview.store ? line(describeStoreSize(overview.store)) : [];
+  // The outage is in the frame of the health, unless the screen is too low for one.
+  const usualFooter = isFramed || latestOutage.length === 0 ? storeSize : latestOutage;
   return (
     <Panel
       title={title}
       titleRight={hasRoom ? [rates, ...order] : order}
-      footer={note === '' && overview.store ? line(describeStoreSize(overview.store)) : line(note, 'note')}
+      footer={note === '' ? usualFooter : line(note, 'note')}
       height={height}
     >
       {({ columns }) => renderNodeTable(visible, overview, columns, selectedUrl, state.sort)}

@@ -106,6 +106,16 @@ it.each([
   expect(screen.selected).toContain(last);
 });
 
+it.each([
+  [40, 10],
+  [80, 24],
+  [200, 60],
+])('shows the latest outage on the first page at %ix%i', (columns, rows) => {
+  const older = { ...OUTAGE, fromMs: NOW_MS - 70_000, toMs: NOW_MS - 60_000 };
+  expect(new Screen([older, OUTAGE], { columns, rows }).text).toContain('14:03:07 Outage');
+  expect(new Screen([], { columns, rows }).text).not.toContain('Outage');
+});
+
 it("reads the leader's log, or else that of the running member that is furthest ahead", () => {
   const change = (overview: ClusterOverview, name: string, rest: object) => ({
     ...overview,
