@@ -6,7 +6,7 @@ import { getNodeLabel, isVoter } from '../../../operate/health/describe-overview
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import { Dialog } from '../screen/components.tsx';
 import { renderKeys } from '../screen/keys.ts';
-import { type Line, line, PANEL_FRAME, span, wrapToLines } from '../screen/line.ts';
+import { type Line, line, PANEL_FRAME, span, toPlainText, truncateLine, wrapToLines } from '../screen/line.ts';
 import { ACTIONS_BY_KEY, canUseActionKey, isShutdown, type NodeActionRequest, type TopState } from './top-state.ts';
 
 const ACTION_TEXTS = {
@@ -65,7 +65,14 @@ export function renderNotice(state: TopState, atMs: number): Line | undefined {
   if (message !== undefined) return line(message.text, message.isFailure ? 'fatal' : 'note');
   const progress = runningActions.map(({ action, nodeName }) => `${ACTION_TEXTS[action].running} ${nodeName}...`);
   const frozenText = isPaused ? `Frozen at ${formatRecentTime(atMs, atMs)}: p resumes` : '';
-  const filterText = filter === '' ? '' : `Filter ${JSON.stringify(filter)}: Esc clears it`;
-  const text = [...progress, frozenText, filterText].filter((part) => part !== '').join('   ');
+  const text = [describeFilter(state), ...progress, frozenText].filter((part) => part !== '').join('   ');
   return text === '' ? undefined : line(text, 'note');
+}
+
+/** Shortens a long filter, so that the way to clear it fits. On the other pages, Esc goes back and keeps the filter. */
+function describeFilter({ filter, page, size }: TopState): string {
+  const doesEscapeClear = page === undefined || page.type === 'events' || page.type === 'output';
+  if (filter === '' || !doesEscapeClear) return '';
+  const hint = ': Esc clears it';
+  return toPlainText(truncateLine(line(`Filter ${JSON.stringify(filter)}`), size.columns - hint.length - 1)) + hint;
 }

@@ -57,6 +57,14 @@ it.each([40, 80])('shows the sorted column on a screen of %i columns', (columns)
   }
 });
 
+it('shows how to clear a filter beside other notices, and only where Esc does so', () => {
+  const screen = new Screen(HEALTHY, { columns: 40 });
+  screen.press(`p/${'long'.repeat(10)}<enter>`);
+  expect(screen.lastLine).toMatch(/^Filter "long.*: Esc clears it/);
+  screen.press('p!');
+  expect(screen.lastLine).toBe('Esc goes back');
+});
+
 it('shows how full the store is, and the election timeout and last snapshot of a node', () => {
   const nodes = HEALTHY.nodes.map((node, i) => (i < 2 ? { ...node, electionTimeoutMs: 250, snapshotIndex: i } : node));
   const screen = new Screen({ ...HEALTHY, nodes, store: { machine: 'kv', bytes: 999, bytesMax: 1_000 } });
