@@ -67,7 +67,7 @@ export class ReadmeStory {
     await this.#waitForWrites();
     const [killed] = /node\d/.exec((await this.#type('raft cluster kill leader')).stdout) ?? [];
     await this.#waitForWrites();
-    await top.shows(new RegExp(`Writes are accepted.*${killed} +down`, 's'));
+    await top.shows(new RegExp(`Writes are accepted.*╰ [^\\n]*Outage.*${killed} +down`, 's'));
     this.#options.onScreen?.('failover', top);
     top.type('e');
     const rows = [
@@ -77,6 +77,12 @@ export class ReadmeStory {
     ];
     await top.shows(new RegExp(rows.join('.*\\n.*')));
     this.#options.onScreen?.('outage', top);
+    const [, term] = /> \S+ +Outage.*\n.*\n.*new leader: .*in term (\d+)/.exec(top.text) ?? [];
+    assert(term, `No outage is selected:\n${top.text}`);
+    top.type('\r');
+    await top.shows(new RegExp(`> +\\d+ +${term} .*noop \\(new leader\\)`));
+    top.type('q');
+    await top.shows(new RegExp(`> \\S+ +Outage.*\\n.*\\n.*in term ${term}\\b`));
   }
 
   async #waitForWrites(): Promise<void> {
