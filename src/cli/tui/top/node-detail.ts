@@ -80,7 +80,7 @@ function inferExitReason(output: readonly string[]): string {
 }
 
 /** `leaderId` is the leader with a quorum. */
-export function renderFields(node: NodeOverview, columns: number, leaderId = node.id): readonly Line[] {
+export function renderFields(node: NodeOverview, columns: number, leaderId: string | null): readonly Line[] {
   // Most values are unknown for a node that is not running, so leave those fields out.
   const isShown = ([, value]: Field) => node.state === 'running' || value !== UNKNOWN_VALUE;
   const metrics = listMetrics(hideZeroLag(node)).filter(isShown).map(renderField);

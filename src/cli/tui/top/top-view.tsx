@@ -207,7 +207,7 @@ function History(view: ViewProps): ReactNode {
           <Panel title={line(getNodeLabel(node), 'bold')} titleRight={line('selected', 'dim')} height={14}>
             {({ columns }) =>
               node.state === 'running'
-                ? renderFields(node, columns)
+                ? renderFields(node, columns, overview.leader)
                 : renderNodeDetail(node, { ...overview, problems: [] }, columns)
             }
           </Panel>
