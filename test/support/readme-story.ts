@@ -71,7 +71,8 @@ export class ReadmeStory {
     this.#options.onScreen?.('failover', top);
     top.type('e');
     const rows = [
-      'Outage: no writes for about [\\d.]+ s',
+      // If a voter has just stalled, it cannot date its last contact, and the polls give the length.
+      'Outage: no (leader for|writes for about) [\\d.]+ s',
       `event before: ${killed} `,
       `new leader: (?!${killed})node\\d`,
     ];

@@ -2,6 +2,7 @@
 
 import { getEventKey, isKind } from '../../../operate/health/event-kind.ts';
 import type { ClusterEvent } from '../../../operate/health/overview.ts';
+import { overlaps } from '../../../operate/recording/interruptions.ts';
 import type { Outage } from '../../../operate/recording/outage-log.ts';
 import { getKeyName, type Key } from '../screen/keys.ts';
 
@@ -62,6 +63,6 @@ function isVisible({ start, end }: SelectableRow, { top, height }: Pick<EventsVi
 
 /** Later polls move both ends of an outage, so outages that overlap are the same. */
 function isSameSubject(a: EventSubject, b: EventSubject): boolean {
-  if ('outage' in a && 'outage' in b) return a.outage.fromMs <= b.outage.toMs && b.outage.fromMs <= a.outage.toMs;
+  if ('outage' in a && 'outage' in b) return overlaps(a.outage, b.outage) || a.outage.fromMs === b.outage.fromMs;
   return 'event' in a && 'event' in b && getEventKey(a.event) === getEventKey(b.event);
 }

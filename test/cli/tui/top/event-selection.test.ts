@@ -24,6 +24,7 @@ const EVENTS = [CHANGE, ELECTION, ...listNoise(9_000, 30), buildEvent(60_000, 'w
 const OUTAGE: Outage = {
   fromMs: NOW_MS - 8_000,
   toMs: NOW_MS - 4_900,
+  accuracy: 'estimate',
   isOngoing: false,
   eventBefore: undefined,
   election: ELECTION,
