@@ -80,7 +80,7 @@ export function createCore(options: CoreOptions, restored: RestoredCoreState): C
     termsWithoutCommit: 0,
     leaderContactMs: null,
     leaderlessSinceMs: 0,
-    lastLeader: { contactMs: null, isContactDated: true, resumedAtMs: Number.NEGATIVE_INFINITY },
+    lastLeader: { contactMs: null, resumedAtMs: Number.NEGATIVE_INFINITY },
     expectsSuccessor: false,
     nextRequestId: options.firstRequestId,
     ballot: null,

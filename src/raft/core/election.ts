@@ -6,7 +6,7 @@ import { listAllMembers } from '../model/configuration.ts';
 import { hasCompleteData, mustAbstain } from './abstention.ts';
 import { findSelfRemovalIndex, getLatestConfiguration, isConfigurationCommitted } from './configuration-log.ts';
 import { type Draft, reply } from './draft.ts';
-import { reportLeaderContact } from './leader-gap.ts';
+import { recordLeaderContact, reportLeaderContact } from './leader-gap.ts';
 import { getLastTerm } from './log.ts';
 import type { PreVote, PreVoteResponse, RequestVote, RequestVoteResponse, TimeoutNow } from './messages.ts';
 import { hasRecentContact } from './peers.ts';
@@ -171,6 +171,7 @@ export function receiveTimeoutNow(draft: Draft, from: NodeId, requestId: number,
   const { state } = draft;
   const isStale = request.term < state.currentTerm || state.role === 'leader';
   if (!isStale) {
+    recordLeaderContact(state, state.nowMs);
     if (request.term > state.currentTerm) becomeFollower(draft, request.term, request.leaderId, 'newer-term');
     if (isSelfCurrentVoter(state) && hasCompleteData(state)) {
       becomeCandidate(draft, 'transfer');

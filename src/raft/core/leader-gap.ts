@@ -13,8 +13,8 @@ const BACKLOG_TIMEOUTS = 1 / 2;
 
 export function recordLeaderContact({ lastLeader, options }: CoreState, atMs: number): void {
   const sinceResumeMs = atMs - lastLeader.resumedAtMs;
-  lastLeader.contactMs = atMs;
-  lastLeader.isContactDated = sinceResumeMs < 0 || sinceResumeMs >= BACKLOG_TIMEOUTS * options.electionTimeoutMsMin;
+  const mayBeOld = sinceResumeMs >= 0 && sinceResumeMs < BACKLOG_TIMEOUTS * options.electionTimeoutMsMin;
+  lastLeader.contactMs = mayBeOld ? null : atMs;
 }
 
 /** A leader's own contact ends with that of its majority, not when it steps down. Call it before peers are reset. */
@@ -25,12 +25,12 @@ export function recordQuorumContact(state: CoreState): void {
   if (Number.isFinite(atMs)) recordLeaderContact(state, atMs);
 }
 
-/** Returns what a voter tells its candidate; undefined if it cannot tell, or has never had a leader. */
+/** Returns what a voter tells its candidate; undefined if it has never had a leader. */
 export function reportLeaderContact(
   { lastLeader, log, nowMs }: CoreState,
   candidate: Pick<RequestVote, 'lastLogIndex' | 'lastLogTerm'>,
 ): LeaderContact | undefined {
-  if (log.lastIndex === 0 || !lastLeader.isContactDated) return undefined;
+  if (log.lastIndex === 0) return undefined;
   return {
     agoMs: lastLeader.contactMs === null ? null : Math.round(nowMs - lastLeader.contactMs),
     hasSameLog: candidate.lastLogIndex === log.lastIndex && candidate.lastLogTerm === getLastTerm(log),
@@ -45,11 +45,11 @@ export function measureLeaderGapMs(state: CoreState, ballot: Ballot): number | n
   const witnesses: { readonly agoMs: number; readonly hasSameLog: boolean }[] = [];
   for (const id of ballot.granted) {
     const contact = id === options.id ? own && { ...own, reportedAtMs: nowMs } : ballot.leaderContacts.get(id);
-    // This voter may have had a leader until just now. One of an earlier release reports nothing.
-    if (contact === undefined) return null;
-    const { agoMs, hasSameLog, reportedAtMs } = contact;
-    if (agoMs !== null) witnesses.push({ agoMs: agoMs + nowMs - reportedAtMs, hasSameLog });
+    // A voter of an earlier release reports nothing. Its contact may be the latest, unless the leader asked this node.
+    if (contact === undefined && !ballot.isTransfer) return null;
+    if (contact === undefined || contact.agoMs === null) continue;
+    witnesses.push({ agoMs: contact.agoMs + nowMs - contact.reportedAtMs, hasSameLog: contact.hasSameLog });
   }
-  // A voter that has restarted remembers no contact. A witness with the whole log shows that it missed no write.
+  // A voter that was restarted or paused cannot date its contact. A witness with the whole log has missed no write.
   return witnesses.some(({ hasSameLog }) => hasSameLog) ? Math.min(...witnesses.map(({ agoMs }) => agoMs)) : null;
 }

@@ -26,7 +26,7 @@ export interface RequestVoteResponse {
 
 /** What a voter knows of the time without a leader (leader-gap.ts). */
 export interface LeaderContact {
-  /** The time since it last heard from a leader; null if it has not since it started. */
+  /** The time since it last heard from a leader; null if it cannot tell. */
   readonly agoMs: number | null;
   /** Whether its log ends with the same entry as the candidate's. */
   readonly hasSameLog: boolean;

@@ -173,10 +173,8 @@ export interface Transfer {
 
 /** What leader-gap.ts knows about this node. Unlike the timers, a pause of the process does not move these times. */
 export interface LastLeader {
-  /** When this node last heard from any leader, or led a majority; null if not since it started. */
+  /** When this node last heard from any leader, or led a majority; null after a restart, or if a pause hides when. */
   contactMs: number | null;
-  /** False if that contact came just after a pause, and so may be much older. */
-  isContactDated: boolean;
   resumedAtMs: number;
 }
 

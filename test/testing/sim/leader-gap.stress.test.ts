@@ -1,11 +1,12 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { DEFAULT_TIMING } from '../../../src/raft/model/timing.ts';
+import * as messageJson from '../../../src/raft/transport/message-json.ts';
 import type { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { getNodeStatus, type SimNode } from '../../../src/testing/sim/node.ts';
 import { seeds } from '../../support/scale.ts';
-import { calmCluster, serverOf } from '../../support/sim-scenario.ts';
+import { calmCluster, nextLeader, serverOf } from '../../support/sim-scenario.ts';
 
 const { electionTimeoutMsMin, electionTimeoutMsMax } = DEFAULT_TIMING;
 const HOUR_MS = 3_600_000;
@@ -116,6 +117,28 @@ const EXACT: readonly Scenario[] = [
       isolate();
     },
   ],
+  [
+    'a paused follower finds old heartbeats',
+    3,
+    async ({ cluster, nodes, run, begin, isolate }) => {
+      cluster.pause(nodes[1]);
+      await run(100);
+      begin();
+      isolate(nodes[0]);
+      await run(1_000);
+      cluster.resume(nodes[1]);
+    },
+  ],
+  [
+    'both followers are paused for a while',
+    3,
+    async ({ cluster, nodes, run, begin }) => {
+      begin();
+      for (const node of nodes.slice(1)) cluster.pause(node);
+      await run(1_500);
+      for (const node of nodes.slice(1)) cluster.resume(node);
+    },
+  ],
 ];
 
 /** No voter that remembers a leader can vouch that it was the last. */
@@ -177,19 +200,6 @@ describe.each(seeds(3, 100))('the gap that a new leader reports, although the cl
     expect((await measure(size, seed, play)).reportedMs).toBeNull();
   });
 
-  it('is right or unknown if a paused follower finds old heartbeats', async () => {
-    const { trueMs, reportedMs } = await measure(3, seed, async ({ cluster, nodes, run, begin, isolate }) => {
-      cluster.pause(nodes[1]);
-      await run(100);
-      begin();
-      isolate(nodes[0]);
-      await run(1_000);
-      cluster.resume(nodes[1]);
-    });
-    expect(reportedMs).toBeDefined();
-    expect(Math.abs((reportedMs ?? trueMs) - trueMs)).toBeLessThan(electionTimeoutMsMin / 2);
-  });
-
   it.each(SHORTER)('is short by at most the longest election timeout if %s', async (_, size, play) => {
     const { trueMs, reportedMs } = await measure(size, seed, play);
     expect(reportedMs).toBeLessThan(trueMs + electionTimeoutMsMin / 2);
@@ -201,4 +211,37 @@ it('the first leader of a cluster reports no gap', async () => {
   const { cluster, leader } = await calmCluster(3);
   await cluster.clock.run(cluster.clock.nowMs() + 500);
   expect(serverOf(leader).stats().electionsWon).toEqual([{ term: expect.any(Number), votes: expect.any(Array) }]);
+});
+
+describe('with a voter of an earlier release, which reports no contact', () => {
+  async function start() {
+    const timing = { electionTimeoutMsMin: 4_000, electionTimeoutMsMax: 8_000, heartbeatMs: 400 };
+    const { cluster, leader } = await calmCluster(3, { timing });
+    await cluster.clock.run(cluster.clock.nowMs() + 1_100);
+    const { decodeResponse } = messageJson;
+    const decoder = vi.spyOn(messageJson, 'decodeResponse').mockImplementation((type, body) => {
+      const response = decodeResponse(type, body);
+      if (response?.type !== 'requestVoteResponse') return response;
+      return { type: response.type, term: response.term, voteGranted: response.voteGranted };
+    });
+    onTestFinished(() => decoder.mockRestore());
+    const getGapMs = async () => {
+      const winner = await nextLeader(cluster, leader);
+      await cluster.clock.run(cluster.clock.nowMs() + 100);
+      return serverOf(winner).stats().electionsWon?.at(-1)?.gap?.lengthMs;
+    };
+    return { cluster, leader, getGapMs };
+  }
+
+  it('the gap after a crash is unknown', async () => {
+    const { cluster, leader, getGapMs } = await start();
+    cluster.kill(leader);
+    expect(await getGapMs()).toBeNull();
+  });
+
+  it('a transfer is no outage, however long ago the last heartbeat was', async () => {
+    const { leader, getGapMs } = await start();
+    void serverOf(leader).transferLeadership(null);
+    expect((await getGapMs()) ?? Number.NaN).toBeLessThan(50);
+  });
 });
