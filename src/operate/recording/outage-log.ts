@@ -2,6 +2,7 @@
 // those of earlier releases, are estimated from the polls as on the page of a recording.
 
 import { sum } from '../../lib/math.ts';
+import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 import { getEventKey, isKind } from '../health/event-kind.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
@@ -10,7 +11,8 @@ import { buildRecordedTimeline } from './lanes.ts';
 import { omitRemovedNodes } from './polls.ts';
 
 interface OutageSpan extends TimeSpan {
-  readonly isStartUnseen?: boolean;
+  /** How much earlier it may have begun, if its start was not observed. */
+  readonly unseenMs?: number;
 }
 
 /** A time without a leader, or in which polls saw that writes were not possible. */
@@ -134,17 +136,17 @@ function subtractGap(spans: readonly OutageSpan[], gap: TimeSpan, intervalMs: nu
 
 /** `elections` are newest first. */
 function toPolledOutage(
-  { fromMs, toMs, isStartUnseen }: OutageSpan,
+  { fromMs, toMs, unseenMs: unseenStartMs = 0 }: OutageSpan,
   { atMs: nowMs, canWrite }: ClusterOverview,
   elections: readonly ClusterEvent[],
   unknownSpans: readonly TimeSpan[],
 ): UnexplainedOutage {
   const isOngoing = toMs === nowMs && !canWrite;
   const touching = unknownSpans.filter((span) => span.fromMs <= toMs && span.toMs >= fromMs);
-  const unseenMs = isStartUnseen ? Number.POSITIVE_INFINITY : sum(touching.map((span) => span.toMs - span.fromMs));
+  const unseenMs = unseenStartMs + sum(touching.map((span) => span.toMs - span.fromMs));
   // A bound that may be far too short would be quoted as the length.
   const isUnknown = toMs - fromMs < NOTICEABLE_GAP_MS || (!isOngoing && unseenMs > UNSEEN_RATIO_MAX * (toMs - fromMs));
-  const knownAccuracy = isStartUnseen || touching.length > 0 ? 'lower-bound' : 'estimate';
+  const knownAccuracy = unseenStartMs > 0 || touching.length > 0 ? 'lower-bound' : 'estimate';
   const later = elections.filter(({ atMs }) => atMs > fromMs);
   // A poll can see refused writes just after an election, before the new leader's first commit.
   const election =
@@ -186,6 +188,8 @@ function findEarlierOutages(first: ClusterOverview): readonly OutageSpan[] {
   const { atMs, nodes, writes, leader, problems } = first;
   const events = problems.some(({ code }) => code === 'clock-differs') ? [] : first.events;
   const elections = events.filter((event) => isKind(event, 'elected'));
+  const timeoutMsMax =
+    2 * Math.max(DEFAULT_TIMING.electionTimeoutMsMin, ...nodes.map((each) => each.electionTimeoutMs ?? 0));
   const spans = [undefined, ...elections].flatMap((election, i): readonly OutageSpan[] => {
     if (election?.gap !== undefined) return [];
     if (election === undefined && (writes !== 'refused' || leader !== null)) return [];
@@ -205,9 +209,9 @@ function findEarlierOutages(first: ClusterOverview): readonly OutageSpan[] {
     );
     const hasLostLeader =
       loss && (!election || between.some((each) => each.node === election.node && isKind(each, 'leaderless')));
-    return hasLostLeader ? [{ fromMs: loss.atMs, toMs, isStartUnseen: true }] : [];
+    return hasLostLeader ? [{ fromMs: loss.atMs, toMs, unseenMs: timeoutMsMax }] : [];
   });
-  return writes === 'refused' ? [...spans, { fromMs: atMs, toMs: atMs, isStartUnseen: true }] : spans;
+  return writes === 'refused' ? [...spans, { fromMs: atMs, toMs: atMs, unseenMs: Number.POSITIVE_INFINITY }] : spans;
 }
 
 /**

@@ -63,6 +63,7 @@ it('finds an outage from before the first poll only if the events show one', () 
     'no leader for an unknown time\n├ event before: none seen',
   );
   expect(show(buildEvent(30_000, 'node1', { leaderlessMs: 200 }))).toBe('');
+  expect(show(buildEvent(25_000, 'node1', { leaderlessMs: 20_000 }))).toContain('at least 20 s');
   expect(show(buildEvent(30_000, 'node3', {}))).toBe('');
   expect(show(buildEvent(5_010, 'node2', { isTransfer: true }))).toBe('');
 });
