@@ -1,9 +1,11 @@
 // Finds the members of a local cluster that may have no leader. `cluster.json` also lists the nodes that
 // `raft config` has removed, and a node's own log may lack its removal or its return.
 
+import { readFile } from 'node:fs/promises';
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { findLeaderWithQuorum } from '../../client/protocol/leadership.ts';
 import { getVoterGroups, hasMajorities } from '../../raft/model/configuration.ts';
+import { CONFIGURATION_LOG_PREFIX } from '../../raft/runtime/telemetry/server-status.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { hasExitedAfterRemoval } from './stop-record.ts';
 
@@ -29,6 +31,8 @@ export async function listNodesToStart({ nodes }: Cluster): Promise<readonly Clu
  * configuration may be uncommitted: the logs of a majority of its voters must leave the node out too.
  */
 export async function readRemovedNodeIds({ nodes }: Cluster): Promise<readonly string[]> {
+  // Reading the logs takes seconds, and the members of most clusters never change.
+  if (!(await Promise.all(nodes.map(hasReportedChange))).includes(true)) return [];
   const membership = await readNewestMembership(nodes);
   if (membership?.configuration === undefined) return [];
   const { members, configuration, memberIdsByNode } = membership;
@@ -36,6 +40,10 @@ export async function readRemovedNodeIds({ nodes }: Cluster): Promise<readonly s
     hasMajorities(getVoterGroups(configuration), (voter) => memberIdsByNode.get(voter)?.includes(id) === false);
   const outsiders = nodes.filter(({ id, established }) => established && members.every((member) => member.id !== id));
   return outsiders.map(({ id }) => id).filter(isConfirmed);
+}
+
+async function hasReportedChange({ outputPath }: ClusterNode): Promise<boolean> {
+  return (await readFile(outputPath).catch(() => '')).includes(CONFIGURATION_LOG_PREFIX);
 }
 
 async function readNewestMembership(nodes: readonly ClusterNode[]) {

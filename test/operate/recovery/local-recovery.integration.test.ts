@@ -53,7 +53,11 @@ describe('the removed nodes of a stopped cluster', () => {
     ['the other logs are gone', [SHRUNK], []],
     ['one is being added again', [GROWN, SHRUNK, SHRUNK, OLD, OLD], ['5']],
   ])('are read from the logs if %s', async ([, logs, ids]) => {
-    expect(await readRemovedNodeIds(await createLocalCluster(...logs))).toEqual(ids);
+    const cluster = await createLocalCluster(...logs);
+    // Without a change in any node's output, no log is read.
+    expect(await readRemovedNodeIds(cluster)).toEqual([]);
+    await writeFile(cluster.nodes[0]?.outputPath ?? '', 'info using the configuration at index 3: voters 1, 2, 3\n');
+    expect(await readRemovedNodeIds(cluster)).toEqual(ids);
   });
 });
 
