@@ -34,8 +34,8 @@ import { rejectShadowed } from './copied-cluster.ts';
 import { warnOfClusterFile } from './file-warnings.ts';
 import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR } from './names.ts';
 
-/** How long to wait for another command that is editing `cluster.json`. */
-const EDIT_LOCK_TIMEOUT_MS = 5_000;
+/** How long to wait for another command that is editing `cluster.json`, or starting removed nodes. */
+const EDIT_LOCK_TIMEOUT_MS = 60_000;
 const EDIT_POLL_MS = 20;
 
 /** The temporary file of a `cluster.json` write, which a killed process can leave behind. */
@@ -193,9 +193,9 @@ export function generateNodeId(): string {
   return (randomBytes(8).readBigUInt64LE() | RANDOM_ID_MIN).toString();
 }
 
-/** Waits `waitMs` for the cluster directory's lock. Throws `already-running` if another command still holds it then. */
-export async function lockClusterDirectory(dir: string, waitMs = EDIT_LOCK_TIMEOUT_MS): Promise<HeldLock> {
-  const deadlineAtMs = performance.now() + waitMs;
+/** Waits for the cluster directory's lock. Throws `already-running` if another command holds it for too long. */
+export async function lockClusterDirectory(dir: string): Promise<HeldLock> {
+  const deadlineAtMs = performance.now() + EDIT_LOCK_TIMEOUT_MS;
   for (;;) {
     try {
       return await acquireLock(dir, createSystemProcessTable(), { id: CLUSTER_FILE });

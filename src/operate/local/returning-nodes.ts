@@ -6,7 +6,6 @@ import { type ClusterView, requireLeader } from '../../client/admin/cluster-view
 import { getStableMembership, type Membership } from '../../client/protocol/membership-plan.ts';
 import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
-import { MEMBERSHIP_CHANGE_TIMEOUT_MS } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { MembershipRequest } from '../../raft/service.ts';
@@ -74,7 +73,7 @@ function buildPreviewRequest(
 
 /** A running node is about to exit, or an identical command has just started it. Such commands take turns. */
 async function startNodes(cluster: Cluster, nodes: readonly ClusterNode[], restartsRunning: boolean): Promise<void> {
-  const lock = await lockClusterDirectory(cluster.dir, MEMBERSHIP_CHANGE_TIMEOUT_MS);
+  const lock = await lockClusterDirectory(cluster.dir);
   try {
     if (restartsRunning) await stopNodes(nodes, { command: 'raft config' });
     const processes = await Promise.all(nodes.map((node) => findNodeProcess(node)));
