@@ -62,7 +62,10 @@ export function suggestNearestName(names: readonly (string | null)[], text: stri
     .filter((name) => name !== null)
     .filter((name) => getNumber(text) === undefined || getNumber(text) === getNumber(name))
     .map((name) => ({ name, distance: editDistance(name.toLowerCase(), text.toLowerCase()) }))
-    .filter(({ name, distance }) => name !== text && distance <= TYPO_DISTANCE_MAX && 2 * distance < name.length)
+    .filter(
+      ({ name, distance }) =>
+        name !== text && distance <= TYPO_DISTANCE_MAX && 2 * distance < Math.max(name.length, text.length),
+    )
     .sort((a, b) => a.distance - b.distance);
   return nearest === undefined || nearest.distance === next?.distance ? [] : [`Did you mean ${nearest.name}?`];
 }

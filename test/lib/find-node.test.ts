@@ -66,10 +66,11 @@ it.each([
   ['nod3', ['Did you mean node3?']],
   ['Ndoe2', ['Did you mean node2?']],
   ['berlni', ['Did you mean berlin?']],
+  ['nn5', ['Did you mean n5?']],
   ['node4', []],
   ['node', []],
   ['b', []],
   ['paris', []],
 ])('for the unknown name %s, suggests %j', (text, suggestions) => {
-  expect(suggestNearestName(['node1', 'node2', 'node3', 'berlin', 'a', null], text)).toEqual(suggestions);
+  expect(suggestNearestName(['node1', 'node2', 'node3', 'berlin', 'a', 'n5', null], text)).toEqual(suggestions);
 });

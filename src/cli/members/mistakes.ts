@@ -12,6 +12,8 @@ import { listHealthyVoters } from './fault-tolerance.ts';
 
 /** Throws `usage` if a bare loopback address would move a member. `bareIds` are those that were given without a name. */
 export function rejectLoopbackMove(view: ClusterView, members: Membership, bareIds: readonly string[]): void {
+  // If all members end up on loopback, they may share a host, where the change works.
+  if (!usesNetwork(members)) return;
   const move = listLoopbackChanges(view, members).find(({ id, type }) => type === 'moved' && bareIds.includes(id));
   if (move === undefined) return;
   const name = getNodeNameOrId(view, move.id);
@@ -27,24 +29,29 @@ export function listLoopbackWarnings(view: ClusterView, members: Membership): re
   );
 }
 
-/** Lists the members that newly get a loopback address, while another has an address on the network. */
+/** Lists the members that leave the network for a loopback address, or join at one while another is on the network. */
 function listLoopbackChanges(view: ClusterView, members: Membership): readonly MemberChange[] {
-  const usesNetwork = [...members.voters, ...members.learners].some(({ url }) => url && !isLoopbackUrl(url));
-  if (!usesNetwork) return [];
   return selectChanges(listChanges(view, members), 'added', 'moved').filter(
-    ({ url, previousUrl }) => isLoopbackUrl(url ?? '') && !isLoopbackUrl(previousUrl ?? ''),
+    ({ url, previousUrl }) =>
+      isLoopbackUrl(url ?? '') && (previousUrl ? !isLoopbackUrl(previousUrl) : usesNetwork(members)),
   );
+}
+
+function usesNetwork({ voters, learners }: Membership): boolean {
+  return [...voters, ...learners].some(({ url }) => url && !isLoopbackUrl(url));
 }
 
 /** Warns if the only member that was named would replace most healthy voters. The user may have meant to add it. */
 export function describeLoneVoter(view: ClusterView, members: Membership, operand: string): string | undefined {
   if (members.voters.length + members.learners.length > 1) return undefined;
-  const removed = selectChanges(listChanges(view, members), 'removed');
+  const changes = listChanges(view, members);
+  const removed = selectChanges(changes, 'removed');
+  const isNewVoter = selectChanges(changes, 'added').length > 0;
   const healthy = listHealthyVoters(view);
   const removedCount = healthy.filter(({ id }) => removed.some((change) => change.id === id)).length;
   if (2 * removedCount <= healthy.length) return undefined;
   return [
     `Warning: This removes ${formatNames(removed, view)}, and leaves ${formatNames(members.voters, view)} as the only member.`,
-    `To add a member instead: ${suggest('config add', [operand])}`,
+    `To add a member instead: ${suggest('config add', [isNewVoter ? operand : 'NODE'])}`,
   ].join('\n');
 }

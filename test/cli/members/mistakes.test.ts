@@ -37,8 +37,17 @@ it('a new member on a loopback address gets only a warning', () => {
   expect(listLoopbackWarnings(three, members)).toHaveLength(1);
 });
 
-it('a loopback address is no mistake if no member stays on the network, or if it replaces another', () => {
-  expect(listLoopbackWarnings(three, toVoters(at('1', 'http://localhost:1')))).toEqual([]);
+it('moving all members to loopback gets only warnings, because they may share a host', () => {
+  const members = toVoters(at('1', 'http://localhost:1'), at('2', 'http://localhost:2'));
+  expect(() => rejectLoopbackMove(three, members, ['1', '2'])).not.toThrow();
+  expect(listLoopbackWarnings(three, members)).toHaveLength(2);
+});
+
+it('a loopback address is no mistake if it replaces another, or joins others', () => {
+  const local = createView(member('1', { url: 'http://127.0.0.1:1' }));
+  expect(listLoopbackWarnings(local, toVoters(at('1', 'http://127.0.0.1:1'), at('2', 'http://127.0.0.1:2')))).toEqual(
+    [],
+  );
   const mixed = createView(member('1', { url: 'http://127.0.0.1:1' }), member('2'));
   expect(listLoopbackWarnings(mixed, toVoters(at('1', 'http://localhost:1'), at('2')))).toEqual([]);
 });
@@ -48,6 +57,8 @@ it('one name is suspicious only if it replaces most of the healthy voters', () =
   const warns = (view: typeof three, ...ids: string[]) =>
     describeLoneVoter(view, toVoters(...ids.map((id) => at(id))), 'x') !== undefined;
   expect([warns(three, '1'), warns(three, '4'), warns(three, '1', '4')]).toEqual([true, true, false]);
+  expect(describeLoneVoter(three, toVoters(at('4')), 'x')).toContain('raft config add x');
+  expect(describeLoneVoter(three, toVoters(at('1')), 'x')).toContain('raft config add NODE');
   expect(warns(createView(member('1'), member('2')), '1')).toBe(false);
   expect(warns(createView(member('1'), member('2'), down('3')), '1')).toBe(false);
   expect(warns(createView(member('1'), member('2'), member('3'), down('4'), down('5')), '1')).toBe(true);

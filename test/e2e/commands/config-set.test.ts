@@ -212,7 +212,7 @@ describe('raft config set', () => {
     const terminal = new PtyTerminal(['config', 'set', 'reader', '--dir', cluster.dir], { columns: 200, rows: 24 });
     onTestFinished(() => terminal.close());
 
-    expect(await terminal.shows(/Press Ctrl-C to cancel/)).toContain('raft config add reader');
+    expect(await terminal.shows(/Press Ctrl-C to cancel/)).toContain('raft config add NODE');
     terminal.type('\x03');
 
     await terminal.shows(/Nothing was changed\./);
