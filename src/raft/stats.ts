@@ -57,6 +57,8 @@ export interface ServiceStats {
   readonly membersBeforeEvents?: MemberIds;
   /** The step-downs in `events` that happened during a leadership transfer. An older node may omit it. */
   readonly transfers?: readonly TransferAttempt[];
+  /** The new addresses that the configurations in `events` gave to members. An older node may omit it. */
+  readonly moves?: readonly { readonly index: LogIndex; readonly id: string; readonly url: string }[];
   /** The elections in `events` that this node won, with the votes that it had counted. An older node may omit it. */
   readonly electionsWon?: readonly {
     readonly term: Term;
@@ -320,8 +322,6 @@ export type ServiceEvent = { readonly atMs: number } & (
       /** The voters of C_old during joint consensus; otherwise null. */
       readonly oldVoters: readonly NodeId[] | null;
       readonly learners: readonly NodeId[];
-      /** The members that got another address, if any. An older node may omit it. */
-      readonly moved?: readonly { readonly id: string; readonly url: string }[];
     }
   /** A slow disk write, or a pause of the process, that lasted `tookMs`. */
   | { readonly type: 'slow'; readonly what: 'disk' | 'process'; readonly tookMs: number }

@@ -1,6 +1,6 @@
 import { compareNaturally, formatDuration } from '../../lib/text/format.ts';
 import { type ComparedMembership, compareMemberships, type MemberChange } from '../../raft/model/membership-changes.ts';
-import type { MemberIds, ServiceEvent } from '../../raft/stats.ts';
+import type { MemberIds, ServiceEvent, ServiceStats } from '../../raft/stats.ts';
 import { getEventKey } from './event-kind.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import type { ClusterEvent } from './overview.ts';
@@ -8,7 +8,7 @@ import { findTransferTarget } from './transfers.ts';
 
 export const OVERVIEW_EVENTS_MAX = 50;
 
-type Members = Extract<ServiceEvent, { type: 'configuration' }>;
+type Members = Extract<ServiceEvent, { type: 'configuration' }> & Pick<ServiceStats, 'moves'>;
 
 /** Merges all nodes' events, newest first. Every node reports a new leader or configuration, but it is listed once. */
 export function mergeNodeEvents({ nodes, knownNodes }: Observation): readonly ClusterEvent[] {
@@ -71,7 +71,9 @@ function isRollback({ index }: Members, earlierEvents: readonly ServiceEvent[]):
 
 /** Leaves out the changes from before a new member was added: it reports them with the time at which it copied them. */
 function listWitnessedChanges({ report }: ObservedNode): readonly Members[] {
-  const events = (report?.stats.events ?? []).filter((each) => each.type === 'configuration');
+  const events = (report?.stats.events ?? [])
+    .filter((each) => each.type === 'configuration')
+    .map((event) => ({ ...event, moves: report?.stats.moves?.filter(({ index }) => index === event.index) ?? [] }));
   if (report?.stats.membersBeforeEvents?.voters.length !== 0) return events;
   const added = events.findIndex(({ voters, learners }) =>
     [...voters, ...learners].some((id) => id === report.status.id),
@@ -132,7 +134,7 @@ function describeChanges(previous: MemberIds, event: Members): readonly { id: st
       text: type === 'promoted' ? 'is becoming a voter' : 'is leaving the voters',
     })),
     ...done.map((change) => ({ id: change.id, text: describeDoneChange(change) })),
-    ...(event.moved ?? []).map(({ id, url }) => ({ id, text: `moved to ${url}` })),
+    ...(event.moves ?? []).map(({ id, url }) => ({ id, text: `moved to ${url}` })),
   ];
 }
 
@@ -195,7 +197,7 @@ function toClusterEventType({ type }: ServiceEvent): ClusterEvent['type'] {
 }
 
 /** Returns the message for an event, or undefined if another event already covers it. */
-function describeServiceEvent(event: Exclude<ServiceEvent, Members>): string | undefined {
+function describeServiceEvent(event: Exclude<ServiceEvent, { type: 'configuration' }>): string | undefined {
   switch (event.type) {
     case 'started':
       return 'started';

@@ -203,7 +203,7 @@ describe('raft config set', () => {
 
     expect(await cluster.output(leader)).toContain(`; moving ${id} (${follower}) to ${moved}: ok\n`);
     const { stats } = JSON.parse(await (await fetch(`${(await cluster.node(leader)).url}/raft/stats`)).text());
-    expect(stats.events).toContainEqual(expect.objectContaining({ index, moved: [{ id, url: moved }] }));
+    expect(stats.moves).toContainEqual({ index, id, url: moved });
     expect((await cluster.run('log', 'inspect', leader)).stdout).toContain(`move ${follower} to ${moved};`);
   });
 

@@ -49,10 +49,21 @@ it('names the member that changed, even if the members are the same as earlier',
 });
 
 it('names a demotion and a move', () => {
-  const move = { ...configuration(4, '12', '3'), moved: [{ id: '2', url: 'http://b:2' }] };
-  expect(
-    listEvents(configuration(1, '123'), configuration(2, '12', '3', '123'), configuration(3, '12', '3'), move).slice(1),
-  ).toEqual(['node3|is leaving the voters', 'node3|became a learner', 'node2|moved to http://b:2']);
+  const events = [
+    configuration(1, '123'),
+    configuration(2, '12', '3', '123'),
+    configuration(3, '12', '3'),
+    configuration(4, '12', '3'),
+  ];
+  const moves = [{ index: logIndex(4), id: '2', url: 'http://b:2' }];
+  const listed = mergeNodeEvents(
+    buildObservation(threeNodes({ 1: { stats: { events, moves } } }), { knownNodes: [] }, 1_000),
+  );
+  expect(listed.slice(0, 3).map(({ node, message }) => `${node} ${message}`)).toEqual([
+    'node2 moved to http://b:2',
+    'node3 became a learner',
+    'node3 is leaving the voters',
+  ]);
 });
 
 it('names the member of the first change since the nodes started', () => {

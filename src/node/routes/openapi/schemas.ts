@@ -165,7 +165,6 @@ const serviceEvent = object<ServiceEvent>({
   voters: optional(array(string)),
   oldVoters: optional(nullable(array(string))),
   learners: optional(array(string)),
-  moved: optional(array(object({ id: string, url: string }))),
   by: optional(string),
   what: optional(enumeration('disk', 'process')),
   tookMs: optional(number),
@@ -247,6 +246,7 @@ const serviceStats = object<ServiceStats>({
     object({ voters: array(string), oldVoters: nullable(array(string)), learners: array(string) }),
   ),
   transfers: optional(array(object({ term: integer, target: string }))),
+  moves: optional(array(object({ index: integer, id: string, url: string }))),
   electionsWon: optional(
     array(
       object({

@@ -60,6 +60,7 @@ const SLOW_EVENT_MS = 500;
 const SLOW_EVENT_INTERVAL_MS_MIN = 10_000;
 
 type ElectionWon = NonNullable<ServiceStats['electionsWon']>[number];
+type Moves = NonNullable<ServiceStats['moves']>;
 type WithoutTimestamp<E> = E extends unknown ? Omit<E, 'atMs'> : never;
 
 /** Collects the statistics of one node. It has no timer of its own, and its memory is bounded. */
@@ -285,6 +286,7 @@ export class StatsRecorder {
       events: this.#events.list(),
       membersBeforeEvents: this.#events.earlierMembers,
       transfers: this.#events.listTransfers(),
+      moves: this.#events.listMoves(),
       electionsWon: this.#events.listElectionsWon(),
     };
   }
@@ -366,6 +368,7 @@ class EventHistory {
   readonly #clock: Clock;
   readonly #events: ServiceEvent[] = [];
   readonly #transfers = new WeakMap<ServiceEvent, TransferAttempt>();
+  readonly #moves = new WeakMap<ServiceEvent, Moves>();
   readonly #electionsWon = new WeakMap<ServiceEvent, ElectionWon>();
   readonly #lastSlowEventAtMs = { disk: Number.NEGATIVE_INFINITY, process: Number.NEGATIVE_INFINITY };
 
@@ -382,6 +385,10 @@ class EventHistory {
     return this.#events.flatMap((event) => this.#electionsWon.get(event) ?? []);
   }
 
+  listMoves(): Moves {
+    return this.#events.flatMap((event) => this.#moves.get(event) ?? []);
+  }
+
   listTransfers(): readonly TransferAttempt[] {
     return this.#events.flatMap((event) => this.#transfers.get(event) ?? []);
   }
@@ -395,9 +402,12 @@ class EventHistory {
     if (event.type === 'configuration') {
       const { index, configuration } = event;
       const moves = selectChanges(compareMemberships(this.#members, configuration), 'moved');
-      const moved = moves.map(({ id, url }) => ({ id, url: url ?? '' }));
       this.#members = configuration;
-      this.#add({ type: 'configuration', index, ...toMemberIds(configuration), ...(moved.length > 0 && { moved }) });
+      const added = this.#add({ type: 'configuration', index, ...toMemberIds(configuration) });
+      this.#moves.set(
+        added,
+        moves.map(({ id, url }) => ({ index, id, url: url ?? '' })),
+      );
     } else if (event.type === 'role') {
       const { transferTarget: target, votes, sickness, leaderGapMs, ...roleChange } = event;
       const added = this.#add(roleChange);
