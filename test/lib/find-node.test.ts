@@ -71,6 +71,8 @@ it.each([
   ['node', []],
   ['b', []],
   ['paris', []],
+  ['berlin-old', []],
+  ['berlin', []],
 ])('for the unknown name %s, suggests %j', (text, suggestions) => {
   expect(suggestNearestName(['node1', 'node2', 'node3', 'berlin', 'a', 'n5', null], text)).toEqual(suggestions);
 });

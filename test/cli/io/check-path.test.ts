@@ -30,6 +30,10 @@ it.each(['data', './~/data', '/srv/data~', "/srv/ann's data", '/srv/disk#2', '/s
   expect(listWarnings(path)).toEqual([]);
 });
 
+it('does not print a key that was passed as a path', () => {
+  expect(listWarnings('"-----BEGIN PRIVATE KEY-----\nMIGHAgEAMBMGByqGSM49\n-----END PRIVATE KEY-----"')).toEqual([]);
+});
+
 it('accepts a path that exists, and a plain name in it', () => {
   const path = join(temporaryDirectory(), '$HOME');
   mkdirSync(path);

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   type ComparedMembership,
+  changesVoters,
   compareMemberships,
   type MemberChange,
 } from '../../../src/raft/model/membership-changes.ts';
@@ -36,7 +37,13 @@ function applyChange(all: Members, { type, id, role, url, previousUrl }: MemberC
 
 it('applying the changes to the first membership gives the second', () => {
   const check = (before: Members, after: Members) => {
-    expect(compareMemberships(toMembership(before), toMembership(after)).reduce(applyChange, before)).toEqual(after);
+    const changes = compareMemberships(toMembership(before), toMembership(after));
+    const listVoters = (all: Members) =>
+      toMembership(all)
+        .voters.map(({ id }) => id)
+        .join();
+    expect(changes.reduce(applyChange, before)).toEqual(after);
+    expect(changes.some(changesVoters)).toBe(listVoters(before) !== listVoters(after));
   };
   fc.assert(fc.property(members, members, check), { seed: SEED, numRuns: 500 });
 });
@@ -44,6 +51,7 @@ it('applying the changes to the first membership gives the second', () => {
 it.each([
   ['another data directory', { incarnation: 'a' }, { incarnation: 'b' }, ['rejoined']],
   ['a data directory that was unknown', { incarnation: null }, { incarnation: 'b' }, []],
+  ['a data directory that becomes unknown', { incarnation: 'a' }, { incarnation: null }, []],
   ['an address that was unknown', {}, { url: 'http://a' }, []],
 ])('compares a member with %s', (_, before, after, types) => {
   const toVoter = (member: object) => ({ voters: [{ id: '1', ...member }], learners: [] });

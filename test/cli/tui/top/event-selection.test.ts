@@ -127,3 +127,18 @@ it("reads the leader's log, or else that of the running member that is furthest 
   expect(findFullestLog(ahead)?.name).toBe('node3');
   expect(findFullestLog(change(ahead, 'node3', { part: 'removed' }))?.name).toBe('node2');
 });
+
+it('keeps an outage of unknown length selected when a newer one arrives', () => {
+  const unknown: Outage = { ...OUTAGE, fromMs: OUTAGE.toMs, accuracy: 'unknown' };
+  const screen = new Screen([unknown]).press('ekj');
+  screen.poll([unknown, { ...OUTAGE, fromMs: NOW_MS - 900, toMs: NOW_MS - 500 }], EVENTS);
+  expect(screen.selected).toContain('unknown time');
+});
+
+it.each([
+  ['reported', true],
+  ['estimate', true],
+  ['lower-bound', false],
+] as const)('an outage whose length is %s shows its start: %s', (accuracy, hasStart) => {
+  expect(new Screen([{ ...OUTAGE, accuracy }]).press('e').selected?.includes(', from ')).toBe(hasStart);
+});

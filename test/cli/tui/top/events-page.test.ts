@@ -92,6 +92,18 @@ describe('a gap that the new leader reports', () => {
     expect([showAfterwards(...events), showLive(13_000, ...events)]).toEqual([expected, expected]);
   });
 
+  it('leaves a short outage alone that the polls saw at another time', () => {
+    const earlier = [
+      buildEvent(50_000, 'node2', { term: 2 }),
+      buildEvent(50_400, 'node3', { type: 'answers', message: 'went down' }),
+      buildEvent(60_000, 'node3', { term: 1 }),
+    ];
+    expect(showAfterwards(elect(5_000, 7_500), ...earlier).match(/^Outage.*/gm)).toEqual([
+      'Outage: no leader for 7.5 s',
+      'Outage: no writes for about 0.4 s',
+    ]);
+  });
+
   it('is not blamed on its own end, however short it is', () => {
     const kill = buildEvent(5_100, 'node3', { type: 'answers', message: 'went down' });
     const restart = buildEvent(5_200, 'node2', { type: 'started', awayMs: 7_300 });

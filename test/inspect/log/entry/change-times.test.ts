@@ -36,6 +36,13 @@ it('reads the time that decoding finds, and nothing past the end of an entry', (
   expect(payloads.map(peek)).toEqual(payloads.map((bytes) => getPayloadTime(decodePayload(bytes))));
 });
 
+it('gives no bounds to a configuration that cannot be decoded', () => {
+  const times = new ChangeTimes();
+  const [{ command } = expect.fail()] = entriesOf([[1, CHANGE]]);
+  times.observe(1, 1, command.subarray(0, -1));
+  expect(times.find({ index: 1n, term: 1n })).toBeUndefined();
+});
+
 it('takes no bound from an entry that was replaced', () => {
   const times = new ChangeTimes();
   observe(times, 1, 1, noopAt(0), CHANGE, noopAt(5), CHANGE);

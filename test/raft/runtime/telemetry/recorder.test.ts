@@ -170,3 +170,21 @@ it('a backlog of reads counts for as long as it lasts, and is forgotten five sec
   };
   expect([await measure(20, false), await measure(30, true), await measure(50, false)]).toEqual([0, 3_000, 0]);
 });
+
+it('each move is reported once, with the index of its configuration', () => {
+  const recorder = new StatsRecorder(new SimClock(), () => null);
+  const at = (url: string) => ({
+    voters: [{ id: nodeId('1'), url, incarnation: null }],
+    oldVoters: null,
+    learners: [],
+  });
+  recorder.recordInitialConfiguration(at('http://a'));
+  for (const [i, url] of ['http://b', 'http://b', 'http://a'].entries())
+    recorder.recordCoreEvent({ type: 'configuration', index: logIndex(i + 1), configuration: at(url), members: [] });
+
+  const disk = { logBytes: 0, freeBytes: null, isAlmostFull: false };
+  expect(recorder.report(restoredCore({ size: 1, entries: 0 }), logIndex(0), disk).moves).toEqual([
+    { index: 1, id: '1', url: 'http://b' },
+    { index: 3, id: '1', url: 'http://a' },
+  ]);
+});
