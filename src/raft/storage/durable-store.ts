@@ -99,6 +99,10 @@ export class DurableStore implements LogStore {
     return await this.#runOrMarkFailed(() => this.#deps.log.read(from, bytesMax, entriesMax));
   }
 
+  async verify(...call: Parameters<SegmentedLog['verify']>): Promise<LogIndex | undefined> {
+    return await this.#runOrMarkFailed(() => this.#deps.log.verify(...call));
+  }
+
   async saveCommitHint(index: LogIndex): Promise<void> {
     this.throwIfUnusable();
     const durableIndex = logIndex(Math.min(index, this.#deps.log.lastIndex));

@@ -4,10 +4,19 @@ import { getSegmentPath } from './layout.ts';
 
 const INITIAL_CAPACITY = 64;
 
+/** Consecutive frames that were each found intact on disk, and one checksum over all their bytes. */
+interface VerifiedFrames {
+  readonly count: number;
+  readonly bytes: number;
+  readonly crc: number;
+}
+
 /** The in-memory offsets of the entries in one log file. 32 bits suffice: a segment stays far below 4 GiB. */
 export class Segment {
   readonly firstIndex: LogIndex;
   readonly path: string;
+  /** By the index of their first entry. */
+  readonly verified = new Map<LogIndex, VerifiedFrames>();
   #offsets = new Uint32Array(INITIAL_CAPACITY);
   #entryCount = 0;
   #endOffset = 0;
@@ -40,6 +49,7 @@ export class Segment {
   }
 
   truncateFrom(index: LogIndex): void {
+    this.verified.clear();
     this.#endOffset = this.getOffset(index);
     this.#entryCount = index - this.firstIndex;
   }
@@ -56,7 +66,12 @@ export class Segment {
   /** Returns the offset of entry `index` or, for the index after the last entry, the end of the last frame. */
   getOffset(index: LogIndex): number {
     const position = index - this.firstIndex;
-    assert(position >= 0 && position <= this.#entryCount, `Entry ${index} is not in ${this.path}`);
+    assert(
+      position >= 0 && position <= this.#entryCount,
+      'A segment lacks an entry (segment, entry):',
+      this.firstIndex,
+      index,
+    );
     return position === this.#entryCount ? this.#endOffset : requirePresent(this.#offsets[position], 'offset');
   }
 }

@@ -35,7 +35,7 @@ export class TermRuns {
       if (requirePresent(this.#runs[middle], 'term run').firstIndex <= index) low = middle + 1;
       else high = middle;
     }
-    return requirePresent(this.#runs[low - 1], `term of entry ${index}`).term;
+    return requirePresent(this.#runs[low - 1], 'term of an entry').term;
   }
 
   list(): readonly TermRun[] {

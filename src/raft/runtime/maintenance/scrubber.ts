@@ -16,7 +16,7 @@ const PASS_PAUSE_MS = 10_000;
 
 export interface ScrubberDeps {
   readonly core: Pick<CoreState, 'durableIndex'>;
-  readonly store: Pick<LogStore, 'firstIndex' | 'read'>;
+  readonly store: Pick<LogStore, 'firstIndex' | 'read' | 'verify'>;
   readonly snapshots: Pick<SnapshotStore, 'scrub'>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -69,17 +69,19 @@ export class Scrubber {
 
   /** Reads the entire log. The store throws if an entry is damaged. */
   async #scrubLog(): Promise<void> {
-    const { core, store } = this.#deps;
+    const { core, store, clock } = this.#deps;
+    const yieldTurn = () => new Promise<void>((resolve) => clock.soon(resolve));
     // Leave new entries to the next pass. Otherwise, steady writes would keep this one from reaching the snapshot.
     const lastIndex = core.durableIndex;
     let nextIndex: LogIndex = store.firstIndex();
     while (nextIndex <= lastIndex) {
       // Compaction may have deleted the start of the log in the meantime.
       nextIndex = logIndex(Math.max(nextIndex, store.firstIndex()));
-      const entries = await store.read(nextIndex, CHUNK_BYTES_MAX, CHUNK_ENTRIES_MAX);
-      const lastEntry = entries.at(-1);
-      if (lastEntry === undefined) return;
-      nextIndex = logIndex(lastEntry.index + 1);
+      const checkedIndex =
+        (await store.verify?.(nextIndex, CHUNK_BYTES_MAX, CHUNK_ENTRIES_MAX, yieldTurn)) ??
+        (await store.read(nextIndex, CHUNK_BYTES_MAX, CHUNK_ENTRIES_MAX)).at(-1)?.index;
+      if (checkedIndex === undefined) return;
+      nextIndex = logIndex(checkedIndex + 1);
       await this.#pause(CHUNK_PAUSE_MS);
     }
   }
