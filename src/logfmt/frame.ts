@@ -1,5 +1,5 @@
 import { assert } from '../lib/assert.ts';
-import { getUint32, getUint64, setUint32, setUint64 } from '../lib/bytes.ts';
+import { allocateUnsafe, getUint32, getUint64, setUint32, setUint64 } from '../lib/bytes.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { logIndex, term } from '../raft/model/brands.ts';
 import type { Entry } from '../raft/model/entry.ts';
@@ -73,10 +73,13 @@ export function encodeFrame(entry: Entry): Uint8Array {
   return encodeFrames([entry]);
 }
 
-export function encodeFrames(entries: readonly Entry[]): Uint8Array {
+export function encodeFrames(
+  entries: readonly Entry[],
+  allocate = (length: number): Uint8Array => new Uint8Array(length),
+): Uint8Array {
   let length = 0;
   for (const entry of entries) length += getFrameBytes(entry);
-  const bytes = new Uint8Array(length);
+  const bytes = allocate(length);
   let bufferOffset = 0;
   for (const entry of entries) {
     assert(Number.isSafeInteger(entry.term) && entry.term >= 1, 'Not the term of an entry:', entry.term);
@@ -199,7 +202,9 @@ let frameCache: { readonly entries: readonly Entry[]; readonly frames: Uint8Arra
 export function encodeFramesCached(entries: readonly Entry[]): Uint8Array {
   const isCached =
     frameCache?.entries.length === entries.length && frameCache.entries.every((entry, i) => entry === entries[i]);
-  return isCached && frameCache !== undefined ? frameCache.frames : cacheFrames([...entries], encodeFrames(entries));
+  return isCached && frameCache !== undefined
+    ? frameCache.frames
+    : cacheFrames([...entries], encodeFrames(entries, allocateUnsafe));
 }
 
 /** Caches and returns `frames`, which must be the encoding of `entries`, for the next `encodeFramesCached`. */

@@ -19,7 +19,12 @@ import { restoreCore } from './runtime/restore-core.ts';
 import { omitSnapshotState, restoreMachine } from './runtime/restore-machine.ts';
 import { RunningServer } from './runtime/running-server.ts';
 import type { ServerOptions } from './runtime/server-options.ts';
-import { buildNodeProgress, describeOutdatedData, getKnownMembers } from './runtime/telemetry/server-status.ts';
+import {
+  buildNodeProgress,
+  describeOutdatedData,
+  getKnownMembers,
+  getStanding,
+} from './runtime/telemetry/server-status.ts';
 import { StateHashes } from './runtime/telemetry/state-hashes.ts';
 import { StatsRecorder } from './runtime/telemetry/stats-recorder.ts';
 import { validateInitialMembers } from './runtime/validation.ts';
@@ -352,6 +357,7 @@ export class Server implements RaftService {
       members: getKnownMembers(core),
       isQuorum: (includes) => isQuorum(core.configuration, includes),
       voters: () => getVoterGroups(core.configuration),
+      standing: () => getStanding(core),
       progress: () => buildNodeProgress(core, determinism?.helloHashes ?? { stateHashes: stateHashes.recentHashes }),
     });
     this.#runningServer = new RunningServer({

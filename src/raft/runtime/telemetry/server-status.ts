@@ -115,9 +115,9 @@ function getConfigurationPhase(core: CoreState): ConfigurationPhase {
  * count as present, because it votes as if it had them.
  */
 export function buildNodeProgress(core: CoreState, hashes: HelloHashes): NodeProgress {
-  const { durableTerm, durableIndex, abstainThrough, snapshot } = core;
+  const { durableIndex, abstainThrough, snapshot } = core;
   return {
-    term: durableTerm,
+    ...getStanding(core),
     // Include the snapshot's index: while a leader's snapshot replaces the log, `durableIndex` drops to the commit
     // index, which can be far behind just after a restart.
     lastIndex: logIndex(Math.max(durableIndex, abstainThrough, snapshot?.index ?? 0)),
@@ -127,8 +127,11 @@ export function buildNodeProgress(core: CoreState, hashes: HelloHashes): NodePro
     memberAt: findMembershipIndex(core),
     // Set until a majority has confirmed that this node has lost no data.
     isUnproven: isDataConfirmed(core) ? undefined : true,
-    isOutdated: core.outdatedBy === undefined ? undefined : true,
   };
+}
+
+export function getStanding({ durableTerm, outdatedBy }: CoreState): Pick<NodeProgress, 'term' | 'isOutdated'> {
+  return { term: durableTerm, isOutdated: outdatedBy === undefined ? undefined : true };
 }
 
 /** Returns the current members (`inForce`), and all nodes that this node exchanges messages with (`all`). */

@@ -81,7 +81,7 @@ export class StatsRecorder {
   readonly #writeTotals = { count: 0, entries: 0, bytes: 0 };
   readonly #contacts = new Map<NodeId, PeerContact>();
   readonly #peerRestarts = new Map<NodeId, PeerRestarts>();
-  readonly #contactHistory: { readonly run: string; contact: Contact }[] = [];
+  readonly #contactHistory: { readonly run: string; readonly contact: Contact & { toMs: number } }[] = [];
   /** By request id. */
   readonly #requestSendTimes = new Map<number, number>();
   readonly #totalsBySecond: CounterSample[] = [];
@@ -215,7 +215,7 @@ export class StatsRecorder {
     if (last?.run === run && nowMs - lastRequestAtMs < CONTACT_GAP_MS) return;
     const toMs = this.#clock.wallMs();
     if (last?.run === run && toMs - last.contact.toMs < CONTACT_GAP_MS) {
-      last.contact = { ...last.contact, toMs };
+      last.contact.toMs = toMs;
       return;
     }
     this.#contactHistory.push({ run, contact: { id, name, fromMs: toMs, toMs } });
@@ -225,7 +225,7 @@ export class StatsRecorder {
   }
 
   listContacts(): readonly Contact[] {
-    return this.#contactHistory.map(({ contact }) => contact);
+    return this.#contactHistory.map(({ contact }) => ({ ...contact }));
   }
 
   recordInitialConfiguration(configuration: Configuration): void {
