@@ -105,6 +105,23 @@ describe('a request that a follower forwards to the leader', () => {
       expect(probes).toEqual(['/raft/status']);
     });
 
+    it('probes each connection of an earlier burst, instead of opening new ones', async () => {
+      let nowMs = 0;
+      const probed = new Set<Socket>();
+      const listener: RequestListener = (request, response) => {
+        if (request.method === 'GET') probed.add(request.socket);
+        // The fastest response sets the timeout of a probe, which must suffice on a busy host.
+        else nowMs += 500;
+        accept(request, response);
+      };
+      const forward = await forwardTo(listener, { ...systemClock, nowMs: () => nowMs });
+      const sendBurst = () => Promise.all([1, 2, 3].map(() => forward.commands(LEADER, [COMMAND], signal)));
+      await sendBurst();
+      nowMs += 4_000;
+      await sendBurst();
+      expect(probed.size).toBe(3);
+    });
+
     it.each(['is silent', 'is reset'])('is sent once, on a new connection, if the old one %s', async (fate) => {
       let nowMs = 0;
       let writes = 0;

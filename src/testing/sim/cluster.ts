@@ -3,6 +3,7 @@ import { areBytesEqual, decodeUtf8, EMPTY_BYTES } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError, toRaftError } from '../../lib/errors.ts';
 import { MACHINE_STATE_BYTES_MAX, SNAPSHOT_LOG_BYTES_MIN } from '../../lib/limits.ts';
 import { createPrng, nextChance, nextInteger, nextUint32, type Prng } from '../../lib/prng.ts';
+import { createCommandRunner } from '../../node/routes/batch-routes.ts';
 import { type BuiltInMachine, COMMAND_SET } from '../../raft/built-in-machine.ts';
 import type { CoreLimits } from '../../raft/core/state.ts';
 import { SessionMachine } from '../../raft/machine/session-machine.ts';
@@ -252,7 +253,8 @@ export class SimCluster {
         // A killed process keeps running, and gets here if it ignores a disk error. It must not take its successor's place.
         if (node.generation !== generation) throw new Error('The process was killed while it started.');
         const { timeouts } = networkNode;
-        const wire = filter.wrapWire(new StreamWire({ dial: this.#streams.createDialer(address), clock, timeouts }));
+        const dial = this.#streams.createDialer(address);
+        const wire = filter.wrapWire(new StreamWire({ dial, clock, timeouts }));
         const transport = new PeerTransport({
           ...networkNode,
           clock,
@@ -270,7 +272,8 @@ export class SimCluster {
             reply,
           ),
         );
-        this.#streams.listen(address, (accept) => serveStream(accept, receive));
+        const events = node.release === OLD_RELEASE ? {} : { runCommands: createCommandRunner(server, this.id, false) };
+        this.#streams.listen(address, (accept) => serveStream(accept, receive, events));
         return {
           transport: {
             ...tapTransport(transport, getTaps),
@@ -281,6 +284,7 @@ export class SimCluster {
             from: address,
             timeouts,
             clock,
+            dial,
             sendPacket: (...packet) => this.#sendPacket(...packet),
             findMemberUrl: (id) => transport.findMemberUrl(id) ?? undefined,
             findServer: (url) => this.#findNode(url)?.server,

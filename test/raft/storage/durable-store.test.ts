@@ -184,6 +184,74 @@ describe('reading', () => {
   });
 });
 
+describe('verifying the log', () => {
+  const FRAME_BYTES = 34;
+  const ROOMY = { segmentBytesMax: 65_536, batchBytesMax: 65_536 };
+
+  async function fill(count: number) {
+    const { disk, store } = await watched(ROOMY);
+    await store.persist({ entries: entriesOf({ from: 1, count, term: 1, bytes: 10 }) });
+    const file = requirePresent(await disk.mount().open(FIRST, { create: false }), FIRST);
+    const verify = async (duringPause = async () => {}) => {
+      let steps = 0;
+      const lastIndex = await store.verify?.(logIndex(1), 65_536, 600, () => {
+        steps++;
+        return duringPause();
+      });
+      return { lastIndex, steps };
+    };
+    const flipBit = async (offset: number) =>
+      file.pwrite(
+        offset,
+        (await file.pread(offset, 1)).map((byte) => byte ^ (1 << (offset % 8))),
+      );
+    return { disk, store, file, verify, flipBit };
+  }
+
+  it('decodes each frame once, in steps, and stops at the limit', async () => {
+    const { store, verify } = await fill(300);
+    expect(await verify()).toEqual({ lastIndex: 300, steps: 2 });
+    expect(await verify()).toEqual({ lastIndex: 300, steps: 0 });
+    await store.persist({ entries: entriesOf({ from: 301, count: 400, term: 1, bytes: 10 }) });
+    expect(await verify()).toEqual({ lastIndex: 600, steps: 2 });
+    expect(await store.verify?.(logIndex(701), 1, 1, async () => {})).toBeUndefined();
+  });
+
+  it.each(['new', 'verified before'])('finds a flipped bit in each byte of a frame that is %s', async (age) => {
+    for (const frame of [0, 255, 256, 299])
+      for (let byte = 0; byte < FRAME_BYTES; byte++) {
+        const { verify, flipBit } = await fill(300);
+        if (age !== 'new') await verify();
+        await flipBit(frame * FRAME_BYTES + byte);
+        await expect(verify()).rejects.toThrow(`${FIRST} is damaged at offset ${frame * FRAME_BYTES}.`);
+      }
+  });
+
+  it('finds old frames that a rewrite has not replaced on disk', async () => {
+    const { store, file, verify } = await fill(10);
+    await verify();
+    const oldBytes = await file.pread(0, 10 * FRAME_BYTES);
+    const entries = entriesOf({ from: 6, count: 5, term: 2, bytes: 10 });
+    await store.persist({ hardState: hardStateOf(2), truncateFrom: logIndex(6), entries });
+    await file.pwrite(0, oldBytes);
+    await expect(verify()).rejects.toMatchObject({ code: 'damaged' });
+  });
+
+  it('leaves the decision to `read` if entries are removed meanwhile', async () => {
+    const { store, verify } = await fill(300);
+    const { lastIndex } = await verify(() => store.persist({ truncateFrom: logIndex(5), entries: [] }));
+    expect(lastIndex).toBeUndefined();
+    expect(await verify()).toEqual({ lastIndex: 4, steps: 1 });
+  });
+
+  it('takes a deleted file for no damage', async () => {
+    const { disk, store, verify } = await fill(1_900);
+    await store.persist({ entries: entriesOf({ from: 1_901, count: 100, term: 1, bytes: 10 }) });
+    await disk.mount().unlink(FIRST);
+    expect((await verify()).lastIndex).toBeUndefined();
+  });
+});
+
 describe('the commit hint', () => {
   async function hintAfter(disk: FakeDisk): Promise<number> {
     return (await openStorage(disk.mount(), STORAGE_OPTIONS)).recovered.commitHint;

@@ -16,6 +16,7 @@ import type { NodeId } from '../../../raft/model/brands.ts';
 import type { Timeouts } from '../../../raft/model/timing.ts';
 import type { Clock, Forwarder } from '../../../raft/ports.ts';
 import type { Server } from '../../../raft/server.ts';
+import type { Dial } from '../../../raft/transport/wire.ts';
 import { OLD_RELEASE } from '../faults/releases.ts';
 import type { SendPacket } from '../world/streams.ts';
 
@@ -27,6 +28,7 @@ export interface SimForwardOptions {
   readonly clock: Clock;
   readonly timeouts: Timeouts;
   readonly sendPacket: SendPacket;
+  readonly dial: Dial;
   findMemberUrl(id: NodeId): string | undefined;
   findServer(url: string): Server | undefined;
 }

@@ -63,3 +63,12 @@ it('a pass reads the whole log and ends, even if entries keep arriving', async (
   expect(await scrubOnce({ core, store: { firstIndex: () => logIndex(1), read } })).toEqual([]);
   expect(readIndexes).toEqual([1, 2, 3]);
 });
+
+it('reads entries only where the store cannot verify them', async () => {
+  const read = vi.fn(async (index: LogIndex) => [{ index, term: term(1), command: new Uint8Array(0) }]);
+  const verify = async (from: LogIndex) => (from === 3 ? undefined : logIndex(from + 1));
+  const store = { firstIndex: () => logIndex(1), read, verify };
+
+  expect(await scrubOnce({ core: { durableIndex: logIndex(7) }, store })).toEqual([]);
+  expect(read.mock.calls.map(([index]) => index)).toEqual([3]);
+});

@@ -1,0 +1,181 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { BATCH_CALLS, BATCH_OUTCOMES } from '../../src/client/protocol/call-batch.ts';
+import { encodeForwardedBatch } from '../../src/client/protocol/forwarded-batch.ts';
+import { CommandStream } from '../../src/client/transport/command-stream.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../src/lib/bytes.ts';
+import { CALL_BATCH_CALLS_MAX, STREAM_FRAME_BYTES_MAX } from '../../src/lib/limits.ts';
+import { createCommandRunner } from '../../src/node/routes/batch-routes.ts';
+import { logIndex, term } from '../../src/raft/model/brands.ts';
+import { serveStream } from '../../src/raft/transport/stream-wire.ts';
+import { SimClock } from '../../src/testing/sim/world/clock.ts';
+import { SimStreams } from '../../src/testing/sim/world/streams.ts';
+import { fakeService } from '../raft/transport/nodes.ts';
+import { calmCluster, outcomeOf, serverOf } from '../support/sim-scenario.ts';
+
+describe.each(['the stream', 'HTTP'])('a command that a follower forwards over %s', (path) => {
+  /** The machine answers a command that is a number with that many bytes. */
+  async function start() {
+    const apply = (_: number, command: Uint8Array) => new Uint8Array(Number(decodeUtf8(command))).fill(7);
+    const { cluster, leader } = await calmCluster(3, { createMachine: () => ({ apply, query: () => EMPTY_BYTES }) });
+    const idle = (ms: number) => cluster.clock.run(cluster.clock.nowMs() + ms);
+    const follower = requirePresent(
+      cluster.nodes.find((node) => node !== leader),
+      'follower',
+    );
+    const trySend = vi.spyOn(CommandStream.prototype, 'trySend');
+    onTestFinished(() => trySend.mockRestore());
+    if (path === 'HTTP') trySend.mockReturnValue(undefined);
+    const send = async (command: string, timeoutMs = 5_000) => {
+      trySend.mockClear();
+      const outcome = await outcomeOf(cluster, serverOf(follower).command(encodeUtf8(command), { timeoutMs }));
+      const isStreamed = trySend.mock.results.some(({ value }) => value !== undefined);
+      return {
+        outcome: typeof outcome === 'string' ? outcome : outcome.response.length,
+        by: isStreamed ? 'the stream' : 'HTTP',
+      };
+    };
+    await idle(500);
+    for (const command of ['1', '1']) await send(command);
+    await idle(100);
+    return { cluster, leader, send, idle };
+  }
+
+  it('gets a response that is larger than any other frame', async () => {
+    const { send } = await start();
+    expect(await send(`${3 * STREAM_FRAME_BYTES_MAX}`)).toEqual({ outcome: 3 * STREAM_FRAME_BYTES_MAX, by: path });
+    expect(await send('2')).toEqual({ outcome: 2, by: path });
+  });
+
+  it('waits for a slow commit, and is in doubt only after its own timeout', async () => {
+    const { cluster, send } = await start();
+    for (const node of cluster.nodes) node.syncMs = 1_800;
+    expect(await send('2')).toEqual({ outcome: 2, by: path });
+    expect(await send('2', 1_000)).toEqual({ outcome: 'outcome-unknown', by: path });
+  });
+
+  it('is in doubt if the leader dies before it answers, and is not applied twice', async () => {
+    const { cluster, leader, send, idle } = await start();
+    for (const node of cluster.nodes) node.syncMs = 50;
+    cluster.clock.after(25, () => cluster.kill(leader));
+    expect(await send('22')).toEqual({ outcome: 'outcome-unknown', by: path });
+    await idle(3_000);
+    const applied = cluster.applied.filter(({ command }) => decodeUtf8(command) === '22');
+    expect(new Set(applied.map(({ index }) => index)).size).toBe(1);
+    expect((await send('3')).outcome).toBe(3);
+  });
+
+  it('goes over HTTP if it is large', async () => {
+    const { send } = await start();
+    expect(await send('2'.padEnd(40_000))).toEqual({ outcome: 2, by: 'HTTP' });
+  });
+});
+
+describe('a stream for commands', () => {
+  const BATCH = Uint8Array.of(1);
+
+  /** The leader echoes each batch. `log` has what reached it. */
+  function connect() {
+    const clock = new SimClock();
+    const leader = { takesCommands: true, isReachable: true, commitMs: 0, log: [] as string[] };
+    const streams = new SimStreams(
+      clock,
+      (_from, _to, _bytes, arrive) => leader.isReachable && clock.soon(arrive),
+      () => undefined,
+    );
+    const runCommands = async (_: string, batch: Uint8Array) => {
+      leader.log.push(batch.length === 0 ? 'probe' : 'batch');
+      if (batch.length > 0) await clock.sleep(leader.commitMs);
+      return batch;
+    };
+    streams.listen('http://leader', (accept) => {
+      leader.log.push('connection');
+      serveStream(accept, () => {}, leader.takesCommands ? { runCommands } : {});
+    });
+    const dial = streams.createDialer('http://follower');
+    const stream = new CommandStream({ url: 'http://leader', clusterId: 'a', dial, clock, probeTimeoutMs: 1_000 });
+    /** Offers a batch after each pause. Returns what became of them. */
+    const offer = async (...pausesMs: number[]) => {
+      const results = [];
+      for (const pauseMs of pausesMs) {
+        if (pauseMs > 0) await clock.run(clock.nowMs() + pauseMs);
+        results.push(stream.trySend(BATCH, 500)?.then(({ type }) => type) ?? 'HTTP');
+      }
+      await clock.run(clock.nowMs() + 501);
+      return await Promise.all(results);
+    };
+    return { leader, streams, offer };
+  }
+
+  it('is not opened for rare writes, and gets frequent ones once it has answered a probe', async () => {
+    const { leader, offer } = connect();
+    expect(await offer(0, 4_000, 4_000)).toEqual(['HTTP', 'HTTP', 'HTTP']);
+    expect(leader.log).toEqual([]);
+    expect(await offer(0, 0, 10, 3_900)).toEqual(['HTTP', 'HTTP', 'answered', 'answered']);
+    expect(await offer(4_000, 10, 10)).toEqual(['HTTP', 'HTTP', 'answered']);
+    expect(leader.log).toEqual(['connection', 'probe', 'batch', 'batch', 'probe', 'batch']);
+  });
+
+  it('gets no command for a leader of 0.10.0, and asks again after ten seconds', async () => {
+    const { leader, offer } = connect();
+    leader.takesCommands = false;
+    expect(await offer(0, 10, 10, 3_000, 3_000, 3_000)).toEqual(new Array(6).fill('HTTP'));
+    expect(leader.log).toEqual(['connection']);
+    leader.takesCommands = true;
+    expect(await offer(1_000, 10)).toEqual(['HTTP', 'answered']);
+  });
+
+  it('gets no more commands once it is silent, and is replaced', async () => {
+    const { leader, offer } = connect();
+    await offer(0, 10);
+    leader.isReachable = false;
+    expect(await offer(0, 90, 20, 600, 2_000)).toEqual(['failed', 'failed', 'HTTP', 'HTTP', 'HTTP']);
+    leader.isReachable = true;
+    expect(await offer(10_000, 10, 10)).toEqual(['HTTP', 'HTTP', 'answered']);
+    expect(leader.log).toEqual(['connection', 'probe', 'connection', 'probe', 'batch']);
+  });
+
+  it('stays in use on a long link, as long as answers keep arriving', async () => {
+    const { leader, offer } = connect();
+    await offer(0, 10);
+    leader.commitMs = 90;
+    expect(await offer(...new Array(10).fill(50))).toEqual(new Array(10).fill('answered'));
+  });
+
+  it('fails its commands when it breaks, and needs a new probe', async () => {
+    const { leader, streams, offer } = connect();
+    await offer(0, 10);
+    streams.disconnect('http://leader');
+    expect(await offer(0, 10)).toEqual(['failed', 'HTTP']);
+    expect(leader.log).toEqual(['connection', 'probe']);
+  });
+});
+
+describe('the leader', () => {
+  const sent = { command: encodeUtf8('put a 1'), place: undefined, caller: 'billing' };
+  const result = { index: logIndex(7), term: term(2), response: encodeUtf8('done') };
+
+  it.each([
+    [true, 'billing'],
+    [false, undefined],
+  ])('believes the name of a caller only from a follower with a certificate: %s', async (isCertified, caller) => {
+    const command = vi.fn(async () => result);
+    const outcomes = await createCommandRunner(
+      fakeService({ command }),
+      'a',
+      isCertified,
+    )('a', encodeForwardedBatch([sent]));
+    expect(BATCH_OUTCOMES.decode(outcomes ?? EMPTY_BYTES)).toMatchObject([{ status: 200, index: 7, term: 2 }]);
+    expect(command.mock.calls).toEqual([[expect.anything(), { forwarded: true, caller, lacksAdmin: false }]]);
+  });
+
+  it.each([
+    ['for another cluster', 'b', encodeForwardedBatch([sent])],
+    ['that is cut off', 'a', encodeForwardedBatch([sent]).subarray(0, BATCH_CALLS.headerBytes + 1)],
+    ['with too many commands', 'a', encodeForwardedBatch(new Array(CALL_BATCH_CALLS_MAX + 1).fill(sent))],
+  ])('runs nothing of a batch %s', (_, clusterId, batch) => {
+    const command = vi.fn(async () => result);
+    expect(createCommandRunner(fakeService({ command }), 'a', true)(clusterId, batch)).toBeUndefined();
+    expect(command).not.toHaveBeenCalled();
+  });
+});
