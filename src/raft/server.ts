@@ -349,6 +349,7 @@ export class Server implements RaftService {
       name: this.#options.name,
       levelMax,
       bootstrapLevel: openedStore.bootstrapLevel,
+      avoidsLeading: this.#options.avoidsLeading,
       ...machine.commandSet?.code,
       level: () => this.#runningServer?.clusterLevel.current ?? snapshot?.info.level ?? 0,
       memory: peerMemory,

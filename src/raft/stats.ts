@@ -14,6 +14,8 @@ export interface ServiceStats {
   readonly leaderForMs: number | null;
   /** The shortest time without a leader after which this node starts an election. */
   readonly electionTimeoutMs?: number;
+  /** Present if the node runs with `--avoid-leading`. */
+  readonly avoidsLeading?: boolean;
   /** Counters since the process started. */
   readonly totals: Totals;
   readonly latencies: Latencies;

@@ -33,7 +33,6 @@ export function createCore(options: CoreOptions, restored: RestoredCoreState): C
   assert(options.electionTimeoutMsMin <= options.electionTimeoutMsMax, 'The election timeout range is empty');
   assert(options.heartbeatMs < options.electionTimeoutMsMin, 'Heartbeats must be more frequent than elections');
   assert(restored.commitIndex <= restored.lastIndex, 'Committed entries are missing from the log');
-  const prng = createPrng(`${options.id}/${options.seed}`);
   const log = createLog(restored.lastIndex, restored.termRuns);
   assert(
     restored.hardState.currentTerm >= getLastTerm(log),
@@ -44,7 +43,7 @@ export function createCore(options: CoreOptions, restored: RestoredCoreState): C
   const lastCommittedPosition = allConfigurations.findLastIndex(({ index }) => index <= restored.commitIndex);
   const state: CoreState = {
     options,
-    prng,
+    prng: createPrng(`${options.id}/${options.seed}`),
     configuration: restored.configurations.at(-1)?.configuration ?? options.configuration,
     configurations: [
       allConfigurations[lastCommittedPosition] ?? initialConfiguration,
@@ -83,6 +82,8 @@ export function createCore(options: CoreOptions, restored: RestoredCoreState): C
     lastLeader: { contactMs: null, resumedAtMs: Number.NEGATIVE_INFINITY },
     expectsSuccessor: false,
     nextRequestId: options.firstRequestId,
+    avoidingPeers: new Set(),
+    deferral: 'due',
     ballot: null,
     peers: new Map(),
     quorumGraceUntilMs: 0,

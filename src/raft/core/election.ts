@@ -10,7 +10,7 @@ import { recordLeaderContact, reportLeaderContact } from './leader-gap.ts';
 import { getLastTerm } from './log.ts';
 import type { PreVote, PreVoteResponse, RequestVote, RequestVoteResponse, TimeoutNow } from './messages.ts';
 import { hasRecentContact } from './peers.ts';
-import { containsId, getVoterIds, isQuorum } from './quorum.ts';
+import { containsId, getVoterIds, isQuorum, isVoter } from './quorum.ts';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.ts';
 import {
   allocateRequestId,
@@ -27,6 +27,7 @@ import {
 export function campaign(draft: Draft): void {
   const { state } = draft;
   state.expectsSuccessor = false;
+  if (state.deferral === 'running') state.deferral = 'over';
   if (!hasCompleteData(state) || !mayCampaign(state)) {
     resetElectionTimer(state);
     state.leaderId = null;
@@ -110,6 +111,7 @@ export function receivePreVote(
     (isCandidateReachable || isLeaderlessTooLong(state)) &&
     isCandidateLogUpToDate(state, request);
   state.mayBeBlockingElection ||= isBlockingCandidate(state, request);
+  if (!isCandidateLogUpToDate(state, request)) stopDeferringTo(state, request.candidateId);
   const removalIndex = voteGranted ? undefined : findCandidateRemovalIndex(state, request);
   reply(draft, from, requestId, {
     type: 'preVoteResponse',
@@ -205,11 +207,35 @@ function countVotes(draft: Draft): void {
   const ballot = state.ballot;
   if (ballot === null || !isQuorum(state.configuration, (id) => ballot.granted.has(id))) return;
   if (state.role === 'pre-candidate') {
+    if (deferCandidacy(state, ballot)) return;
     becomeCandidate(draft, 'pre-vote-won');
     requestVotes(draft);
   } else if (isSelfVoteDurable(ballot, state)) {
     becomeLeader(draft);
   }
+}
+
+/** How long a node that avoids leading waits for another candidate, in maximum election timeouts. */
+const DEFERRAL_TIMEOUTS = 2;
+
+/**
+ * Returns whether a node that has won its pre-vote must wait, and then repeat it. The wait starts only now, because
+ * the other voters could not win either while no majority answered.
+ */
+function deferCandidacy(state: CoreState, ballot: Ballot): boolean {
+  const isSoleVoter = ballot.granted.size === 1;
+  if (state.options.avoidsLeading !== true || isSoleVoter || state.deferral === 'over') return false;
+  if (state.deferral === 'due')
+    state.electionDeadlineMs = state.nowMs + DEFERRAL_TIMEOUTS * state.options.electionTimeoutMsMax;
+  state.deferral = 'running';
+  return true;
+}
+
+/** A voter that lacks this node's entries cannot get its vote, so waiting for that voter may be in vain. */
+function stopDeferringTo(state: CoreState, candidateId: NodeId): void {
+  if (!isVoter(state.configuration, candidateId) || state.avoidingPeers.has(candidateId)) return;
+  if (state.deferral === 'running') state.electionDeadlineMs = state.nowMs;
+  state.deferral = 'over';
 }
 
 /** A candidate must not lead before its new term is durable, even with a majority of other votes. */

@@ -39,6 +39,8 @@ export type Input =
     }
   /** Peer `by` has checked this node for data loss, and `finding` is its verdict: see `receiveDataVerdict`. */
   | ({ readonly type: 'compared'; readonly by: NodeId; readonly finding: Finding } & FindingBasis)
+  /** A peer has announced whether it avoids leading. */
+  | { readonly type: 'peerPreference'; readonly peer: NodeId; readonly avoidsLeading: boolean }
   /** Clients propose commands, which are appended as one batch. */
   | { readonly type: 'propose'; readonly proposals: readonly Proposal[] }
   /** Clients request linearizable reads (§8; dissertation 6.4). */

@@ -38,6 +38,8 @@ export interface CoreOptions {
   readonly appendsInFlightMax: number;
   /** Whether a peer with an empty log gets the newest snapshot, even if this node still has all entries. */
   readonly startsPeersFromSnapshot?: boolean;
+  /** Whether this node gives the other voters time to win an election first: see `deferCandidacy`. */
+  readonly avoidsLeading?: boolean | undefined;
   /** The id of the first request. It differs on each start, so that responses to an earlier process are ignored. */
   readonly firstRequestId: number;
   readonly limits: CoreLimits;
@@ -303,6 +305,10 @@ export interface CoreState {
    */
   expectsSuccessor: boolean;
   nextRequestId: number;
+  /** The peers that have announced `avoidsLeading`. */
+  readonly avoidingPeers: Set<NodeId>;
+  /** With `avoidsLeading`: the wait before the next candidacy. While it is `running`, it ends at the election deadline. */
+  deferral: 'due' | 'running' | 'over';
 
   // Candidate state.
   ballot: Ballot | null;
@@ -390,6 +396,7 @@ export function resetElectionTimer(state: CoreState): void {
   const { electionTimeoutMsMin, electionTimeoutMsMax } = state.options;
   const timeoutMs = nextInteger(state.prng, electionTimeoutMsMin, electionTimeoutMsMax);
   state.electionDeadlineMs = state.nowMs + getElectionBackoff(state) * timeoutMs;
+  state.deferral = 'due';
 }
 
 /** A pre-candidate retries after a random number of heartbeat intervals in this range. */

@@ -57,6 +57,10 @@ function dispatch(draft: Draft, input: Input): void {
     // A peer has checked this node for data loss.
     case 'compared':
       return receiveDataVerdict(draft, input);
+    case 'peerPreference':
+      if (input.avoidsLeading) draft.state.avoidingPeers.add(input.peer);
+      else draft.state.avoidingPeers.delete(input.peer);
+      return;
     case 'propose':
       return receiveProposals(draft, input.proposals);
     case 'readIndex':

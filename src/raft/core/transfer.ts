@@ -127,8 +127,8 @@ export function isAwaitingSuccessor(state: CoreState): boolean {
 
 /**
  * Returns the best successor among the voters with recent contact. It has the log up to `requiredIndex`, or else the
- * most of it. Of those, a healthy one is preferred, and then the one with the fewest unapplied entries, which can serve
- * reads soonest.
+ * most of it. Of those, a healthy one is preferred, then one that does not avoid leading, and then the one with the
+ * fewest unapplied entries, which can serve reads soonest.
  */
 function findBestTransferTarget(state: CoreState, requiredIndex: LogIndex): NodeId | null {
   // A voter that still gets the entries of such a leader is on its side of the faulty link.
@@ -146,6 +146,7 @@ function findBestTransferTarget(state: CoreState, requiredIndex: LogIndex): Node
     (a, b) =>
       Math.min(b.matchIndex, requiredIndex) - Math.min(a.matchIndex, requiredIndex) ||
       Number(isSick(a)) - Number(isSick(b)) ||
+      Number(state.avoidingPeers.has(a.id)) - Number(state.avoidingPeers.has(b.id)) ||
       a.unapplied - b.unapplied ||
       b.matchIndex - a.matchIndex,
   );

@@ -17,6 +17,7 @@ export interface ServerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly timing: Timing;
+  readonly avoidsLeading?: true | undefined;
   /** Returns the CPU and memory usage of the process; null in a simulation. */
   readonly usage?: () => ProcessUsage | null;
   /** The seed for all random choices that the server makes until it stops. */

@@ -221,6 +221,7 @@ export class SimCluster {
       clock: this.createNodeClock(node),
       logger: { info: log, warn: log },
       timing: node.timing,
+      avoidsLeading: node.avoidsLeading || undefined,
       coreLimits: this.#options.coreLimits ?? {},
       probeThreadPool: this.#options.probeThreadPool,
       seed: nextUint32(this.#prng),

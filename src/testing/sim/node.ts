@@ -47,6 +47,8 @@ export class SimNode {
   /** Whether incoming connections are refused. Outgoing connections still work. */
   refusesConnections = false;
   timing = DEFAULT_TIMING;
+  /** Takes effect at its next start. */
+  avoidsLeading = false;
   /** Whether the node is an initial member. Otherwise it waits to be added. */
   isInitialMember: boolean;
   /** Identifies the node's process. Increases at each start and crash. Events of earlier processes are dropped. */

@@ -307,10 +307,12 @@ class Simulation implements LivenessContext {
       if (faults?.includes(fault.number) !== false)
         this.cluster.clock.after(fault.atMs, () => this.#scheduleFault(fault));
     const chooseRelease = hasUpgrades ? createReleaseChooser(this.#derivePrng('releases')) : () => NEXT_RELEASE;
+    const avoidingShare = pickRandom(this.#derivePrng('preferences'), [0, 0, 0, 0, 0.3, 0.7, 1]);
     for (const [i, node] of this.cluster.nodes.entries()) {
       node.release = this.#oldMachine === undefined ? chooseRelease() : OLD_RELEASE;
       node.hasOldDataLossRules = hasUpgrades && nextChance(this.#derivePrng(`rules of ${node.id}`), 0.5);
       node.timing = requirePresent(this.#config.timings[i], 'the timing of a node');
+      node.avoidsLeading = nextChance(this.#derivePrng(`preference of ${node.id}`), avoidingShare);
       // Start far from zero, so that a clock that jumps back never goes before 1970.
       node.wallOffsetMs = WALL_START_MS;
       if (node.isInitialMember) this.cluster.start(node);

@@ -208,6 +208,7 @@ const serviceStats = object<ServiceStats>({
   locks: optional(object({ count: integer, first: array(lockState) })),
   snapshotIndex: optional(integer),
   electionTimeoutMs: optional(number),
+  avoidsLeading: optional(boolean),
   differences: array(object({ id: string, after: integer, through: integer, isResponseOnly: optional(boolean) })),
   logConflict: optional(
     object({
