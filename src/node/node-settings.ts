@@ -30,10 +30,11 @@ type NodeSettings = StartupSettings & Pick<NodeOptions, 'peers'>;
 
 /** The flags of `raft node run`. Each has been validated on its own, but not against the others. */
 export type NodeFlags = {
-  readonly [Key in Exclude<keyof NodeSettings, 'denyFile'>]?: NodeSettings[Key] | undefined;
+  readonly [Key in Exclude<keyof NodeSettings, 'denyFile' | 'avoidsLeading'>]?: NodeSettings[Key] | undefined;
 } & {
   /** False unsets the saved file. */
   readonly denyFile?: string | false | undefined;
+  readonly avoidsLeading?: boolean | undefined;
 };
 
 /** Formats a setting for a message, as a CLI flag or as a `startNode` option. `name` is the flag without `--`. */
@@ -84,6 +85,7 @@ export function resolveNodeSettings(
     allowedHosts: flags.allowedHosts ?? savedSettings?.allowedHosts,
     denyFile: resolveDenyFile(flags.denyFile ?? savedSettings?.denyFile, tls !== undefined, format),
     ...resolveTiming(flags, savedSettings, format),
+    avoidsLeading: (flags.avoidsLeading ?? savedSettings?.avoidsLeading) === true || undefined,
   } satisfies EverySetting<'advertise' | 'join'>;
   // `join` stays in the saved settings until the node has joined. Until then, it overrides `--peers`.
   const join = flags.join ?? savedSettings?.join;

@@ -178,10 +178,10 @@ function toMovedUrlMap({ moved = [] }: NodeOptions): ReadonlyMap<NodeId, string>
 
 /** Extracts the options that are saved for the next start. */
 export function toStartupSettings(options: NodeOptions): StartupSettings {
-  const { id, name, machine, listen, advertise, join, tls, insecure, allowedHosts, denyFile } = options;
+  const { id, name, machine, listen, advertise, join, tls, insecure, allowedHosts, denyFile, avoidsLeading } = options;
   const timing = { electionTimeoutMs: options.electionTimeoutMs, heartbeatMs: options.heartbeatMs };
   const access = { tls, insecure, allowedHosts, denyFile };
-  return { id, name, machine, listen, advertise, join, ...access, ...timing } satisfies EverySetting;
+  return { id, name, machine, listen, advertise, join, ...access, ...timing, avoidsLeading } satisfies EverySetting;
 }
 
 interface StartedNode extends Pick<JoinContext, 'url' | 'credentials'> {
@@ -271,6 +271,7 @@ function createNodeServer(
     dataDir: directory,
     onRoleChange: options.onRoleChange,
     probeThreadPool: options.probeThreadPool,
+    avoidsLeading: options.avoidsLeading,
     logger,
     timing: { electionTimeoutMsMin: electionTimeoutMs, electionTimeoutMsMax: 2 * electionTimeoutMs, heartbeatMs },
     openStore: async (members) => {

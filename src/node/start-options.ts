@@ -86,6 +86,8 @@ export interface StartNodeOptions {
   readonly electionTimeoutMs?: number | undefined;
   /** Default: a tenth of the election timeout. */
   readonly heartbeatMs?: number | undefined;
+  /** Lead only if no other voter can, as suits a distant tie-breaker. It is saved, and `false` turns it off again. */
+  readonly avoidLeading?: boolean | undefined;
   /** If the data is damaged, stop with `damaged`. By default, the node copies it again from the others. */
   readonly keepDamaged?: boolean | undefined;
   /** Cancels the start, which otherwise waits as long as the cluster in `join` has no leader. */
@@ -102,7 +104,7 @@ export interface StartNodeOptions {
 const OPTION_NAMES = [
   ...['machine', 'dataDir', 'listen', 'advertise', 'peers', 'autoJoin', 'join', 'learner'],
   ...['id', 'name', 'tls', 'acceptPlain', 'insecure', 'allowedHosts', 'denyFile', 'clusterId'],
-  ...['electionTimeoutMs', 'heartbeatMs', 'keepDamaged', 'signal', 'logger', 'onFailure'],
+  ...['electionTimeoutMs', 'heartbeatMs', 'avoidLeading', 'keepDamaged', 'signal', 'logger', 'onFailure'],
 ];
 
 export function listOptionWarnings(options: object): string[] {
@@ -145,6 +147,7 @@ export async function resolveStartOptions(
     denyFile: options.denyFile === '' ? undefined : options.denyFile,
     electionTimeoutMs: readInteger('electionTimeoutMs', options.electionTimeoutMs, 1),
     heartbeatMs: readInteger('heartbeatMs', options.heartbeatMs, 1),
+    avoidsLeading: readBoolean('avoidLeading', options.avoidLeading),
   } satisfies EverySetting<'id'> & NodeFlags;
   const seeds = options.autoJoin === true ? toSeeds(options, flags) : undefined;
   const id =
@@ -164,6 +167,12 @@ function toSeeds({ learner, clusterId }: StartNodeOptions, { peers, join }: Node
   if (learner === true || clusterId !== undefined)
     throw createUsageError(`The option autoJoin cannot be used with ${learner === true ? 'learner' : 'clusterId'}.`);
   return { peers, services: join?.servers ?? [] };
+}
+
+/** A string such as `'true'` must not turn off a saved setting. */
+function readBoolean(name: string, option: unknown): boolean | undefined {
+  if (option === undefined || typeof option === 'boolean') return option;
+  throw createUsageError(`The option ${name} must be true or false.`);
 }
 
 /** An empty string or list counts as absent, because it usually comes from an unset environment variable. */

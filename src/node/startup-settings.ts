@@ -37,6 +37,8 @@ export interface StartupSettings {
   /** The minimum election timeout. The maximum is twice as long. */
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;
+  /** Whether the node should lead only if no other voter can (`--avoid-leading`). */
+  readonly avoidsLeading?: true | undefined;
 }
 
 /** Use with `satisfies` wherever settings are copied one by one, so that the compiler asks for the optional ones too. */

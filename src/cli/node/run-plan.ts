@@ -18,7 +18,9 @@ export type RunFlags = { readonly 'data-dir': string } & Pick<
   Optional<'join' | 'tls' | 'allowed-hosts', readonly string[]> &
   Optional<'election-timeout-ms' | 'heartbeat-ms', number> &
   Optional<'auto-join' | 'learner' | 'standby' | 'established' | 'keep-damaged', boolean> &
-  Optional<'no-deny-file' | 'no-quick-http', boolean> & { readonly 'accept-plain': boolean };
+  Optional<'avoid-leading' | 'no-avoid-leading' | 'no-deny-file' | 'no-quick-http', boolean> & {
+    readonly 'accept-plain': boolean;
+  };
 
 /** Decides how a node runs. `machine` is the name of the one that the flag has loaded. Errors: `usage`, `configuration`. */
 export function planNodeRun(
@@ -59,6 +61,7 @@ export function toNodeFlags(flags: RunFlags, machine: string | undefined): NodeF
     denyFile: flags['no-deny-file'] ? false : flags['deny-file'],
     electionTimeoutMs: flags['election-timeout-ms'],
     heartbeatMs: flags['heartbeat-ms'],
+    avoidsLeading: flags['no-avoid-leading'] ? false : flags['avoid-leading'] || undefined,
   } satisfies EverySetting & NodeFlags;
 }
 

@@ -75,6 +75,7 @@ export function suggestJoinWithSettings(settings: NodeFlags, flags: RunFlags, se
     denyFile: { 'deny-file': settings.denyFile },
     electionTimeoutMs: { 'election-timeout-ms': electionTimeoutMs !== defaultMs && electionTimeoutMs },
     heartbeatMs: { 'heartbeat-ms': heartbeatMs !== getDefaultHeartbeatMs(electionTimeoutMs) && heartbeatMs },
+    avoidsLeading: { 'avoid-leading': settings.avoidsLeading },
     // The settings have only the machine's name, but the flag may be its file.
     machine: { machine: flags.machine ?? (settings.machine !== MACHINE_NAMES[0] && settings.machine) },
     join: { join: server, learner: part === 'learner', standby: part === 'none' },

@@ -6,7 +6,7 @@ import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 /** These follow from the cluster's nodes and its state machine. */
 type DerivedKey = 'id' | 'name' | 'listen' | 'advertise' | 'join' | 'tls' | 'machine';
 /** A local cluster does not set these. */
-type UnusedKey = 'insecure' | 'denyFile' | 'heartbeatMs';
+type UnusedKey = 'insecure' | 'denyFile' | 'heartbeatMs' | 'avoidsLeading';
 type SharedKey = keyof EverySetting<DerivedKey | UnusedKey>;
 
 /** A setting is undefined if the user has not chosen it, or if the cluster is older than the setting. */

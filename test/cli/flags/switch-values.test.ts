@@ -7,6 +7,8 @@ const FLAGS = {
   secrets: { type: 'boolean' },
   try: { type: 'boolean' },
   force: { type: 'boolean', char: 'f' },
+  'avoid-leading': { type: 'boolean' },
+  'no-avoid-leading': { type: 'boolean' },
   learner: { type: 'boolean' },
   value: { type: 'option', char: 'v', aliases: ['text'] },
 };
@@ -21,6 +23,7 @@ it.each([
   ['--force=true --json=0', '--force'],
   ['--absent=1 --try=off k', '--absent k'],
   ['-f=true', '--force'],
+  ['--avoid-leading=false', '--no-avoid-leading'],
   ['-f a --force=false', 'a'],
   ['--force=false --force', '--force'],
   ['--learner=true node4', '--learner node4'],

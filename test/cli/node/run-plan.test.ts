@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
 import { planNodeRun, type RunFlags } from '../../../src/cli/node/run-plan.ts';
+import { toStartupSettings } from '../../../src/node/open-node.ts';
 import type { StartupSettings } from '../../../src/node/startup-settings.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 
@@ -63,4 +64,11 @@ it('--auto-join keeps the addresses of an interrupted rejoin, which its flags ma
 
 it('--no-deny-file unsets the saved file', () => {
   expect(plan({ 'no-deny-file': true }, { ...plan({}), denyFile: '/denied' }).denyFile).toBeUndefined();
+});
+
+it('--avoid-leading is saved until --no-avoid-leading unsets it', () => {
+  const saved = toStartupSettings({ ...plan({ 'avoid-leading': true }), logger: console });
+  expect(plan({}).avoidsLeading).toBeUndefined();
+  expect(plan({ 'avoid-leading': false }, saved).avoidsLeading).toBe(true);
+  expect(plan({ 'no-avoid-leading': true }, saved).avoidsLeading).toBeUndefined();
 });

@@ -6,6 +6,8 @@ import { nameVariables, readVariables } from '../../../src/cli/node/variables.ts
 const FLAGS = {
   'data-dir': { type: 'option' },
   insecure: { type: 'boolean' },
+  'avoid-leading': { type: 'boolean' },
+  'no-avoid-leading': { type: 'boolean' },
   supervised: { type: 'boolean', hidden: true },
 };
 
@@ -13,6 +15,8 @@ it.each([
   [{ RAFT_NODE_DATA_DIR: '/a b', RAFT_NODE_INSECURE: 'true' }, [], ['--data-dir=/a b', '--insecure']],
   [{ RAFT_NODE_DATA_DIR: '', RAFT_NODE_INSECURE: '1' }, [], ['--insecure']],
   [{ RAFT_NODE_INSECURE: 'false' }, [], []],
+  [{ RAFT_NODE_AVOID_LEADING: 'false' }, [], ['--no-avoid-leading']],
+  [{ RAFT_NODE_AVOID_LEADING: 'true' }, ['--no-avoid-leading'], []],
   [{ RAFT_NODE_INSECURE: '0', RAFT_NODE_SUPERVISED: '1' }, [], []],
   [{ RAFT_NODE_DATA_DIR: '/a', RAFT_NODE_INSECURE: 'maybe' }, ['--data-dir', '/b', '--insecure'], []],
   [{ RAFT_NODE_DATA_DIR: '/a' }, ['--data-dir=/b'], []],
