@@ -336,6 +336,19 @@ it.each([
   await expect(startNode({ dataDir: temporaryDirectory(), ...options })).rejects.toEqual(failure('usage', message));
 });
 
+it('avoidLeading lasts until it is turned off, and shows in the details of the node', async () => {
+  const { getOptions } = await planCluster(1);
+  const shown = [];
+  for (const avoidLeading of [true, undefined, false]) {
+    const node = await stopAfterTest(startNode({ ...getOptions(0), avoidLeading }));
+    shown.push(JSON.parse((await raft(['status', '--json', '--server', node.url])).stdout).nodes[0].avoidsLeading);
+    await node.stop();
+  }
+  expect(shown).toEqual([true, true, undefined]);
+  const mistyped = { ...getOptions(0), avoidLeading: 'true' as never };
+  await expect(startNode(mistyped)).rejects.toEqual(failure('usage', 'avoidLeading must be true or false'));
+});
+
 it('a node that has moved, but keeps its first peers, has its new address as url', async () => {
   const { getOptions } = await planCluster(1);
   const first = await stopAfterTest(startNode(getOptions(0)));

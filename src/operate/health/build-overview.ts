@@ -143,6 +143,7 @@ function buildNodeOverview(node: ObservedNode, observation: Observation, { isLoc
     logBytes: report?.stats.disk.logBytes ?? null,
     diskFreeBytes: report?.stats.disk.freeBytes ?? null,
     ...(electionTimeoutMs !== undefined && { electionTimeoutMs }),
+    ...(report?.stats.avoidsLeading === true && { avoidsLeading: true }),
     ...(snapshotIndex !== undefined && { snapshotIndex }),
   };
 }

@@ -72,6 +72,7 @@ const RULES: readonly HealthRule[] = [
   machineRules.findUnnamedMachines,
   addressRules.findDifferentDenyLists,
   heapRules.findFillingHeaps,
+  latencyRules.findUnwantedLeader,
 ];
 
 /**

@@ -149,6 +149,8 @@ export interface NodeOverview {
   readonly diskFreeBytes: number | null;
   /** The shortest time without a leader after which the node starts an election. Missing if it is not reported. */
   readonly electionTimeoutMs?: number;
+  /** Present if the node runs with `--avoid-leading`. */
+  readonly avoidsLeading?: true;
   /** The last log index in the node's newest snapshot; 0 if it has none. Missing if it is not reported. */
   readonly snapshotIndex?: number;
 }
@@ -210,6 +212,8 @@ export type ProblemCode =
   | 'starved'
   | 'overload'
   | 'slow-network'
+  // A node with `--avoid-leading` leads, although another voter could.
+  | 'unwanted-leader'
   | 'node-behind'
   // A node has lost data or runs on an older copy of it, and so does not vote.
   | 'node-outdated'

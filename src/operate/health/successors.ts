@@ -26,7 +26,7 @@ export function suggestTransfer(
   const others = observation.nodes.filter(isRunning).filter((node) => node !== leader);
   const nearestMs = Math.min(...others.map((node) => findRoundTripMs(leader, node) ?? Infinity));
   const farMs = Math.max(2 * nearestMs, getElectionTimeoutMs(leader) / ROUND_TRIPS_PER_TIMEOUT_MIN);
-  const successors = listPotentialLeaders(observation).flatMap(({ id, supporterIds }) => {
+  const candidates = listPotentialLeaders(observation).flatMap(({ id, supporterIds }) => {
     const node = others.find((each) => each.id === id);
     if (node === undefined || isEventLoopDelayed(node.report) || detectSlowWrites(node.report)) return [];
     const quorum = [leader, ...others].filter(
@@ -34,11 +34,17 @@ export function suggestTransfer(
     );
     return quorum.includes(node) && isMajority(quorum, members) ? node : [];
   });
+  const willing = candidates.filter((node) => !avoidsLeading(node));
+  const successors = willing.length > 0 ? willing : candidates;
   if (successors.length === 0) return [];
   const choices = members.filter(({ id, part, isHeard }) => id !== leader.id && part !== 'learner' && isHeard);
   return [
     { action: 'transfer', nodes: [leader], target: successors.length < choices.length ? successors[0] : undefined },
   ];
+}
+
+export function avoidsLeading({ report }: NodeWithReport): boolean {
+  return report.stats.avoidsLeading === true;
 }
 
 /** Load on the CPU and the links follows the leader, so a node may look better only because it does not lead. */

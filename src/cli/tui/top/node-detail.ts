@@ -121,7 +121,7 @@ function listStatusFields(node: NodeOverview, leaderId: string | null): readonly
   return [
     ['process', node.isUnobserved ? 'unknown' : node.state],
     ['role', node.role === null ? UNKNOWN_VALUE : formatNodeRole(node, leaderId)],
-    ['membership', formatNullable(node.part)],
+    ['membership', `${formatNullable(node.part)}${node.avoidsLeading ? ', avoids leading' : ''}`],
     ['term', formatNullable(node.term)],
     ['last index', formatNullable(node.lastIndex)],
     ['commit index', formatNullable(node.commitIndex)],

@@ -20,7 +20,7 @@ import {
   SAMPLES_MIN,
 } from '../round-trips.ts';
 import { STARTUP_GRACE_MS } from '../slow-writes.ts';
-import { mayFareNoBetter, suggestTransfer } from '../successors.ts';
+import { avoidsLeading, mayFareNoBetter, suggestTransfer } from '../successors.ts';
 import { isMajority } from '../voter-groups.ts';
 
 /** How many round trips should fit in one election timeout. */
@@ -78,6 +78,15 @@ export function findSlowNetwork(observation: Observation, diagnosed: ReadonlySet
   );
   const note = ` ${from.name}, the leader, needs such a link for every write.`;
   return [{ ...finding, nodes: [from], message: message + note, suggestions: [...transfer, ...finding.suggestions] }];
+}
+
+/** Such a leader stays until somebody transfers. That is no problem while no other voter could take over. */
+export function findUnwantedLeader(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
+  const leader = observation.nodes.filter(isRunning).find(({ report }) => report === observation.leader);
+  if (leader === undefined || !avoidsLeading(leader)) return [];
+  const suggestions = suggestTransfer(observation, leader, (_, node) => !avoidsLeading(node) && !diagnosed.has(node));
+  const message = `${leader.name} is set to avoid leading, but it leads while another voter could.`;
+  return suggestions.length === 0 ? [] : [{ code: 'unwanted-leader', nodes: [leader], message, suggestions }];
 }
 
 /** Finds latency so high that a few late messages cause an election. */

@@ -203,3 +203,9 @@ it.each([3, 5])('the votes of %i nodes are readable on 80x24', (count) => {
   };
   expect(frameOf(overview, 80, 24).join('\n')).toContain(`votes seen: ${names.join(' ')}`);
 });
+
+it('the details of a node say that it avoids leading', () => {
+  const node = { ...(LEADER_DIED.nodes[1] ?? expect.unreachable()), avoidsLeading: true } as const;
+  const text = renderNodeDetail(node, LEADER_DIED, 80).flatMap((spans) => spans.map((each) => each.text));
+  expect(text.join('')).toContain('voter, avoids leading');
+});
