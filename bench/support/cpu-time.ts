@@ -17,6 +17,19 @@ export function readProcessCpuMs(pid: number | undefined): number {
   return (Number(fields[11]) + Number(fields[12])) * TICK_MS;
 }
 
+/** Returns a function that tells which share of the host's CPU time the hypervisor has taken since this call. */
+export function watchStolenTime(): () => number {
+  const readTicks = () => {
+    const ticks = readFileSync('/proc/stat', 'utf8').split(/\s+/).slice(1, 9).map(Number);
+    return { total: ticks.reduce((sum, each) => sum + each), stolen: ticks.at(-1) ?? 0 };
+  };
+  const before = readTicks();
+  return () => {
+    const { total, stolen } = readTicks();
+    return (stolen - before.stolen) / (total - before.total);
+  };
+}
+
 /** Starts a command below a shell, which reports its CPU time in the end. `cpuMs` rejects if the command fails. */
 export function startTimed(command: readonly string[]): {
   readonly child: ChildProcess;

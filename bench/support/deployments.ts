@@ -1,5 +1,6 @@
 /** The clusters that `deployed.ts` and `fixed-rate.ts` compare, and their alternating rounds. */
 import { Cluster } from './compared-cluster.ts';
+import { watchStolenTime } from './cpu-time.ts';
 import { parseRow, type Row } from './deployed-rows.ts';
 import { LibraryLoad } from './library-load.ts';
 import { parseSubject, type Subject } from './rounds.ts';
@@ -35,6 +36,8 @@ const FLAGS = {
 const ETCD_ONE_PORT = 'etcd-one-port';
 export const ETCD_MULTIPLEXED = 'etcd-multiplexed';
 const ATTEMPTS_MAX = 3;
+/** A round is replaced if the hypervisor took more of the CPU time during one of its turns. */
+const STOLEN_SHARE_MAX = 0.02;
 
 export async function startColumns(names: readonly string[], size: number): Promise<Column[]> {
   const subjects = names.map((name) => ({
@@ -83,9 +86,20 @@ export async function compare(columns: readonly Column[], row: Row, rounds: numb
   // A library chooses its own connections, and one request has nothing to share a connection with.
   const measured = row.usesLibrary || row.inFlight === 1 ? listOwners(columns) : columns;
   const results = new Map(columns.map((column) => [column, [] as Measurement[]]));
-  for (let round = 0; round < rounds; round++)
-    for (const column of round % 2 === 0 ? measured : measured.toReversed())
-      results.get(column)?.push(await measureWithRetries(column, row, { ...trial, seed: round + 1 }));
+  let leftOut = 0;
+  for (let round = 0; round < rounds + leftOut; round++) {
+    const turns = [];
+    for (const column of round % 2 === 0 ? measured : measured.toReversed()) {
+      const getStolenShare = watchStolenTime();
+      const result = await measureWithRetries(column, row, { ...trial, seed: round + 1 });
+      turns.push({ column, result, isDisturbed: getStolenShare() > STOLEN_SHARE_MAX });
+    }
+    const isClean = turns.every(({ result }) => result.errors === 0);
+    if (isClean && turns.some(({ isDisturbed }) => isDisturbed) && leftOut < rounds) leftOut++;
+    else for (const { column, result } of turns) results.get(column)?.push(result);
+  }
+  const limitNote = leftOut === rounds ? ' That is the limit, so later ones counted.' : '';
+  if (leftOut > 0) console.error(`${row.titles.join(' ')}: the hypervisor disturbed ${leftOut} rounds.${limitNote}`);
   return [...results.values()];
 }
 
