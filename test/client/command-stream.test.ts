@@ -4,7 +4,7 @@ import { encodeForwardedBatch } from '../../src/client/protocol/forwarded-batch.
 import { CommandStream } from '../../src/client/transport/command-stream.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../src/lib/bytes.ts';
-import { CALL_BATCH_CALLS_MAX, STREAM_FRAME_BYTES_MAX } from '../../src/lib/limits.ts';
+import { CALL_BATCH_CALLS_MAX } from '../../src/lib/limits.ts';
 import { createCommandRunner } from '../../src/node/routes/batch-routes.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import { serveStream } from '../../src/raft/transport/stream-wire.ts';
@@ -13,62 +13,68 @@ import { SimStreams } from '../../src/testing/sim/world/streams.ts';
 import { fakeService } from '../raft/transport/nodes.ts';
 import { calmCluster, outcomeOf, serverOf } from '../support/sim-scenario.ts';
 
-describe.each(['the stream', 'HTTP'])('a command that a follower forwards over %s', (path) => {
-  /** The machine answers a command that is a number with that many bytes. */
-  async function start() {
-    const apply = (_: number, command: Uint8Array) => new Uint8Array(Number(decodeUtf8(command))).fill(7);
-    const { cluster, leader } = await calmCluster(3, { createMachine: () => ({ apply, query: () => EMPTY_BYTES }) });
-    const idle = (ms: number) => cluster.clock.run(cluster.clock.nowMs() + ms);
-    const follower = requirePresent(
-      cluster.nodes.find((node) => node !== leader),
-      'follower',
-    );
-    const trySend = vi.spyOn(CommandStream.prototype, 'trySend');
-    onTestFinished(() => trySend.mockRestore());
-    if (path === 'HTTP') trySend.mockReturnValue(undefined);
-    const send = async (command: string, timeoutMs = 5_000) => {
-      trySend.mockClear();
-      const outcome = await outcomeOf(cluster, serverOf(follower).command(encodeUtf8(command), { timeoutMs }));
-      const isStreamed = trySend.mock.results.some(({ value }) => value !== undefined);
-      return {
-        outcome: typeof outcome === 'string' ? outcome : outcome.response.length,
-        by: isStreamed ? 'the stream' : 'HTTP',
-      };
-    };
-    await idle(500);
-    for (const command of ['1', '1']) await send(command);
-    await idle(100);
-    return { cluster, leader, send, idle };
-  }
+/** A follower whose stream has answered its probe. `send` tells the outcome of a command, and which way it took. */
+async function startFollower(path: string, options: Parameters<typeof calmCluster>[1] = {}) {
+  const { cluster, leader } = await calmCluster(3, options);
+  const idle = (ms: number) => cluster.clock.run(cluster.clock.nowMs() + ms);
+  const follower = requirePresent(
+    cluster.nodes.find((node) => node !== leader),
+    'follower',
+  );
+  const trySend = vi.spyOn(CommandStream.prototype, 'trySend');
+  onTestFinished(() => trySend.mockRestore());
+  if (path === 'HTTP') trySend.mockReturnValue(undefined);
+  const send = async (command: string, timeoutMs = 5_000) => {
+    trySend.mockClear();
+    const outcome = await outcomeOf(cluster, serverOf(follower).command(encodeUtf8(command), { timeoutMs }));
+    const by = trySend.mock.results.some(({ value }) => value !== undefined) ? 'the stream' : 'HTTP';
+    return typeof outcome === 'string' ? { error: outcome, by } : { ...JSON.parse(decodeUtf8(outcome.response)), by };
+  };
+  await idle(500);
+  for (const command of ['put a 1', 'put a 1']) await send(command);
+  await idle(100);
+  return { cluster, leader, follower, send, idle };
+}
 
-  it('gets a response that is larger than any other frame', async () => {
-    const { send } = await start();
-    expect(await send(`${3 * STREAM_FRAME_BYTES_MAX}`)).toEqual({ outcome: 3 * STREAM_FRAME_BYTES_MAX, by: path });
-    expect(await send('2')).toEqual({ outcome: 2, by: path });
+describe.each(['the stream', 'HTTP'])('a command that a follower forwards over %s', (path) => {
+  it('gets a response that is far larger than the follower has expected', async () => {
+    const { cluster, leader, follower, send } = await startFollower(path);
+    const value = 'x'.repeat(900_000);
+    follower.syncMs = 200;
+    await outcomeOf(cluster, serverOf(leader).command(encodeUtf8(`put large ${value}`)));
+    expect(await send('get large')).toMatchObject({ value, by: path });
   });
 
   it('waits for a slow commit, and is in doubt only after its own timeout', async () => {
-    const { cluster, send } = await start();
+    const { cluster, send } = await startFollower(path);
     for (const node of cluster.nodes) node.syncMs = 1_800;
-    expect(await send('2')).toEqual({ outcome: 2, by: path });
-    expect(await send('2', 1_000)).toEqual({ outcome: 'outcome-unknown', by: path });
+    expect(await send('put a 2')).toMatchObject({ ok: true, by: path });
+    expect(await send('put a 3', 1_000)).toEqual({ error: 'outcome-unknown', by: path });
   });
 
   it('is in doubt if the leader dies before it answers, and is not applied twice', async () => {
-    const { cluster, leader, send, idle } = await start();
+    const { cluster, leader, send, idle } = await startFollower(path);
     for (const node of cluster.nodes) node.syncMs = 50;
     cluster.clock.after(25, () => cluster.kill(leader));
-    expect(await send('22')).toEqual({ outcome: 'outcome-unknown', by: path });
+    expect(await send('put a 2')).toEqual({ error: 'outcome-unknown', by: path });
     await idle(3_000);
-    const applied = cluster.applied.filter(({ command }) => decodeUtf8(command) === '22');
+    const applied = cluster.applied.filter(({ command }) => decodeUtf8(command) === 'put a 2');
     expect(new Set(applied.map(({ index }) => index)).size).toBe(1);
-    expect((await send('3')).outcome).toBe(3);
+    expect(await send('get a')).toMatchObject({ value: '2' });
   });
+});
 
-  it('goes over HTTP if it is large', async () => {
-    const { send } = await start();
-    expect(await send('2'.padEnd(40_000))).toEqual({ outcome: 2, by: 'HTTP' });
-  });
+it('a command goes over HTTP if it or its response is large', async () => {
+  const { send, idle } = await startFollower('the stream');
+  expect(await send(`put large ${'x'.repeat(40_000)}`)).toMatchObject({ ok: true, by: 'HTTP' });
+  await idle(200);
+  expect(await send('get large')).toMatchObject({ ok: true, by: 'HTTP' });
+});
+
+it('a command goes over HTTP if the machine cannot estimate its response', async () => {
+  const createMachine = () => ({ apply: () => encodeUtf8('{}'), query: () => EMPTY_BYTES });
+  const { send } = await startFollower('the stream', { createMachine });
+  expect(await send('put a 2')).toEqual({ by: 'HTTP' });
 });
 
 describe('a stream for commands', () => {
@@ -133,6 +139,13 @@ describe('a stream for commands', () => {
     leader.isReachable = true;
     expect(await offer(10_000, 10, 10)).toEqual(['HTTP', 'HTTP', 'answered']);
     expect(leader.log).toEqual(['connection', 'probe', 'connection', 'probe', 'batch']);
+  });
+
+  it('takes only a few batches at once, however soon they come', async () => {
+    const { leader, offer } = connect();
+    await offer(0, 10);
+    leader.isReachable = false;
+    expect(await offer(...new Array(10).fill(1))).toEqual([...new Array(8).fill('failed'), 'HTTP', 'HTTP']);
   });
 
   it('stays in use on a long link, as long as answers keep arriving', async () => {

@@ -9,6 +9,9 @@ import type { Dial, Stream } from '../../raft/transport/wire.ts';
 /** After this long without the answer that it waits for, the connection may be dead, or busy with a large response. */
 const STALL_MS = 100;
 
+/** A dead connection leaves no more batches than this in doubt, and leaves most of `FORWARD_CONNECTIONS_MAX` to HTTP. */
+const PENDING_BATCHES_MAX = 8;
+
 /** A leader that has not answered a probe gets the next one this much later. Releases up to 0.10.0 never answer. */
 const PROBE_PAUSE_MS = 10_000;
 
@@ -52,7 +55,8 @@ export class CommandStream {
     const isFrequent = nowMs - this.#offeredAtMs < IDLE_TIMEOUT_MS;
     this.#offeredAtMs = nowMs;
     const isStalled = !this.isIdle && nowMs - this.#waitingSinceMs >= STALL_MS;
-    if (nowMs - this.#answeredAtMs < IDLE_TIMEOUT_MS) return isStalled ? undefined : this.#send(batch, timeoutMs);
+    const hasRoom = !isStalled && this.#pending.size < PENDING_BATCHES_MAX;
+    if (nowMs - this.#answeredAtMs < IDLE_TIMEOUT_MS) return hasRoom ? this.#send(batch, timeoutMs) : undefined;
     if (isFrequent && this.isIdle && nowMs >= this.#nextProbeAtMs) void this.#probe();
     return undefined;
   }
