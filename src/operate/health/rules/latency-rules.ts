@@ -3,6 +3,7 @@
 import { toHostPort } from '../../../client/addresses.ts';
 import { sum } from '../../../lib/math.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
+import { suggest } from '../../../lib/text/suggestion.ts';
 import type { Finding } from '../finding.ts';
 import {
   getElectionTimeoutMs,
@@ -84,9 +85,14 @@ export function findSlowNetwork(observation: Observation, diagnosed: ReadonlySet
 export function findUnwantedLeader(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   const leader = observation.nodes.filter(isRunning).find(({ report }) => report === observation.leader);
   if (leader === undefined || !avoidsLeading(leader)) return [];
-  const suggestions = suggestTransfer(observation, leader, (_, node) => !avoidsLeading(node) && !diagnosed.has(node));
+  const suggestAmong = (isFit: (node: NodeWithReport) => boolean) =>
+    suggestTransfer(observation, leader, (_, node) => !avoidsLeading(node) && isFit(node));
+  if (suggestAmong(() => true).length === 0) return [];
   const message = `${leader.name} is set to avoid leading, but it leads while another voter could.`;
-  return suggestions.length === 0 ? [] : [{ code: 'unwanted-leader', nodes: [leader], message, suggestions }];
+  const [transfer = `Once the problems above are solved: ${suggest('leader transfer')}`] = suggestAmong(
+    (node) => !diagnosed.has(node),
+  );
+  return [{ code: 'unwanted-leader', nodes: [leader], message, suggestions: [transfer] }];
 }
 
 /** Finds latency so high that a few late messages cause an election. */

@@ -3,6 +3,8 @@ import { buildObservation } from '../../../../src/operate/health/observation.ts'
 import { findProblems, latency, statsWith, threeNodes } from '../reports.ts';
 
 const AVOIDING = { stats: { avoidsLeading: true } };
+const heap = { liveBytes: 150, bytesMax: 200, isAlmostFull: true };
+const FULL_HEAP = { stats: { process: { cpu: 0.1, cpuMs: 0, memoryBytes: 0, heap } } };
 const SLOW_DISK = { stats: { latencies: { ...statsWith().latencies, disk: latency(300) } } };
 
 function listAdvice(nodes: Parameters<typeof threeNodes>[0]) {
@@ -15,6 +17,12 @@ it.each([
   ['any other voter', {}, 'raft leader transfer'],
   ['the voter without the setting', { 2: AVOIDING }, 'raft leader transfer node3'],
   ['the voter that runs', { 3: null }, 'raft leader transfer'],
+  [
+    'a voter with a problem, but later',
+    { 2: AVOIDING, 3: FULL_HEAP },
+    'Once the problems above are solved: raft leader transfer',
+  ],
+  ['the voter without a problem', { 2: FULL_HEAP }, 'raft leader transfer node3'],
   ['the healthy voter', { 2: SLOW_DISK }, 'raft leader transfer node3'],
 ])('a leader that avoids leading should transfer to %s', (_, others, command) => {
   expect(listAdvice({ 1: AVOIDING, ...others })['unwanted-leader']).toBe(command);
@@ -24,10 +32,6 @@ it.each([
   ['it follows', { 3: AVOIDING }],
   ['all do', { 1: AVOIDING, 2: AVOIDING, 3: AVOIDING }],
   ['the only other choice is down', { 1: AVOIDING, 2: AVOIDING, 3: null }],
-  [
-    'the only other choice has a problem',
-    { 1: AVOIDING, 2: AVOIDING, 3: { stats: { disk: { logBytes: 1, freeBytes: 1, isAlmostFull: true } } } },
-  ],
 ])('a node that avoids leading is no problem if %s', (_, nodes) => {
   expect(listAdvice(nodes)).not.toHaveProperty('unwanted-leader');
 });
