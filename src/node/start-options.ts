@@ -86,7 +86,7 @@ export interface StartNodeOptions {
   readonly electionTimeoutMs?: number | undefined;
   /** Default: a tenth of the election timeout. */
   readonly heartbeatMs?: number | undefined;
-  /** Lead only if no other voter can, as suits a distant tie-breaker. It is saved, and `false` turns it off again. */
+  /** Let the other voters win elections, as suits a distant tie-breaker. It is saved, and `false` turns it off again. */
   readonly avoidLeading?: boolean | undefined;
   /** If the data is damaged, stop with `damaged`. By default, the node copies it again from the others. */
   readonly keepDamaged?: boolean | undefined;

@@ -37,7 +37,7 @@ export interface StartupSettings {
   /** The minimum election timeout. The maximum is twice as long. */
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;
-  /** Whether the node should lead only if no other voter can (`--avoid-leading`). */
+  /** Whether the node lets the other voters win elections (`--avoid-leading`). */
   readonly avoidsLeading?: true | undefined;
 }
 
