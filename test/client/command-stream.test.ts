@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { HttpForwarder } from '../../src/client/forward.ts';
 import { BATCH_CALLS, BATCH_OUTCOMES } from '../../src/client/protocol/call-batch.ts';
 import { encodeForwardedBatch } from '../../src/client/protocol/forwarded-batch.ts';
 import { CommandStream } from '../../src/client/transport/command-stream.ts';
@@ -6,7 +7,8 @@ import { requirePresent } from '../../src/lib/assert.ts';
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { CALL_BATCH_CALLS_MAX } from '../../src/lib/limits.ts';
 import { createCommandRunner } from '../../src/node/routes/batch-routes.ts';
-import { logIndex, term } from '../../src/raft/model/brands.ts';
+import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
+import { DEFAULT_TIMING, deriveTimeouts } from '../../src/raft/model/timing.ts';
 import { serveStream } from '../../src/raft/transport/stream-wire.ts';
 import { SimClock } from '../../src/testing/sim/world/clock.ts';
 import { SimStreams } from '../../src/testing/sim/world/streams.ts';
@@ -162,6 +164,61 @@ describe('a stream for commands', () => {
     expect(await offer(0, 10)).toEqual(['failed', 'HTTP']);
     expect(leader.log).toEqual(['connection', 'probe']);
   });
+});
+
+it('the stream to a former leader closes only after its last answer', async () => {
+  const clock = new SimClock();
+  const streams = new SimStreams(
+    clock,
+    (_from, _to, _bytes, arrive) => clock.soon(arrive),
+    () => undefined,
+  );
+  const command = () => clock.sleep(50).then(() => ({ index: logIndex(7), term: term(2), response: EMPTY_BYTES }));
+  const runCommands = createCommandRunner(fakeService({ command }), 'a', false);
+  streams.listen('http://1', (accept) => serveStream(accept, () => {}, { runCommands }));
+  const onClose = vi.fn();
+  const forwarder = new HttpForwarder({
+    clock,
+    clusterId: 'a',
+    credentials: undefined,
+    timeouts: deriveTimeouts(DEFAULT_TIMING),
+    findMemberUrl: (id) => `http://${id}`,
+    exchange: async () => ({ type: 'failed', sent: false, cause: 'connection', reason: 'refused' }),
+    dial: (url, events) =>
+      streams.createDialer('http://3')(url, {
+        ...events,
+        onClose: () => {
+          onClose(url);
+          events.onClose();
+        },
+      }),
+  });
+  const outcomes = [];
+  for (const leader of ['1', '1', '1', '2']) {
+    const outcome = forwarder.batchCommand(
+      nodeId(leader),
+      { command: encodeUtf8('put a 1'), place: undefined },
+      500,
+      undefined,
+      0,
+    );
+    outcomes.push(
+      outcome.then(
+        ({ index }) => index,
+        ({ code }) => code,
+      ),
+    );
+    await clock.run(clock.nowMs() + 10);
+  }
+  await clock.run(clock.nowMs() + 100);
+  expect(await Promise.all(outcomes)).toEqual(['unreachable', 'unreachable', 7, 'unreachable']);
+  expect(onClose).not.toHaveBeenCalled();
+
+  forwarder
+    .batchCommand(nodeId('2'), { command: encodeUtf8('put a 1'), place: undefined }, 500, undefined, 0)
+    .catch(() => {});
+  await clock.run(clock.nowMs() + 10);
+  expect(onClose).toHaveBeenCalledWith('http://1');
 });
 
 describe('the leader', () => {
