@@ -1,5 +1,5 @@
 /**
- * Writes and reads beside etcd when the nodes are far apart. Prints tables for `docs/reference/performance.md`.
+ * Writes and reads beside etcd when the nodes are far apart. Prints tables, and asserts nothing.
  *
  *   npx tsx bench/round-trips.ts [round trip ms…] [--rounds N] [--seconds S] [--warm-up S]
  */
