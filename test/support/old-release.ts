@@ -36,6 +36,7 @@ const COMMITS = {
   '0.8.0': '4a4e73f7',
   '0.9.0': '97499d43',
   '0.10.0': 'adb7b0cc',
+  '0.11.0': '69ae96c8',
 } as const;
 
 export type Release = keyof typeof COMMITS;
