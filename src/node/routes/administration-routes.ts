@@ -1,4 +1,3 @@
-import type { HttpForwarder } from '../../client/forward.ts';
 import {
   parseMembershipRequest,
   parseReservationRequest,
@@ -21,6 +20,7 @@ import { nodeId } from '../../raft/model/brands.ts';
 import { compareMemberships, selectChanges } from '../../raft/model/membership-changes.ts';
 import type { MemberFormatter } from '../../raft/runtime/telemetry/server-status.ts';
 import type { MembershipRequest, RaftService, RequestOptions, ServiceStatus } from '../../raft/service.ts';
+import type { HttpForwarder } from '../forward/forward.ts';
 import type { AuditLog } from './audit-log.ts';
 
 /** `toRequestOptions` may throw to reject a request. */

@@ -1,6 +1,5 @@
 // The HTTP routes for clients and operators. The routes for messages between nodes are in the transport.
 
-import type { HttpForwarder } from '../../client/forward.ts';
 import {
   parseSessionHeaders,
   requireSessionHeaders,
@@ -39,6 +38,7 @@ import {
   READ_TYPED,
   type RequestOptions,
 } from '../../raft/service.ts';
+import type { HttpForwarder } from '../forward/forward.ts';
 import { createAdministrationRoutes } from './administration-routes.ts';
 import { AuditLog } from './audit-log.ts';
 import { handleLog, handleSnapshot, LOG_PAGE_COST, SNAPSHOT_COST } from './backup-routes.ts';

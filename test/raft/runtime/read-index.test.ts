@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { HttpForwarder } from '../../../src/client/forward.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { sleepOnClock } from '../../../src/lib/time.ts';
+import { HttpForwarder } from '../../../src/node/forward/forward.ts';
 import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { PeerRequests } from '../../../src/raft/runtime/peer-requests.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';

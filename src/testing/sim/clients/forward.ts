@@ -1,4 +1,3 @@
-import { HttpForwarder } from '../../../client/forward.ts';
 import { requirePresent } from '../../../lib/assert.ts';
 import { concatBytes, EMPTY_BYTES, toBytes } from '../../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../../lib/errors.ts';
@@ -11,6 +10,7 @@ import {
   type StreamedRouteResponse,
 } from '../../../net/http/route.ts';
 import { createSender } from '../../../net/http/sender.ts';
+import { HttpForwarder } from '../../../node/forward/forward.ts';
 import { createClientRoutes } from '../../../node/routes/routes.ts';
 import type { NodeId } from '../../../raft/model/brands.ts';
 import type { Timeouts } from '../../../raft/model/timing.ts';

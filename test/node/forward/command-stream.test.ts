@@ -1,19 +1,19 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { HttpForwarder } from '../../src/client/forward.ts';
-import { BATCH_CALLS, BATCH_OUTCOMES } from '../../src/client/protocol/call-batch.ts';
-import { encodeForwardedBatch } from '../../src/client/protocol/forwarded-batch.ts';
-import { CommandStream } from '../../src/client/transport/command-stream.ts';
-import { requirePresent } from '../../src/lib/assert.ts';
-import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../src/lib/bytes.ts';
-import { CALL_BATCH_CALLS_MAX } from '../../src/lib/limits.ts';
-import { createCommandRunner } from '../../src/node/routes/batch-routes.ts';
-import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';
-import { DEFAULT_TIMING, deriveTimeouts } from '../../src/raft/model/timing.ts';
-import { serveStream } from '../../src/raft/transport/stream-wire.ts';
-import { SimClock } from '../../src/testing/sim/world/clock.ts';
-import { SimStreams } from '../../src/testing/sim/world/streams.ts';
-import { fakeService } from '../raft/transport/nodes.ts';
-import { calmCluster, outcomeOf, serverOf } from '../support/sim-scenario.ts';
+import { BATCH_CALLS, BATCH_OUTCOMES } from '../../../src/client/protocol/call-batch.ts';
+import { encodeForwardedBatch } from '../../../src/client/protocol/forwarded-batch.ts';
+import { requirePresent } from '../../../src/lib/assert.ts';
+import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../../src/lib/bytes.ts';
+import { CALL_BATCH_CALLS_MAX } from '../../../src/lib/limits.ts';
+import { CommandStream } from '../../../src/node/forward/command-stream.ts';
+import { HttpForwarder } from '../../../src/node/forward/forward.ts';
+import { createCommandRunner } from '../../../src/node/routes/batch-routes.ts';
+import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
+import { DEFAULT_TIMING, deriveTimeouts } from '../../../src/raft/model/timing.ts';
+import { serveStream } from '../../../src/raft/transport/stream-wire.ts';
+import { SimClock } from '../../../src/testing/sim/world/clock.ts';
+import { SimStreams } from '../../../src/testing/sim/world/streams.ts';
+import { fakeService } from '../../raft/transport/nodes.ts';
+import { calmCluster, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
 
 /** A follower whose stream has answered its probe. `send` tells the outcome of a command, and which way it took. */
 async function startFollower(path: string, options: Parameters<typeof calmCluster>[1] = {}) {

@@ -1,24 +1,24 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { HttpForwarder } from '../../src/client/forward.ts';
-import { BATCH_CALLS, BATCH_OUTCOMES } from '../../src/client/protocol/call-batch.ts';
+import { BATCH_CALLS, BATCH_OUTCOMES } from '../../../src/client/protocol/call-batch.ts';
 import {
   COMMAND_OVERHEAD_BYTES_MAX,
   decodeForwardedCommand,
   encodeForwardedBatch,
-} from '../../src/client/protocol/forwarded-batch.ts';
-import { requirePresent } from '../../src/lib/assert.ts';
-import { EMPTY_BYTES, encodeUtf8, toBytes } from '../../src/lib/bytes.ts';
-import { RaftError } from '../../src/lib/errors.ts';
-import { CALLER_NAME_BYTES_MAX, FORWARD_CONNECTIONS_MAX, FORWARD_RESPONSE_BYTES_MAX } from '../../src/lib/limits.ts';
-import type { ExchangeResult } from '../../src/net/http/exchange.ts';
-import { PATHS } from '../../src/net/http/paths.ts';
-import { buildErrorResponse } from '../../src/net/http/route.ts';
-import { nodeId } from '../../src/raft/model/brands.ts';
-import { encodePayload } from '../../src/raft/model/entry.ts';
-import { DEFAULT_TIMING, deriveTimeouts } from '../../src/raft/model/timing.ts';
-import { SimClock } from '../../src/testing/sim/world/clock.ts';
-import { sessionId } from '../raft/machine/sessions.ts';
-import { calmCluster, outcomeOf, serverOf } from '../support/sim-scenario.ts';
+} from '../../../src/client/protocol/forwarded-batch.ts';
+import { requirePresent } from '../../../src/lib/assert.ts';
+import { EMPTY_BYTES, encodeUtf8, toBytes } from '../../../src/lib/bytes.ts';
+import { RaftError } from '../../../src/lib/errors.ts';
+import { CALLER_NAME_BYTES_MAX, FORWARD_CONNECTIONS_MAX, FORWARD_RESPONSE_BYTES_MAX } from '../../../src/lib/limits.ts';
+import type { ExchangeResult } from '../../../src/net/http/exchange.ts';
+import { PATHS } from '../../../src/net/http/paths.ts';
+import { buildErrorResponse } from '../../../src/net/http/route.ts';
+import { HttpForwarder } from '../../../src/node/forward/forward.ts';
+import { nodeId } from '../../../src/raft/model/brands.ts';
+import { encodePayload } from '../../../src/raft/model/entry.ts';
+import { DEFAULT_TIMING, deriveTimeouts } from '../../../src/raft/model/timing.ts';
+import { SimClock } from '../../../src/testing/sim/world/clock.ts';
+import { sessionId } from '../../raft/machine/sessions.ts';
+import { calmCluster, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
 
 const NOT_FOUND = { type: 'answered', status: 404, headers: {} } as const;
 const OLD_NODE = { ...NOT_FOUND, body: toBytes(buildErrorResponse(new RaftError('not-found', 'Unknown path.')).body) };

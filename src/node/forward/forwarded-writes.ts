@@ -1,17 +1,17 @@
-import { requirePresent } from '../lib/assert.ts';
-import { RaftError, toRaftError } from '../lib/errors.ts';
+import { createOutcomeUnknownError } from '../../client/protocol/command-headers.ts';
+import { COMMAND_OVERHEAD_BYTES_MAX } from '../../client/protocol/forwarded-batch.ts';
+import { requirePresent } from '../../lib/assert.ts';
+import { RaftError, toRaftError } from '../../lib/errors.ts';
 import {
   CALL_BATCH_CALLS_MAX,
   FORWARD_CONNECTIONS_MAX,
   FORWARD_RESPONSE_BYTES_MAX,
   SMALL_BODY_BYTES_MAX,
-} from '../lib/limits.ts';
-import { sum } from '../lib/math.ts';
-import type { Clock } from '../raft/ports.ts';
-import { Waiters, type WaitLimits } from '../raft/runtime/waiting.ts';
-import type { ClientCommand, CommandResult } from '../raft/service.ts';
-import { createOutcomeUnknownError } from './protocol/command-headers.ts';
-import { COMMAND_OVERHEAD_BYTES_MAX } from './protocol/forwarded-batch.ts';
+} from '../../lib/limits.ts';
+import { sum } from '../../lib/math.ts';
+import type { Clock } from '../../raft/ports.ts';
+import { Waiters, type WaitLimits } from '../../raft/runtime/waiting.ts';
+import type { ClientCommand, CommandResult } from '../../raft/service.ts';
 
 /** After a leader has refused batches, it gets none for this long. It may have been upgraded by then. */
 const REFUSAL_PAUSE_MS = 10_000;

@@ -1,7 +1,26 @@
 import type { Pool } from 'undici';
-import { requirePresent } from '../lib/assert.ts';
-import { EMPTY_BYTES, encodeUtf8 } from '../lib/bytes.ts';
-import { RaftError } from '../lib/errors.ts';
+import { parseIndexResponse, parseTransferResponse, toMembershipJson } from '../../client/protocol/admin-json.ts';
+import { BATCH_OUTCOMES } from '../../client/protocol/call-batch.ts';
+import {
+  buildCallerHeader,
+  buildSessionHeaders,
+  createOutcomeUnknownError,
+  parseCommandResponse,
+  toCommandOutcomeError,
+} from '../../client/protocol/command-headers.ts';
+import {
+  dropIncompleteLine,
+  encodeCommandLines,
+  fitsOnOneLine,
+  parseCommandsResponse,
+} from '../../client/protocol/command-lines.ts';
+import { encodeForwardedBatch } from '../../client/protocol/forwarded-batch.ts';
+import { CallBatcher } from '../../client/transport/call-batcher.ts';
+import { parseNodeError } from '../../client/transport/response-outcome.ts';
+import { verifyResponse } from '../../client/transport/verify-response.ts';
+import { requirePresent } from '../../lib/assert.ts';
+import { EMPTY_BYTES, encodeUtf8 } from '../../lib/bytes.ts';
+import { RaftError } from '../../lib/errors.ts';
 import {
   CALL_BATCH_CALLS_MAX,
   FORWARD_COMMANDS_MAX,
@@ -9,17 +28,17 @@ import {
   IDLE_CONNECTION_TIMEOUT_MS,
   MEMBERSHIP_CHANGE_WAIT_MS_MAX,
   RESPONSE_BYTES_MAX,
-} from '../lib/limits.ts';
-import { suggest } from '../lib/text/suggestion.ts';
-import { type ExchangeRequest, type ExchangeResult, sendExchange } from '../net/http/exchange.ts';
-import { forgetIdlePools, IDLE_TIMEOUT_MS, openPool } from '../net/http/open-pool.ts';
-import { HEADERS, PATHS } from '../net/http/paths.ts';
-import type { Credentials } from '../net/tls/credentials.ts';
-import { systemClock } from '../raft/clock.ts';
-import { type LogIndex, logIndex, type NodeId, nodeId, term } from '../raft/model/brands.ts';
-import type { Timeouts } from '../raft/model/timing.ts';
-import type { Clock, ForwardedTurn, Forwarder } from '../raft/ports.ts';
-import type { WaitLimits } from '../raft/runtime/waiting.ts';
+} from '../../lib/limits.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
+import { type ExchangeRequest, type ExchangeResult, sendExchange } from '../../net/http/exchange.ts';
+import { forgetIdlePools, IDLE_TIMEOUT_MS, openPool } from '../../net/http/open-pool.ts';
+import { HEADERS, PATHS } from '../../net/http/paths.ts';
+import type { Credentials } from '../../net/tls/credentials.ts';
+import { systemClock } from '../../raft/clock.ts';
+import { type LogIndex, logIndex, type NodeId, nodeId, term } from '../../raft/model/brands.ts';
+import type { Timeouts } from '../../raft/model/timing.ts';
+import type { Clock, ForwardedTurn, Forwarder } from '../../raft/ports.ts';
+import type { WaitLimits } from '../../raft/runtime/waiting.ts';
 import type {
   ClientCommand,
   CommandResult,
@@ -27,30 +46,11 @@ import type {
   MembershipResult,
   SeriesResult,
   TransferResult,
-} from '../raft/service.ts';
-import type { Dial } from '../raft/transport/wire.ts';
+} from '../../raft/service.ts';
+import type { Dial } from '../../raft/transport/wire.ts';
+import { CommandStream } from './command-stream.ts';
 import { ForwardedWrites, type WriteLink } from './forwarded-writes.ts';
-import { parseIndexResponse, parseTransferResponse, toMembershipJson } from './protocol/admin-json.ts';
-import { BATCH_OUTCOMES } from './protocol/call-batch.ts';
-import {
-  buildCallerHeader,
-  buildSessionHeaders,
-  createOutcomeUnknownError,
-  parseCommandResponse,
-  toCommandOutcomeError,
-} from './protocol/command-headers.ts';
-import {
-  dropIncompleteLine,
-  encodeCommandLines,
-  fitsOnOneLine,
-  parseCommandsResponse,
-} from './protocol/command-lines.ts';
-import { encodeForwardedBatch } from './protocol/forwarded-batch.ts';
-import { CallBatcher } from './transport/call-batcher.ts';
-import { CommandStream } from './transport/command-stream.ts';
-import { KeptConnection } from './transport/kept-connection.ts';
-import { parseNodeError } from './transport/response-outcome.ts';
-import { verifyResponse } from './transport/verify-response.ts';
+import { KeptConnection } from './kept-connection.ts';
 
 export interface HttpForwarderOptions {
   /** Returns the base URL of a member, if known. */
