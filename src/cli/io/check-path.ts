@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { isIPv4 } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { createUsageError } from '../../lib/errors.ts';
 import { hasSecret, maskUrlPasswords } from '../../lib/text/secret-text.ts';
@@ -17,6 +18,9 @@ const UNEXPANDED_PART = /\$[\w{(]|%[A-Za-z_]\w+%|`|\s#|\p{Cc}|["'\s]$/u;
  */
 const ADDRESS_START = /^([a-z][a-z\d+.-]+:\/\/?|[\w.-]+@[\w.-]+:)\/*[^/]*/i;
 
+/** `NAME@` and a time of day around the first colon, as in `raft@2027-01-04T01:45.snap`. */
+const TIMESTAMPED_NAME = /^[\w.-]+@(?<beforeColon>(?<beforeHour>[\w.-]*?)(?:[01]\d|2[0-3]|(?<!\d)\d)):[0-5]\d(?!\d)/;
+
 /** rclone and scp take `name:path` for an address, but it can also be an intended local name. */
 const POSSIBLE_ADDRESS = /^[a-z][\w.-]+:[a-z]/i;
 
@@ -28,7 +32,7 @@ const reportedPaths = new Set<string>();
  * directory exists: earlier releases created that, and a backup that runs there must not stop.
  */
 export function checkDestination(path: string, alternatives: readonly string[] = []): string {
-  const [start, scheme] = ADDRESS_START.exec(path) ?? [];
+  const [start, scheme] = matchAddress(path);
   if (start === undefined || existsSync(start)) return checkPath(path);
   throw createUsageError(`raft writes only to local paths, not to ${scheme} addresses.`, [
     'Give a local path, then copy the result with another tool.',
@@ -50,9 +54,21 @@ export function checkPath(path: string): string {
   return path;
 }
 
+function matchAddress(path: string): readonly string[] {
+  const beforeColon = TIMESTAMPED_NAME.exec(path)?.groups?.beforeColon;
+  const isTimestamped = beforeColon !== undefined && !isIPv4(beforeColon);
+  return isTimestamped ? [] : (ADDRESS_START.exec(path) ?? []);
+}
+
+function mayBeAddress(path: string): boolean {
+  // In `me@nas01:22/raft`, the hour may be the end of a host's name. A `T` only separates it from a date.
+  const beforeHour = TIMESTAMPED_NAME.exec(path)?.groups?.beforeHour ?? '';
+  return POSSIBLE_ADDRESS.test(path) || /[a-z]$/i.test(beforeHour.replace(/\dT$/, ''));
+}
+
 function describeAddress(path: string): string | undefined {
-  const [start] = ADDRESS_START.exec(path) ?? [];
-  const isAddress = start === undefined ? POSSIBLE_ADDRESS.test(path) && !hasSecret(path) : existsSync(start);
+  const [start] = matchAddress(path);
+  const isAddress = start === undefined ? mayBeAddress(path) && !hasSecret(path) : existsSync(start);
   if (!isAddress) return undefined;
   const shown = maskUrlPasswords(path);
   return `raft uses only local paths, so ${shown} is on this host, at ${resolve(shown)}. Nothing is uploaded or downloaded.`;

@@ -40,7 +40,35 @@ it('accepts a path that exists, and a plain name in it', () => {
   expect([...listWarnings(path), ...listWarnings(join(path, 'node1'))]).toEqual([]);
 });
 
-it.each(['s3:/bucket', 'host:/srv/b', 'me@10.0.0.1:backups'])('refuses the destination %j', (path) => {
+it.each([
+  'raft@2027-01-04T01:45:00+00:00.snap',
+  'prod@2027-01-04T23:59',
+  'node1@01:45.ndjson',
+  'raft@4-Jan-2027_1:45pm.snap',
+  'raft@2027010401:45',
+  'raft@2027.01.04.01:45/node1',
+])('takes %j for a name with a time of day', (path) => {
+  expect(listWarnings(path)).toEqual([]);
+  expect(checkDestination(path)).toBe(path);
+});
+
+it('accepts with a warning what may be a time of day or a host', () => {
+  expect(listWarnings('me@nas01:22/raft')).toEqual([expect.stringContaining('is on this host')]);
+  expect(checkDestination('me@nas01:22/raft')).toBe('me@nas01:22/raft');
+});
+
+it.each([
+  's3:/bucket',
+  'host:/srv/b',
+  'me@10.0.0.1:backups',
+  's3://bucket/raft-2027-01-04.snap',
+  's3://bucket/raft@01:45.snap',
+  'me@10.0.0.5:2027-01-04.snap',
+  'me@10.0.0.12:04-01-2027.snap',
+  'me@nas-1:2027-01-04.snap',
+  'me@nas-42:04.snap',
+  'me@nas:raft@01:45.snap',
+])('refuses the destination %j', (path) => {
   expect(() => checkDestination(path)).toThrow('raft writes only to local paths');
 });
 
