@@ -31,7 +31,8 @@ export interface TopNodeActions {
 
 /**
  * Starts the named nodes that are stopped, or all stopped nodes if none is named, and waits until they respond. Skips
- * nodes that were removed from the cluster, but throws `configuration` if one of them is named.
+ * nodes that were removed from the cluster, but throws `configuration` if one of them is named,
+ * unless all named nodes are stopped and one is a member.
  */
 export async function startStoppedNodes(
   dir: string | undefined,
@@ -42,7 +43,8 @@ export async function startStoppedNodes(
   const nodes = await selectNodes(cluster, names);
   const rows = (await readLocalClusterStatus(cluster, nodes)).nodes;
   const removedNames = rows.filter((row) => row.removed).map(({ name }) => name);
-  if (names.length > 0 && removedNames.length > 0) {
+  const startsMembers = removedNames.length < rows.length && rows.every(({ state }) => state === 'stopped');
+  if (names.length > 0 && removedNames.length > 0 && !startsMembers) {
     const [message = '', ...suggestions] = renderRemovedNodes(removedNames, cluster.dir);
     throw new RaftError('configuration', message, { suggestions });
   }

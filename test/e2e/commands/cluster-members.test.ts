@@ -38,6 +38,10 @@ it('nodes that were removed while they were down are shown as removed, and stop 
   const none = await statesOf(cluster);
   const statusWhileDown = await cluster.run('status');
   const startWhileDown = await cluster.run('cluster', 'start', 'node3');
+  const withMember = await cluster.run('cluster', 'start', 'node1', 'node3');
+  const withRunning = await cluster.run('cluster', 'start', 'node1', 'node2', 'node3');
+  const afterStarts = await statesOf(cluster);
+  await cluster.kill('node1');
   const up = await cluster.run('cluster', 'up', '--detach');
   await eventually('they have stopped', async () => (await cluster.pids()).length === 2);
   const status = await cluster.run('status');
@@ -63,6 +67,12 @@ it('nodes that were removed while they were down are shown as removed, and stop 
   expect(statusWhileDown.stdout).toMatch(/^node3 +removed /m);
   expect(statusWhileDown.stdout.replace(/^(node3|reader) .*/gm, '')).not.toMatch(/node3|reader/);
   expect(startWhileDown).toMatchObject({ code: 78, stderr: named.stderr });
+  expect(withMember).toMatchObject({
+    code: 0,
+    stderr: 'Warning: node3 was not started, because it was removed from the cluster.\n',
+  });
+  expect(withRunning).toMatchObject({ code: 78, stderr: named.stderr });
+  expect(afterStarts).toEqual(alone);
   expect(await cluster.output('reader')).toContain(`To add it again: raft config add reader --dir ${cluster.dir}\n`);
   expect(up).toMatchObject({ code: 0, stdout: expect.stringMatching(/^node3 +removed /m) });
   expect(status.stdout).toMatch(/^node3 +removed +removed /m);
