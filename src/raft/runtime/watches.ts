@@ -134,11 +134,14 @@ class OpenWatch implements Watch {
   #resolveWait: () => void = () => {};
   /** The committed entries that this node lacked when it last gained on the leader. */
   #gap = { through: 0, size: 0, sinceMs: 0 };
-  #seenConfiguration: CoreState['configuration'];
+  /** The configuration when the watch last had no backlog. */
+  #caughtUpConfiguration: CoreState['configuration'];
+  #announcedConfiguration: CoreState['configuration'];
 
   constructor(deps: WatchesDeps, subscription: Subscription) {
     this.#deps = deps;
-    this.#seenConfiguration = deps.core.configuration;
+    this.#caughtUpConfiguration = deps.core.configuration;
+    this.#announcedConfiguration = deps.core.configuration;
     this.#subscription = subscription;
     this.#nextIndex = subscription.from;
     this.#stopListening = subscription.history.listenForChanges?.(subscription.selector, (index) => {
@@ -160,9 +163,11 @@ class OpenWatch implements Watch {
       if (this.#phase === 'stopped') throw createStoppingError();
       if (this.#phase === 'closed') return undefined;
       this.#skipOtherEntries();
-      // Clients learn the members from heartbeats, which a busy watch would otherwise never send.
-      if (core.configuration !== this.#seenConfiguration) {
-        this.#seenConfiguration = core.configuration;
+      if (!this.#hasUnread) this.#caughtUpConfiguration = core.configuration;
+      // Clients learn the members from heartbeats, which a busy watch would otherwise never send. Scripts take a
+      // heartbeat for the end of the backlog, so it waits for that.
+      if (this.#caughtUpConfiguration !== this.#announcedConfiguration) {
+        this.#announcedConfiguration = this.#caughtUpConfiguration;
         return this.#buildUpdate([]);
       }
       const changes = this.#hasUnread
@@ -170,6 +175,7 @@ class OpenWatch implements Watch {
         : [];
       if (this.#phase !== 'open') continue;
       this.#skipOtherEntries();
+      if (!this.#hasUnread) this.#caughtUpConfiguration = core.configuration;
       const remainingMs = heartbeatDueAtMs - clock.nowMs();
       if (changes.length > 0 || remainingMs <= 0) return this.#buildUpdate(changes);
       // A timer can fire a millisecond early, and the watch would need a second one.

@@ -56,8 +56,32 @@ describe('a watch of a server', () => {
     await watch.next();
     server.core.configuration = createConfiguration({ voters: [] });
     server.apply('put a 2');
-    expect(await watch.next()).toMatchObject({ changes: [], index: 1 });
     expect(await watch.next()).toMatchObject({ changes: [{ index: 2 }] });
+    server.apply('put a 3');
+    expect(await watch.next()).toMatchObject({ changes: [], index: 2 });
+    expect(await watch.next()).toMatchObject({ changes: [{ index: 3 }] });
+  });
+
+  it('holds that heartbeat back until its backlog is sent, also if the backlog grows', async () => {
+    const server = new WatchedMachine();
+    server.fill(10_000);
+    const watch = await server.watches.open(EVERYTHING, { from: logIndex(1) });
+    await watch.next();
+    server.core.configuration = createConfiguration({ voters: [] });
+    let news = await watch.next();
+    server.fill(20_000);
+    while (news?.changes.length) news = await watch.next();
+    expect(news).toMatchObject({ changes: [], index: 20_000 });
+  });
+
+  it('sends that heartbeat at once if it has no backlog', async () => {
+    const server = new WatchedMachine();
+    const watch = await server.watches.open(EVERYTHING, {});
+    await watch.next();
+    server.core.configuration = createConfiguration({ voters: [] });
+    const news = watch.next();
+    server.apply('put a 1');
+    expect(await news).toMatchObject({ changes: [], index: 0 });
   });
 
   it('begins after what was acknowledged where no index is given', async () => {
