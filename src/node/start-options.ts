@@ -171,7 +171,8 @@ function toSeeds({ learner, clusterId }: StartNodeOptions, { peers, join }: Node
 
 /** A string such as `'true'` must not turn off a saved setting. */
 function readBoolean(name: string, option: unknown): boolean | undefined {
-  if (option === undefined || typeof option === 'boolean') return option;
+  if (option === undefined || option === null) return undefined;
+  if (typeof option === 'boolean') return option;
   throw createUsageError(`The option ${name} must be true or false.`);
 }
 

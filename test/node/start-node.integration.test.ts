@@ -339,12 +339,12 @@ it.each([
 it('avoidLeading lasts until it is turned off, and shows in the details of the node', async () => {
   const { getOptions } = await planCluster(1);
   const shown = [];
-  for (const avoidLeading of [true, undefined, false]) {
+  for (const avoidLeading of [true, undefined, null as never, false]) {
     const node = await stopAfterTest(startNode({ ...getOptions(0), avoidLeading }));
     shown.push(JSON.parse((await raft(['status', '--json', '--server', node.url])).stdout).nodes[0].avoidsLeading);
     await node.stop();
   }
-  expect(shown).toEqual([true, true, undefined]);
+  expect(shown).toEqual([true, true, true, undefined]);
   const mistyped = { ...getOptions(0), avoidLeading: 'true' as never };
   await expect(startNode(mistyped)).rejects.toEqual(failure('usage', 'avoidLeading must be true or false'));
 });
