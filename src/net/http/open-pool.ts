@@ -37,6 +37,8 @@ export function openPool(
     connections: connectionsMax,
     connect,
     keepAliveTimeout: idleMs,
+    // Otherwise undici follows the `Keep-Alive` header, in which `node:http` offers a minute.
+    keepAliveMaxTimeout: idleMs,
     headersTimeout: 0,
     bodyTimeout: 0,
   });

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type RequestListener } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -138,6 +139,16 @@ describe('a request that a follower forwards to the leader', () => {
       await Promise.all([1, 2, 3].map(() => forward.commands(LEADER, [COMMAND], signal)));
       expect(writes).toBe(4);
     });
+  });
+
+  it('closes a connection without probes after four seconds, although the leader offers to keep it', async () => {
+    let ended: Promise<unknown> | undefined;
+    const forward = await forwardTo((request, response) => {
+      ended = once(request.socket, 'end');
+      answer(200, 'ok', { 'keep-alive': 'timeout=600', 'raft-cluster-id': 'cluster-a' })(request, response);
+    });
+    await forward.query(LEADER, QUERY, signal);
+    expect(await Promise.race([ended, sleep(20_000, 'still open', { ref: false })])).toEqual([]);
   });
 
   const IN_SESSION = {
