@@ -6,8 +6,12 @@ import { encodeStreamFrame, StreamFrameReader } from '../../raft/transport/strea
 import { createFrame, FRAME_KINDS } from '../../raft/transport/stream-wire.ts';
 import type { Dial, Stream } from '../../raft/transport/wire.ts';
 
-/** After this long without the answer that it waits for, the connection may be dead, or busy with a large response. */
-const STALL_MS = 100;
+/** After so many of its usual answer times in silence, the connection may be dead, or busy with a large response. */
+const STALL_ANSWER_TIMES = 2;
+const STALL_MS_MAX = 100;
+
+/** The usual answer time is the median of this many, so that a few slow commits do not raise it. */
+const ANSWER_TIMES_KEPT = 15;
 
 /** A dead connection leaves no more batches than this in doubt, and leaves most of `FORWARD_CONNECTIONS_MAX` to HTTP. */
 const PENDING_BATCHES_MAX = 8;
@@ -32,6 +36,7 @@ export class CommandStream {
   readonly #options: CommandStreamOptions;
   readonly #clusterId: Uint8Array;
   readonly #pending = new Map<number, (result: ExchangeResult) => void>();
+  readonly #answerTimesMs: number[] = [];
   #stream: Stream | undefined;
   #lastRequestId = 0;
   #offeredAtMs = Number.NEGATIVE_INFINITY;
@@ -54,7 +59,9 @@ export class CommandStream {
     // Rare writes would never use what a probe has shown.
     const isFrequent = nowMs - this.#offeredAtMs < IDLE_TIMEOUT_MS;
     this.#offeredAtMs = nowMs;
-    const isStalled = !this.isIdle && nowMs - this.#waitingSinceMs >= STALL_MS;
+    // The connection reports its end only later in this turn. A batch would be dropped, and yet count as sent.
+    if (this.#stream?.isClosing === true) return undefined;
+    const isStalled = !this.isIdle && nowMs - this.#waitingSinceMs > this.#computeStallMs();
     const hasRoom = !isStalled && this.#pending.size < PENDING_BATCHES_MAX;
     if (nowMs - this.#answeredAtMs < IDLE_TIMEOUT_MS) return hasRoom ? this.#send(batch, timeoutMs) : undefined;
     if (isFrequent && this.isIdle && nowMs >= this.#nextProbeAtMs) void this.#probe();
@@ -64,6 +71,17 @@ export class CommandStream {
   close(): void {
     this.#answeredAtMs = Number.NEGATIVE_INFINITY;
     this.#stream?.close();
+  }
+
+  #computeStallMs(): number {
+    const sortedMs = this.#answerTimesMs.toSorted((a, b) => a - b);
+    const usualMs = sortedMs[Math.floor((sortedMs.length - 1) / 2)] ?? 0;
+    return Math.min(STALL_ANSWER_TIMES * usualMs, STALL_MS_MAX);
+  }
+
+  #recordAnswerTime(answerMs: number): void {
+    this.#answerTimesMs.push(answerMs);
+    if (this.#answerTimesMs.length > ANSWER_TIMES_KEPT) this.#answerTimesMs.shift();
   }
 
   async #probe(): Promise<void> {
@@ -79,11 +97,13 @@ export class CommandStream {
     const { clock } = this.#options;
     const id = (this.#lastRequestId % 0xffff_ffff) + 1;
     this.#lastRequestId = id;
-    if (this.isIdle) this.#waitingSinceMs = clock.nowMs();
+    const sentAtMs = clock.nowMs();
+    if (this.isIdle) this.#waitingSinceMs = sentAtMs;
     return new Promise((resolve) => {
       const settle = (result: ExchangeResult): void => {
         cancelTimer();
         this.#pending.delete(id);
+        if (result.type === 'answered') this.#recordAnswerTime(clock.nowMs() - sentAtMs);
         resolve(result);
       };
       const cancelTimer = clock.after(timeoutMs, () => {

@@ -66,6 +66,9 @@ export function createSocketDialer(
       get waitingBytes() {
         return stream?.waitingBytes ?? 0;
       },
+      get isClosing() {
+        return stream?.isClosing === true;
+      },
       get certifiedId() {
         return stream?.certifiedId;
       },
@@ -101,6 +104,9 @@ export function wrapSocket(socket: Socket, head: Uint8Array, certifiedId: string
       },
       get waitingBytes() {
         return socket.writableLength;
+      },
+      get isClosing() {
+        return !socket.writable;
       },
       certifiedId,
       close: () => void socket.destroy(),

@@ -112,7 +112,11 @@ describe('a stream for commands', () => {
       await clock.run(clock.nowMs() + 501);
       return await Promise.all(results);
     };
-    return { leader, streams, offer };
+    const answer = async (count: number, commitMs: number) => {
+      leader.commitMs = commitMs;
+      for (let i = 0; i < count; i++) expect(await offer(0)).toEqual(['answered']);
+    };
+    return { leader, streams, offer, answer };
   }
 
   it('is not opened for rare writes, and gets frequent ones once it has answered a probe', async () => {
@@ -137,23 +141,43 @@ describe('a stream for commands', () => {
     const { leader, offer } = connect();
     await offer(0, 10);
     leader.isReachable = false;
-    expect(await offer(0, 90, 20, 600, 2_000)).toEqual(['failed', 'failed', 'HTTP', 'HTTP', 'HTTP']);
+    expect(await offer(0, 20, 600, 2_000)).toEqual(['failed', 'HTTP', 'HTTP', 'HTTP']);
     leader.isReachable = true;
     expect(await offer(10_000, 10, 10)).toEqual(['HTTP', 'HTTP', 'answered']);
     expect(leader.log).toEqual(['connection', 'probe', 'connection', 'probe', 'batch']);
   });
 
+  it.each([
+    { commitsMs: [3], pauseMs: 20, failed: 1 },
+    { commitsMs: [12], pauseMs: 20, failed: 2 },
+    { commitsMs: [2], pauseMs: 3, failed: 2 },
+    { commitsMs: [3, 3, 3, 400], pauseMs: 20, failed: 1 },
+    { commitsMs: [400, 400, 400, 400, 3, 3], pauseMs: 20, failed: 1 },
+    { commitsMs: [400], pauseMs: 40, failed: 3 },
+  ])(
+    'fails $failed of the batches that come every $pauseMs ms, if it dies after answers that took $commitsMs ms',
+    async ({ commitsMs, pauseMs, failed }) => {
+      const { leader, offer, answer } = connect();
+      await offer(0, 10);
+      for (const commitMs of commitsMs) await answer(4, commitMs);
+      leader.isReachable = false;
+      const results = await offer(...new Array(10).fill(pauseMs));
+      expect(results).toEqual([...new Array(failed).fill('failed'), ...new Array(10 - failed).fill('HTTP')]);
+    },
+  );
+
   it('takes only a few batches at once, however soon they come', async () => {
-    const { leader, offer } = connect();
+    const { leader, offer, answer } = connect();
     await offer(0, 10);
+    await answer(3, 20);
     leader.isReachable = false;
     expect(await offer(...new Array(10).fill(1))).toEqual([...new Array(8).fill('failed'), 'HTTP', 'HTTP']);
   });
 
   it('stays in use on a long link, as long as answers keep arriving', async () => {
-    const { leader, offer } = connect();
+    const { offer, answer } = connect();
     await offer(0, 10);
-    leader.commitMs = 90;
+    await answer(3, 90);
     expect(await offer(...new Array(10).fill(50))).toEqual(new Array(10).fill('answered'));
   });
 
