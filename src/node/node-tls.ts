@@ -1,7 +1,7 @@
 import { RaftError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { suggest } from '../lib/text/suggestion.ts';
-import type { TlsOptions } from '../net/http/tls-acceptor.ts';
+import { requireTlsServerSupport, type TlsOptions } from '../net/http/tls-acceptor.ts';
 import { Credentials, type Identity } from '../net/tls/credentials.ts';
 import { DenyList } from '../net/tls/deny-list.ts';
 import type { NodeId } from '../raft/model/brands.ts';
@@ -14,8 +14,8 @@ export interface NodeTlsSettings {
 }
 
 /**
- * The deny file is polled until `signal` aborts. Errors: `no-such-file`, `not-permitted`, and `configuration` if the
- * certificate is not for this node or the deny file is invalid.
+ * The deny file is polled until `signal` aborts. Errors: `no-such-file`, `not-permitted`, `unsupported`, and
+ * `configuration` if the certificate is not for this node or the deny file is invalid.
  */
 export async function loadNodeTls(
   tls: NodeTlsSettings | undefined,
@@ -23,6 +23,8 @@ export async function loadNodeTls(
   signal: AbortSignal,
 ): Promise<TlsOptions | undefined> {
   if (tls === undefined) return undefined;
+  // The listener checks this too, but only after the node has opened its data.
+  requireTlsServerSupport();
   const { files, acceptsPlain } = tls;
   const checkIdentity = ({ caller }: Identity): void => {
     if (caller?.role === 'peer' && caller.name === id) return;

@@ -5,7 +5,8 @@ const HEADINGS = ['Data safety', 'Added', 'Improved and fixed', 'Changes that sc
 
 const [, NEWEST = '', ...EARLIER] = readDocument('CHANGELOG.md').split(/^## /m);
 
-const listHeadings = (release: string) => release.match(/(?<=^#+ ).*/gm);
+/** Only a release that closes a hole begins with the heading "Security". */
+const listHeadings = (release: string) => release.replace(/^### Security$/m, '').match(/(?<=^#+ ).*/gm);
 
 it('the newest release in the changelog has every heading', () => {
   expect(listHeadings(NEWEST)).toEqual(HEADINGS);

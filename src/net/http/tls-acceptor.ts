@@ -1,6 +1,7 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
+import { RaftError } from '../../lib/errors.ts';
 import { type Credentials, selectClientAnchors } from '../tls/credentials.ts';
 import type { DenyList } from '../tls/deny-list.ts';
 import { formatClientAnchor, isRootCertificate } from '../tls/pem.ts';
@@ -25,6 +26,18 @@ export function isPlaintextForbidden(url: string, tls: Pick<TlsOptions, 'accepts
   return tls !== undefined && !tls.acceptsPlain && url.startsWith('http:');
 }
 
+/**
+ * Throws `unsupported` on Deno and Bun. Deno resumes sessions despite `secureOptions`, and then reports any certificate
+ * as verified. Bun fails every handshake.
+ */
+export function requireTlsServerSupport(): void {
+  const runtime = ['Deno', 'Bun'].find((name) => name.toLowerCase() in process.versions);
+  if (runtime === undefined) return;
+  throw new RaftError('unsupported', `A node cannot serve TLS safely on ${runtime}.`, {
+    suggestions: [`Run the node on Node.js. Clients can stay on ${runtime}.`],
+  });
+}
+
 export interface TlsAcceptorOptions extends TlsOptions {
   readonly handshakeTimeoutMs: number;
   onSecure(socket: TLSSocket, tcpSocket: Socket): void;
@@ -41,6 +54,7 @@ export class TlsAcceptor {
   #installed: readonly object[] = [];
 
   constructor(options: TlsAcceptorOptions) {
+    requireTlsServerSupport();
     this.#options = options;
     this.#server = createServer({
       handshakeTimeout: options.handshakeTimeoutMs,

@@ -183,6 +183,32 @@ describe('a server with TLS', () => {
     expect(await ask(url, '/null', { credentials })).toBe('nobody');
   });
 
+  it.each(['TLSv1.2', 'TLSv1.3'] as const)('resumes no session of %s, whatever its certificate', async (maxVersion) => {
+    const port = Number(new URL(await start()).port);
+    const foreign = await other.issueFile(maxVersion, { name: 'eve', role: 'admin', hosts: [], days: DAYS });
+    const post = async (file: string | undefined, session?: Buffer) => {
+      const pem = file && readFileSync(file);
+      const socket = connectSecurely({ port, maxVersion, key: pem, cert: pem, session, rejectUnauthorized: false });
+      let newSession: Buffer | undefined;
+      socket.on('session', (offered) => {
+        newSession = offered;
+      });
+      await once(socket, 'secureConnect');
+      const isResumed = socket.isSessionReused();
+      socket.write('POST /write HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 0\r\n\r\n');
+      const [response] = await once(socket, 'data');
+      newSession ??= socket.getSession();
+      socket.destroy();
+      return { status: String(response).split(' ')[1], isResumed, session: newSession };
+    };
+
+    const [refused, admitted] = [await post(foreign), await post(files.get('admin'))];
+    expect(refused).toMatchObject({ status: '403', session: expect.any(Buffer) });
+    expect(admitted).toMatchObject({ status: '200', session: expect.any(Buffer) });
+    expect(await post(foreign, refused.session)).toMatchObject({ status: '403', isResumed: false });
+    expect(await post(undefined, admitted.session)).toMatchObject({ status: '403', isResumed: false });
+  });
+
   it('says what is wrong with a certificate or a token', async () => {
     const url = await start();
     const issue = (name: string, role: string, days: number) =>
