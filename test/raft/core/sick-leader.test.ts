@@ -33,11 +33,11 @@ function createLeader(size: number, conditions: Conditions = {}) {
         run({ type: 'receive', from: peer, requestId, message });
     }
   };
-  const write = (count: number, writeMs: number) => {
+  const write = (count: number, writeMs: number, syncMs?: number) => {
     for (let i = 0; i < count; i++) {
       run({ type: 'propose', proposals: [{ proposalId: i, command: new Uint8Array(1) }] });
       pass(writeMs, () => true);
-      run({ type: 'persisted', sequence: core.lastPersistSequence });
+      run({ type: 'persisted', sequence: core.lastPersistSequence, syncMs });
     }
   };
   const loseEntries = (afterMs: number, isAnswered: RequestFilter = ({ isHeartbeat }) => isHeartbeat) => {
@@ -61,14 +61,20 @@ describe('a leader with a slow disk', () => {
     expect(events.filter(({ type }) => type === 'sickLeaderStays')).toHaveLength(1);
   });
 
-  it.each([{ isSavingSnapshot: true }, { isThreadPoolFull: true }, { lateMs: 30 }, { hasDiverged: true }])(
-    'stays if %o',
-    (conditions) => {
-      const { write, successors } = createLeader(3, conditions);
-      write(40, 300);
-      expect(successors).toEqual([]);
-    },
-  );
+  it.each([{ isSavingSnapshot: true }, { lateMs: 30 }, { hasDiverged: true }])('stays if %o', (conditions) => {
+    const { write, successors } = createLeader(3, conditions);
+    write(40, 300);
+    expect(successors).toEqual([]);
+  });
+
+  it.each([
+    [300, true],
+    [5, false],
+  ])('if the disk itself takes %i of the 600 ms of each write, transfers: %s', (syncMs, transfers) => {
+    const { write, successors } = createLeader(3);
+    write(20, 600, syncMs);
+    expect(successors.length > 0).toBe(transfers);
+  });
 
   it('leaves a requested transfer alone', () => {
     const { core, run, write, pass } = createLeader(3);

@@ -17,18 +17,18 @@ async function write(syncMs: number, getWaitMs: (probeCount: number) => number) 
     await outcomeOf(cluster, server.command(encodeUtf8('put a b')));
   const isFull = () => server.stats().isThreadPoolFull;
   const seen = { role: server.status().role, isFull: isFull(), warningCount: warnings.length };
-  return { cluster, leader, seen, probeCount, isFull };
+  return { cluster, leader, seen, countProbes: () => probeCount, isFull };
 }
 
 it('a leader whose writes wait for the pool stays, warns once, and reports it until its writes are fast again', async () => {
-  const { cluster, seen, isFull } = await write(400, () => 300);
+  const { cluster, seen, isFull } = await write(400, () => 390);
   expect(seen).toEqual({ role: 'leader', isFull: true, warningCount: 1 });
   await cluster.clock.run(cluster.clock.nowMs() + 5_100);
   expect(isFull()).toBe(false);
 });
 
 it('occasional slow writes do not keep an old finding alive', async () => {
-  let waitMs = 300;
+  let waitMs = 390;
   const { cluster, leader, isFull } = await write(400, () => waitMs);
   waitMs = 0;
   leader.syncMs = 80;
@@ -39,8 +39,16 @@ it('occasional slow writes do not keep an old finding alive', async () => {
   expect(isFull()).toBe(false);
 });
 
-it('many short waits excuse a leader too, without a warning', async () => {
-  expect((await write(200, () => 15)).seen).toEqual({ role: 'leader', isFull: true, warningCount: 0 });
+it('a leader whose slow disk fills the pool hands over', async () => {
+  expect((await write(700, () => 300)).seen).toEqual({ role: 'follower', isFull: true, warningCount: 1 });
+});
+
+it('a leader stays if its syncs end before their probes', async () => {
+  expect((await write(400, () => 450)).seen.role).toBe('leader');
+});
+
+it('many short waits are reported too, without a warning', async () => {
+  expect((await write(100, () => 15)).seen).toEqual({ role: 'leader', isFull: true, warningCount: 0 });
 });
 
 it('a leader with a slow disk and a free pool hands over, although a busy host delays some probes', async () => {
@@ -48,6 +56,14 @@ it('a leader with a slow disk and a free pool hands over, although a busy host d
   expect(seen).toEqual({ role: 'follower', isFull: false, warningCount: 0 });
 });
 
+it('a node stops probing soon after its last slow write', async () => {
+  const { cluster, leader, countProbes } = await write(50, () => 0);
+  leader.syncMs = 0;
+  const before = countProbes();
+  for (let i = 0; i < 30; i++) await outcomeOf(cluster, serverOf(leader).command(encodeUtf8('put a b')));
+  expect(countProbes() - before).toBeLessThanOrEqual(12);
+});
+
 it('a healthy node never probes', async () => {
-  expect((await write(30, () => 300)).probeCount).toBe(0);
+  expect((await write(30, () => 300)).countProbes()).toBe(0);
 });
