@@ -1,8 +1,9 @@
-import { Agent, type AgentOptions } from 'node:http';
+import type { AgentOptions } from 'node:http';
 import type { Socket } from 'node:net';
 import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { ClientCredentials } from '../tls/credentials.ts';
 import { lookUpHost } from './dns-lookup.ts';
+import { Agent } from './node-http.ts';
 import { HEADERS } from './paths.ts';
 
 /** A client's connection pools to nodes: one for plain HTTP, and one for TLS if there are credentials. */

@@ -1,10 +1,10 @@
 // Error responses written directly to a socket, for cases in which `node:http` provides no response object.
 
-import { STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { closeWithLinger } from './lingering-close.ts';
+import { STATUS_CODES } from './node-http.ts';
 import { buildErrorResponse, type RouteResponse } from './route.ts';
 
 /** Responds to a `clientError` of `node:http` (not HTTP, oversized headers, too slow), and closes the connection. */

@@ -1,10 +1,10 @@
 // The HTTP fast path, which serves frequent, simple requests directly on the socket instead of through `node:http`
 // (docs/internals/decisions/0021-quick-http.md). A "head" is the request line and headers of a request.
 
-import { STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import { EMPTY_BYTES, toBytes } from '../../lib/bytes.ts';
 import { isSmall } from './large-responses.ts';
+import { STATUS_CODES } from './node-http.ts';
 import type { FastPathRequest, FastPathRoute, RouteResponse } from './route.ts';
 import type { Sender } from './sender.ts';
 

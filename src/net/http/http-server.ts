@@ -1,10 +1,4 @@
-import {
-  createServer,
-  type IncomingHttpHeaders,
-  type IncomingMessage,
-  type Server,
-  type ServerResponse,
-} from 'node:http';
+import type { IncomingHttpHeaders, IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
@@ -26,6 +20,7 @@ import { isSmall, LargeResponses } from './large-responses.ts';
 import { LargeWrites } from './large-writes.ts';
 import { discardUnreadBody } from './lingering-close.ts';
 import { createListenError } from './listen-error.ts';
+import { createServer } from './node-http.ts';
 import { STREAM_TARGET } from './paths.ts';
 import { PipelinedRequests } from './pipelined-requests.ts';
 import { RateLimitedLogger } from './rate-limited-logger.ts';

@@ -1,6 +1,7 @@
 // Packages such as nock and global-agent patch `node:http`, and replace the agent of each request with their own.
 
-import { type Agent, ClientRequest, OutgoingMessage, type RequestOptions, request } from 'node:http';
+import type { RequestOptions } from 'node:http';
+import { type Agent, ClientRequest, OutgoingMessage, request } from './node-http.ts';
 
 type Options = RequestOptions & { readonly agent: Agent };
 

@@ -1,4 +1,3 @@
-import { Agent as PlainAgent } from 'node:http';
 import { Agent, type AgentOptions } from 'node:https';
 import { checkServerIdentity, connect, type PeerCertificate } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
@@ -6,6 +5,7 @@ import { sendHttpRequest } from '../../client/transport/http-request.ts';
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { lookUpHost } from '../../net/http/dns-lookup.ts';
 import type { ExchangeResult } from '../../net/http/exchange.ts';
+import { Agent as PlainAgent } from '../../net/http/node-http.ts';
 import { findPeerCertificate } from '../../net/tls/peer-certificate.ts';
 import { getCertificateValidity, type Validity } from '../../net/tls/validity.ts';
 import type { MemberRequest } from './requests.ts';

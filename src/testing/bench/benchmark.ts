@@ -1,6 +1,5 @@
 // The load generator behind `raft bench`: sends reads and writes to the leader, and measures throughput and latency.
 
-import { STATUS_CODES } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,6 +10,7 @@ import { getHttpStatus, RaftError, toRaftError } from '../../lib/errors.ts';
 import { REQUEST_TIMEOUT_MS } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { parseErrorBody } from '../../net/http/error-body.ts';
+import { STATUS_CODES } from '../../net/http/node-http.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
