@@ -27,8 +27,14 @@ process.env.HOME ??= '/';
 process.env.SHELL ??= '/bin/sh';
 const { replaceSharedStreams } = await import('../dist/cli/io/standard-streams.js');
 replaceSharedStreams();
-const { main } = await import('../dist/cli/main.js');
-await main(process.argv.slice(2), { root, environment });
+const args = process.argv.slice(2);
+if (args.length === 2 && args[0] === 'autocomplete' && args[1] === 'line') {
+  const { printChoices } = await import('../dist/cli/completion/print-choices.js');
+  await printChoices(root);
+} else {
+  const { main } = await import('../dist/cli/main.js');
+  await main(args, { root, environment });
+}
 
 /**
  * Lets Node 22.8 and newer reuse compiled code. Node runs whatever it finds in the cache, and its default directory is in

@@ -1,7 +1,6 @@
-import { text } from 'node:stream/consumers';
+import { pathToFileURL } from 'node:url';
 import { Command } from '@oclif/core/command';
-import { completeLine } from '../../cli/completion/complete.ts';
-import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
+import { printChoices } from '../../cli/completion/print-choices.ts';
 
 export class AutocompleteLine extends Command {
   static override hidden = true;
@@ -11,13 +10,6 @@ export class AutocompleteLine extends Command {
 
   async run(): Promise<void> {
     await this.parse(AutocompleteLine);
-    const { commands, topics, home } = this.config;
-    const listNodeNames = async (dir = DEFAULT_CLUSTER_DIR) => {
-      const { peekCluster } = await import('../../operate/local/cluster-file.ts');
-      return (await peekCluster(dir.replace(/^~(?=\/)/, home)))?.nodes.map(({ name }) => name) ?? [];
-    };
-    const { choices, hasFiles } = await completeLine(await text(process.stdin), { commands, topics, listNodeNames });
-    const lines = choices.map(([word, description]) => (description ? `${word}:${description.split('\n')[0]}` : word));
-    this.log([hasFiles ? 'files' : 'words', ...lines].join('\n'));
+    await printChoices(pathToFileURL(`${this.config.root}/`));
   }
 }
