@@ -2,7 +2,9 @@ import { isAbsolute } from 'node:path';
 import { inspect } from 'node:util';
 import { getExitCode, type LeaderHint, RaftError, type RaftErrorCode } from '../lib/errors.ts';
 import { findWorkingDirectory } from '../lib/sys/working-directory.ts';
-import { renderSuggestions } from './render-suggestions.ts';
+import { advice } from './io/advice.ts';
+import type { Output } from './io/output.ts';
+import { errorMessage } from './io/paragraph.ts';
 import { maskMessage } from './secret-arguments.ts';
 
 /** The error of a failed command, as it is reported to the user. */
@@ -72,9 +74,8 @@ export function toFailureJson(failure: Failure): unknown {
 }
 
 /** Renders the failure for standard error. */
-export function renderFailure(failure: Failure): string {
-  const suggestions = failure.suggestions.map((suggestion) => renderSuggestions(`  ${suggestion}\n`));
-  return `Error: ${failure.message}\n${suggestions.join('')}`;
+export function renderFailure({ message, suggestions }: Failure): Output {
+  return [errorMessage(message), suggestions.map((suggestion) => advice(`  ${suggestion}`))];
 }
 
 /** Returns the exit code of oclif's `ExitError`, or undefined for other errors. */

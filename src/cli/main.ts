@@ -15,7 +15,7 @@ import {
   toFailureJson,
 } from './failure.ts';
 import { hasCommonSwitch, splitAtDashes } from './flags/words.ts';
-import { writeStderr } from './io/terminal.ts';
+import { printToStderr } from './io/output.ts';
 import { moveLeadingFlags } from './leading-flags.ts';
 import { getRootHelp } from './root-help.ts';
 import { maskArguments, maskMessage } from './secret-arguments.ts';
@@ -84,8 +84,8 @@ function expandHelpAndVersion(args: readonly string[]): string[] {
 function reportFailure(error: unknown, args: readonly string[]): number {
   const failure = maskFailure(toFailure(error), args);
   if (hasCommonSwitch(args, '--json')) process.stdout.write(formatJsonLine(toFailureJson(failure)));
-  else writeStderr(renderFailure(failure));
-  if (process.env.DEBUG !== undefined && error instanceof Error) writeStderr(maskMessage(`${error.stack}\n`, args));
+  else printToStderr(renderFailure(failure));
+  if (process.env.DEBUG !== undefined && error instanceof Error) printToStderr(maskMessage(`${error.stack}`, args));
   return failure.exitCode;
 }
 

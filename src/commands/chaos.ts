@@ -7,6 +7,7 @@ import { STDIO_PATH } from '../cli/flags/parse-values.ts';
 import { checkDestination } from '../cli/io/check-path.ts';
 import { LiveArea } from '../cli/io/live-area.ts';
 import { writeNewFile } from '../cli/io/new-file.ts';
+import { hanging } from '../cli/io/paragraph.ts';
 import { createChaosActions, renderChaosSummary } from '../cli/trials/chaos-report.ts';
 import { VIOLATION_EXIT_CODE } from '../cli/trials/simulation-report.ts';
 import { requirePresent } from '../lib/assert.ts';
@@ -92,9 +93,8 @@ commands instead, which change its state permanently, and is checked against a r
         faults.push({ atMs: Date.now(), description });
         const atMs = Math.round(chaosRun.getProgress().elapsedMs);
         statusArea?.clear();
-        this.printResult(
-          { atMs, fault: description },
-          () => `${(atMs / 1_000).toFixed(1).padStart(6)} s  ${description}`,
+        this.printResult({ atMs, fault: description }, () =>
+          hanging(10, `${(atMs / 1_000).toFixed(1).padStart(6)} s  ${description}`),
         );
       },
     });
@@ -131,7 +131,7 @@ commands instead, which change its state permanently, and is checked against a r
       ? runChaos()
       : runAndWriteHistory(flags.history, workload?.sent ?? chaosRun.history.operations, runChaos)
     ).finally(() => recordingStopController.abort());
-    this.printResult(report, () => renderChaosSummary(report, this.renderSuggestions));
+    this.printResult(report, () => renderChaosSummary(report, this.advise));
     const recordingError = await recordingErrorPromise;
     if (recordingError === undefined && flags.record !== undefined) this.note(recorder.renderSummary());
     if (report.violation !== null) this.exit(VIOLATION_EXIT_CODE[report.violation.kind]);

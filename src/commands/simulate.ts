@@ -5,14 +5,16 @@ import { recordingFileFlag } from '../cli/cluster/recording.ts';
 import { addSuggestions } from '../cli/failure.ts';
 import { countFlag, secondsFlag } from '../cli/flags/flags.ts';
 import { parseRange } from '../cli/flags/parse-values.ts';
+import { markStrings } from '../cli/io/output.ts';
+import { paragraph } from '../cli/io/paragraph.ts';
 import { type LiveBar, withPollingProgressBar } from '../cli/io/progress-bar.ts';
 import { loadMachineModule } from '../cli/trials/load-machine.ts';
 import { runSeeds, type SeedReport, type SeedsRequest } from '../cli/trials/run-seeds.ts';
 import {
   formatMachineSummary,
-  formatSimulationSummary,
   renderCommandCounts,
   renderSeedFailure,
+  renderSimulationSummary,
   SeedProgress,
   VIOLATION_EXIT_CODE,
 } from '../cli/trials/simulation-report.ts';
@@ -120,10 +122,10 @@ command that reproduces the failure.`;
       bar.hideForOutput();
       this.print(renderSeedFailure(report, options));
     });
-    this.print(formatSimulationSummary({ ...totals, failed: failedReports.length }, options));
+    this.print(renderSimulationSummary({ ...totals, failed: failedReports.length }, options));
     if (failedReports.length === 0) {
       if (machineModule !== undefined)
-        this.print([formatMachineSummary(machineModule), ...renderCommandCounts(commandCounts)].join('\n'));
+        this.print(markStrings([formatMachineSummary(machineModule), renderCommandCounts(commandCounts)], paragraph));
       return;
     }
     const hasSafetyViolation = failedReports.some(({ violation }) => violation?.kind === 'safety');

@@ -4,6 +4,7 @@ import { etcdFlags, findAnyCluster } from '../cli/cluster/find-etcd.ts';
 import { Recorder, recordingFileFlag, writeRecordingPage } from '../cli/cluster/recording.ts';
 import { rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { secondsFlag, serverFlags } from '../cli/flags/flags.ts';
+import { paragraph } from '../cli/io/paragraph.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { canUseFullScreen } from '../cli/io/terminal.ts';
 import { createLocalNodeFiles } from '../cli/node/local-node-files.ts';
@@ -119,7 +120,7 @@ addresses, but no keys or values.`;
     this.note(recording.damageWarning);
     if (htmlFile !== undefined) {
       await writeRecordingPage(htmlFile, recording);
-      return this.printResult({ html: htmlFile }, () => `Wrote ${htmlFile}. Open it in a browser.`);
+      return this.printResult({ html: htmlFile }, () => paragraph(`Wrote ${htmlFile}. Open it in a browser.`));
     }
     if (canUseFullScreen() && !this.jsonEnabled()) {
       const { playRecording } = await import('../cli/tui/top/recording-player.ts');

@@ -1,7 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { renderDiffSummary } from '../../src/cli/log/diff-lines.ts';
-import { formatInspectRow, renderVerifyReport } from '../../src/cli/log/log-lines.ts';
-import { renderLogStats } from '../../src/cli/log/stats-lines.ts';
+import { formatInspectRow } from '../../src/cli/log/log-lines.ts';
 import { inspectLog } from '../../src/inspect/log/entry/output-rows.ts';
 import { locateLog } from '../../src/inspect/log/locate.ts';
 import { verifyLog } from '../../src/inspect/log/verify.ts';
@@ -11,6 +9,7 @@ import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { entriesOf } from '../inspect/entries.ts';
 import { collect, TempDir } from '../inspect/temp-dir.ts';
+import { renderDiffSummary, renderLogStats, renderVerifyReport } from '../support/piped.ts';
 
 const LOG = encodeFrames(
   entriesOf([

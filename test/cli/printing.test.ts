@@ -1,10 +1,11 @@
 import { Flags, Parser } from '@oclif/core';
 import { describe, expect, it } from 'vitest';
 import { prose } from '../../src/cli/base-command.ts';
-import { renderFailure, toFailure, toFailureJson } from '../../src/cli/failure.ts';
+import { toFailure, toFailureJson } from '../../src/cli/failure.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { createLineLogger } from '../../src/lib/sys/line-logger.ts';
 import { formatJsonLine } from '../../src/lib/text/json-line.ts';
+import { renderFailure } from '../support/piped.ts';
 
 describe('JSON', () => {
   it('is one line for any value, including falsy ones and bigints', () => {

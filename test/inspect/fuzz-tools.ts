@@ -1,9 +1,7 @@
 import { parquetMetadata } from 'hyparquet';
-import { renderDiffEntry, renderDiffSummary } from '../../src/cli/log/diff-lines.ts';
+import { renderDiffEntry } from '../../src/cli/log/diff-lines.ts';
 import { findLog } from '../../src/cli/log/find-log.ts';
-import { formatInspectRow, renderVerifyReport } from '../../src/cli/log/log-lines.ts';
-import { renderRepairPlan } from '../../src/cli/log/repair-lines.ts';
-import { renderLogStats } from '../../src/cli/log/stats-lines.ts';
+import { formatInspectRow } from '../../src/cli/log/log-lines.ts';
 import { createLogSource } from '../../src/inspect/log/create-source.ts';
 import { dumpLog, inspectLog } from '../../src/inspect/log/entry/output-rows.ts';
 import { Selection } from '../../src/inspect/log/entry/selection.ts';
@@ -24,6 +22,7 @@ import { computeLogStats } from '../../src/inspect/tools/report/stats.ts';
 import { assert } from '../../src/lib/assert.ts';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { RaftError, type RaftErrorCode } from '../../src/lib/errors.ts';
+import { renderDiffSummary, renderLogStats, renderRepairPlan, renderVerifyReport } from '../support/piped.ts';
 import { checkOneHistory, goodFrames } from './one-history.ts';
 import { collect } from './temp-dir.ts';
 

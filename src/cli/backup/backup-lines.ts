@@ -11,8 +11,11 @@ import type { BackupEvent } from '../../operate/backup/events.ts';
 import type { KeyDifference } from '../../operate/backup/restore-keys.ts';
 import type { BackupVerifyResult } from '../../operate/backup/verify.ts';
 import { describeMachine } from '../../raft/machine/machine-name.ts';
-import { alignRight, type Column, renderTable } from '../io/table.ts';
+import type { Output } from '../io/output.ts';
+import { paragraph } from '../io/paragraph.ts';
+import { alignRight, type Column, table } from '../io/table.ts';
 import { formatKvValue } from '../log/change-lines.ts';
+import { span } from '../tui/screen/line.ts';
 
 const COLUMNS: readonly Column[] = [
   { title: 'state' },
@@ -55,9 +58,10 @@ export function describeBackupEvent(event: BackupEvent): string {
 }
 
 /** Renders a table of the index ranges that can be restored and the gaps between them, then a summary line. */
-export function renderBackupContents(contents: BackupContents): string {
+export function renderBackupContents(contents: BackupContents): Output {
   const { clusterId, machine, needsMachine, ranges, lastIndex, snapshots, files, bytes } = contents;
-  if (clusterId === null || machine === null) return 'No snapshot is intact, so nothing can be restored.';
+  if (clusterId === null || machine === null)
+    return paragraph(span('No snapshot is intact, so nothing can be restored.', 'fatal'));
   const formatTime = ({ time }: RestorePoint) => (time === null ? '?' : formatZonedTime(Date.parse(time)));
   const rows = ranges.flatMap(({ from, to }, rangeIndex) => {
     const nextRangeStart = ranges[rangeIndex + 1]?.from ?? { index: lastIndex + 1, time: null };
@@ -65,22 +69,25 @@ export function renderBackupContents(contents: BackupContents): string {
     const row = [state, formatTime(from), formatTime(to), String(from.index), String(to.index)];
     const [gapFrom, gapTo] = [to.index + 1, nextRangeStart.index - 1];
     if (gapFrom > gapTo) return [row];
-    return [row, ['MISSING', formatTime(to), formatTime(nextRangeStart), String(gapFrom), String(gapTo)]];
+    return [
+      row,
+      [span('MISSING', 'fatal'), formatTime(to), formatTime(nextRangeStart), String(gapFrom), String(gapTo)],
+    ];
   });
   const summary = `Cluster ${escapeControlCharacters(clusterId)}: ${pluralize(files, 'file')} with ${pluralize(snapshots.length, 'snapshot')}, ${formatBytes(bytes, 'binary')}.`;
   const machineNote = `This backup is of ${describeMachine(machine)}. Without --machine FILE, only its snapshots can be restored: --index ${snapshots.join(', ')}.`;
-  return [renderTable(COLUMNS, rows), summary, ...(needsMachine ? [machineNote] : [])].join('\n');
+  return [table(COLUMNS, rows), paragraph(summary), needsMachine ? paragraph(machineNote) : undefined];
 }
 
-export function renderBackupVerifyResult(result: BackupVerifyResult): string {
+export function renderBackupVerifyResult(result: BackupVerifyResult): Output {
   const { ok, problems, hashes: matchedHashCount } = result;
-  if (!ok)
-    return [...problems.map(escapeControlCharacters), '', 'What remains:', renderBackupContents(result)].join('\n');
+  const problemLines = problems.map((problem) => paragraph(escapeControlCharacters(problem)));
+  if (!ok) return [problemLines, '', 'What remains:', renderBackupContents(result)];
   const hashSummary =
     matchedHashCount === 0
       ? 'The replayed state was not compared with the nodes.'
       : `The replayed state matches the nodes' state at ${pluralize(matchedHashCount, 'index', 'indexes')}.`;
-  return `${renderBackupContents(result)}\nAll files are intact. ${hashSummary}`;
+  return [renderBackupContents(result), paragraph(span('All files are intact.', 'healthy'), ` ${hashSummary}`)];
 }
 
 /** Formats how a restore would change a key: `+` adds it, `-` deletes it, and `~` changes its value. */

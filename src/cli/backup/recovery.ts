@@ -28,10 +28,12 @@ import { LOG_DIRECTORY, listOldDataDirectories, NODE_FILE } from '../../raft/sto
 import { renderSteps } from '../cluster/advice-lines.ts';
 import { getMachineFlagValue, loadOptionalMachine } from '../flags/machine-flag.ts';
 import { parseDirectory } from '../flags/parse-values.ts';
-import { alignRight, renderTable } from '../io/table.ts';
+import { type Adviser, advice } from '../io/advice.ts';
+import type { Output } from '../io/output.ts';
+import { paragraph, warning } from '../io/paragraph.ts';
+import { alignRight, table } from '../io/table.ts';
 import { renderDiffSummary } from '../log/diff-lines.ts';
 import { findNodeDirectory } from '../log/find-log.ts';
-import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
 
 export interface LoadedRecoveryPlan {
   readonly plan: RecoveryPlan;
@@ -209,8 +211,8 @@ export function renderRecoveryPlan(
   loadedPlan: LoadedRecoveryPlan,
   examination: Examination,
   steps: readonly Step[],
-  render: SuggestionRenderer = renderSuggestions,
-): string {
+  render: Adviser = advice,
+): Output {
   const { plan, cluster } = loadedPlan;
   const { survivors, voting, differences } = plan;
   const unexamined = listUnexaminedNodes(plan, cluster);
@@ -226,10 +228,10 @@ export function renderRecoveryPlan(
     !isPodData(survivors[0]) &&
     steps.some(({ action }) => action === 'recover' || action === 'repair');
   const conditions = mayBeCopy
-    ? ['  Stop all nodes first. If a directory is a copy, change the original instead, on its host.']
+    ? [paragraph('  Stop all nodes first. If a directory is a copy, change the original instead, on its host.')]
     : [];
-  const table = renderTable(
-    [{ title: 'node' }, ...alignRight('last entry', 'term', 'committed'), { title: 'log' }],
+  const logs = table(
+    [{ title: 'node' }, ...alignRight('last entry', 'term', 'committed'), { title: 'log', wraps: true }],
     survivors.map((survivor) => [
       survivor.name,
       String(survivor.lastIndex),
@@ -240,13 +242,15 @@ export function renderRecoveryPlan(
     ]),
   );
   const paragraphs = [
-    [table, ...unexamined.map(({ name, reason }) => `${name} was not examined: ${reason}.`)],
-    first.flatMap(({ suggestions }) => suggestions),
+    [logs, ...unexamined.map(({ name, reason }) => paragraph(`${name} was not examined: ${reason}.`))],
+    first.flatMap(({ suggestions }) => suggestions).map((line) => paragraph(line)),
     describeVerdict(loadedPlan, examination).map((line) => render(line)),
     differences.logs.length > 1 ? [renderDiffSummary(differences)] : [],
-    next.length > 0 ? ['Next:', ...conditions, ...renderSteps(next, render)] : [],
+    next.length > 0 ? ['Next:', ...conditions, renderSteps(next, render)] : [],
   ];
-  return paragraphs.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n');
+  return paragraphs
+    .filter((lines) => lines.length > 0)
+    .map((lines, position) => (position === 0 ? lines : ['', lines]));
 }
 
 function describeVerdict({ plan, cluster, machine }: LoadedRecoveryPlan, examination: Examination): readonly string[] {
@@ -281,14 +285,16 @@ function describeVerdict({ plan, cluster, machine }: LoadedRecoveryPlan, examina
 }
 
 /** Says, after a recovery, where the writes are that it gave up. */
-export async function describeGivenUp({ plan, cluster }: LoadedRecoveryPlan): Promise<readonly string[]> {
-  const lines: string[] = [];
+export async function describeGivenUp({ plan, cluster }: LoadedRecoveryPlan): Promise<Output> {
+  const lines: Output[] = [];
   for (const { name, directory } of listGivenUp(plan)) {
     const wasReset = cluster !== undefined && isNodeDirectory(directory, cluster);
     const [newest = ''] = wasReset ? listOldDataDirectories(await readdir(directory)) : [];
     const kept = join(directory, newest);
     lines.push(
-      `Warning: ${name} may have committed writes that the new cluster lacks. Its data ${wasReset ? 'was set aside' : 'remains'} in ${kept}.`,
+      warning(
+        `${name} may have committed writes that the new cluster lacks. Its data ${wasReset ? 'was set aside' : 'remains'} in ${kept}.`,
+      ),
       `  To see its entries: ${suggest('log dump', [kept])}`,
     );
   }

@@ -2,14 +2,11 @@
 
 import type { Step } from '../../operate/advice/steps.ts';
 import type { ClusterOverview, Problem } from '../../operate/health/overview.ts';
-import type { SuggestionRenderer } from '../render-suggestions.ts';
+import type { Adviser } from '../io/advice.ts';
+import { type Output, renderOutput } from '../io/output.ts';
 
 /** A problem that was merged or shortened for display has no steps, and so no alternatives. */
-export function renderAdvice(
-  problem: Problem,
-  { problems, steps = [] }: ClusterOverview,
-  render: SuggestionRenderer,
-): readonly string[] {
+export function renderAdvice(problem: Problem, { problems, steps = [] }: ClusterOverview, render: Adviser): Output {
   const own = steps.filter((step) => step.problem === problems.indexOf(problem));
   return renderSteps(own, render, problem.suggestions);
 }
@@ -17,9 +14,9 @@ export function renderAdvice(
 /** Returns indented lines. `suggestions` are those of `steps`, and perhaps sentences between them. */
 export function renderSteps(
   steps: readonly Step[],
-  render: SuggestionRenderer,
+  render: Adviser,
   suggestions: readonly string[] = steps.flatMap((step) => step.suggestions),
-): readonly string[] {
+): Output {
   const alternatives = steps.filter(
     (step) => step.isFallback && step.suggestions.every((line) => suggestions.includes(line)),
   );
@@ -31,10 +28,10 @@ export function renderSteps(
   return [...lines, heading, ...alternatives.map((step) => renderAlternative(step, render))];
 }
 
-function renderAlternative(step: Step, render: SuggestionRenderer): string {
-  const text = step.suggestions.map((line) => render(`    ${line}`)).join('\n');
+function renderAlternative(step: Step, render: Adviser): Output {
+  const lines = step.suggestions.map((line) => render(`    ${line}`));
   // A command keeps its line to itself, so that it can be pasted.
-  return hasIntro(step) ? `  - ${text.trimStart()}` : text;
+  return hasIntro(step) ? (surface) => `  - ${renderOutput(lines, surface).trimStart()}` : lines;
 }
 
 function hasIntro({ command, suggestions: [first = ''] }: Step): boolean {

@@ -4,15 +4,29 @@ import type { LinkFaults } from '../../lib/link-faults.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { type LocalClusterStatus, renderRemovedNodes } from '../../operate/local/cluster-status.ts';
-import { type Column, renderTable } from '../io/table.ts';
-import { renderSuggestions } from '../render-suggestions.ts';
+import { advice } from '../io/advice.ts';
+import type { Output } from '../io/output.ts';
+import { type Column, table } from '../io/table.ts';
+import { type Span, type Style, span } from '../tui/screen/line.ts';
+
+const STATE_STYLES: readonly (readonly [Style, readonly string[]])[] = [
+  ['key', ['leader']],
+  ['dim', ['removed', 'unknown']],
+  ['caution', ['candidate', 'pre-vote', 'starting', 'old release']],
+  ['fatal', ['down', 'stopped', 'paused', 'silent', 'no answer', 'no quorum', 'other cluster', 'split off']],
+];
+
+/** Colours a role or the state of a process. Any other text stays plain. */
+export function styleState(text: string): Span {
+  return span(text, STATE_STYLES.find(([, states]) => states.includes(text))?.[0]);
+}
 
 /** Renders the nodes as a table. If given, `roles` (by node id) and `rolesTitle` replace the state column. */
 export function renderClusterTable(
   status: LocalClusterStatus,
   roles?: ReadonlyMap<string, string>,
   rolesTitle = 'role',
-): string {
+): Output {
   const columns: readonly Column[] = [
     { title: 'node' },
     { title: roles === undefined ? 'state' : rolesTitle },
@@ -21,15 +35,12 @@ export function renderClusterTable(
   ];
   const rows = status.nodes.map(({ id, name, url, pid, state, removed }) => [
     name,
-    roles?.get(id) ?? (removed ? 'removed' : state),
+    styleState(roles?.get(id) ?? (removed ? 'removed' : state)),
     String(pid ?? '-'),
     url,
   ]);
   const removed = status.nodes.filter((node) => node.removed).map(({ name }) => name);
-  return [
-    renderTable(columns, rows),
-    ...renderRemovedNodes(removed, status.dir).map((line) => renderSuggestions(line)),
-  ].join('\n');
+  return [table(columns, rows), renderRemovedNodes(removed, status.dir).map((line) => advice(line))];
 }
 
 /** Lists the injected network faults, if any, and the command that removes them. */

@@ -19,7 +19,10 @@ interface FileOwner {
 }
 
 /** Says whether the named nodes are running, and which command shows their live status. */
-export async function describeFileCheck(names: readonly string[], { dir, server, tls }: ServerFlags): Promise<string> {
+export async function describeFileCheck(
+  names: readonly string[],
+  { dir, server, tls }: ServerFlags,
+): Promise<readonly string[]> {
   const logs = (await Promise.all(names.map((name) => listLogs(name, dir)))).flat();
   const paths = await Promise.all(logs.map((name) => resolveLogPath(name, dir)));
   const found = paths.filter((path) => existsSync(path));
@@ -37,7 +40,7 @@ export async function describeFileCheck(names: readonly string[], { dir, server,
   return [
     ['With an argument, this command checks only files.', ...owners.map(({ state }) => state)].join(' '),
     `For the live status: ${suggest('status', flags && [{ ...flags, tls: tls?.join(',') }])}`,
-  ].join('\n');
+  ];
 }
 
 /** Finds the node whose data directory is or contains `path`. Undefined for a lone file or another system's data. */

@@ -11,6 +11,7 @@ import type { Credentials } from '../../net/tls/credentials.ts';
 import { requireClusterFiles } from '../../operate/local/cluster-file.ts';
 import { describeShadowed, isShadowed, rejectShadowed } from '../../operate/local/copied-cluster.ts';
 import { type TargetCluster, toTargetCluster } from '../../operate/target-cluster.ts';
+import { printWarning } from '../io/paragraph.ts';
 import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster-flags.ts';
 
 /** A command may load the same files several times. */
@@ -41,10 +42,6 @@ export async function findCluster(flags: RequestFlags, access: Access = 'change'
 
 export function printPlaintextWarning(urls: readonly string[]): void {
   warnOfPlaintext(urls, printWarning);
-}
-
-function printWarning(message: string): void {
-  process.stderr.write(`Warning: ${message}\n`);
 }
 
 async function resolveCluster(flags: ServerFlags): Promise<TargetCluster> {

@@ -9,7 +9,9 @@ import { omitDefaultDir } from '../../operate/local/names.ts';
 import type { ReadyCluster } from '../../operate/local/readiness.ts';
 import { isBuiltInName, isDefinedName } from '../../raft/machine/machine-name.ts';
 import { INDEX_JUMP_NOTICE } from '../backup/snapshot-argument.ts';
-import { renderSuggestions } from '../render-suggestions.ts';
+import { advice } from '../io/advice.ts';
+import type { Output } from '../io/output.ts';
+import { paragraph } from '../io/paragraph.ts';
 import { renderClusterTable } from './cluster-rows.ts';
 
 /** Renders what `raft cluster up` prints once there is a leader. `origin` describes a restored state. */
@@ -17,7 +19,7 @@ export function renderReadyCluster(
   cluster: Cluster,
   status: LocalClusterStatus,
   start: ReadyCluster & { readonly mode: LaunchMode; readonly origin: string | undefined; readonly changed: boolean },
-): string {
+): Output {
   const { leader, notFollowing, mode, origin } = start;
   const runningNodes = status.nodes.filter(({ state }) => state !== 'stopped');
   const isNotFollowing = ({ id }: Pick<ClusterNode, 'id'>) => notFollowing.some((node) => node.id === id);
@@ -25,15 +27,15 @@ export function renderReadyCluster(
     runningNodes.map((node) => [node.id, isNotFollowing(node) ? 'no answer' : getDisplayRole(node, leader)]),
   );
   const table = renderClusterTable(status, roles);
-  if (!start.changed) return `${table}\nNothing to change: the cluster is already running.`;
+  if (!start.changed) return [table, paragraph('Nothing to change: the cluster is already running.')];
   const hasExistingData = cluster.nodes.some(({ established }) => established);
   const members = cluster.nodes.filter((node) => leader.members.some(({ id }) => id === node.id));
   return [
     table,
-    ...(hasExistingData ? [`The nodes started with ${origin ?? `their data in ${cluster.dir}`}.`] : []),
-    ...(origin === undefined ? [] : [INDEX_JUMP_NOTICE]),
-    formatNextSteps({ ...cluster, nodes: members }, mode, hasExistingData),
-  ].join('\n');
+    hasExistingData ? paragraph(`The nodes started with ${origin ?? `their data in ${cluster.dir}`}.`) : undefined,
+    origin === undefined ? undefined : paragraph(INDEX_JUMP_NOTICE),
+    renderNextSteps({ ...cluster, nodes: members }, mode, hasExistingData),
+  ];
 }
 
 function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): string {
@@ -43,7 +45,7 @@ function getDisplayRole({ id }: Pick<ClusterNode, 'id'>, leader: NodeStatus): st
   return votingRights === 'learner' ? 'learner' : 'follower';
 }
 
-function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMode, hasExistingData: boolean): string {
+function renderNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMode, hasExistingData: boolean): Output {
   const isDetached = launchMode === 'detached';
   const commands = [
     // Many terminals open in the home directory.
@@ -55,10 +57,10 @@ function formatNextSteps({ dir, nodes, machine }: Cluster, launchMode: LaunchMod
     ...(isDetached ? [suggest('cluster down')] : []),
   ];
   return [
-    isDetached ? 'The nodes are running in the background. Next:' : 'Next, in another terminal:',
-    ...commands.map((command) => renderSuggestions(`  ${command}`, { dir: omitDefaultDir(dir) })),
-    ...(isDetached ? [] : ['Ctrl-C stops all nodes and keeps their data.', '']),
-  ].join('\n');
+    paragraph(isDetached ? 'The nodes are running in the background. Next:' : 'Next, in another terminal:'),
+    commands.map((command) => advice(`  ${command}`, { dir: omitDefaultDir(dir) })),
+    isDetached ? undefined : [paragraph('Ctrl-C stops all nodes and keeps their data.'), ''],
+  ];
 }
 
 function listFirstRequests(machine: Cluster['machine'], hasExistingData: boolean): readonly string[] {

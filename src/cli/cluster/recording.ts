@@ -88,13 +88,13 @@ export class Recorder {
   }
 
   /** Tells the user which files were written and how to view them. */
-  renderSummary(): string {
+  renderSummary(): readonly string[] {
     const { record, html } = this.#outputPaths;
     const countAndDuration = `${pluralize(this.#overviewCount, 'sample')} in ${formatDuration(this.#lastOverviewAtMs - (this.#firstOverviewAtMs ?? 0))}`;
     return [
       ...(record === undefined ? [] : [`Recorded ${countAndDuration}: ${suggest('top', [{ replay: record }])}`]),
       ...(html === undefined ? [] : [`Wrote ${html}. Open it in a browser.`]),
-    ].join('\n');
+    ];
   }
 
   #renderPage(): string {

@@ -19,9 +19,13 @@ import {
 import { hasDataAtRisk } from '../../operate/health/finding.ts';
 import type { ClusterOverview, NodeOverview, Problem } from '../../operate/health/overview.ts';
 import { describeUpgrade } from '../../operate/health/upgrade.ts';
-import { alignRight, type Column, renderTable } from '../io/table.ts';
-import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
+import { type Adviser, advice } from '../io/advice.ts';
+import { markStrings, type Output } from '../io/output.ts';
+import { paragraph } from '../io/paragraph.ts';
+import { alignRight, type Column, table } from '../io/table.ts';
+import { span } from '../tui/screen/line.ts';
 import { renderAdvice, renderSteps } from './advice-lines.ts';
+import { styleState } from './cluster-rows.ts';
 
 const COLUMNS: readonly Column[] = [
   { title: 'node' },
@@ -31,35 +35,47 @@ const COLUMNS: readonly Column[] = [
   { title: 'address' },
 ];
 
-export function renderClusterStatus(overview: ClusterOverview, render: SuggestionRenderer = renderSuggestions): string {
+const WRITE_STYLES = { accepted: 'healthy', refused: 'fatal', unknown: 'caution' } as const;
+
+export function renderClusterStatus(overview: ClusterOverview, render: Adviser = advice): Output {
   const rows = overview.nodes.map(hideZeroLag).map((node) => {
     const numbers = [node.term, node.lastIndex, node.commitIndex, node.lastApplied, node.lagEntries];
     return [
       getNodeLabel(node),
-      hasSplitOff(node, overview) ? 'split off' : formatNodeRole(node, overview.leader),
+      styleState(hasSplitOff(node, overview) ? 'split off' : formatNodeRole(node, overview.leader)),
       node.part ?? '-',
       ...numbers.map((value) => (value === null ? '-' : String(value))),
       node.advertisedUrl ?? node.url,
     ];
   });
-  const health = [
-    describeWriteAvailability(overview),
-    ...(overview.canWrite ? [describeFaultTolerance(overview)] : []),
-  ].join(' ');
-  const problems = listWorstFirst(overview).flatMap((problem) => [
-    '',
-    problem.message,
-    ...renderAdvice(problem, overview, render),
-  ]);
-  const notes = [...describeUpgrade(overview), ...(overview.system?.notes ?? [])].map((note) => render(note));
   const healings = overview.events
     .filter(({ type }) => type === 'healed')
     .map(({ atMs, node, message }) => `${formatDuration(Math.max(0, overview.atMs - atMs))} ago, ${node} ${message}.`);
-  const otherSteps = renderOtherSteps(overview, render);
-  const store = overview.store ? [`${describeStoreSize(overview.store)}.`] : [];
-  const details = [...renderConfiguration(overview), ...notes, ...store, ...healings, ...problems, ...otherSteps];
-  const title = overview.system === undefined ? [] : [overview.system.title];
-  return [...title, renderTable(COLUMNS, rows), describeDanger(overview) ?? [], health, ...details].flat().join('\n');
+  return [
+    markStrings(overview.system?.title, paragraph),
+    table(COLUMNS, rows),
+    renderVerdict(overview),
+    markStrings(renderConfiguration(overview), paragraph),
+    [...describeUpgrade(overview), ...(overview.system?.notes ?? [])].map((note) => render(note)),
+    overview.store ? paragraph(`${describeStoreSize(overview.store)}.`) : undefined,
+    markStrings(healings, paragraph),
+    listWorstFirst(overview).map((problem) => [
+      '',
+      paragraph(problem.message),
+      renderAdvice(problem, overview, render),
+    ]),
+    renderOtherSteps(overview, render),
+  ];
+}
+
+function renderVerdict(overview: ClusterOverview): Output {
+  const danger = describeDanger(overview);
+  const availability = span(describeWriteAvailability(overview), WRITE_STYLES[overview.writes]);
+  const tolerance = span(describeFaultTolerance(overview), overview.toleratedFailures === 0 ? 'note' : 'plain');
+  return [
+    danger === undefined ? undefined : paragraph(span(danger, 'fatal')),
+    overview.canWrite ? paragraph(availability, ' ', tolerance) : paragraph(availability),
+  ];
 }
 
 /** The steps for any other problem say to save the data first, so the way to do that comes before them. */
@@ -91,16 +107,16 @@ export function rewriteSteps(steps: readonly Step[], rewrite: (text: string) => 
 }
 
 /** Renders the steps about nodes that are not members. A check introduces the steps after it. */
-function renderOtherSteps({ steps = [] }: ClusterOverview, render: SuggestionRenderer): readonly string[] {
+function renderOtherSteps({ steps = [] }: ClusterOverview, render: Adviser): Output {
   const groups: Step[][] = [];
   for (const step of steps.filter(({ problem }) => problem === undefined)) {
     const group = groups.at(-1);
     if (step.action !== 'check' && group?.[0]?.action === 'check') group.push(step);
     else groups.push([step]);
   }
-  return groups.flatMap((group) => {
+  return groups.map((group) => {
     const [heading = '', ...rest] = group.flatMap(({ suggestions }) => suggestions);
-    return ['', render(heading), ...renderSteps(group, render, rest)];
+    return ['', render(heading), renderSteps(group, render, rest)];
   });
 }
 

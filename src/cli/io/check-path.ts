@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { createUsageError } from '../../lib/errors.ts';
 import { hasSecret, maskUrlPasswords } from '../../lib/text/secret-text.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { writeStderr } from './terminal.ts';
+import { printWarning } from './paragraph.ts';
 
 /** A shell does not expand `--dir=~/data`, and `docker --env-file` keeps quotes and variables. */
 const UNEXPANDED_START = /^[~$"'“‘\s]/;
@@ -50,7 +50,7 @@ export function checkPath(path: string): string {
   const warning = describeAddress(path) ?? describeUnexpanded(path);
   if (warning === undefined || reportedPaths.has(path)) return path;
   reportedPaths.add(path);
-  writeStderr(`Warning: ${warning}\n`);
+  printWarning(warning);
   return path;
 }
 

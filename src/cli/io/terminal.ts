@@ -19,8 +19,3 @@ export function escapeLineIfTty(text: string, stream: Stream = process.stdout): 
 export function escapeMultilineIfTty(text: string, stream: Stream = process.stdout): string {
   return stream.isTTY ? escapeMultilineText(text) : text;
 }
-
-/** Writes a message to standard error. On a terminal, its control characters are escaped. */
-export function writeStderr(text: string): void {
-  process.stderr.write(escapeMultilineIfTty(text, process.stderr));
-}

@@ -11,6 +11,8 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { describeSystemError, isNotFoundError, isPermissionError } from '../../lib/fs-errors.ts';
 import { JOB_VARIABLE } from '../../operate/local/names.ts';
 import { getUserEnvironment } from '../environment.ts';
+import type { Output } from '../io/output.ts';
+import { errorMessage } from '../io/paragraph.ts';
 import { IS_UNDER_NOHUP } from '../io/signals.ts';
 import { Job } from './job.ts';
 import { SignalRelay } from './signal-relay.ts';
@@ -35,7 +37,7 @@ export interface LockedCommand {
   readonly extraEnv: NodeJS.ProcessEnv;
   /** If this is aborted before the command starts, its reason becomes the exit status. */
   readonly interrupted: AbortSignal;
-  note(text: string): void;
+  note(output: Output): void;
   onStart(): void;
 }
 
@@ -141,7 +143,9 @@ function buildJobEnvironment({ name, token, slot }: Lock, jobId: string): NodeJS
 function reportSpawnFailure(file: string, error: unknown, note: LockedCommand['note']): number {
   const reason = isPermissionError(error) ? 'it is not executable' : describeSystemError(error);
   note(
-    `Error: Could not run ${JSON.stringify(file)}: ${isNotFoundError(error) ? 'there is no such program' : reason}.`,
+    errorMessage(
+      `Could not run ${JSON.stringify(file)}: ${isNotFoundError(error) ? 'there is no such program' : reason}.`,
+    ),
   );
   return isNotFoundError(error) ? EXIT_CODES.notFound : EXIT_CODES.notExecutable;
 }

@@ -6,6 +6,9 @@ import type { DeposedEntries } from '../../inspect/tools/report/log-standing.ts'
 import type { RaftErrorCode } from '../../lib/errors.ts';
 import { maxBigInt } from '../../lib/math.ts';
 import { pluralize, pluralizeNoun } from '../../lib/text/pluralize.ts';
+import type { Output } from '../io/output.ts';
+import { hanging, paragraph } from '../io/paragraph.ts';
+import { span } from '../tui/screen/line.ts';
 
 const SPLIT_EXPLANATION =
   'Each may have acknowledged writes that another lacks. This can happen after a restore, or a recovery with peers.json. Compare their keys with `raft log diff --keys`.';
@@ -59,34 +62,38 @@ export function renderDiffSummary(
   original: DiffSummary,
   getName: LogNamer = String,
   unknown: readonly UnknownLog[] = [],
-): string {
+): Output {
   const summary = renameLogs(original, getName);
   const { logs, ranges, rangesLeftOut, conflicts, split } = summary;
-  if (logs.length === 1) return [...logs.map(describeLog), ALONE_WARNING].join('\n');
+  const toItems = (lines: readonly string[]) => lines.map((line) => hanging(4, line));
+  if (logs.length === 1) return [toItems(logs.map(describeLog)), paragraph(ALONE_WARNING)];
   const rangeLabels = ranges.map(formatIndexRange);
   const width = Math.max(...rangeLabels.map(({ length }) => length));
+  const subject = unknown.length === 0 ? 'logs' : `${logs.length} fetched logs (of ${logs.length + unknown.length})`;
   return [
-    ...logs.map(describeLog),
-    ...unknown.map(describeUnknownLog),
+    toItems([...logs.map(describeLog), ...unknown.map(describeUnknownLog)]),
     '',
-    describeAgreement(
-      summary,
-      unknown.length === 0 ? 'logs' : `${logs.length} fetched logs (of ${logs.length + unknown.length})`,
+    paragraph(describeAgreement(summary, subject)),
+    ranges.map((range, i) =>
+      hanging(width + 4, `  ${(rangeLabels[i] ?? '').padEnd(width)}  ${describeDiffRange(range)}`),
     ),
-    ...ranges.map((range, position) => `  ${(rangeLabels[position] ?? '').padEnd(width)}  ${describeDiffRange(range)}`),
-    ...(rangesLeftOut === 0 ? [] : [`  and ${rangesLeftOut} more`]),
+    rangesLeftOut === 0 ? undefined : `  and ${rangesLeftOut} more`,
     '',
-    describeCommitted(logs),
-    ...renderStandings(summary),
-    ...(split.length === 0
-      ? []
-      : [`!! The files do not show which of ${split.join(', ')} to recover from. ${SPLIT_EXPLANATION}`]),
-    ...(conflicts === 0
-      ? []
-      : [
-          `!! The logs conflict at ${pluralize(conflicts, 'index', 'indexes')}: they have different entries of the same term, or different committed entries. A node was restored from a copy, or a log is damaged or belongs to another cluster. Either side may be right.`,
-        ]),
-  ].join('\n');
+    paragraph(describeCommitted(logs)),
+    toItems(renderStandings(summary)),
+    split.length === 0
+      ? undefined
+      : renderAlarm(`The files do not show which of ${split.join(', ')} to recover from. ${SPLIT_EXPLANATION}`),
+    conflicts === 0
+      ? undefined
+      : renderAlarm(
+          `The logs conflict at ${pluralize(conflicts, 'index', 'indexes')}: they have different entries of the same term, or different committed entries. A node was restored from a copy, or a log is damaged or belongs to another cluster. Either side may be right.`,
+        ),
+  ];
+}
+
+function renderAlarm(message: string): Output {
+  return hanging('!! '.length, span('!!', 'fatal'), ` ${message}`);
 }
 
 function describeLog({ log, first, last, entries, problems, committedThrough, newerState }: DiffLogSummary): string {

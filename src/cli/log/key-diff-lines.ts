@@ -7,6 +7,8 @@ import type { KeyStateItem } from '../../inspect/model/key-state.ts';
 import { describeKeyDifference, type KeyDifference } from '../../inspect/tools/report/key-diff.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
+import type { Output } from '../io/output.ts';
+import { paragraph } from '../io/paragraph.ts';
 import type { ComparedStates } from './compared-states.ts';
 import { toJsonItem } from './state-lines.ts';
 
@@ -29,11 +31,14 @@ export function toJsonKeyDifference(difference: KeyDifference, masker: SecretMas
 export function renderKeyDiffSummary(
   { names, sources }: ComparedStates,
   counts: Readonly<Record<string, number>>,
-): string {
+): Output {
   const [from, to] = sources.map(({ position: { index, revision } }, side) => {
     return `${names[side]} (${revision === undefined ? `index ${index}` : `revision ${revision}`})`;
   });
   const parts = Object.entries(counts).filter(([, count]) => count > 0);
-  if (parts.length === 0) return `No key differs between ${from} and ${to}.`;
-  return `\nFrom ${from} to ${to}: ${parts.map(([op, count]) => `${pluralize(count, 'key')} ${op}`).join(', ')}.`;
+  if (parts.length === 0) return paragraph(`No key differs between ${from} and ${to}.`);
+  return [
+    '',
+    paragraph(`From ${from} to ${to}: ${parts.map(([op, count]) => `${pluralize(count, 'key')} ${op}`).join(', ')}.`),
+  ];
 }

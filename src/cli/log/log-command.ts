@@ -62,8 +62,7 @@ export abstract class LogCommand extends BaseCommand {
     await super.init();
     // Only a warning, because the clock that wrote the log may have been ahead.
     const future = explainFutureTime(this);
-    if (future !== undefined)
-      this.noteText([future.message, ...future.suggestions.map(this.renderSuggestions)].join('\n'));
+    if (future !== undefined) this.noteText([future.message, future.suggestions.map(this.advise)]);
   }
 
   /** Decides where the log of a command that reads a single one comes from. Pass the result to `openLog`. */

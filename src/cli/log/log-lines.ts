@@ -13,6 +13,11 @@ import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
 import { describeFlippedBit } from '../../logfmt/damaged-frame.ts';
+import type { Output } from '../io/output.ts';
+import { fitToWidth } from '../io/output.ts';
+import { hanging, paragraph } from '../io/paragraph.ts';
+import { span } from '../tui/screen/line.ts';
+import { measureText } from '../tui/screen/text-width.ts';
 
 /** The fixed widths of all columns but the last. Rows are streamed, so a longer value shifts the rest of its line. */
 const COLUMN_WIDTHS = { offset: 10, index: 8, term: 6, time: 19, size: 8, kind: 8 } as const;
@@ -56,7 +61,7 @@ export function formatInspectRow(row: InspectRow, indexName: IndexName = 'index'
   return `${String(row.offset).padStart(COLUMN_WIDTHS.offset)}  ${description}`;
 }
 
-export function renderVerifyReport(report: VerifyReport): string {
+export function renderVerifyReport(report: VerifyReport): Output {
   const { file, bytes, entries, first, last, problems, problemsLeftOut, ok } = report;
   const range =
     first === null || last === null
@@ -68,12 +73,21 @@ export function renderVerifyReport(report: VerifyReport): string {
   const isUnknown = entries === 0 && problems[0]?.problem === 'not-a-log' && !problems[0].flippedBit;
   const failure = isUnknown ? 'NOT RECOGNIZED' : 'DAMAGED';
   const verdict = report.suspectTail ? `${ok ? '' : 'DAMAGED, '}SUSPECT TAIL` : ok ? 'ok' : failure;
-  const lines = [
-    `${file}: ${verdict}, ${entryCount} in ${pluralize(bytes, 'byte')}${range}`,
-    ...problems.map(formatVerifyProblem),
-    ...(problemsLeftOut === 0 ? [] : [`  and ${pluralize(problemsLeftOut, 'more problem')}`]),
+  return [
+    renderFileVerdict(file, verdict, `${entryCount} in ${pluralize(bytes, 'byte')}${range}`),
+    problems.map(renderVerifyProblem),
+    problemsLeftOut === 0 ? undefined : `  and ${pluralize(problemsLeftOut, 'more problem')}`,
   ];
-  return lines.join('\n');
+}
+
+function renderFileVerdict(file: string, verdict: string, facts: string): Output {
+  const style = verdict === 'ok' ? 'healthy' : verdict === 'SUSPECT TAIL' ? 'caution' : 'fatal';
+  const renderStart = (rest: string) => hanging(4, `${file}: `, span(verdict, style), rest);
+  if (facts === '') return renderStart('');
+  const width = measureText(`${file}: ${verdict}, ${facts}`);
+  return fitToWidth((columns) =>
+    width <= columns ? renderStart(`, ${facts}`) : [renderStart(','), paragraph(`    ${facts}`)],
+  );
 }
 
 /** Formats the metadata of a log of etcd, Consul, Nomad or Vault. */
@@ -122,12 +136,9 @@ export function separateCommandBlocks(advice: readonly string[]): readonly strin
 }
 
 /** Renders the report on a backup, or on a database stored next to a log. */
-export function renderStateFileReport({ file, ok, metadata, problems }: StateFileReport): string {
+export function renderStateFileReport({ file, ok, metadata, problems }: StateFileReport): Output {
   const factList = listFacts(metadata).map(formatFact).join(', ');
-  return [
-    `${file}: ${[ok ? 'ok' : 'DAMAGED', factList].filter(Boolean).join(', ')}`,
-    ...problems.map((text) => `  ${text}`),
-  ].join('\n');
+  return [renderFileVerdict(file, ok ? 'ok' : 'DAMAGED', factList), problems.map((text) => paragraph(`  ${text}`))];
 }
 
 export function toStateFileJson({ file, ok, metadata, problems }: StateFileReport, advice?: readonly string[]): object {
@@ -135,16 +146,20 @@ export function toStateFileJson({ file, ok, metadata, problems }: StateFileRepor
   return { file, ok, ...factFields, problems, ...(advice === undefined ? {} : { advice }) };
 }
 
-export function formatSnapshotReport({ file, snapshotOf: snapshotIndex, ok }: SnapshotReport): string {
+export function renderSnapshotReport({ file, snapshotOf: snapshotIndex, ok }: SnapshotReport): Output {
   const content = snapshotIndex === '0' ? 'a snapshot' : `the state after index ${snapshotIndex}`;
-  return `${file}: ${ok ? 'ok' : 'DAMAGED'}, ${content}`;
+  return renderFileVerdict(file, ok ? 'ok' : 'DAMAGED', content);
 }
 
-function formatVerifyProblem({ problem: kind, offset, length, detail, fatal, flippedBit }: VerifyProblem): string {
-  const cause = flippedBit
-    ? `\n         ${describeFlippedBit(flippedBit)}: bit ${flippedBit.bit} at offset ${flippedBit.offset}.`
-    : '';
-  return `  ${fatal ? 'fatal' : 'note '}  ${kind} at offset ${offset}, ${pluralize(length, 'byte')}: ${detail}${cause}`;
+function renderVerifyProblem({ problem: kind, offset, length, detail, fatal, flippedBit }: VerifyProblem): Output {
+  const margin = ' '.repeat('  fatal  '.length);
+  const label = fatal ? span('  fatal', 'fatal') : span('  note ', 'note');
+  return [
+    hanging(margin, label, `  ${kind} at offset ${offset}, ${pluralize(length, 'byte')}: ${detail}`),
+    flippedBit
+      ? paragraph(`${margin}${describeFlippedBit(flippedBit)}: bit ${flippedBit.bit} at offset ${flippedBit.offset}.`)
+      : undefined,
+  ];
 }
 
 function formatCells(getCell: (column: ColumnName) => string, indexName: IndexName): string {

@@ -11,6 +11,8 @@ import { FETCH_SILENCE_MS_MAX, LogMirror, type MirrorOptions } from '../../opera
 import { MirroredMember, SILENT_MEMBER_ERROR } from '../../operate/staging/mirrored-member.ts';
 import { StagedLog } from '../../operate/staging/staged-log.ts';
 import { nodeId } from '../../raft/model/brands.ts';
+import { markStrings, type Output } from '../io/output.ts';
+import { warning } from '../io/paragraph.ts';
 import { describeDownload, ProgressBar } from '../io/progress-bar.ts';
 import type { ChosenLog, LogUse, OpenedLog } from './chosen-log.ts';
 import { connectToLogs, type LogConnection } from './connect-logs.ts';
@@ -23,7 +25,7 @@ import { fetchMemberState } from './node-state.ts';
 const CATCH_UP_MS_MAX = 3_000;
 const CATCH_UP_POLL_MS = 25;
 
-type Note = (text: string | undefined) => void;
+type Note = (output: Output) => void;
 
 /** Chooses the member that `argument` names, or else the node that answers. Errors: `usage`, and of `connectToLogs`. */
 export async function chooseRemoteLog(argument: string | undefined, use: LogUse, note: Note): Promise<ChosenLog> {
@@ -59,7 +61,7 @@ export async function chooseRemoteLog(argument: string | undefined, use: LogUse,
     note(`Reading the log of ${name}${bytes === undefined || bytes < 1_000 ? '' : ` (${formatBytes(bytes)})`}.`);
     mirror.startAt(from);
     mirror.lastWantedIndex = to;
-    note(await withDownloadBar('log', fetchLog));
+    note(markStrings(await withDownloadBar('log', fetchLog), warning));
     // A defined machine's first command selects its initial state, also for the entries before it.
     if (use.flags.machine && use.replay === 'state' && from === 1 && !(await readFirstCommand(await staged.locate()))) {
       mirror.lastWantedIndex = Infinity;
@@ -91,13 +93,12 @@ async function fetchAcknowledged(
     leaderId === null || leaderId === node.id ? node : fetchMemberStatus(connection, leaderId, mirror.signal),
     mirror.update(options),
   ]);
-  if (leader?.role !== 'leader')
-    return `Warning: ${name} has no contact with a leader, so recent writes may be missing.`;
+  if (leader?.role !== 'leader') return `${name} has no contact with a leader, so recent writes may be missing.`;
   // A new leader's commit index may still be behind what its predecessor acknowledged, but its last index is not.
   const lastIndex = Math.min(leader.lastIndex, mirror.lastWantedIndex);
   for (const deadlineMs = performance.now() + CATCH_UP_MS_MAX; mirror.commitIndex < lastIndex; ) {
     if (performance.now() > deadlineMs)
-      return `Warning: ${name} has committed up to index ${mirror.commitIndex} of ${leader.lastIndex}, so recent writes may be missing.`;
+      return `${name} has committed up to index ${mirror.commitIndex} of ${leader.lastIndex}, so recent writes may be missing.`;
     await sleep(CATCH_UP_POLL_MS);
     await mirror.update(options);
   }

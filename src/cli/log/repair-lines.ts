@@ -3,43 +3,40 @@ import type { ActionReport, PlanReport } from '../../inspect/tools/repair/report
 import { assertNever } from '../../lib/assert.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
+import { type Adviser, advice } from '../io/advice.ts';
+import type { Output } from '../io/output.ts';
+import { hanging, paragraph } from '../io/paragraph.ts';
+import { type Span, span } from '../tui/screen/line.ts';
 
-const VERDICT_TEXTS: Readonly<Record<PlanReport['verdict'], string>> = {
-  whole: 'nothing to repair: the log has no fatal damage.',
-  repairable: 'the log can be repaired:',
-  refused: 'no safe repair was found.',
+const VERDICTS: Readonly<Record<PlanReport['verdict'], Span>> = {
+  whole: span('nothing to repair: the log has no fatal damage.', 'healthy'),
+  repairable: span('the log can be repaired:', 'caution'),
+  refused: span('no safe repair was found.', 'fatal'),
 };
 
 /** `isInDataDirectory` is false for a standalone log file. */
-export function renderRepairPlan(
-  report: PlanReport,
-  isInDataDirectory: boolean,
-  render: SuggestionRenderer = renderSuggestions,
-): string {
+export function renderRepairPlan(report: PlanReport, isInDataDirectory: boolean, render: Adviser = advice): Output {
   const { log, refusal, suggestions, actions, abstainThrough: abstainThroughIndex } = report;
   return [
-    `${log}: ${VERDICT_TEXTS[report.verdict]}${refusal === null ? '' : ` ${refusal}`}`,
+    hanging(4, `${log}: `, VERDICTS[report.verdict], refusal === null ? '' : ` ${refusal}`),
     ...suggestions.map((suggestion) => render(`  ${suggestion}`)),
-    ...actions.map(formatAction),
-    ...(abstainThroughIndex === null
-      ? []
-      : renderAbstention(abstainThroughIndex, isInDataDirectory).map((line) => render(line))),
-  ].join('\n');
+    actions.map((action) => hanging('  fill  '.length, formatAction(action))),
+    abstainThroughIndex === null ? undefined : renderAbstention(abstainThroughIndex, isInDataDirectory, render),
+  ];
 }
 
 /**
  * Explains that the repaired node will not campaign until it has regained the entries up to `throughIndex`, which it
  * may have acknowledged. A standalone log file cannot store that index, so it gets a warning instead.
  */
-function renderAbstention(throughIndex: string, isInDataDirectory: boolean): readonly string[] {
+function renderAbstention(throughIndex: string, isInDataDirectory: boolean, render: Adviser): Output {
   if (isInDataDirectory)
-    return [
+    return paragraph(
       `  until the node regains the entries up to ${throughIndex}, it will not campaign, and will vote as if it still had them`,
-    ];
+    );
   return [
-    '  do not copy the repaired file into a data directory: its node could vote without the lost entries.',
-    `  To repair a node: ${suggest('log repair', ['DATA-DIRECTORY'])}`,
+    paragraph('  do not copy the repaired file into a data directory: its node could vote without the lost entries.'),
+    render(`  To repair a node: ${suggest('log repair', ['DATA-DIRECTORY'])}`),
   ];
 }
 

@@ -7,7 +7,9 @@ import { groupDigits } from '../../lib/text/format.ts';
 import { pluralizeNoun } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
-import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
+import { type Adviser, advice } from '../io/advice.ts';
+import { markStrings, type Output } from '../io/output.ts';
+import { paragraph } from '../io/paragraph.ts';
 
 /** A key with several doubts is counted under the first. */
 const DOUBT_TEXTS = {
@@ -51,11 +53,7 @@ export function* listReportLines(report: SalvageReport, names: SalvageNames): Ge
   for (const key of report.listExposedKeys()) yield { type: 'exposed-key', ...key };
 }
 
-export function renderSalvage(
-  report: SalvageReport,
-  names: SalvageNames,
-  render: SuggestionRenderer = renderSuggestions,
-): string {
+export function renderSalvage(report: SalvageReport, names: SalvageNames, render: Adviser = advice): Output {
   const { revision, certainCount, exposedCount, doubtfulKeys, members } = report;
   const counts = countDoubts(doubtfulKeys);
   const doubts = DOUBT_NAMES.filter((name) => counts[name] > 0).map(
@@ -78,13 +76,15 @@ export function renderSalvage(
     ? `The backup includes the keys that may have been deleted${exception}.`
     : 'The keys that may have been deleted are left out.';
   return [
-    sentences.filter(Boolean).join(' '),
+    paragraph(sentences.filter(Boolean).join(' ')),
     ...(doubtfulKeys.length <= NAMED_KEYS_MAX ? doubtfulKeys.map(formatDoubtfulKey) : []),
-    ...listWarnings(report, render),
-    ...(mayBeDeleted.length === 0 ? [] : [deletedNote]),
-    `Wrote ${names.output}. Use it as BACKUP in the steps that \`raft log verify\` prints for a data directory, or restore it into a new directory:`,
+    markStrings(listWarnings(report, render), paragraph),
+    ...(mayBeDeleted.length === 0 ? [] : [paragraph(deletedNote)]),
+    paragraph(
+      `Wrote ${names.output}. Use it as BACKUP in the steps that \`raft log verify\` prints for a data directory, or restore it into a new directory:`,
+    ),
     ...formatSalvagedRestore(names.output, members).map((line) => render(line)),
-  ].join('\n');
+  ];
 }
 
 function isComplete({ doubtfulKeys, lostRanges, authentication, ...report }: SalvageReport): boolean {
@@ -112,7 +112,7 @@ function countDoubts(keys: readonly DoubtfulKey[]): Record<DoubtName, number> {
   return counts;
 }
 
-function listWarnings(report: SalvageReport, render: SuggestionRenderer = (line) => line): readonly string[] {
+function listWarnings(report: SalvageReport, render: Adviser = (line) => line): readonly Output[] {
   const { revision, lostRanges, authentication, authenticationRevision, usersWithoutPassword } = report;
   const { replacedLeaseCount, correctedCount, contradictedLogs, damagedBackups, uncheckedCount } = report;
   const [first, last] = [lostRanges[0]?.first, lostRanges.at(-1)?.last].map((each) => groupDigits(each ?? 0));

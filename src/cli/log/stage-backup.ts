@@ -16,11 +16,12 @@ import {
   findSelectionWindow,
   findStateWindow,
 } from '../../operate/staging/backup-window.ts';
+import type { Output } from '../io/output.ts';
 import { formatMibPerSecond, withPollingProgressBar } from '../io/progress-bar.ts';
 import type { LogUse, OpenedLog } from './chosen-log.ts';
 
 /** Errors: `usage`; `compacted` or `damaged` if the backup lacks a state that is needed; those of `StagedLog`. */
-export async function stageBackup(dir: string, use: LogUse, note: (text: string) => void): Promise<OpenedLog> {
+export async function stageBackup(dir: string, use: LogUse, note: (output: Output) => void): Promise<OpenedLog> {
   const { replay, flags } = use;
   if (flags.follow)
     throw createUsageError('--follow does not work with a backup.', [
@@ -51,7 +52,7 @@ export async function stageBackup(dir: string, use: LogUse, note: (text: string)
   if (location === undefined || (replay === 'state' && missingEnd)) throw missingEnd;
   const lost = describeLostEntries(contents, stager.gaps);
   const problems = [...errors.map(({ message }) => message), ...lost, ...describeMissingFiles(backup)];
-  if (problems.length > 0) note([...problems, `To check the backup: ${suggest('backup verify', [dir])}`].join('\n'));
+  if (problems.length > 0) note([...problems, `To check the backup: ${suggest('backup verify', [dir])}`]);
   const hasGaps = lost.length > 0 || contents.ranges[0]?.to.index !== contents.lastIndex;
   if (replay === 'on-demand' && hasGaps)
     note('The viewer shows one range at a time. To choose another, add --from, --to, --since or --until.');

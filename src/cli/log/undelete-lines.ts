@@ -21,7 +21,9 @@ import { findBoundClaim } from '../../inspect/etcd/undelete/volumes.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
-import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
+import { type Adviser, advice, commandLine } from '../io/advice.ts';
+import { fitToWidth, markStrings, type Output } from '../io/output.ts';
+import { hanging, paragraph } from '../io/paragraph.ts';
 import { formatEntryTime } from './log-lines.ts';
 
 /** More successes than this do not fit on a screen. */
@@ -139,15 +141,18 @@ function formatKindCounts(deletions: readonly Deletion[]): readonly string[] {
 }
 
 /** Puts the items in place of `%`, and breaks lines only between them. */
-function renderList(template: string, items: readonly string[]): readonly string[] {
+function renderList(template: string, items: readonly string[]): Output {
   const [before = '', after = ''] = template.split('%');
-  const lines = [before.trimEnd()];
-  for (const [i, item] of items.entries()) {
-    const text = `${item}${i === items.length - 1 ? after : ','}`;
-    if (i === 0 || `${lines.at(-1)} ${text}`.length <= COLUMNS) lines[lines.length - 1] += ` ${text}`;
-    else lines.push(`    ${text}`);
-  }
-  return lines;
+  return fitToWidth((columns) => {
+    const lines = [before.trimEnd()];
+    for (const [i, item] of items.entries()) {
+      const text = `${item}${i === items.length - 1 ? after : ','}`;
+      if (i === 0 || `${lines.at(-1)} ${text}`.length <= Math.min(COLUMNS, columns))
+        lines[lines.length - 1] += ` ${text}`;
+      else lines.push(`    ${text}`);
+    }
+    return lines.map((line) => hanging(4, escapeControlCharacters(line)));
+  });
 }
 
 const LOSSES: readonly Remark[] = ['unknown-value', 'related-lost', 'cluster-wide-lost'];
@@ -192,16 +197,16 @@ function listItems({ format }: UndeletePlan, code: Remark, deletions: readonly D
 export function renderRemarks(
   plan: UndeletePlan,
   alternatives: ReadonlyMap<Remark, string>,
-  render: SuggestionRenderer,
+  render: Adviser,
   codes = Object.keys(REMARKS) as readonly Remark[],
-): readonly string[] {
-  const lines = codes.flatMap((code) => {
+): readonly Output[] {
+  return codes.flatMap((code) => {
     const deletions = plan.remarks.get(code) ?? [];
     const items = listItems(plan, code, deletions);
-    const [heading = '', ...advice] = REMARKS[code].split('\n');
-    if (code === 'encrypted' || code === 'still-encrypted') advice.push(describeEncryptionKeys(deletions));
-    if (code === 'volume-in-use') advice.push(`Claims: ${deletions.map(findBoundClaim).join(', ')}.`);
-    if (code === 'claim-replaced') advice.push(...plan.claimReplacements.map((each) => `  ${each}`));
+    const [heading = '', ...sentences] = REMARKS[code].split('\n');
+    if (code === 'encrypted' || code === 'still-encrypted') sentences.push(describeEncryptionKeys(deletions));
+    if (code === 'volume-in-use') sentences.push(`Claims: ${deletions.map(findBoundClaim).join(', ')}.`);
+    const replacements = code === 'claim-replaced' ? plan.claimReplacements : [];
     const command = alternatives.get(code);
     const isSubstitute = code === 'deleted-repeatedly' && deletions.length === plan.written.length;
     let intro = isSubstitute ? 'For the earlier deletion, use this instead:' : ALTERNATIVES[code]?.intro;
@@ -211,10 +216,16 @@ export function renderRemarks(
       plan.alternatives.get(code)?.names.length === NAMES_MAX
     )
       intro = `To select the first ${NAMES_MAX}:`;
-    if (command !== undefined) advice.push(intro ?? '', `  ${render(command)}`);
-    return items.length === 0 ? [] : [...renderList(heading, items), ...advice.map((line) => `  ${line}`)];
+    if (items.length === 0) return [];
+    return [
+      renderList(heading, items),
+      sentences.map((line) => paragraph(`  ${escapeControlCharacters(line)}`)),
+      replacements.map((each) => commandLine(`    ${escapeControlCharacters(each)}`)),
+      command === undefined
+        ? undefined
+        : [paragraph(`  ${intro ?? ''}`), render(`    ${escapeControlCharacters(command)}`)],
+    ];
   });
-  return lines.map(escapeControlCharacters);
 }
 
 /** Sorts what is not written. What controllers recreate is neither lost nor missed. */
@@ -252,14 +263,14 @@ export function renderPlan(
   history: DeletionHistory,
   ranges: readonly Row[],
   alternatives: ReadonlyMap<Remark, string>,
-  render: SuggestionRenderer = renderSuggestions,
-): string {
+  render: Adviser = advice,
+): Output {
   const { format, written, files, commands } = plan;
   const losses = [...renderRemarks(plan, alternatives, render, LOSSES), ...ranges.map(({ line }) => line)];
-  if (ranges.length > 0) losses.push(`  ${RANGE_NOTE}`);
-  if (losses.length > 0) losses.push(...MORE_SOURCES.split('\n').map((line) => `  ${line}`));
-  const lines = [formatTotals(plan, ranges.length > 0), ...losses];
-  if (written.length > ROWS_MAX) lines.push(...renderList('Written: %.', formatKindCounts(written)));
+  if (ranges.length > 0) losses.push(paragraph(`  ${RANGE_NOTE}`));
+  if (losses.length > 0) losses.push(...MORE_SOURCES.split('\n').map((line) => paragraph(`  ${line}`)));
+  const lines = [paragraph(escapeControlCharacters(formatTotals(plan, ranges.length > 0))), ...losses];
+  if (written.length > ROWS_MAX) lines.push(renderList('Written: %.', formatKindCounts(written)));
   else if (written.length > 0)
     lines.push(
       '',
@@ -273,8 +284,9 @@ export function renderPlan(
     written.some(({ object }) => resources.split(' ').includes(object?.resource ?? '')) ? text : [],
   );
   const general = format === 'kubectl' ? [...applicable, GENERAL_REMARKS.webhooks] : GENERAL_REMARKS.etcdctl;
-  const restore = [...general, '', 'To restore them, run:', ...commands.map((command) => `  ${render(command)}`)];
-  return [...lines, ...remarks, ...(files.length > 0 ? restore : [])].map(escapeControlCharacters).join('\n');
+  const commandLines = commands.map((command) => render(`  ${escapeControlCharacters(command)}`));
+  const restore = [markStrings(general, paragraph), '', 'To restore them, run:', commandLines];
+  return [lines, remarks, files.length > 0 ? restore : undefined];
 }
 
 export function toJsonRemarks({ remarks }: UndeletePlan, alternatives: ReadonlyMap<Remark, string>) {

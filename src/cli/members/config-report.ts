@@ -6,7 +6,10 @@ import {
 } from '../../client/admin/cluster-view.ts';
 import { compareNodes } from '../../client/protocol/compare-nodes.ts';
 import type { ConfigurationStatus, MemberStatus, NodeStatus } from '../../client/protocol/schema.ts';
-import { alignRight, type Column, renderTable } from '../io/table.ts';
+import { markStrings, type Output } from '../io/output.ts';
+import { paragraph } from '../io/paragraph.ts';
+import { alignRight, type Column, table } from '../io/table.ts';
+import { span } from '../tui/screen/line.ts';
 
 /** A member in `raft config get --json`. Without a leader, `heard`, `matchIndex` and `lag` are null. */
 interface MemberRow {
@@ -70,21 +73,21 @@ export const PHASE_DESCRIPTIONS: Readonly<Record<ConfigurationStatus['phase'], s
   new: 'The new configuration is in effect, but not committed yet.',
 };
 
-export function renderConfigReport(report: ConfigReport, view: ClusterView): string {
+export function renderConfigReport(report: ConfigReport, view: ClusterView): Output {
   const { index, phase, waitsFor, leader, saidBy: reporterId } = report;
   const rows = report.members.map(({ id, name, url, part, heard, matchIndex, lag }) => [
     name ?? id,
     part,
-    heard === null ? '-' : heard ? 'yes' : 'no',
+    heard === null ? '-' : heard ? 'yes' : span('no', 'fatal'),
     // A match index of 0 means only that this leader has not reached the member.
     ...(matchIndex ? [String(matchIndex), String(lag)] : ['-', '-']),
     url ?? '-',
   ]);
-  const lines = [renderTable(COLUMNS, rows), `Configuration ${index}, ${phase}. ${PHASE_DESCRIPTIONS[phase]}`];
+  const lines = [`Configuration ${index}, ${phase}. ${PHASE_DESCRIPTIONS[phase]}`];
   if (waitsFor.length > 0) lines.push(`Waiting for ${waitsFor.map((id) => getNodeNameOrId(view, id)).join(', ')}.`);
   if (leader === null)
     lines.push(
       `${describeMissingLeader(view)}. ${getNodeNameOrId(view, reporterId)} reported this configuration; there may be a newer one.`,
     );
-  return lines.join('\n');
+  return [table(COLUMNS, rows), markStrings(lines, paragraph)];
 }

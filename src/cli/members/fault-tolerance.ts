@@ -10,6 +10,8 @@ import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { changesVoters, selectChanges } from '../../raft/model/membership-changes.ts';
+import type { Output } from '../io/output.ts';
+import { warning } from '../io/paragraph.ts';
 import { listChanges } from './change-report.ts';
 
 type Voters = readonly { readonly id: string; readonly url?: string | null | undefined }[];
@@ -21,10 +23,10 @@ interface Change {
 }
 
 /** Says how many nodes can fail, followed by `undo` if that number fell. Undefined if the voters are the same. */
-export function describeVoterChange({ view, members }: Change, undo: string): string | undefined {
+export function describeVoterChange({ view, members }: Change, undo: string): Output {
   if (!listChanges(view, members).some(changesVoters)) return undefined;
   const tolerance = describeFaultTolerance(view, members.voters);
-  return countSpare(view, members.voters) < countSpare(view) ? `Warning: ${tolerance}\n${undo}` : tolerance;
+  return countSpare(view, members.voters) < countSpare(view) ? [warning(tolerance), undo.split('\n')] : tolerance;
 }
 
 export function compareFaultTolerance({ view, members }: Change): string {

@@ -34,6 +34,8 @@ import { BaseCommand } from '../base-command.ts';
 import { findCluster } from '../cluster/find-cluster.ts';
 import { integerFlag, secondsFlag, serverFlags } from '../flags/flags.ts';
 import { LiveArea } from '../io/live-area.ts';
+import { markStrings, type Output } from '../io/output.ts';
+import { paragraph, printWarning } from '../io/paragraph.ts';
 import { formatNames, listChanges, renderChanges, toChangesJson } from './change-report.ts';
 import { PHASE_DESCRIPTIONS } from './config-report.ts';
 import { compareFaultTolerance, describeFaultTolerance, describeVoterChange, suggestUndo } from './fault-tolerance.ts';
@@ -130,11 +132,11 @@ export abstract class MembershipCommand extends BaseCommand {
       const json = { index, ...toMembersJson(members, view), needed, alive, phases, changes };
       const tolerance = compareFaultTolerance({ view: checkedView, members });
       return this.printResult(json, () =>
-        [renderDryRun({ ...change, view }, needed, alive), tolerance, ...lines].join('\n'),
+        markStrings([renderDryRun({ ...change, view }, needed, alive), tolerance, lines], paragraph),
       );
     }
     const json = { index, changed: isChanged, ...toMembersJson(members, view), changes };
-    this.printResult(json, () => [describeResult({ ...change, view }), ...lines].join('\n'));
+    this.printResult(json, () => markStrings([describeResult({ ...change, view }), lines], paragraph));
     this.note(describeVoterChange(change, suggestUndo(change, targetCluster.localCluster?.nodes)));
   }
 
@@ -144,7 +146,7 @@ export abstract class MembershipCommand extends BaseCommand {
     return async (view, leader) => {
       const members = await plan(view, leader);
       for (const warning of listLoopbackWarnings(view, members)) {
-        if (!printed.has(warning)) this.noteText(warning);
+        if (!printed.has(warning)) printWarning(warning);
         printed.add(warning);
       }
       return members;
@@ -175,7 +177,7 @@ async function waitForSuccessor(
   await pollUntil(hasTakenOver, Math.min(timeoutMs, SUCCESSOR_WAIT_MS), POLL_MS).catch(() => {});
 }
 
-function renderDryRun({ members, view }: MembershipChangeResult, quorumSize: number, aliveCount: number): string {
+function renderDryRun({ members, view }: MembershipChangeResult, quorumSize: number, aliveCount: number): Output {
   const faultTolerance =
     aliveCount < quorumSize
       ? 'That is not a majority.'
@@ -184,7 +186,7 @@ function renderDryRun({ members, view }: MembershipChangeResult, quorumSize: num
     'The leader would accept the change. Nothing was changed.',
     `New configuration: ${formatMembers(members, view)}.`,
     `A majority is ${quorumSize} of ${pluralize(members.voters.length, 'voter')}. Alive now: ${aliveCount}. ${faultTolerance}`,
-  ].join('\n');
+  ];
 }
 
 function describeResult({ index, isChanged, members, view }: MembershipChangeResult): string {

@@ -7,6 +7,8 @@ import { createUsageError } from '../../lib/errors.ts';
 import { isLoopbackUrl } from '../../lib/node-url.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { type MemberChange, selectChanges } from '../../raft/model/membership-changes.ts';
+import type { Output } from '../io/output.ts';
+import { warning } from '../io/paragraph.ts';
 import { formatNames, listChanges } from './change-report.ts';
 import { listHealthyVoters } from './fault-tolerance.ts';
 
@@ -25,7 +27,7 @@ export function rejectLoopbackMove(view: ClusterView, members: Membership, bareI
 
 export function listLoopbackWarnings(view: ClusterView, members: Membership): readonly string[] {
   return listLoopbackChanges(view, members).map(
-    ({ id, url }) => `Warning: Members on other hosts cannot reach ${getNodeNameOrId(view, id)} at ${url}.`,
+    ({ id, url }) => `Members on other hosts cannot reach ${getNodeNameOrId(view, id)} at ${url}.`,
   );
 }
 
@@ -42,7 +44,7 @@ function usesNetwork({ voters, learners }: Membership): boolean {
 }
 
 /** Warns if the only member that was named would replace most healthy voters. The user may have meant to add it. */
-export function describeLoneVoter(view: ClusterView, members: Membership, operand: string): string | undefined {
+export function describeLoneVoter(view: ClusterView, members: Membership, operand: string): Output {
   if (members.voters.length + members.learners.length > 1) return undefined;
   const changes = listChanges(view, members);
   const removed = selectChanges(changes, 'removed');
@@ -51,7 +53,9 @@ export function describeLoneVoter(view: ClusterView, members: Membership, operan
   const removedCount = healthy.filter(({ id }) => removed.some((change) => change.id === id)).length;
   if (2 * removedCount <= healthy.length) return undefined;
   return [
-    `Warning: This removes ${formatNames(removed, view)}, and leaves ${formatNames(members.voters, view)} as the only member.`,
+    warning(
+      `This removes ${formatNames(removed, view)}, and leaves ${formatNames(members.voters, view)} as the only member.`,
+    ),
     `To add a member instead: ${suggest('config add', [isNewVoter ? operand : 'NODE'])}`,
-  ].join('\n');
+  ];
 }

@@ -15,7 +15,10 @@ import {
 import { findPemMistake } from '../../net/tls/pem-mistake.ts';
 import { describeScope, parseCertificateSubject, type Role, type Scope } from '../../net/tls/roles.ts';
 import { DEFAULT_CLUSTER_DIR, TLS_DIR } from '../../operate/local/names.ts';
-import { renderTable } from '../io/table.ts';
+import { markStrings, type Output } from '../io/output.ts';
+import { paragraph } from '../io/paragraph.ts';
+import { table } from '../io/table.ts';
+import { span } from '../tui/screen/line.ts';
 
 export const DEFAULT_TLS_DIR = 'tls';
 
@@ -79,19 +82,25 @@ function toCertificateRow(file: string, certificate: X509Certificate): Certifica
   };
 }
 
-export function renderCertificateTable(rows: readonly CertificateRow[]): string {
+export function renderCertificateTable(rows: readonly CertificateRow[]): Output {
   const nowMs = Date.now();
-  const table = renderTable(
-    [{ title: 'file' }, { title: 'name' }, { title: 'role' }, { title: 'valid until' }, { title: 'hosts' }],
+  const certificates = table(
+    [
+      { title: 'file' },
+      { title: 'name' },
+      { title: 'role' },
+      { title: 'valid until' },
+      { title: 'hosts', wraps: true },
+    ],
     rows.map(({ file, name, role, validUntil, hosts }) => [
       file,
       role === 'peer' ? `node ${name}` : name,
       role ?? '(none)',
-      `${validUntil.slice(0, 10)}${Date.parse(validUntil) < nowMs ? ' (expired)' : ''}`,
+      Date.parse(validUntil) < nowMs ? span(`${validUntil.slice(0, 10)} (expired)`, 'fatal') : validUntil.slice(0, 10),
       hosts.join(' '),
     ]),
   );
   // A scope can be too long for a column.
   const scopes = rows.flatMap(({ name, scope }) => (scope ? `${name} is limited to ${describeScope(scope)}.` : []));
-  return [table, ...scopes].join('\n');
+  return [certificates, markStrings(scopes, paragraph)];
 }

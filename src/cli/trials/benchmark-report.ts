@@ -8,6 +8,8 @@ import {
   formatHttpStatus,
   type SingleConnectionLimit,
 } from '../../testing/bench/benchmark.ts';
+import { fitToWidth, type Output } from '../io/output.ts';
+import { hanging, paragraph } from '../io/paragraph.ts';
 import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
 
 const BAR_WIDTH = 40;
@@ -16,22 +18,25 @@ export function renderBenchmarkResult(
   { connections, valueBytes }: BenchmarkOptions,
   result: BenchmarkResult,
   singleConnectionLimit: SingleConnectionLimit | null,
-): string {
+): Output {
   const { writes, reads, errors, seconds, latency } = result;
   const formatRate = (count: number, unit: string): string => `${Math.round(count / seconds)} ${unit}/s`;
   const rates = [writes > 0 ? formatRate(writes, 'writes') : '', reads > 0 ? formatRate(reads, 'reads') : ''];
   const errorLines = Object.entries(errors).map(
     ([status, count]) => `not counted: ${pluralize(count, 'request')} that failed with ${formatHttpStatus(status)}`,
   );
-  return [
+  const figures = [
     `${rates.filter(Boolean).join(' and ') || 'No responses'}, ${pluralize(connections, 'connection')}, values of ${pluralize(valueBytes, 'byte')}`,
     ...errorLines,
     `latency: p50 ${formatMs(latency.p50Ms)}, p90 ${formatMs(latency.p90Ms)}, p99 ${formatMs(latency.p99Ms)}, slowest ${formatMs(latency.maxMs)}`,
     `longest gap without a successful request: ${formatMs(result.longestGapMs)}`,
+  ];
+  return [
+    figures.map((line) => hanging(2, line)),
     '',
-    ...renderHistogram(result),
-    ...(singleConnectionLimit === null ? [] : ['', describeSingleConnectionLimit(singleConnectionLimit)]),
-  ].join('\n');
+    result.histogram.length === 0 ? undefined : fitToWidth((columns) => renderHistogram(result, columns)),
+    singleConnectionLimit === null ? undefined : ['', paragraph(describeSingleConnectionLimit(singleConnectionLimit))],
+  ];
 }
 
 /** Returns a message if the benchmark ended during an outage. `remoteLeaderUrl` is a leader that it may not use. */
@@ -46,11 +51,12 @@ export function describeLeaderLoss(
     : `${symptom}: the new leader is on another host. To measure it, add --server ${remoteLeaderUrl}`;
 }
 
-function renderHistogram({ histogram }: BenchmarkResult): readonly string[] {
+function renderHistogram({ histogram }: BenchmarkResult, columns: number): readonly string[] {
   const maxCount = Math.max(...histogram.map(({ count }) => count));
   return histogram.map(({ upToMs, count }) => {
-    const bar = '█'.repeat(Math.ceil((BAR_WIDTH * count) / maxCount));
-    return `${`<= ${upToMs}`.padStart(9)} ms ${String(count).padStart(9)}  ${bar}`;
+    const label = `${`<= ${upToMs}`.padStart(9)} ms ${String(count).padStart(9)}  `;
+    const barWidth = Math.max(0, Math.min(BAR_WIDTH, columns - label.length));
+    return label + '█'.repeat(Math.ceil((barWidth * count) / maxCount));
   });
 }
 

@@ -15,7 +15,10 @@ import { readStopCause } from '../../operate/local/stop-record.ts';
 import { type ChaosReport, FINAL_CHECK_CLIENT, RUN_START } from '../../testing/chaos/chaos.ts';
 import type { ChaosActions } from '../../testing/chaos/faults.ts';
 import type { Operation } from '../../testing/check/history.ts';
-import { renderSuggestions, type SuggestionRenderer } from '../render-suggestions.ts';
+import { type Adviser, advice } from '../io/advice.ts';
+import { type Block, markStrings, type Output, paint, renderOutput } from '../io/output.ts';
+import { paragraph } from '../io/paragraph.ts';
+import type { Style } from '../tui/screen/line.ts';
 import { renderCommandCounts } from './simulation-report.ts';
 
 const SHOWN_OPERATIONS_MAX = 20;
@@ -24,17 +27,17 @@ const SHOWN_LOST_WRITES_MAX = 5;
 /** A fault lasts up to 3 s. This leaves time for the restart and the election that follow it. */
 const LONG_WRITE_GAP_MS = 10_000;
 
+const LABEL_STYLES: Readonly<Record<string, Style>> = { 'PASSED:': 'healthy', 'FAILED:': 'fatal' };
+
 const MACHINE_CHECK_LINES = [
   'Checked by replaying the log: each acknowledged command was applied once, at its index, in call order, and returned',
   "the response that its client received. Every node's state matches the replay, and no node reported a mismatch.",
 ];
 
-export function renderChaosSummary(report: ChaosReport, render: SuggestionRenderer = renderSuggestions): string {
+export function renderChaosSummary(report: ChaosReport, render: Adviser = advice): Output {
   const { faults, answered, writes, linearizable, longestGap, locks, violation, keptKeys, commands } = report;
   const { acknowledged, unanswered, lost } = writes;
-  return [
-    '',
-    ...(violation === null ? [] : renderOperations(violation.operations)),
+  const facts = [
     `${pluralize(faults, 'fault')}, ${answered.toLocaleString('en')} requests answered.`,
     `Acknowledged writes: ${acknowledged.toLocaleString('en')}, ${describeLostWrites(lost)}. ` +
       `Unanswered: ${unanswered.toLocaleString('en')}.`,
@@ -52,16 +55,28 @@ export function renderChaosSummary(report: ChaosReport, render: SuggestionRender
           'Queries were not tested. The changes made by this test remain in the cluster.',
         ]),
     describeLongestGap(longestGap),
-    // `keptKeys` is the prefix of the test's keys, if they were left in the store.
-    ...(keptKeys === null ? [] : [render(`The test keys were kept: ${suggest('kv list', [keptKeys])}`)]),
+  ];
+  // A liveness failure explains the gap better than a guess about the host.
+  const hasLongGap = longestGap.ms >= LONG_WRITE_GAP_MS && violation?.kind !== 'liveness';
+  return [
     '',
-    // A liveness failure explains the gap better than a guess about the host.
-    ...(longestGap.ms < LONG_WRITE_GAP_MS || violation?.kind === 'liveness'
-      ? []
-      : [render(formatLongGapWarning(longestGap.ms))]),
+    violation === null ? undefined : renderOperations(violation.operations),
+    markStrings(facts, paragraph),
+    // `keptKeys` is the prefix of the test's keys, if they were left in the store.
+    keptKeys === null ? undefined : render(`The test keys were kept: ${suggest('kv list', [keptKeys])}`),
+    '',
+    hasLongGap ? styleLabel(render(formatLongGapWarning(longestGap.ms))) : undefined,
     // A liveness failure may end in a command. A safety failure quotes data.
-    violation?.kind === 'liveness' ? render(describeVerdict(report)) : describeVerdict(report),
-  ].join('\n');
+    styleLabel((violation?.kind === 'liveness' ? render : paragraph)(describeVerdict(report))),
+  ];
+}
+
+/** Colours the capitals with which a verdict begins. */
+function styleLabel(verdict: Output): Block {
+  return (surface) =>
+    renderOutput(verdict, surface).replace(/^[A-Z]+:/, (label) =>
+      paint(surface, label, LABEL_STYLES[label] ?? 'caution'),
+    );
 }
 
 function describeLongestGap({ ms, after }: ChaosReport['longestGap']): string {

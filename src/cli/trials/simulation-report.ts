@@ -4,8 +4,11 @@ import { sum } from '../../lib/math.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { addReason } from '../../lib/text/suggestion.ts';
 import type { CommandCounts } from '../../testing/check/command-sampler.ts';
+import { advice } from '../io/advice.ts';
+import { markStrings, type Output } from '../io/output.ts';
+import { paragraph } from '../io/paragraph.ts';
 import type { BarProgress, DescribeRate } from '../io/progress-bar.ts';
-import { renderSuggestions } from '../render-suggestions.ts';
+import { span } from '../tui/screen/line.ts';
 import type { LoadedMachineModule } from './load-machine.ts';
 import { formatSimulateCommand, type Scenario, type SeedReport, type SeedsRequest } from './run-seeds.ts';
 
@@ -21,34 +24,35 @@ const USUAL_CAUSES: Readonly<Record<string, readonly string[]>> = {
 /** The exit codes of `raft simulate` and `raft chaos` for a safety violation, and for a cluster that did not recover. */
 export const VIOLATION_EXIT_CODE = { safety: 4, liveness: 5 } as const;
 
-export function renderSeedFailure({ seed, violation, faults, transcript }: SeedReport, scenario: Scenario): string {
+export function renderSeedFailure({ seed, violation, faults, transcript }: SeedReport, scenario: Scenario): Output {
   return [
     ...transcript,
     '',
-    `Seed ${seed} failed the ${violation?.property} check: ${violation?.detail}`,
-    ...(scenario.machineFile === undefined ? [] : (USUAL_CAUSES[violation?.property ?? ''] ?? [])),
-    renderSuggestions(
+    paragraph(span(`Seed ${seed} failed the ${violation?.property} check:`, 'fatal'), ` ${violation?.detail}`),
+    scenario.machineFile === undefined ? undefined : markStrings(USUAL_CAUSES[violation?.property ?? ''], paragraph),
+    advice(
       addReason(
         `  ${formatSimulateCommand(seed, { ...scenario, faults })}`,
         `reproduces it, with ${pluralize(faults.length, 'fault')}`,
       ),
     ),
-    '  To watch it, add --record FILE, then run raft top --replay FILE.',
+    paragraph('  To watch it, add --record FILE, then run raft top --replay FILE.'),
     '',
-  ].join('\n');
+  ];
 }
 
 /**
  * Formats the totals of a run. `answered` counts requests; the others count seeds. `undecided`: the linearizability
  * check was inconclusive. `stuck`: no node could be elected. `skipped`: `raft recover` could not be tested.
  */
-export function formatSimulationSummary(
+export function renderSimulationSummary(
   totals: Readonly<Record<'seeds' | 'failed' | 'undecided' | 'stuck' | 'skipped' | 'answered', number>>,
   { nodes, durationMs }: Scenario,
-): string {
+): Output {
   const { seeds, failed, undecided, stuck, skipped, answered } = totals;
   const scenarioText = `${pluralize(seeds, 'seed')}, up to ${pluralize(nodes, 'node')}, ${durationMs / 1_000} s of faults each`;
-  const verdict = failed === 0 ? 'no violations' : `${pluralize(failed, 'seed')} failed`;
+  const verdict =
+    failed === 0 ? span('no violations', 'healthy') : span(`${pluralize(failed, 'seed')} failed`, 'fatal');
   const undecidedNote =
     undecided === 0
       ? ''
@@ -61,7 +65,8 @@ export function formatSimulationSummary(
     skipped === 0
       ? ''
       : ` For ${pluralize(skipped, 'seed')}, raft recover was not tried: it needs temporary files. Set TMPDIR to a directory that you can write to.`;
-  return `${scenarioText}: ${answered.toLocaleString('en')} requests answered, ${verdict}.${undecidedNote}${stuckNote}${skippedNote}`;
+  const intro = `${scenarioText}: ${answered.toLocaleString('en')} requests answered, `;
+  return paragraph(intro, verdict, `.${undecidedNote}${stuckNote}${skippedNote}`);
 }
 
 /** Describes what a run without violations has verified about a user's state machine. */

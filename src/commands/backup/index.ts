@@ -8,6 +8,7 @@ import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { parseLongDurationMs } from '../../cli/flags/duration.ts';
 import { serverFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag, loadOptionalMachine } from '../../cli/flags/machine-flag.ts';
+import { hanging } from '../../cli/io/paragraph.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { runBackup } from '../../operate/backup/runner.ts';
@@ -72,11 +73,10 @@ docs/guides/backup.md explains retention, exit codes, and how to copy a backup w
       outageMsMax: flags['max-outage'],
       machine: await loadOptionalMachine(flags.machine),
       stopSignal: stopController.signal,
-      report: (event) =>
-        this.printResult(
-          { atMs: Date.now(), ...event },
-          () => `${formatLocalTime(Date.now())}  ${describeBackupEvent(event)}`,
-        ),
+      report: (event) => {
+        const time = `${formatLocalTime(Date.now())}  `;
+        this.printResult({ atMs: Date.now(), ...event }, () => hanging(time.length, time, describeBackupEvent(event)));
+      },
     });
   }
 }

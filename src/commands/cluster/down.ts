@@ -22,7 +22,7 @@ export class ClusterDown extends BaseCommand {
     await stopNodes(cluster.nodes, { command: 'raft cluster down' });
     const status = await readLocalClusterStatus(cluster, cluster.nodes);
     this.printResult(status, () =>
-      this.renderSuggestions(`All nodes have stopped. To start them again: ${suggest('cluster up')}`),
+      this.advise(`All nodes have stopped. To start them again: ${suggest('cluster up')}`),
     );
   }
 }

@@ -1,5 +1,6 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
+import { paragraph } from '../../cli/io/paragraph.ts';
 import { NO_LINK_FAULTS } from '../../lib/link-faults.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { requireClusterFiles } from '../../operate/local/cluster-file.ts';
@@ -30,7 +31,9 @@ export class ClusterHeal extends BaseCommand {
     if (hadFaults) await recordNetworkChange(cluster, { atMs, isolated: [] });
     // Wait for the nodes to reconnect. Until then, `raft status` would report their links as broken.
     const isConnected = await pollUntil(async () => (await areAllLinksUp(cluster)) || undefined, RECONNECT_TIMEOUT_MS);
-    this.printResult({ dir: cluster.dir, network: NO_LINK_FAULTS }, () => 'Removed all injected network faults.');
+    this.printResult({ dir: cluster.dir, network: NO_LINK_FAULTS }, () =>
+      paragraph('Removed all injected network faults.'),
+    );
     if (!isConnected) this.note(`Some nodes have not reconnected yet. To see which: ${suggest('status')}`);
   }
 }

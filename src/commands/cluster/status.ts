@@ -21,7 +21,7 @@ one has stopped, use raft status.`;
     const cluster = await requireClusterFiles(flags.dir);
     const status = await readLocalClusterStatus(cluster, cluster.nodes);
     const linkFaults = await readLinkFaults(cluster);
-    const faultLines = renderNetworkFaults(cluster, linkFaults).map((line) => this.renderSuggestions(line));
-    this.printResult({ ...status, network: linkFaults }, () => [renderClusterTable(status), ...faultLines].join('\n'));
+    const faultLines = renderNetworkFaults(cluster, linkFaults).map((line) => this.advise(line));
+    this.printResult({ ...status, network: linkFaults }, () => [renderClusterTable(status), faultLines]);
   }
 }

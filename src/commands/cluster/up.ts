@@ -101,7 +101,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
       };
       const absent = [...nodes.filter(({ state }) => state !== 'running'), ...ready.notFollowing];
       const layout = { count: flags.nodes, basePort: flags['base-port'] };
-      this.note(describeIgnoredFlags(cluster, layout, ready.leader.members, absent));
+      this.note(describeIgnoredFlags(cluster, layout, ready.leader.members, absent)?.split('\n'));
       this.printResult({ leader: ready.leader.id, ...status, changed }, () =>
         renderReadyCluster(cluster, status, { ...ready, mode, origin, changed }),
       );
@@ -123,7 +123,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
       onReady: printReady,
       onWait: this.note,
       onFailure: ({ message, suggestions }) =>
-        this.noteText([message, ...suggestions.map((line) => this.renderSuggestions(`  ${line}`))].join('\n')),
+        this.noteText([message, suggestions.map((line) => this.advise(`  ${line}`))]),
     }).catch((error: unknown) => (signal.aborted ? this.exit(exitCode) : Promise.reject(error)));
     if (!flags.detach) await this.#superviseNodes(cluster, children);
   }
@@ -145,6 +145,6 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
         suggestions: [suggest('cluster logs', [], 'shows their last output')],
       });
     }
-    this.print(this.renderSuggestions(`All nodes have stopped. To start them again: ${suggest('cluster up')}`));
+    this.print(this.advise(`All nodes have stopped. To start them again: ${suggest('cluster up')}`));
   }
 }

@@ -60,9 +60,10 @@ under ${RESERVED_PREFIX} are kept, unless the prefix begins with ${RESERVED_PREF
     // A folder's key can lack its slash, but `user1` is no folder of `user10`.
     const prefix = didExist && !key.endsWith('/') ? `${key}/` : key;
     if (await isPrefixOfOtherKeys(client, prefix))
-      this.note(
-        `This key is a prefix of other keys. They remain.\n  ${suggest('kv delete', [{ prefix, 'dry-run': true }])}`,
-      );
+      this.note([
+        'This key is a prefix of other keys. They remain.',
+        `  ${suggest('kv delete', [{ prefix, 'dry-run': true }])}`,
+      ]);
   }
 
   async #deletePrefix(client: RaftClient, prefix: string, isDryRun: boolean): Promise<void> {

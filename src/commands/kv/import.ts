@@ -3,6 +3,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { requestFlags } from '../../cli/flags/flags.ts';
+import { printWarning } from '../../cli/io/paragraph.ts';
 import { BulkWrite } from '../../cli/kv/bulk-write.ts';
 import { fetchCapacity, fitIntoStore } from '../../cli/kv/import-capacity.ts';
 import { FORMATS } from '../../cli/kv/import-items.ts';
@@ -48,15 +49,14 @@ lease. Up to ${TRANSACTION_ITEMS_MAX} keys are written atomically, if their tran
     const options = { format: flags.format, isForced: flags.force, ifAbsent };
     const { puts, skipped, duplicates, formats, warnings } = planImport(await readJsonDocuments(args.file), options);
     for (const format of formats) this.noteText(`Format: ${format} (${FORMATS[format].encoding}).`);
-    for (const warning of warnings) this.noteText(`Warning: ${warning}`);
+    for (const warning of warnings) printWarning(warning);
     const write = new BulkWrite('Imported', { ifAbsent });
     const send = () =>
       withClient(flags, async (client, credentials, servers) => {
         if (puts.size === 0) return;
         requireKeysInScope(credentials?.identity.caller, puts.keys());
         const capacity = await fetchCapacity(client, servers, credentials);
-        if (capacity === undefined)
-          this.noteText("Warning: Cannot read the store's capacity, so the import may fill it.");
+        if (capacity === undefined) printWarning("Cannot read the store's capacity, so the import may fill it.");
         const ordered = capacity ? await fitIntoStore(client, puts, { ...capacity, ifAbsent }) : puts.values();
         await write.send(client, ordered, puts.size);
       });

@@ -4,6 +4,7 @@ import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { HELP_SUGGESTION } from '../../cli/failure.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { leaseTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
+import { paragraph } from '../../cli/io/paragraph.ts';
 import { isInputPiped, readFileOrStdin } from '../../cli/io/standard-input.ts';
 import { applyTransaction } from '../../cli/kv/kv.ts';
 import { parseTransactionInput, throwIfStdinHasTransaction, transactionFlags } from '../../cli/kv/transaction-flags.ts';
@@ -64,7 +65,7 @@ Condition and change flags can be repeated. If a key contains "=", pass the tran
     );
     this.printResult({ index }, () =>
       changes.length === 0
-        ? `All conditions hold at index ${index}. Nothing was changed.`
+        ? paragraph(`All conditions hold at index ${index}. Nothing was changed.`)
         : `The transaction was applied at index ${index}`,
     );
   }

@@ -5,6 +5,7 @@ import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { requireRedirectedOutput } from '../../cli/io/binary-streams.ts';
 import { checkDestination } from '../../cli/io/check-path.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
+import { printWarning } from '../../cli/io/paragraph.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { defineLogArgument, findLog, findNativeLog } from '../../cli/log/find-log.ts';
 import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
@@ -108,7 +109,7 @@ pass a data directory or --committed.`;
     const format = /\.(csv|parquet)$/.exec(path.toLowerCase())?.[1];
     if (format === undefined) return;
     const again = [suggest('log export', [{ format }]), ...maskArguments(this.argv).map(quoteShellArg)].join(' ');
-    this.noteText(`Warning: ${path} contains NDJSON, the default format. To get ${format}:`);
+    printWarning(`${path} contains NDJSON, the default format. To get ${format}:`);
     this.note(`  mv -i ${quoteArguments([path, `${path}.ndjson`]).join(' ')} && ${again}`);
   }
 
@@ -116,8 +117,8 @@ pass a data directory or --committed.`;
     if (problems > 0)
       this.note(`Skipped ${pluralize(problems, 'damaged range')}. To list them: ${suggest('log verify', [path])}`);
     if (formulas > 0)
-      this.note(
-        `Warning: a spreadsheet would run ${pluralize(formulas, 'cell as a formula', 'cells as formulas')}. To prevent that, add --escape-formulas.`,
+      printWarning(
+        `a spreadsheet would run ${pluralize(formulas, 'cell as a formula', 'cells as formulas')}. To prevent that, add --escape-formulas.`,
       );
     if (nonCommands > 0)
       this.note(

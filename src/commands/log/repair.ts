@@ -4,6 +4,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
+import { hanging, paragraph } from '../../cli/io/paragraph.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { checkEachLog, chooseLogs } from '../../cli/log/choose-log.ts';
 import { findNativeLog, isStreamOrArchive } from '../../cli/log/find-log.ts';
@@ -105,14 +106,16 @@ pass --apply while a node is using the log.`;
     this.continueWithoutOutput();
     const plan = await repairLog(request, {
       onPlan: (plan) => this.#printPlan(plan, dir, 'this will be lost:'),
-      onFile: (file) => this.writeResult({ type: 'done', ...file }, () => formatRepairedFile(file)),
+      onFile: (file) => this.writeResult({ type: 'done', ...file }, () => hanging(4, formatRepairedFile(file))),
     });
     if (plan.verdict !== 'repairable') return plan;
     this.print(
       // `abstainThrough` is set if the node may have lost acknowledged entries, and so must not start an election.
       plan.abstainThrough === undefined
         ? 'The log is repaired.'
-        : `The log is repaired. The node can catch up only when another node is the leader. If none is elected, run: ${suggest('recover plan')}`,
+        : paragraph(
+            `The log is repaired. The node can catch up only when another node is the leader. If none is elected, run: ${suggest('recover plan')}`,
+          ),
     );
     const dataDir = getDataDirectory(plan.survey.location);
     if (dataDir !== undefined && !this.jsonEnabled()) this.note(await suggestStart(dataDir));
@@ -124,7 +127,7 @@ pass --apply while a node is using the log.`;
     // `survey` is the result of scanning the damaged log.
     const directory = getDataDirectory(plan.survey.location);
     const report = toPlanReport(plan);
-    this.printResult(report, () => renderRepairPlan(report, directory !== undefined, this.renderSuggestions));
+    this.printResult(report, () => renderRepairPlan(report, directory !== undefined, this.advise));
     const loss: RepairLoss = { entryCount: 0, damagedRangeCount: 0, firstIndex: undefined, lastIndex: undefined };
     const members = this.jsonEnabled() ? undefined : await loadMemberNames(plan.survey.location, dir);
     for await (const row of readLostRows(plan, members)) {

@@ -2,6 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
+import { paragraph } from '../../cli/io/paragraph.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import type { ChosenLog } from '../../cli/log/chosen-log.ts';
@@ -136,9 +137,11 @@ defineMachine.`;
       ...commitFields,
     };
     this.printResult({ ...headingJson, ...(objects.length === 0 ? {} : { objects: selectedObjects }) }, () =>
-      check
-        ? formatUndecodableHeading(check)
-        : formatStateHeading(state, allItems.length, prefix, selectedItems.length),
+      paragraph(
+        check
+          ? formatUndecodableHeading(check)
+          : formatStateHeading(state, allItems.length, prefix, selectedItems.length),
+      ),
     );
     for (const stored of selectedItems) {
       const item = keyring?.decryptItem(stored) ?? stored;
@@ -195,9 +198,10 @@ defineMachine.`;
       return readMachineState(location, { ...options, machine });
     });
     const intro = index === 0n ? 'before the first entry' : `after index ${index} (term ${term})`;
-    this.printResult({ type: 'state', index, term, machine: machine.name, ...commitFields, ...content }, () =>
-      [`The state of ${describeMachine(machine.name)} ${intro}:`, ...renderMachineState(content)].join('\n'),
-    );
+    this.printResult({ type: 'state', index, term, machine: machine.name, ...commitFields, ...content }, () => [
+      paragraph(`The state of ${describeMachine(machine.name)} ${intro}:`),
+      renderMachineState(content),
+    ]);
   }
 
   async #replay<State extends { readonly index: bigint; readonly note?: string | undefined }>(

@@ -94,7 +94,7 @@ backup, counts rows by type or key prefix.`;
     if (isUnfiltered) await this.warnIfDamaged(location);
     this.printResult({ ...stats, space: space ?? null }, () => {
       const statsText = renderLogStats(stats, process.stdout.columns);
-      return space === undefined ? statsText : `${statsText}\n\n${renderSpaceReport(space)}`;
+      return space === undefined ? statsText : [statsText, '', renderSpaceReport(space)];
     });
     noteUntimedEntries(selection, this.note);
   }

@@ -1,12 +1,13 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
+import { hanging, paragraph } from '../../cli/io/paragraph.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { checkEachLog, chooseLogs } from '../../cli/log/choose-log.ts';
 import { defineLogArgument, openPackedFile, type ResolvedLog } from '../../cli/log/find-log.ts';
 import {
   formatLogSummary,
-  formatSnapshotReport,
+  renderSnapshotReport,
   renderStateFileReport,
   renderVerifyReport,
   separateCommandBlocks,
@@ -15,6 +16,7 @@ import {
 } from '../../cli/log/log-lines.ts';
 import { refusedServerFlags, requireLocalFiles } from '../../cli/log/server-flags.ts';
 import { chooseLogFinder, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
+import { span } from '../../cli/tui/screen/line.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import type { StateFileCheck } from '../../inspect/log/log-source.ts';
 import { checkStateFile } from '../../inspect/open/state-file.ts';
@@ -79,7 +81,7 @@ directory, a final object says whether the server would start, in fields such as
         if (done === true) return value;
         bar.clear();
         this.printResult(value, () =>
-          'snapshotOf' in value ? formatSnapshotReport(value) : renderVerifyReport(value),
+          'snapshotOf' in value ? renderSnapshotReport(value) : renderVerifyReport(value),
         );
       }
     });
@@ -87,10 +89,10 @@ directory, a final object says whether the server would start, in fields such as
     for (const report of databaseReports)
       this.printResult(toStateFileJson(report), () => renderStateFileReport(report));
     if (logSummary !== undefined)
-      this.printResult(toLogSummaryJson(logSummary, outcome), () => formatLogSummary(logSummary));
-    if (failure !== undefined) this.print(failure);
-    if (verdict !== undefined) this.print(verdict);
-    if (notChecked !== undefined) this.print(`Not checked: ${notChecked.join(', ')}.`);
+      this.printResult(toLogSummaryJson(logSummary, outcome), () => hanging(4, formatLogSummary(logSummary)));
+    if (failure !== undefined) this.print(paragraph(failure));
+    if (verdict !== undefined) this.print(paragraph(span(verdict, ok ? 'plain' : 'fatal')));
+    if (notChecked !== undefined) this.print(paragraph(`Not checked: ${notChecked.join(', ')}.`));
     this.#printAdvice(advice);
     return ok;
   }
@@ -101,7 +103,7 @@ directory, a final object says whether the server would start, in fields such as
   }
 
   #printAdvice(advice: readonly string[]): void {
-    for (const line of separateCommandBlocks(advice)) this.print(this.renderSuggestions(line));
+    for (const line of separateCommandBlocks(advice)) this.print(this.advise(line));
   }
 }
 

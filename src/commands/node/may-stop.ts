@@ -3,6 +3,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { leaseTtlFlag, longDurationFlag, serverFlags } from '../../cli/flags/flags.ts';
+import { paragraph } from '../../cli/io/paragraph.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import { releaseStopReservations, requestStopPermit } from '../../operate/stop-permit.ts';
@@ -65,7 +66,7 @@ store.`;
         ? ''
         : ` The node is reserved for ${formatDuration(flags.reserve)}, or until it has restarted.`;
     this.printResult(permit, () =>
-      escapeLineIfTty(`${permit.name} may stop: the other voters have a quorum.${reservationNote}`),
+      paragraph(escapeLineIfTty(`${permit.name} may stop: the other voters have a quorum.${reservationNote}`)),
     );
   }
 }

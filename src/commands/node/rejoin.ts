@@ -6,6 +6,7 @@ import { findCluster, loadCredentials } from '../../cli/cluster/find-cluster.ts'
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { directoryFlag, serverFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag, loadMachine } from '../../cli/flags/machine-flag.ts';
+import { paragraph, warning } from '../../cli/io/paragraph.ts';
 import { rejectFormerLeaderName } from '../../cli/members/arguments.ts';
 import { MembershipCommand } from '../../cli/members/membership-command.ts';
 import { requireLoadableMachine } from '../../cli/node/machine-checks.ts';
@@ -178,7 +179,7 @@ runs in the foreground.`;
     this.#noteOldData(oldDataDir, missingWrites);
     if (flags.machine === undefined && !isBuiltInName(startupSettings.machine)) {
       const message = 'Now start the node as before. It will rejoin and copy the data from the other nodes.';
-      return this.printResult({ oldDataDir, missingWrites }, () => message);
+      return this.printResult({ oldDataDir, missingWrites }, () => paragraph(message));
     }
     const machineFlags = flags.machine === undefined ? [] : ['--machine', flags.machine];
     // From here on `raft node run` handles signals. This command must not exit before the node has stopped.
@@ -190,8 +191,8 @@ runs in the foreground.`;
   #noteOldData(oldDataDir: string, missingWrites: MissingWrites): void {
     this.note(`The old data is in ${oldDataDir}.`);
     if (missingWrites.verdict === 'unknown') this.note("It could not be compared with the leader's log.");
-    const warning = describeMissingWrites(missingWrites);
-    if (warning.length > 0) this.note(`Warning: ${warning.join('\n')}`);
+    const [message, ...commands] = describeMissingWrites(missingWrites);
+    if (message !== undefined) this.note([warning(message), commands]);
   }
 }
 

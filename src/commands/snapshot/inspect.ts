@@ -1,7 +1,10 @@
 import { loadSnapshotArgument, pointInTimeFlags, snapshotArgument } from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand } from '../../cli/base-command.ts';
 import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
-import { alignRight, type Column, renderTable } from '../../cli/io/table.ts';
+import type { Output } from '../../cli/io/output.ts';
+import { hanging } from '../../cli/io/paragraph.ts';
+import { alignRight, type Column, table } from '../../cli/io/table.ts';
+import { span } from '../../cli/tui/screen/line.ts';
 import { computeSnapshotStats, type SnapshotStats } from '../../inspect/tools/report/snapshot-stats.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
@@ -29,14 +32,14 @@ export class SnapshotInspect extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(SnapshotInspect);
     const stats = computeSnapshotStats(await loadSnapshotArgument(args.file, flags, this.note, this));
-    this.printResult({ file: args.file, ...stats }, () => formatSnapshotStats(args.file, stats));
+    this.printResult({ file: args.file, ...stats }, () => renderSnapshotStats(args.file, stats));
   }
 }
 
-function formatSnapshotStats(
+function renderSnapshotStats(
   file: string,
   { clusterId, index, term, time, members, bytes, machine, keys: keyCount, prefixes }: SnapshotStats,
-): string {
+): Output {
   const owner = machine === null ? 'another state machine' : describeMachine(machine);
   // `keyCount` is null if the snapshot is not from the key-value state machine.
   const stateDescription = keyCount === null ? `the state of ${owner}` : pluralize(keyCount, 'key');
@@ -46,10 +49,10 @@ function formatSnapshotStats(
     formatBytes(prefixBytes, 'binary'),
   ]);
   return [
-    `${file}: ok, ${stateDescription} in ${formatBytes(bytes, 'binary')}`,
-    `Taken at index ${index} (term ${term}) of cluster ${clusterId}`,
+    hanging(2, `${file}: `, span('ok', 'healthy'), `, ${stateDescription} in ${formatBytes(bytes, 'binary')}`),
+    hanging(2, `Taken at index ${index} (term ${term}) of cluster ${clusterId}`),
     ...(time === null ? [] : [`Latest timestamp: ${time}`]),
-    `Members: ${members.map(({ id, url }) => (url === null ? id : `${id}=${url}`)).join(', ')}`,
-    ...(prefixRows.length === 0 ? [] : ['', renderTable(PREFIX_COLUMNS, prefixRows)]),
-  ].join('\n');
+    hanging(2, `Members: ${members.map(({ id, url }) => (url === null ? id : `${id}=${url}`)).join(', ')}`),
+    ...(prefixRows.length === 0 ? [] : ['', table(PREFIX_COLUMNS, prefixRows)]),
+  ];
 }

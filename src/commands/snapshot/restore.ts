@@ -13,6 +13,8 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { destinationDirectoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag, getMachineFlagValue } from '../../cli/flags/machine-flag.ts';
+import type { Output } from '../../cli/io/output.ts';
+import { paragraph, warning } from '../../cli/io/paragraph.ts';
 import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/suggest-start.ts';
 import { parsePeers } from '../../client/addresses.ts';
 import type { RaftClient } from '../../client/client-types.ts';
@@ -134,12 +136,14 @@ the backup is from another cluster, a warning shows how many keys will be delete
     this.printResult(
       { index: snapshot.info.index, changes, leased: leasedKeys, writtenAt: writeResult?.index ?? null },
       () => {
-        if (!hasMatchingKeys) return `There are no keys with this prefix, either now or after ${position}.`;
+        if (!hasMatchingKeys) return paragraph(`There are no keys with this prefix, either now or after ${position}.`);
         if (changes.length === 0)
-          return `No key with this prefix needs to change to match the state after ${position}.`;
-        return writeResult === undefined
-          ? `Without --dry-run, this restores ${restoreDescription}.`
-          : `Restored ${restoreDescription}, at index ${writeResult.index}.`;
+          return paragraph(`No key with this prefix needs to change to match the state after ${position}.`);
+        return paragraph(
+          writeResult === undefined
+            ? `Without --dry-run, this restores ${restoreDescription}.`
+            : `Restored ${restoreDescription}, at index ${writeResult.index}.`,
+        );
       },
     );
   }
@@ -168,16 +172,12 @@ the backup is from another cluster, a warning shows how many keys will be delete
       ...(machineArgument === undefined ? [] : ['Or in your program: startNode({ machine, dataDir, listen })']),
     ];
     this.printResult({ clusterId, index: snapshot.info.index, nodes }, () =>
-      this.renderSuggestions(
-        [
-          `Restored ${pluralize(nodes.length, 'node')} to the state after ${formatSnapshotPosition(snapshot)}.${certificateCommands.length === 0 ? '' : ' Create certificates:'}`,
-          ...certificateCommands.map((command) => `  ${command}`),
-          ...(arePods
-            ? [`Move the old backup aside before you start the pods: see ${POD_GUIDES.restore}`]
-            : startLines),
-          INDEX_JUMP_NOTICE,
-        ].join('\n'),
-      ),
+      [
+        `Restored ${pluralize(nodes.length, 'node')} to the state after ${formatSnapshotPosition(snapshot)}.${certificateCommands.length === 0 ? '' : ' Create certificates:'}`,
+        ...certificateCommands.map((command) => `  ${command}`),
+        ...(arePods ? [`Move the old backup aside before you start the pods: see ${POD_GUIDES.restore}`] : startLines),
+        INDEX_JUMP_NOTICE,
+      ].map(this.advise),
     );
   }
 }
@@ -191,15 +191,12 @@ function createNoTargetError(file: string): Error {
 }
 
 /** Warns of an empty prefix (an unset shell variable) or a backup of another cluster: either can delete most keys. */
-function formatMassDeleteWarning(
-  { changes, isOtherCluster }: KeyComparison,
-  hasEmptyPrefix: boolean,
-): string | undefined {
+function formatMassDeleteWarning({ changes, isOtherCluster }: KeyComparison, hasEmptyPrefix: boolean): Output {
   const reasons = [
     ...(hasEmptyPrefix ? ['The empty prefix selects all keys.'] : []),
     ...(isOtherCluster ? ['This backup is from another cluster.'] : []),
   ];
   if (reasons.length === 0) return undefined;
   const deleteCount = changes.filter(({ restored }) => restored === null).length;
-  return `Warning: ${reasons.join(' ')} The restore will delete ${pluralize(deleteCount, 'key')}.`;
+  return warning(`${reasons.join(' ')} The restore will delete ${pluralize(deleteCount, 'key')}.`);
 }

@@ -7,6 +7,7 @@ import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { requireRedirectedOutput } from '../../cli/io/binary-streams.ts';
 import { checkBackupDestination } from '../../cli/io/check-path.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
+import { paragraph } from '../../cli/io/paragraph.ts';
 import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
 import { verifySnapshotFile } from '../../inspect/log/snapshot-file.ts';
 import { requirePresent } from '../../lib/assert.ts';
@@ -51,9 +52,8 @@ encoded. The file is verified before the command reports success.`;
     });
     const { size: bytes } = await stat(args.file);
     const { clusterId, index, term } = requirePresent(info, 'what was checked');
-    this.printResult(
-      { file: args.file, clusterId, index, term, bytes },
-      () => `Saved a snapshot at index ${index} to ${args.file} (${formatBytes(bytes, 'binary')}).`,
+    this.printResult({ file: args.file, clusterId, index, term, bytes }, () =>
+      paragraph(`Saved a snapshot at index ${index} to ${args.file} (${formatBytes(bytes, 'binary')}).`),
     );
   }
 

@@ -23,13 +23,11 @@ not copy the directory to the nodes.`;
     await CertificateAuthority.create(directory, this.noteText);
     const ca = directory === DEFAULT_TLS_DIR ? undefined : directory;
     this.printResult({ directory }, () =>
-      this.renderSuggestions(
-        [
-          `The certificate authority is in ${directory}. Keep ca.key secret. Next:`,
-          `  ${suggest('tls issue', [{ node: 1, ca }], 'for each node')}`,
-          `  ${suggest('tls issue', ['NAME', { role: 'admin', ca }], 'for each person or program')}`,
-        ].join('\n'),
-      ),
+      [
+        `The certificate authority is in ${directory}. Keep ca.key secret. Next:`,
+        `  ${suggest('tls issue', [{ node: 1, ca }], 'for each node')}`,
+        `  ${suggest('tls issue', ['NAME', { role: 'admin', ca }], 'for each person or program')}`,
+      ].map(this.advise),
     );
   }
 }

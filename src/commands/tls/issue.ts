@@ -3,6 +3,7 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { countFlag, directoryFlag } from '../../cli/flags/flags.ts';
 import { parseHosts } from '../../cli/flags/parse-values.ts';
+import { printWarning } from '../../cli/io/paragraph.ts';
 import { readLeafCertificates, renderCertificateTable, resolveCaDirectory } from '../../cli/node/certificates.ts';
 import { requireNodeId } from '../../client/addresses.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
@@ -88,7 +89,7 @@ client commands also read its path from RAFT_TLS. The log records the client's n
     const { node: nodeId, days = DEFAULT_VALIDITY_DAYS, host: hosts } = flags;
     const identity = addScope(resolveIdentity(args.name, nodeId, flags.role), flags.prefix, flags['read-prefix']);
     const directory = resolveCaDirectory(flags.ca);
-    for (const warning of listScopeWarnings(identity)) this.note(`Warning: ${warning}`);
+    for (const warning of listScopeWarnings(identity)) printWarning(warning);
     if (flags.token) {
       const token = CertificateAuthority.openForTokens(directory).issueToken(identity, days);
       return this.printResult({ ...identity, token }, () => token);
@@ -113,8 +114,8 @@ client commands also read its path from RAFT_TLS. The log records the client's n
     const rows = readLeafCertificates([file]);
     const droppedHosts = oldHosts.filter((host) => !rows[0]?.hosts.includes(host));
     if (droppedHosts.length > 0)
-      this.note(
-        `Warning: The new certificate no longer includes ${droppedHosts.join(', ')}. --host replaces the entire list.`,
+      printWarning(
+        `The new certificate no longer includes ${droppedHosts.join(', ')}. --host replaces the entire list.`,
       );
     this.printResult(rows[0], () => renderCertificateTable(rows));
   }

@@ -1,6 +1,7 @@
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { requestFlags } from '../../cli/flags/flags.ts';
+import { paragraph } from '../../cli/io/paragraph.ts';
 
 export class UpgradeFinish extends BaseCommand {
   static override summary = 'Enable new features. Upgrade all nodes, backups and log tools first.';
@@ -25,7 +26,7 @@ also migrates your own state machine to its newest version; if that fails, the s
       ? 'The upgrade is finished. Older versions can no longer run in this cluster.'
       : 'Nothing to finish: all features of this version are enabled.';
     const versionText = machineVersion === undefined ? '' : ` The state machine is at version ${machineVersion}.`;
-    this.printResult(result, () => text + versionText);
+    this.printResult(result, () => paragraph(text + versionText));
     if (isRaised)
       this.note(
         'If you did not upgrade backups and log tools first, do so now: an older backup can stop, and older log tools can show a wrong state.',

@@ -101,7 +101,7 @@ export function parseSuggestion(line: string): Suggestion | undefined {
   const start = starts.find((index) => beginsWithCommand(line.slice(index)));
   const text = line.slice(start);
   const mark = [...text.matchAll(SHELL_WORD)].find((word) => text.endsWith(REASON_MARK, word.index + 2));
-  const words = text.slice(0, mark?.index).match(SHELL_WORD) ?? [];
+  const words = splitShellWords(text.slice(0, mark?.index));
   const parts = groupCalls(words);
   const hasCommand = start !== undefined || parts.some((part) => typeof part !== 'string');
   if (mark === undefined && (!hasCommand || words.some((word) => PROSE_WORD.test(word)))) return undefined;
@@ -118,6 +118,11 @@ export function joinPrintedLines(lines: readonly string[]): readonly string[] {
     else joined.push(isDeeper && joined.at(-1)?.endsWith(':') ? `${joined.pop()} ${line}` : line);
   }
   return joined;
+}
+
+/** The words keep their quotes. */
+export function splitShellWords(commandLine: string): readonly string[] {
+  return commandLine.match(SHELL_WORD) ?? [];
 }
 
 export function looksLikeFlag(value: Value): boolean {

@@ -1,7 +1,9 @@
 // Carries warnings and notes about a cluster's files to the running command. Commands read them in many places, and
 // often several times, so the reader reports here instead of relying on each caller.
 
-let print: ((message: string) => void) | undefined;
+type Kind = 'warning' | 'note';
+
+let print: ((message: string, kind: Kind) => void) | undefined;
 const printed = new Set<string>();
 
 /** From now on, `listener` gets each distinct message once. */
@@ -11,23 +13,27 @@ export function setFileWarningListener(listener: typeof print): void {
 }
 
 export function warnOfClusterFile(message: string): void {
-  noteOfClusterFile(`Warning: ${message}`);
+  printOnce(message, 'warning');
 }
 
 export function noteOfClusterFile(message: string): void {
-  if (!printed.has(message)) print?.(message);
+  printOnce(message, 'note');
+}
+
+function printOnce(message: string, kind: Kind): void {
+  if (!printed.has(message)) print?.(message, kind);
   printed.add(message);
 }
 
 /** Delays warnings until the result is disposed, because a full-screen view would paint over them. */
 export function holdFileWarnings(): Disposable {
   const listener = print;
-  const held: string[] = [];
-  print = (message) => held.push(message);
+  const held: [message: string, kind: Kind][] = [];
+  print = (...call) => held.push(call);
   return {
     [Symbol.dispose]() {
       print = listener;
-      for (const message of held) print?.(message);
+      for (const call of held) print?.(...call);
     },
   };
 }

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { renderClusterStatus } from '../../../src/cli/cluster/status-report.ts';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { mergeBusyHosts } from '../../../src/operate/health/busy-hosts.ts';
 import { buildObservation, type ProbeResult } from '../../../src/operate/health/observation.ts';
 import { latency, statsWith, threeNodes } from '../../operate/health/reports.ts';
+import { renderClusterStatus } from '../../support/piped.ts';
 
 const { latencies, atMs } = statsWith();
 const slowDisk = (ms: number) => ({ stats: { latencies: { ...latencies, disk: latency(ms) } } });

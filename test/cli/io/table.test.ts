@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { renderTable } from '../../../src/cli/io/table.ts';
+import { renderTable } from '../../support/piped.ts';
 
 it('a table has aligned columns and no trailing spaces', () => {
   const columns = [{ title: 'node' }, { title: 'term', align: 'right' }, { title: 'address' }] as const;

@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { formatInspectRow, renderStateFileReport } from '../../../src/cli/log/log-lines.ts';
+import { formatInspectRow } from '../../../src/cli/log/log-lines.ts';
 import { formatEntrySummary } from '../../../src/inspect/log/entry/entry-summary.ts';
 import { inspectLog } from '../../../src/inspect/log/entry/output-rows.ts';
 import { locateLog } from '../../../src/inspect/log/locate.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
+import { renderStateFileReport } from '../../support/piped.ts';
 
 /** The line of the damage in a log of the fixtures. */
 async function damageLine(name: string): Promise<string | undefined> {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { LiveArea } from '../../../src/cli/io/live-area.ts';
-import { buildConfigReport, renderConfigReport } from '../../../src/cli/members/config-report.ts';
+import { buildConfigReport } from '../../../src/cli/members/config-report.ts';
 import { renderChangeProgress } from '../../../src/cli/members/membership-command.ts';
 import {
   buildClusterView,
@@ -9,6 +9,7 @@ import {
   requireLeader,
 } from '../../../src/client/admin/cluster-view.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
+import { renderConfigReport } from '../../support/piped.ts';
 import { member, statusOf } from '../statuses.ts';
 
 const MEMBERS = [

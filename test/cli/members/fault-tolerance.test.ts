@@ -1,7 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { describeVoterChange, suggestUndo } from '../../../src/cli/members/fault-tolerance.ts';
+import { suggestUndo } from '../../../src/cli/members/fault-tolerance.ts';
 import { buildClusterView } from '../../../src/client/admin/cluster-view.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
+import { describeVoterChange } from '../../support/piped.ts';
 import { member, statusOf } from '../statuses.ts';
 
 /** Each digit is a node. Node 9 is a learner, which the change removes. */

@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest';
 import { renderChanges } from '../../../src/cli/members/change-report.ts';
 import { compareFaultTolerance } from '../../../src/cli/members/fault-tolerance.ts';
-import { describeLoneVoter, listLoopbackWarnings, rejectLoopbackMove } from '../../../src/cli/members/mistakes.ts';
+import { listLoopbackWarnings, rejectLoopbackMove } from '../../../src/cli/members/mistakes.ts';
 import { buildClusterView } from '../../../src/client/admin/cluster-view.ts';
 import type { MemberStatus } from '../../../src/client/protocol/schema.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
+import { describeLoneVoter } from '../../support/piped.ts';
 import { member, statusOf } from '../statuses.ts';
 
 const at = (id: string, url = `http://node-${id}`) => ({ id: nodeId(id), url });
@@ -26,9 +27,7 @@ it.each(['http://localhost:1', 'https://127.0.0.2:1', 'http://[::1]:1'])('%s mov
   const members = toVoters(at('1', url), at('2'), at('3'));
   expect(() => rejectLoopbackMove(three, members, ['1'])).toThrow(`${url} is node1, which the other members reach at`);
   expect(() => rejectLoopbackMove(three, members, ['2', '3'])).not.toThrow();
-  expect(listLoopbackWarnings(three, members)).toEqual([
-    `Warning: Members on other hosts cannot reach node1 at ${url}.`,
-  ]);
+  expect(listLoopbackWarnings(three, members)).toEqual([`Members on other hosts cannot reach node1 at ${url}.`]);
 });
 
 it('a new member on a loopback address gets only a warning', () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { renderChaosSummary } from '../../../src/cli/trials/chaos-report.ts';
 import type { ChaosReport } from '../../../src/testing/chaos/chaos.ts';
+import { renderChaosSummary } from '../../support/piped.ts';
 
 const PASSED: ChaosReport = {
   faults: 3,

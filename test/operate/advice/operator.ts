@@ -1,11 +1,11 @@
 // A tired operator, who takes the first step that can be taken, answers each check truthfully, and thinks of nothing else.
 
-import { renderClusterStatus } from '../../../src/cli/cluster/status-report.ts';
 import { renderSuggestions } from '../../../src/cli/render-suggestions.ts';
 import { planRecoverySteps } from '../../../src/operate/advice/recovery-planner.ts';
 import type { Step } from '../../../src/operate/advice/steps.ts';
 import { wordStep } from '../../../src/operate/advice/wording.ts';
 import { hasDataAtRisk } from '../../../src/operate/health/finding.ts';
+import { renderClusterStatus } from '../../support/piped.ts';
 import type { Cluster, ModelNode, World } from './world.ts';
 
 const READS_ONLY = /^(raft (status|recover plan|log repair \S+$)|ss|ls|curl|journalctl)/;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { renderClusterStatus } from '../../../src/cli/cluster/status-report.ts';
 import { rewriteForPods } from '../../../src/operate/advice/pod-wording.ts';
 import { wordStep } from '../../../src/operate/advice/wording.ts';
+import { renderClusterStatus } from '../../support/piped.ts';
 import { breakWorld, listFaults } from './world.ts';
 
 const NODE = { id: '2', name: 'raft-1', url: 'https://raft-1.raft:7600' };

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { renderClusterStatus } from '../../../src/cli/cluster/status-report.ts';
 import { renderWriteStatus } from '../../../src/cli/tui/top/health-lines.ts';
 import { formatTopText } from '../../../src/cli/tui/top/top-text.ts';
 import { STOP_WARNING } from '../../../src/operate/advice/wording.ts';
@@ -7,6 +6,7 @@ import { diagnose } from '../../../src/operate/health/diagnose.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
+import { renderClusterStatus } from '../../support/piped.ts';
 import { statsWith, threeNodes } from '../health/reports.ts';
 import { breakWorld } from './world.ts';
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { renderClusterStatus } from '../../../src/cli/cluster/status-report.ts';
 import { getInstallationAdvice } from '../../../src/operate/etcd/installation-advice.ts';
 import { parsePrometheusText } from '../../../src/operate/etcd/metrics.ts';
 import { buildEtcdObservation, type MemberPollResult } from '../../../src/operate/etcd/observation.ts';
 import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
 import type { EtcdStatus } from '../../../src/operate/etcd/responses.ts';
+import { renderClusterStatus } from '../../support/piped.ts';
 import { CONTEXT } from './rule-context.ts';
 
 const NAMES = ['m1', 'm2', 'm3'];

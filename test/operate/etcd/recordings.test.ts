@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { renderClusterStatus } from '../../../src/cli/cluster/status-report.ts';
+import { renderClusterStatus } from '../../support/piped.ts';
 import { recordedOverview } from './recordings.ts';
 
 const HEALTHY = ['accepted', 1, []] as const;

@@ -1,5 +1,4 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { renderClusterStatus } from '../../../src/cli/cluster/status-report.ts';
 import { formatTopText } from '../../../src/cli/tui/top/top-text.ts';
 import { NodeProbe } from '../../../src/client/node-probe.ts';
 import type { NodeProbeFailure, NodeProbeResult } from '../../../src/client/protocol/probe-result.ts';
@@ -8,6 +7,7 @@ import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { watchCluster } from '../../../src/operate/monitor/watch-cluster.ts';
 import { OverviewDecoder, OverviewEncoder } from '../../../src/operate/recording/format.ts';
 import { buildPageData } from '../../../src/operate/recording/page/page-data.ts';
+import { renderClusterStatus } from '../../support/piped.ts';
 import { threeNodes } from '../health/reports.ts';
 
 const TUNNEL = 'http://tunnel';

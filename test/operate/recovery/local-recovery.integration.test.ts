@@ -5,7 +5,6 @@ import {
   describeGivenUp,
   listRecoverySteps,
   loadRecoveryPlan,
-  renderRecoveryPlan,
   resumeRecovery,
 } from '../../../src/cli/backup/recovery.ts';
 import { requireClusterFiles } from '../../../src/operate/local/cluster-file.ts';
@@ -19,6 +18,7 @@ import { recoverNode } from '../../../src/operate/recovery/recover-node.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { type Configuration, createConfiguration } from '../../../src/raft/model/configuration.ts';
 import { OUTDATED_FILE } from '../../../src/raft/storage/layout.ts';
+import { renderRecoveryPlan } from '../../support/piped.ts';
 import { createLog } from '../../support/survivor-log.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 

@@ -175,7 +175,7 @@ class Inspector {
     this.#node = live?.node ?? (await findLocalNode(this.#request.location));
     await loadMemberNames(this.#request.location, clusterDir, this.#indexer.rows.members);
     void live?.warning?.then((message) => {
-      if (message && !signal.aborted) this.#dispatch({ type: 'message-shown', message });
+      if (message && !signal.aborted) this.#dispatch({ type: 'message-shown', message: `Warning: ${message}` });
     });
     // The names in a log of hashicorp/raft take another pass over it, so they wait until all of it is indexed.
     let areNamesPending = this.#request.location.segments[0].format?.loadServerNames !== undefined;

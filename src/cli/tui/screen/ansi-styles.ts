@@ -28,6 +28,8 @@ export const STYLE_CODES: Readonly<Record<Style, readonly SgrCode[]>> = {
   match: [createForegroundCode(232), ['48;5;178', '49']],
   fatal: [BOLD, RED],
   note: [ORANGE],
+  caution: [BOLD, ORANGE],
+  command: [CYAN],
   crc: [MAGENTA],
   term: [CYAN],
   index: [GREEN],

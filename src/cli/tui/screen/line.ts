@@ -14,6 +14,8 @@ export type Style =
   | 'match'
   | 'fatal'
   | 'note'
+  | 'caution'
+  | 'command'
   | 'crc'
   | 'term'
   | 'index'

@@ -19,6 +19,7 @@ import { describeUpgrade, isUpgrading } from '../../../operate/health/upgrade.ts
 import { getQuorumSize } from '../../../raft/model/configuration.ts';
 import { formatLockHolders, type LockHolder, parseReservationName } from '../../../raft/model/lock.ts';
 import { renderAdvice } from '../../cluster/advice-lines.ts';
+import { renderOutput } from '../../io/output.ts';
 import { renderSuggestions } from '../../render-suggestions.ts';
 import {
   fitLine,
@@ -135,11 +136,10 @@ function renderProblem(problem: Problem, overview: ClusterOverview, columns: num
     const lines = wrapSuggestion(text.trimStart(), columns - INDENT.length - indent.length);
     return lines.map((each) => indent + each).join('\n');
   };
+  const adviceText = renderOutput(renderAdvice(problem, overview, wrap));
   return [
     ...messageLines.map((text, i) => [span(i === 0 ? '! ' : INDENT, 'fatal'), span(text, 'bold')]),
-    ...renderAdvice(problem, overview, wrap)
-      .flatMap((text) => text.split('\n'))
-      .map((text) => line(INDENT + text)),
+    ...(adviceText === '' ? [] : adviceText.split('\n')).map((text) => line(INDENT + text)),
   ];
 }
 

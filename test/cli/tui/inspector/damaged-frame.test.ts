@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { renderVerifyReport } from '../../../../src/cli/log/log-lines.ts';
 import { locateLog } from '../../../../src/inspect/log/locate.ts';
 import { verifyLog } from '../../../../src/inspect/log/verify.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { collect, TempDir } from '../../../inspect/temp-dir.ts';
 import { entriesOf } from '../../../raft/storage/workload.ts';
+import { renderVerifyReport } from '../../../support/piped.ts';
 import { expectFrame } from '../expect-frame.ts';
 import { Inspected } from '../inspected.ts';
 

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { renderSalvage } from '../../../../src/cli/log/salvage-lines.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
+import { renderSalvage } from '../../../support/piped.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import {
   countLevels,

@@ -1,7 +1,6 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
-import { renderSalvage } from '../../../../src/cli/log/salvage-lines.ts';
 import { KeyValue, V2Request } from '../../../../src/inspect/etcd/format/messages.ts';
 import { salvage } from '../../../../src/inspect/etcd/salvage/salvage.ts';
 import { findRemains } from '../../../../src/inspect/open/find-remains.ts';
@@ -9,6 +8,7 @@ import { ProtoMessage } from '../../../../src/logfmt/containers/protobuf.ts';
 import { encodeProtoMessage } from '../../../../src/logfmt/replace-fields.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
 import { KUBERNETES_MEMBER_ID, WalWriter } from '../../../support/etcd-wal.ts';
+import { renderSalvage } from '../../../support/piped.ts';
 import { readBoltFile } from '../../../support/salvage-judge.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { unpackFixture } from '../../../support/unpack-fixture.ts';

@@ -1,13 +1,13 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { renderPlan } from '../../../../src/cli/log/undelete-lines.ts';
 import { reviewSelection } from '../../../../src/inspect/etcd/undelete/accident.ts';
 import { readDeletions } from '../../../../src/inspect/etcd/undelete/deletions.ts';
 import { planUndelete } from '../../../../src/inspect/etcd/undelete/plan.ts';
 import { readSelected, type UndeleteRequest } from '../../../../src/inspect/etcd/undelete/select.ts';
 import type { ReplaySource } from '../../../../src/inspect/log/replay/log-replay.ts';
 import { EMPTY_BYTES, encodeUtf8 } from '../../../../src/lib/bytes.ts';
+import { renderPlan } from '../../../support/piped.ts';
 
 const NAMESPACE = '/registry/namespaces/shop';
 const JOB = '/registry/jobs/shop/a';

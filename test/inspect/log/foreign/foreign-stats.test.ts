@@ -2,7 +2,6 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { renderLogStats, renderSpaceReport } from '../../../../src/cli/log/stats-lines.ts';
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { measureStateFile } from '../../../../src/inspect/open/measure-state-file.ts';
@@ -10,6 +9,7 @@ import { computeLogStats } from '../../../../src/inspect/tools/report/stats.ts';
 import { concatBytes } from '../../../../src/lib/bytes.ts';
 import { sum } from '../../../../src/lib/math.ts';
 import { field, WalWriter } from '../../../support/etcd-wal.ts';
+import { renderLogStats, renderSpaceReport } from '../../../support/piped.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../../fixtures');

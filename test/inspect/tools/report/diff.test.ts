@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { renderDiffEntry, renderDiffSummary } from '../../../../src/cli/log/diff-lines.ts';
+import { renderDiffEntry } from '../../../../src/cli/log/diff-lines.ts';
 import { locateLog } from '../../../../src/inspect/log/locate.ts';
 import type { NamedLog } from '../../../../src/inspect/log/log-cursor.ts';
 import { type DiffEntry, type DiffSummary, diffLogs } from '../../../../src/inspect/tools/report/diff.ts';
@@ -7,6 +7,7 @@ import { concatBytes } from '../../../../src/lib/bytes.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { encodeCommitHint } from '../../../../src/logfmt/records.ts';
 import { logIndex } from '../../../../src/raft/model/brands.ts';
+import { renderDiffSummary } from '../../../support/piped.ts';
 import { type Content, entriesOf, NOOP } from '../../entries.ts';
 import { segmentName, TempDir } from '../../temp-dir.ts';
 

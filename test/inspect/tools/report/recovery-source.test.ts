@@ -1,7 +1,6 @@
 import { cp, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { renderDiffSummary } from '../../../../src/cli/log/diff-lines.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { diffLogs } from '../../../../src/inspect/tools/report/diff.ts';
 import { maySplitFrom } from '../../../../src/inspect/tools/report/log-standing.ts';
@@ -11,6 +10,7 @@ import {
   examineLog,
 } from '../../../../src/inspect/tools/report/recovery-source.ts';
 import { toSlashPath } from '../../../../src/lib/sys/platform/files.ts';
+import { renderDiffSummary } from '../../../support/piped.ts';
 import { unpackFixture } from '../../../support/unpack-fixture.ts';
 import { TempDir } from '../../temp-dir.ts';
 

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { renderLogStats } from '../../../../src/cli/log/stats-lines.ts';
 import type { OutputRowOptions } from '../../../../src/inspect/log/entry/output-rows.ts';
 import { Selection } from '../../../../src/inspect/log/entry/selection.ts';
 import { locateLog } from '../../../../src/inspect/log/locate.ts';
@@ -10,6 +9,7 @@ import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { nodeId } from '../../../../src/raft/model/brands.ts';
 import { encodePayload } from '../../../../src/raft/model/entry.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
+import { renderLogStats } from '../../../support/piped.ts';
 import { entriesOf, NOOP } from '../../entries.ts';
 import { segmentName, TempDir } from '../../temp-dir.ts';
 
