@@ -19,7 +19,13 @@ const UNEXPANDED_PART = /\$[\w{(]|%[A-Za-z_]\w+%|`|\s#|\p{Cc}|["'\s]$/u;
 const ADDRESS_START = /^([a-z][a-z\d+.-]+:\/\/?|[\w.-]+@[\w.-]+:)\/*[^/]*/i;
 
 /** `NAME@` and a time of day around the first colon, as in `raft@2027-01-04T01:45.snap`. */
-const TIMESTAMPED_NAME = /^[\w.-]+@(?<beforeColon>(?<beforeHour>[\w.-]*?)(?:[01]\d|2[0-3]|(?<!\d)\d)):[0-5]\d(?!\d)/;
+const NAME_WITH_TIME = /^[\w.-]+@[\w.-]*(?:[01]\d|2[0-3]|(?<!\d)\d):[0-5]\d(?!\d)/;
+
+/** `NAME@` and only digits and separators before the first colon, as in `raft@2027-01-24:0145.snap`. */
+const NAME_WITH_DATE = /^[\w.-]+@\d[\d._T-]*:/;
+
+/** In `me@nas-01:22/raft`, a host's name may end in what looks like an hour. A year or seconds rule that out. */
+const POSSIBLE_HOST = /^[\w.-]+@(?![^:]*\d{4})[a-z][\w.-]*:(?!\d\d:\d\d)/i;
 
 /** rclone and scp take `name:path` for an address, but it can also be an intended local name. */
 const POSSIBLE_ADDRESS = /^[a-z][\w.-]+:[a-z]/i;
@@ -55,20 +61,15 @@ export function checkPath(path: string): string {
 }
 
 function matchAddress(path: string): readonly string[] {
-  const beforeColon = TIMESTAMPED_NAME.exec(path)?.groups?.beforeColon;
-  const isTimestamped = beforeColon !== undefined && !isIPv4(beforeColon);
+  const hasIpAddress = isIPv4(/@([^:]*):/.exec(path)?.[1] ?? '');
+  const isTimestamped = !hasIpAddress && (NAME_WITH_TIME.test(path) || NAME_WITH_DATE.test(path));
   return isTimestamped ? [] : (ADDRESS_START.exec(path) ?? []);
-}
-
-function mayBeAddress(path: string): boolean {
-  // In `me@nas01:22/raft`, the hour may be the end of a host's name. A `T` only separates it from a date.
-  const beforeHour = TIMESTAMPED_NAME.exec(path)?.groups?.beforeHour ?? '';
-  return POSSIBLE_ADDRESS.test(path) || /[a-z]$/i.test(beforeHour.replace(/\dT$/, ''));
 }
 
 function describeAddress(path: string): string | undefined {
   const [start] = matchAddress(path);
-  const isAddress = start === undefined ? mayBeAddress(path) && !hasSecret(path) : existsSync(start);
+  const mayBeAddress = POSSIBLE_ADDRESS.test(path) || POSSIBLE_HOST.test(path);
+  const isAddress = start === undefined ? mayBeAddress && !hasSecret(path) : existsSync(start);
   if (!isAddress) return undefined;
   const shown = maskUrlPasswords(path);
   return `raft uses only local paths, so ${shown} is on this host, at ${resolve(shown)}. Nothing is uploaded or downloaded.`;

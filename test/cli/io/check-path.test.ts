@@ -46,16 +46,23 @@ it.each([
   'node1@01:45.ndjson',
   'raft@4-Jan-2027_1:45pm.snap',
   'raft@2027010401:45',
+  'raft@2027-01-24:01:45:00.snap',
+  'raft@20270124:0145.snap',
+  'raft@Jan-04-2027_01:45.snap',
+  'raft@nightly-01:45:00.snap',
   'raft@2027.01.04.01:45/node1',
 ])('takes %j for a name with a time of day', (path) => {
   expect(listWarnings(path)).toEqual([]);
   expect(checkDestination(path)).toBe(path);
 });
 
-it('accepts with a warning what may be a time of day or a host', () => {
-  expect(listWarnings('me@nas01:22/raft')).toEqual([expect.stringContaining('is on this host')]);
-  expect(checkDestination('me@nas01:22/raft')).toBe('me@nas01:22/raft');
-});
+it.each(['me@nas01:22/raft', 'me@backup-01:04-01-2027.snap'])(
+  'accepts %j with a warning: it may have a host',
+  (path) => {
+    expect(listWarnings(path)).toEqual([expect.stringContaining('is on this host')]);
+    expect(checkDestination(path)).toBe(path);
+  },
+);
 
 it.each([
   's3:/bucket',
