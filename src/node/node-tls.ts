@@ -1,9 +1,10 @@
 import { RaftError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { suggest } from '../lib/text/suggestion.ts';
-import { requireTlsServerSupport, type TlsOptions } from '../net/http/tls-acceptor.ts';
+import type { TlsOptions } from '../net/http/tls-acceptor.ts';
 import { Credentials, type Identity } from '../net/tls/credentials.ts';
 import { DenyList } from '../net/tls/deny-list.ts';
+import { requireTlsServerSupport } from '../net/tls/server-support.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 
 export interface NodeTlsSettings {

@@ -1,10 +1,10 @@
 import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
-import { RaftError } from '../../lib/errors.ts';
 import { type Credentials, selectClientAnchors } from '../tls/credentials.ts';
 import type { DenyList } from '../tls/deny-list.ts';
 import { formatClientAnchor, isRootCertificate } from '../tls/pem.ts';
+import { requireTlsServerSupport } from '../tls/server-support.ts';
 import { refuseConnection } from './client-error.ts';
 import { DeniedError } from './error-body.ts';
 
@@ -24,18 +24,6 @@ export interface TlsOptions {
 /** Whether `url` is `http:` although this node requires TLS. */
 export function isPlaintextForbidden(url: string, tls: Pick<TlsOptions, 'acceptsPlain'> | undefined): boolean {
   return tls !== undefined && !tls.acceptsPlain && url.startsWith('http:');
-}
-
-/**
- * Throws `unsupported` on Deno and Bun. Deno resumes sessions despite `secureOptions`, and then reports any certificate
- * as verified. Bun fails every handshake.
- */
-export function requireTlsServerSupport(): void {
-  const runtime = ['Deno', 'Bun'].find((name) => name.toLowerCase() in process.versions);
-  if (runtime === undefined) return;
-  throw new RaftError('unsupported', `A node cannot serve TLS safely on ${runtime}.`, {
-    suggestions: [`Run the node on Node.js. Clients can stay on ${runtime}.`],
-  });
 }
 
 export interface TlsAcceptorOptions extends TlsOptions {

@@ -8,6 +8,7 @@ import { describeSystemError, isPermissionError } from '../../lib/fs-errors.ts';
 import { PRIVATE_FILE_MODE, precreateFileIfRoot } from '../../lib/sys/owner.ts';
 import { findWorkingDirectory } from '../../lib/sys/working-directory.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
+import { requireTlsServerSupport } from '../../net/tls/server-support.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
 import { requireMachineArgument } from './cluster-machine.ts';
 import { toSettingFlags } from './cluster-settings.ts';
@@ -52,6 +53,8 @@ export async function launchNodes(
   getProgramArgs: (node: ClusterNode) => readonly string[] = () => getCurrentProgramArgs(cluster),
 ): Promise<readonly LaunchedNode[]> {
   await requireFinished(cluster);
+  // The nodes would refuse too, but on Deno their output is lost.
+  if (nodes.some(isTlsNode)) requireTlsServerSupport();
   // Imported lazily: loading execa takes longer than most commands run.
   const { execa } = await import('execa');
   const outputs: OutputFile[] = [];

@@ -2,9 +2,11 @@ import { fetchClusterView, requireLeader } from '../../client/admin/cluster-view
 import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { requireTlsServerSupport } from '../../net/tls/server-support.ts';
 import { releaseStopPermit, requestStopPermit, type StopPermit, type StopPermitOptions } from '../stop-permit.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
+import { isTlsNode } from './cluster-tls.ts';
 import { startStoppedNodes } from './node-actions.ts';
 import { pollUntil } from './poll-until.ts';
 import { computeLeaderWaitMs } from './readiness.ts';
@@ -32,6 +34,7 @@ export async function* runRollingRestart(
   timeoutMs: number,
   signal: AbortSignal,
 ): AsyncGenerator<ClusterNode, void> {
+  if (nodes.some(isTlsNode)) requireTlsServerSupport();
   const clusterView = await fetchClusterView(toTargetCluster(cluster), computeLeaderWaitMs(cluster));
   const { id: leaderId, members } = requireLeader(clusterView);
   // `part` is a member's voting rights.
