@@ -237,6 +237,8 @@ class ResumableWatch {
     else if (this.#allowsRelay) query.set('relay', 'true');
     // `together` lets the server send several changes with the same index (one transaction).
     if (this.#client.allowsBatches) query.set('together', 'true');
+    // This node may leave the cluster before a long backlog is read.
+    query.set('members', 'true');
     return openStream(this.#client.agents, {
       server,
       path: `${PATHS.watch}?${query}`,

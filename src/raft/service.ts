@@ -300,6 +300,8 @@ export interface OpenWatchOptions extends RequestOptions {
    * that resumes at the next index after each change could miss the entry's other changes.
    */
   readonly together?: boolean;
+  /** Sends the heartbeat for a change of members at once. By default, it waits until the backlog is sent. */
+  readonly members?: boolean;
   /**
    * Without `from`, lets a follower fetch the start index from the leader. It still refuses the watch if it cannot
    * reach the leader or catch up promptly.

@@ -7,6 +7,7 @@ import { assert } from '../../src/lib/assert.ts';
 import { CLIENT_CONNECTIONS_MAX, WATCH_HEARTBEAT_MS } from '../../src/lib/limits.ts';
 import { EchoMachine } from '../../src/raft/machine/echo-machine.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
+import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { fakeService, IDLE_STATUS, identity, startNode, type TestNode } from '../raft/transport/nodes.ts';
 import { eventually } from '../support/eventually.ts';
 import { WatchedMachine } from '../support/watched-machine.ts';
@@ -145,6 +146,17 @@ describe.concurrent('a client that watches', () => {
     expect(await listener.watching()).toMatchObject({ from: 2 });
     applyAll(nodes, 'put a 2');
     expect(await listener.indexes(1)).toEqual([2]);
+  });
+
+  it('hears of a change of members before the backlog, which may outlast its node', async () => {
+    const node = await new Node('1').start();
+    const listener = new Listener([node.url], { key: 'a' });
+    await listener.watching();
+    node.machine.core.configuration = createConfiguration({ voters: [] });
+    node.news.length = 0;
+    node.machine.apply('put a 1');
+    await listener.indexes(1);
+    expect(node.news[0]).toMatchObject({ changes: [], index: 0 });
   });
 
   it('prefers the leader if that is in the list', async () => {

@@ -54,6 +54,7 @@ export async function handleWatch(
   const watch = await service.watch(parseSelector(query), {
     signal,
     together,
+    members: query.get('members') === 'true',
     watchesMax: computeWatchLimit(),
     relay: query.get('relay') === 'true',
     ...(startIndex === undefined ? {} : { from: startIndex }),

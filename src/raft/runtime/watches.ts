@@ -66,6 +66,7 @@ export class Watches {
         selector,
         from,
         allowsMultiKeyEntries: options.together === true,
+        wantsMembersAtOnce: options.members === true,
         readQueue: this.#readQueue,
         onClose: () => {
           this.#openWatches.delete(watch);
@@ -117,6 +118,7 @@ interface Subscription {
   readonly selector: ChangeSelector;
   readonly from: LogIndex;
   readonly allowsMultiKeyEntries: boolean;
+  readonly wantsMembersAtOnce: boolean;
   readonly readQueue: TurnQueue;
   onClose(): void;
 }
@@ -134,13 +136,13 @@ class OpenWatch implements Watch {
   #resolveWait: () => void = () => {};
   /** The committed entries that this node lacked when it last gained on the leader. */
   #gap = { through: 0, size: 0, sinceMs: 0 };
-  /** The configuration when the watch last had no backlog. */
-  #caughtUpConfiguration: CoreState['configuration'];
+  /** The configuration when the watch last had no backlog, or could be interrupted. */
+  #dueConfiguration: CoreState['configuration'];
   #announcedConfiguration: CoreState['configuration'];
 
   constructor(deps: WatchesDeps, subscription: Subscription) {
     this.#deps = deps;
-    this.#caughtUpConfiguration = deps.core.configuration;
+    this.#dueConfiguration = deps.core.configuration;
     this.#announcedConfiguration = deps.core.configuration;
     this.#subscription = subscription;
     this.#nextIndex = subscription.from;
@@ -163,11 +165,11 @@ class OpenWatch implements Watch {
       if (this.#phase === 'stopped') throw createStoppingError();
       if (this.#phase === 'closed') return undefined;
       this.#skipOtherEntries();
-      if (!this.#hasUnread) this.#caughtUpConfiguration = core.configuration;
+      if (!this.#hasUnread || this.#subscription.wantsMembersAtOnce) this.#dueConfiguration = core.configuration;
       // Clients learn the members from heartbeats, which a busy watch would otherwise never send. Scripts take a
       // heartbeat for the end of the backlog, so it waits for that.
-      if (this.#caughtUpConfiguration !== this.#announcedConfiguration) {
-        this.#announcedConfiguration = this.#caughtUpConfiguration;
+      if (this.#dueConfiguration !== this.#announcedConfiguration) {
+        this.#announcedConfiguration = this.#dueConfiguration;
         return this.#buildUpdate([]);
       }
       const changes = this.#hasUnread
@@ -175,7 +177,7 @@ class OpenWatch implements Watch {
         : [];
       if (this.#phase !== 'open') continue;
       this.#skipOtherEntries();
-      if (!this.#hasUnread) this.#caughtUpConfiguration = core.configuration;
+      if (!this.#hasUnread) this.#dueConfiguration = core.configuration;
       const remainingMs = heartbeatDueAtMs - clock.nowMs();
       if (changes.length > 0 || remainingMs <= 0) return this.#buildUpdate(changes);
       // A timer can fire a millisecond early, and the watch would need a second one.

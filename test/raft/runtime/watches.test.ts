@@ -74,6 +74,16 @@ describe('a watch of a server', () => {
     expect(news).toMatchObject({ changes: [], index: 20_000 });
   });
 
+  it('sends that heartbeat inside its backlog on request', async () => {
+    const server = new WatchedMachine();
+    const watch = await server.watches.open(EVERYTHING, { members: true });
+    await watch.next();
+    server.core.configuration = createConfiguration({ voters: [] });
+    server.apply('put a 1');
+    expect(await watch.next()).toMatchObject({ changes: [], index: 0 });
+    expect(await watch.next()).toMatchObject({ changes: [{ index: 1 }] });
+  });
+
   it('sends that heartbeat at once if it has no backlog', async () => {
     const server = new WatchedMachine();
     const watch = await server.watches.open(EVERYTHING, {});

@@ -274,6 +274,10 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       defineQueryParameter('from', 'The first index to report. A follower requires `from` or `relay`.', integer),
       defineQueryParameter('relay', 'Set to `true` to let a follower fetch the start index from the leader.'),
       defineQueryParameter(
+        'members',
+        'Set to `true` to get a heartbeat as soon as the members change, even in a backlog.',
+      ),
+      defineQueryParameter(
         'together',
         'Set to `true` to accept several changes with the same index. All but the last have the field `more`.',
       ),
