@@ -18,6 +18,9 @@ const SCRIPT = 'if [ "$INPUT" ]; then "$@" <"$INPUT"; else "$@"; fi; echo "ended
 const SCRIPT_WITH_JOBS =
   'set -m; "$@"; echo "stopped with $?"; stty -a; read -r _; fg; echo "ended with $?"; stty -a; read -r _';
 
+/** Only the codes of raft's palette, so that one from a user's text would still show. */
+const PALETTE_CODE = /\p{Cc}\[(?:1|22|39|38;[\d;]+)m/gu;
+
 export interface PtyOptions {
   readonly columns: number;
   readonly rows: number;
@@ -36,7 +39,7 @@ export interface PtyOptions {
 /** How a command left its terminal. */
 export interface LeftTerminal {
   readonly code: number;
-  /** What was printed from the time on that the terminal was given back. */
+  /** What was printed from the time on that the terminal was given back, without raft's own colours. */
   readonly text: string;
   readonly isFirstScreen: boolean;
   readonly isCursorShown: boolean;
@@ -166,7 +169,7 @@ export class PtyTerminal {
   async left(): Promise<LeftTerminal> {
     // A small screen has not room for all of it.
     await this.shows(() => /ended with \d+[\s\S]*iexten[\s\S]*extproc/.test(this.#raw));
-    const text = this.#raw.slice(this.#raw.lastIndexOf('\u001b[?1049l') + 1);
+    const text = this.#raw.slice(this.#raw.lastIndexOf('\u001b[?1049l') + 1).replaceAll(PALETTE_CODE, '');
     const isShown = this.#raw.lastIndexOf('\u001b[?25h') >= this.#raw.lastIndexOf('\u001b[?25l');
     return {
       code: Number(/ended with (\d+)/.exec(text)?.[1]),

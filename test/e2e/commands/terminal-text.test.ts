@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { quoteShellArg } from '../../../src/lib/text/quote.ts';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { entriesOf } from '../../inspect/entries.ts';
@@ -116,5 +116,31 @@ describe('on a terminal', () => {
 
     expect(shown).toContain('node.[2J');
     expect(shown).not.toContain('\u001b');
+  });
+});
+
+describe('raft status', () => {
+  const args = () => ['status', '--server', `${kv.url},127.0.0.1:1`];
+
+  it('fits a narrow terminal, and colours the leader and the verdict', async () => {
+    const terminal = new PtyTerminal(args(), { columns: 60, rows: 60 });
+    onTestFinished(() => terminal.close());
+    const { text } = await terminal.left();
+
+    const lines = text.slice(0, text.indexOf('ended with')).split('\r\n');
+    expect(lines.filter((line) => line.length > 60)).toEqual([]);
+    expect(lines).toContain(`  ${kv.url}`);
+    const coloured = terminal.cells.map((row) =>
+      row.map((cell) => (cell.isFgDefault() ? '' : cell.getChars())).join(''),
+    );
+    expect(coloured).toContain('leader');
+    expect(coloured.join('\n')).toContain('Writes are accepted.');
+  });
+
+  it('is neither coloured nor folded in a pipe, even with FORCE_COLOR', async () => {
+    const { stdout } = await raft(args(), { env: { FORCE_COLOR: '1', COLUMNS: '60' } });
+
+    expect(stdout).toMatch(/^node {2,}role {2,}member {2}term {2}last {2}commit {2}applied {2}lag {2}address\n/);
+    expect(stdout).not.toContain('\u001b[3');
   });
 });

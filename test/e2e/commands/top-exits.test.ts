@@ -1,7 +1,10 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { eventually } from '../../support/eventually.ts';
 import { STEADY_LEADER } from '../../support/real-cluster.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { TestCluster } from './cluster-runner.ts';
 import { RESTORED, SMALL, topOf } from './top-terminal.ts';
 
@@ -32,6 +35,17 @@ describe('raft top', () => {
     await terminal.shows(/^╰ row (\d+) of \1 .*following/ms);
 
     await terminal.hangUp();
+  });
+
+  it('loads the inspector unasked, so that it still opens after an update of raft', async () => {
+    const coverage = temporaryDirectory();
+    const terminal = topOf(cluster, { ...SMALL, env: { NODE_V8_COVERAGE: coverage } });
+    await terminal.shows(/node3/);
+    terminal.type('q');
+    await terminal.left();
+
+    const loaded = readdirSync(coverage).map((name) => readFileSync(join(coverage, name), 'utf8'));
+    expect(loaded.join().match(/chunks\/run-(inspector|table)-/g)).toHaveLength(2);
   });
 
   it('prints one frame without a terminal, or the same data as JSON', async () => {
