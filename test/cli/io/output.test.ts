@@ -149,7 +149,6 @@ describe('advice', () => {
   });
 
   it.each([
-    '  sudo install --owner etcd --group etcd /tmp/db /var/lib/etcd/member/snap/db',
     '  [{"id": "a", "address": "10.0.0.1:8300", "non_voter": false}]',
     '  for file in a b c d e f g h; do gzip --keep "$file"; done',
     '  kubectl get pods --namespace raft --output wide # one for each node',

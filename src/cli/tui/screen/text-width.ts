@@ -1,7 +1,6 @@
 // Measures, truncates and wraps text by its width in terminal columns.
 
 import { eastAsianWidth } from 'get-east-asian-width';
-import { renderSuggestions } from '../../render-suggestions.ts';
 
 /** Matches text whose characters are all one column wide: the common case, and a fast path. */
 export const SINGLE_WIDTH_TEXT = /^[\x20-\x7e\u2500-\u25a0\u2800-\u28ff…★●○]*$/;
@@ -54,15 +53,6 @@ export function wrapParagraph(text: string, columns: number): readonly string[] 
     else lines.push(...splitAtWidth(word, columns));
   }
   return lines;
-}
-
-export function wrapSuggestion(suggestion: string, columns: number): readonly string[] {
-  const lines = renderSuggestions(suggestion).split('\n');
-  return lines.flatMap((text) => {
-    // A command starts in lowercase, or with a variable. Other lines are sentences.
-    const wrap = /^ *([a-z]|[A-Z_]+=)/.test(text) ? wrapShellCommand : wrapParagraph;
-    return wrap(text, columns);
-  });
 }
 
 /** Wraps a shell command with backslash continuations, so that it still runs when pasted. */

@@ -31,7 +31,7 @@ import {
   type TerminalSize,
   wrapToLines,
 } from '../screen/line.ts';
-import { measureText, wrapParagraph, wrapSuggestion } from '../screen/text-width.ts';
+import { measureText, wrapParagraph, wrapShellCommand } from '../screen/text-width.ts';
 
 const INDENT = '  ';
 
@@ -141,6 +141,15 @@ function renderProblem(problem: Problem, overview: ClusterOverview, columns: num
     ...messageLines.map((text, i) => [span(i === 0 ? '! ' : INDENT, 'fatal'), span(text, 'bold')]),
     ...(adviceText === '' ? [] : adviceText.split('\n')).map((text) => line(INDENT + text)),
   ];
+}
+
+function wrapSuggestion(suggestion: string, columns: number): readonly string[] {
+  const lines = renderSuggestions(suggestion).split('\n');
+  return lines.flatMap((text) => {
+    // A command starts in lowercase, or with a variable. Other lines are sentences.
+    const wrap = /^ *([a-z]|[A-Z_]+=)/.test(text) ? wrapShellCommand : wrapParagraph;
+    return wrap(text, columns);
+  });
 }
 
 /** Returns an empty text if the members are not changing. */

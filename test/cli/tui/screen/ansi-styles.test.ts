@@ -14,7 +14,7 @@ const CUBE_STEPS = [0, 95, 135, 175, 215, 255];
 const EDITOR_GREY = [0x1e, 0x1e, 0x1e];
 
 /** The styles in orange, green and cyan. None of these among the 256 colours reaches both limits. */
-const NEED_TRUE_COLOUR = ['note', 'size', 'index', 'healthy', 'added', 'term'];
+const NEED_TRUE_COLOUR = ['note', 'caution', 'command', 'size', 'index', 'healthy', 'added', 'term'];
 
 afterEach(() => void vi.unstubAllEnvs());
 
