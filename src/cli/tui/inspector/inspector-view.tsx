@@ -221,7 +221,8 @@ export function buildInspectorHelp({ size, screenMetrics, selectedLog }: Inspect
   if (selectedLog !== undefined)
     return buildHelpPage(TABLE_KEY_HELP, [line('A cell shows the term of an entry.', 'dim')], measurePage(size));
   const keys = INSPECTOR_KEY_HELP.filter(([key]) => !screenMetrics.unusedKeys.includes(key));
-  return buildHelpPage(keys, [line('Map: █▓ selected, ╪ damage, │┃ terms', 'dim')], measurePage(size));
+  const legend = 'Map: █▓ selected, ╪ damage, │┃ terms. Time: ≥ at or after, ≤ at or before';
+  return buildHelpPage(keys, [line(legend, 'dim')], measurePage(size));
 }
 
 function buildListPanel(state: InspectorState, data: InspectorData): PanelContent {

@@ -1,6 +1,5 @@
 // Renders the inspector's list: one row for each log entry or damaged region.
 
-import { hasClockGoneBack } from '../../../inspect/log/entry/change-times.ts';
 import type { RowContent } from '../../../inspect/log/index/row-content.ts';
 import type {
   IndexedDamage,
@@ -186,18 +185,10 @@ export function renderEntryList(
   return [[span(' '), ...heading, span(formatCommandTitle(state), 'bold')], ...lines];
 }
 
-/**
- * Formats a bound for the time of a change of members. A row has room for one, so the last of several entries shows
- * the upper bound. Times are truncated to seconds, hence `≤`.
- */
+/** Formats a bound for the time of a change of members: the lower one, if it is known. */
 export function findRowBound(row: IndexedEntry, { changeTimes }: RowLookup): string | undefined {
-  const change = changeTimes.find(row);
-  if (change === undefined) return undefined;
-  const { index, previous, next } = change;
-  const followsChange = changeTimes.find({ index: row.index - 1n, term: row.term }) !== undefined;
-  const endsChange = followsChange && next?.index === index + 1 && !hasClockGoneBack(change);
-  if (previous !== undefined && !endsChange) return `>${formatLocalClock(previous.timeMs)}`;
-  return next && `≤${formatLocalClock(next.timeMs)}`;
+  const { previous, next } = changeTimes.findWholeChange(row) ?? {};
+  return previous ? `≥${formatLocalClock(previous.timeMs)}` : next && `≤${formatLocalClock(next.timeMs)}`;
 }
 
 /** The mark replaces the gap before the preview, so that a row stays in place when it commits. The footer explains it. */

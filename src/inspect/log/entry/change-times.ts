@@ -28,6 +28,7 @@ export class ChangeTimes {
   readonly #changes: ChangeBounds[] = [];
   /** The changes that have no `next` yet. */
   #open: ChangeBounds[] = [];
+  readonly #jointEntries = new WeakSet<ChangeBounds>();
   #lastTimed: TimedEntry | undefined;
   #lastIndex = 0;
 
@@ -42,8 +43,10 @@ export class ChangeTimes {
       return;
     }
     if (bytes[start + ENTRY_MARK.length] !== KIND_CONFIGURATION) return;
-    if (decodeConfigurationEntry(bytes.subarray(start, start + length)) === undefined) return;
+    const configuration = decodeConfigurationEntry(bytes.subarray(start, start + length));
+    if (configuration === undefined) return;
     const change = { index, term, previous: this.#lastTimed, next: undefined };
+    if (configuration.oldVoters !== null) this.#jointEntries.add(change);
     this.#changes.push(change);
     this.#open.push(change);
   }
@@ -53,6 +56,16 @@ export class ChangeTimes {
     const change =
       this.#changes[findPartitionPoint(this.#changes.length, (i) => (this.#changes[i]?.index ?? 0) < index)];
     return change?.index === Number(index) && change.term === Number(term) ? change : undefined;
+  }
+
+  /** Like `find`, but with bounds that hold for both entries of a change through joint consensus. */
+  findWholeChange(entry: Parameters<ChangeTimes['find']>[0]): Pick<ChangeBounds, 'previous' | 'next'> | undefined {
+    const change = this.find(entry);
+    if (change === undefined) return undefined;
+    const position = this.#changes.indexOf(change);
+    const [before = change, after = change] = [this.#changes[position - 1], this.#changes[position + 1]];
+    if (this.#jointEntries.has(change)) return { previous: change.previous, next: after.next };
+    return this.#jointEntries.has(before) ? { previous: before.previous, next: change.next } : change;
   }
 
   /** A new leader has replaced the entries from `index` on, so their times say nothing about the entries to come. */

@@ -115,9 +115,9 @@ export class MemberHistory {
   /** Lists the texts that `raft log inspect` searches: those of the entry itself, and its row if that names members. */
   listSearchableTexts(index: bigint, payload: AnyPayload): readonly string[] {
     const texts = listSearchableTexts(payload);
-    if (payload.kind === 'configuration') {
-      const brief = this.#describeConfiguration(index, payload.configuration, /* hasDetails */ false);
-      return [...texts, ...new Set([this.describe(index, payload, Infinity), formatTextPreview(brief, Infinity)])];
+    if (payload.kind === 'configuration' || (payload.kind === 'foreign' && payload.servers?.length)) {
+      const rows = [this.describe(index, payload, Infinity), ...this.#listFormerRows(index, payload)];
+      return [...texts, ...new Set(rows)];
     }
     const hasMembers =
       payload.kind === 'foreign'
@@ -126,18 +126,42 @@ export class MemberHistory {
     return hasMembers ? [...texts, this.describe(index, payload, Infinity)] : texts;
   }
 
+  /** Up to 0.11.0, a row called a promotion or a demotion an addition. Searches written for that must still match. */
+  #listFormerRows(
+    index: bigint,
+    payload: Extract<AnyPayload, { kind: 'configuration' | 'foreign' }>,
+  ): readonly string[] {
+    const changes =
+      payload.kind === 'foreign'
+        ? this.#compareServers(index, payload)
+        : this.#compareWithPrevious(index, payload.configuration);
+    const isRoleChange = ({ type }: MemberChange) => type === 'promoted' || type === 'demoted';
+    const additions = changes.map(
+      (change): MemberChange => (isRoleChange(change) ? { ...change, type: 'added' } : change),
+    );
+    const roles = this.#listRoleChanges(additions).join(', ');
+    if (payload.kind === 'foreign') return roles === '' ? [] : [formatTextPreview(roles, Infinity)];
+    const { configuration } = payload;
+    const verbs = this.#listRoleChanges(changes.filter(isRoleChange));
+    const details = [...this.#listMoves(changes), ...verbs, ...this.#listRejoins(changes)];
+    return [[], details].map((each) => formatTextPreview(this.#joinClauses(configuration, roles, each), Infinity));
+  }
+
   /** Returns the name of a member or, if that is unknown, a short id or its address. */
   formatName({ id, url }: AnyMember): string {
     const fallback = id.length <= SHORT_ID_DIGITS ? id : url?.replace(/^\w+:\/\//, '');
     return this.names.get(id) ?? this.#known?.names.get(id) ?? fallback ?? `${id.slice(0, SHORT_ID_DIGITS)}…`;
   }
 
-  /** Without `hasDetails`, says only who enters a role or leaves. Searches written for that text must still match. */
-  #describeConfiguration(index: bigint, configuration: Configuration, hasDetails = true): string {
+  #describeConfiguration(index: bigint, configuration: Configuration): string {
     const changes = this.#compareWithPrevious(index, configuration);
-    const roles = this.#describeRoleChanges(changes, configuration.oldVoters === null ? '' : ' (joint consensus)');
-    const details = hasDetails ? this.#listDetails(changes) : [];
-    return (roles === undefined ? [...details, this.#listMembers(configuration)] : [roles, ...details]).join('; ');
+    const details = [...this.#listMoves(changes), ...this.#listRejoins(changes)];
+    return this.#joinClauses(configuration, this.#listRoleChanges(changes).join(', '), details);
+  }
+
+  #joinClauses(configuration: Configuration, roles: string, details: readonly string[]): string {
+    if (roles === '') return [...details, this.#listMembers(configuration)].join('; ');
+    return [configuration.oldVoters === null ? roles : `${roles} (joint consensus)`, ...details].join('; ');
   }
 
   #compareWithPrevious(index: bigint, { voters, oldVoters, learners }: Configuration): readonly MemberChange[] {
@@ -152,25 +176,32 @@ export class MemberHistory {
     return compareMemberships({ voters: formerVoters, learners: formerLearners }, { voters, learners }, formerIds);
   }
 
-  #describeRoleChanges(changes: readonly MemberChange[], note = ''): string | undefined {
-    const entering = selectChanges(changes, 'added', 'promoted', 'demoted');
-    const clauses = [
-      ...this.#listNames(entering.filter(({ role }) => role === 'voter')).map((name) => `add ${name} as a voter`),
-      ...this.#listNames(entering.filter(({ role }) => role === 'learner')).map((name) => `add ${name} as a learner`),
-      ...this.#listNames(selectChanges(changes, 'removed')).map((name) => `remove ${name}`),
-    ];
-    return clauses.length === 0 ? undefined : `${clauses.join(', ')}${note}`;
+  #compareServers(index: bigint, { servers = [], description }: ForeignPayload): readonly MemberChange[] {
+    return compareMemberships(
+      toRoles(this.previousServers.get(`${index} ${description}`) ?? servers),
+      toRoles(servers),
+    );
   }
 
-  #listDetails(changes: readonly MemberChange[]): readonly string[] {
+  #listRoleChanges(changes: readonly MemberChange[]): readonly string[] {
+    const added = selectChanges(changes, 'added');
     return [
-      ...selectChanges(changes, 'moved').map(
-        ({ id, url, previousUrl = null }) => `move ${this.formatName({ id, url: previousUrl })} to ${url}`,
-      ),
+      ...this.#listNames(added.filter(({ role }) => role === 'voter')).map((name) => `add ${name} as a voter`),
+      ...this.#listNames(added.filter(({ role }) => role === 'learner')).map((name) => `add ${name} as a learner`),
       ...this.#listNames(selectChanges(changes, 'promoted')).map((name) => `promote ${name}`),
       ...this.#listNames(selectChanges(changes, 'demoted')).map((name) => `demote ${name}`),
-      ...this.#listNames(selectChanges(changes, 'rejoined')).map((name) => `${name} rejoins`),
+      ...this.#listNames(selectChanges(changes, 'removed')).map((name) => `remove ${name}`),
     ];
+  }
+
+  #listMoves(changes: readonly MemberChange[]): readonly string[] {
+    return selectChanges(changes, 'moved').map(
+      ({ id, url, previousUrl = null }) => `move ${this.formatName({ id, url: previousUrl })} to ${url}`,
+    );
+  }
+
+  #listRejoins(changes: readonly MemberChange[]): readonly string[] {
+    return this.#listNames(selectChanges(changes, 'rejoined')).map((name) => `${name} rejoins`);
   }
 
   #listMembers({ voters, learners }: Roles): string {
@@ -186,13 +217,10 @@ export class MemberHistory {
 
   #describeForeign(index: bigint, payload: ForeignPayload): string {
     const { member, servers, description } = payload;
-    const previous = servers && this.previousServers.get(`${index} ${description}`);
-    if (servers?.length) {
-      const after = toRoles(servers);
+    if (servers?.length)
       return (
-        this.#describeRoleChanges(compareMemberships(toRoles(previous ?? servers), after)) ?? this.#listMembers(after)
+        this.#listRoleChanges(this.#compareServers(index, payload)).join(', ') || this.#listMembers(toRoles(servers))
       );
-    }
     this.learnName(payload);
     const name = member && this.names.get(member.id);
     if (member === undefined || name === undefined) return description;

@@ -40,7 +40,7 @@ it.each<[string, SelectionRequest | undefined, string]>([
   await view.screen.press(keys);
 
   const { frame } = view.screen;
-  expect(frame).toMatch(/4 +1 >12:00:05 {2}remove 2.*\n.*5 +1 ≤12:00:09 {2}1 voter/);
+  expect(frame).toMatch(/4 +1 ≥12:00:05 {2}remove 2.*\n.*5 +1 ≥12:00:05 {2}1 voter/);
   expect(frame).toMatch(
     /after +2026-01-31T12:00:05.000Z \(entry 2, term 1\).*\n.*before +\S+:09.000Z \(entry 6, term 2\)/,
   );
@@ -49,7 +49,7 @@ it.each<[string, SelectionRequest | undefined, string]>([
 
 it('adds the upper bound when it arrives, and replaces it with its entry', async () => {
   await using view = await open(SHRINK);
-  expect(view.screen.frame).toMatch(/>12:00:05 {2}1 voter/);
+  expect(view.screen.frame).toMatch(/≥12:00:05 {2}1 voter/);
   expect(view.screen.frame).not.toContain('before');
 
   await view.replace([...SHRINK, [2, noopAt(9)]]);
@@ -72,4 +72,11 @@ it('says that the clock went back, and keeps the earlier time out of the rows', 
 
   expect(view.screen.frame).toContain('The clock went back');
   expect(view.screen.frame).not.toContain('≤');
+});
+
+it('shows one time for both entries of a change, even if a write came between them', async () => {
+  const [joint, final] = [SHRINK.slice(0, -1), SHRINK.slice(-1)];
+  await using view = await open([...joint, [1, noopAt(7)], ...final]);
+
+  expect(view.screen.frame).toMatch(/≥12:00:05 {2}remove 2.*\n.*\n.*≥12:00:05 {2}1 voter/);
 });

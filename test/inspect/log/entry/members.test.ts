@@ -31,19 +31,27 @@ it('describes each configuration by what it changes', () => {
   const history = createHistory();
   expect(describeAt(history, 1, '12', '3')).toBe('add node3 as a learner');
   expect(describeAt(history, 2, '12', '34')).toBe('add node4 as a learner');
-  expect(describeAt(history, 3, '13', '4', '12')).toBe(
-    'add node3 as a voter, remove node2 (joint consensus); promote node3',
-  );
+  expect(describeAt(history, 3, '13', '4', '12')).toBe('promote node3, remove node2 (joint consensus)');
   expect(describeAt(history, 4, '13', '4')).toBe('2 voters: node1, node3; 1 learner: node4');
   expect(describeAt(history, 5, '13')).toBe('remove node4');
+});
+
+it.each([
+  'demote node3, remove node4 (joint consensus)',
+  'add node3 as a learner, remove node4 (joint consensus)',
+  'add node3 as a learner, remove node4 (joint consensus); demote node3',
+])('a search still finds a demotion as "%s"', (text) => {
+  const history = createHistory();
+  describeAt(history, 1, '123', '4');
+  const toMembers = (ids: string) => [...ids].map((id) => ({ id: nodeId(id), url: null, incarnation: null }));
+  const configuration = { voters: toMembers('12'), learners: toMembers('3'), oldVoters: toMembers('123') };
+  expect(history.listSearchableTexts(2n, { kind: 'configuration', configuration })).toContain(text);
 });
 
 it('says who is demoted, and who was a member earlier', () => {
   const history = createHistory();
   describeAt(history, 1, '123', '4');
-  expect(describeAt(history, 2, '12', '3', '123')).toBe(
-    'add node3 as a learner, remove node4 (joint consensus); demote node3',
-  );
+  expect(describeAt(history, 2, '12', '3', '123')).toBe('demote node3, remove node4 (joint consensus)');
   describeAt(history, 3, '12', '3');
   expect(describeAt(history, 4, '12', '34')).toBe('add node4 as a learner; node4 rejoins');
 });
