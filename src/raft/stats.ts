@@ -61,6 +61,8 @@ export interface ServiceStats {
   readonly transfers?: readonly TransferAttempt[];
   /** The new addresses that the configurations in `events` gave to members. An older node may omit it. */
   readonly moves?: readonly { readonly index: LogIndex; readonly id: string; readonly url: string }[];
+  /** The latest committed removals that this node has seen since it started, oldest first. An older node may omit it. */
+  readonly removals?: readonly Removal[];
   /** The elections in `events` that this node won, with the votes that it had counted. An older node may omit it. */
   readonly electionsWon?: readonly {
     readonly term: Term;
@@ -297,6 +299,13 @@ export interface MemberIds {
   /** The voters of C_old during joint consensus; otherwise null. */
   readonly oldVoters: readonly NodeId[] | null;
   readonly learners: readonly NodeId[];
+}
+
+/** A member that the configuration at `index` removed. No later one has listed its ID or its address. */
+export interface Removal {
+  readonly index: LogIndex;
+  readonly id: string;
+  readonly url: string;
 }
 
 /** A leader asked `target` to campaign, and stepped down in `term`. The target may still have lost the election. */

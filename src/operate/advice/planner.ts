@@ -163,7 +163,7 @@ function planOutsiders(
   memberNodes: readonly NodeFacts[],
   situation: Situation,
 ): readonly PlannedStep[] {
-  const { leader, isChangingMembers, formerMembers } = situation;
+  const { leader, isChangingMembers, formerMembers, removedIds = [] } = situation;
   if (leader === undefined || isChangingMembers) return [];
   const choice = { stake: 'membership', isFallback: true } as const;
   const rejoin = { action: 'rejoin', target: leader, stake: 'unexamined', isFallback: true } as const;
@@ -173,8 +173,15 @@ function planOutsiders(
   const removed = [...usable, ...empty, ...unusable];
   // An address that does not answer may be another name for a member that is down.
   const areMembersUp = memberNodes.every((each) => is(each, 'running'));
-  const hosts = select(nodes, 'stopped', 'unreachable', 'unresolved')
-    .filter((node) => areMembersUp && getDirectory(node) === undefined)
+  const absent = select(nodes, 'stopped', 'unreachable', 'unresolved').filter(
+    (node) => getDirectory(node) === undefined,
+  );
+  // The cluster has every write that a removed node acknowledged, unless a recovery came between.
+  const retired = absent.filter(
+    ({ id, url }) => removedIds.includes(id ?? '') && formerMembers.every((each) => each.url !== url),
+  );
+  const hosts = absent
+    .filter((node) => areMembersUp && !retired.includes(node))
     .map((node) => ({ ...node, id: node.id ?? formerMembers.find(({ url }) => url === node.url)?.id ?? null }));
   const wereGivenUp = hosts.some((node) => formerMembers.some(({ url }) => url === node.url));
   return [
@@ -188,6 +195,7 @@ function planOutsiders(
     ...empty.flatMap((node) => planStep([node], { ...rejoin, ...choice })),
     ...unusable.flatMap((node) => planStep([node], rejoin)),
     ...planStep(removed, { action: 'remove', ...choice }),
+    ...retired.flatMap((node) => planCheck([node], { check: 'former-member', directory: undefined, isRetired: true })),
     ...planCheck(hosts, { check: 'former-member', directory: undefined }),
     ...planStep(hosts, { ...rejoin, stake: wereGivenUp ? 'old-cluster' : 'unexamined', isRemote: true }),
     ...hosts.flatMap((node) => planStep([node], { action: 'add', target: leader, ...choice, isRemote: true })),

@@ -102,9 +102,9 @@ export function wordPodStep(step: PlannedStep, pods: Pods): Wording | undefined 
   }
 }
 
-function wordPodCheck({ check }: Check, names: readonly string[]): Wording | undefined {
+function wordPodCheck(step: Check, names: readonly string[]): Wording | undefined {
   const list = joinWithAnd(names);
-  switch (check) {
+  switch (step.check) {
     case 'network':
     case 'address':
     case 'port':
@@ -125,6 +125,7 @@ function wordPodCheck({ check }: Check, names: readonly string[]): Wording | und
     case 'missing-data':
       return { text: `If an earlier volume of ${list} still exists, bind it to its claim again. That loses nothing.` };
     case 'former-member':
+      if (step.isRetired) return undefined;
       return {
         before: [`Not a member, and not answering: ${list}. Drop what you no longer need from your list of servers.`],
         ...LIST_PODS,

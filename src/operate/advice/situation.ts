@@ -76,6 +76,8 @@ export interface Situation {
   readonly unfinished: 'recovery' | 'restore' | undefined;
   /** The members of the cluster that this one was recovered from. */
   readonly formerMembers: readonly { readonly id: string; readonly url: string }[];
+  /** The nodes whose removal the cluster is known to have committed. */
+  readonly removedIds?: readonly string[];
 }
 
 /** A data directory that `raft recover plan` has read. */

@@ -18,7 +18,12 @@ export type Check =
   /** `leaderless` are the nodes of the cluster that has no leader, if one has none. */
   | { readonly check: 'which-cluster'; readonly leaderless: readonly NodeRef[] }
   /** Whether a node that is not a member should be one. A local node has a `directory`. */
-  | { readonly check: 'former-member'; readonly directory: 'new' | 'used' | undefined }
+  | {
+      readonly check: 'former-member';
+      readonly directory: 'new' | 'used' | undefined;
+      /** Set for a remote node whose removal is on record. */
+      readonly isRetired?: true;
+    }
   | {
       readonly check:
         | 'before-start'

@@ -1,6 +1,7 @@
 // Turns a step into the command or sentence that fits the place where its nodes run.
 
 import { assertNever, requirePresent } from '../../lib/assert.ts';
+import { stripScheme } from '../../lib/node-url.ts';
 import { joinWithAnd } from '../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { addReason, suggest } from '../../lib/text/suggestion.ts';
@@ -267,6 +268,7 @@ function wordCheck(step: PlannedStep & Check, isInRecoveryPlan: boolean): Wordin
       };
     }
     case 'former-member':
+      if (step.isRetired) return { text: describeRetiredHost(node) };
       return { text: describeNonMembers(step.nodes, step.directory) };
     case 'status':
       return { command: suggest('status') };
@@ -287,6 +289,11 @@ function wordDirectoryCheck(name: string, directory: DirectoryState): Wording {
     default:
       return { text: `Check that the disk of ${name} is mounted. If its directory was moved, put it back.` };
   }
+}
+
+function describeRetiredHost({ name, url }: NodeRef): string {
+  const address = stripScheme(url);
+  return `${name} was removed. Drop ${name === address ? 'it' : address} from your list of servers.`;
 }
 
 function describeNonMembers(nodes: readonly NodeRef[], directory: 'new' | 'used' | undefined): string {

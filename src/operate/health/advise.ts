@@ -90,6 +90,7 @@ function buildSituation(observation: Observation, findings: readonly Finding[], 
     cutUrls: observation.userCuts.flatMap(({ from, to }) => [from, to]),
     unfinished,
     formerMembers: predecessor?.members ?? [],
+    removedIds: observation.removals.map(({ id }) => id),
   };
 }
 

@@ -4,7 +4,7 @@ import type { MemberIds, ServiceEvent, ServiceStats } from '../../raft/stats.ts'
 import { getEventKey } from './event-kind.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 import type { ClusterEvent } from './overview.ts';
-import { findTransferTarget } from './transfers.ts';
+import { findTransferTarget, isHandOver } from './transfers.ts';
 
 export const OVERVIEW_EVENTS_MAX = 50;
 
@@ -25,8 +25,7 @@ export function mergeNodeEvents({ nodes, knownNodes }: Observation): readonly Cl
       const base = { atMs, node: node.name, type: toClusterEventType(event), message };
       if (event.type === 'leader') {
         const votes = listKnownVotes(event.leaderId, event.term, nodes).map((id) => ({ id, name: getName(id) }));
-        const { gap } = findElectionWon(event.leaderId, event.term, nodes) ?? {};
-        const details = { ...(votes.length > 0 && { votes }), ...(gap && { gap }) };
+        const details = { ...(votes.length > 0 && { votes }), ...findGap(event.leaderId, event.term, nodes) };
         return [{ ...base, node: getName(event.leaderId), term: event.term, ...details }];
       }
       if (event.type === 'removed') return [{ ...base, index: event.index }];
@@ -57,6 +56,25 @@ function listKnownVotes(leaderId: string, term: number, nodes: readonly Observed
     report?.status.term === term && report.status.votedFor === leaderId ? [report.status.id] : [],
   );
   return [...new Set([...(findElectionWon(leaderId, term, nodes)?.votes ?? []), ...reported])];
+}
+
+function findGap(
+  leaderId: string,
+  term: number,
+  nodes: readonly ObservedNode[],
+): Pick<ClusterEvent, 'gap' | 'isHandOver'> {
+  const { gap } = findElectionWon(leaderId, term, nodes) ?? {};
+  const reports = nodes.flatMap(({ report }) => report ?? []);
+  const winner = reports.find(({ status }) => status.id === leaderId);
+  if (gap === undefined || winner === undefined) return {};
+  return isHandOver(
+    term,
+    gap,
+    winner,
+    reports.map(({ stats }) => stats),
+  )
+    ? { gap, isHandOver: true }
+    : { gap };
 }
 
 function findElectionWon(leaderId: string, term: number, nodes: readonly ObservedNode[]) {

@@ -86,8 +86,11 @@ export function describeFaultTolerance({ nodes, toleratedFailures }: ClusterOver
 }
 
 /** The percentage is rounded down, so that only a full store shows 100%. */
-export function describeStoreSize({ machine, bytes, bytesMax }: NonNullable<ClusterOverview['store']>): string {
-  const size = `${formatBytes(bytes, 'binary')} of ${formatBytes(bytesMax, 'binary')}`;
+export function describeStoreSize(
+  { machine, bytes, bytesMax }: NonNullable<ClusterOverview['store']>,
+  style: 'binary' | 'compact' = 'binary',
+): string {
+  const size = `${formatBytes(bytes, style)} of ${formatBytes(bytesMax, style)}`;
   return `${machine === 'kv' ? 'Store' : 'State'}: ${size}, ${Math.floor((100 * bytes) / Math.max(1, bytesMax))}% full`;
 }
 
@@ -104,4 +107,9 @@ export function hideZeroLag(node: NodeOverview): NodeOverview {
 /** Whether a node was removed and has exited. One that is rejoining is also removed for a moment, but keeps running. */
 export function hasLeftCluster({ part, state }: NodeOverview): boolean {
   return part === 'removed' && state === 'stopped';
+}
+
+/** Whether a node is no member any more, and so its state is no trouble. Another cluster at its address is. */
+export function isRetired({ part, otherCluster }: NodeOverview): boolean {
+  return part === 'removed' && otherCluster === undefined;
 }

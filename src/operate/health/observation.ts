@@ -11,9 +11,11 @@ import type { NodeProbeFailure, NodeProbeResult } from '../../client/protocol/pr
 import type { MemberStatus, NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
 import type { Denial } from '../../lib/denial.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
+import { findNode } from '../../lib/find-node.ts';
 import type { BlockedLink } from '../../lib/link-faults.ts';
 import { stripScheme } from '../../lib/node-url.ts';
 import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
+import type { Removal } from '../../raft/stats.ts';
 import type { DirectoryState } from '../advice/situation.ts';
 import type { NodeOverview } from './overview.ts';
 import { STARTUP_GRACE_MS } from './slow-writes.ts';
@@ -127,6 +129,8 @@ export interface Observation {
   readonly membershipSource: NodeStatus | null;
   /** The local nodes that the logs show to be removed. Read only if there is no `membershipSource`. */
   readonly removedIds?: readonly string[] | undefined;
+  /** The committed removals that the nodes report, newest first, except of an ID or address that is a member again. */
+  readonly removals: readonly Removal[];
   readonly peerProbes: readonly PeerProbe[];
   /** Whether `raft cluster partition` has blocked links in this cluster. */
   readonly isCutByUser: boolean;
@@ -199,13 +203,15 @@ export function buildObservation(
     peerProbes.flatMap(({ to, response }) => (response.type === 'report' ? [[to, response.report] as const] : [])),
   );
   const members = listStatuses([...directResults, ...peerProbes]).flatMap((status) => status.members);
+  const removals = listRemovals([...directResults, ...peerProbes]);
   const knownNodes = [...context.knownNodes, ...listNamedPeers([...directResults, ...peerProbes])];
   const nodes = new Map<string, ObservedNode>();
   const duplicateProcesses: DuplicateProcess[] = [];
   for (const { url, response, answeredAtMs, clock, isLate = false } of sortConfiguredAddressFirst(directResults)) {
     const directReport = response.type === 'report' ? response.report : null;
     const knownNode = knownNodes.find((node) => node.url === url);
-    const id = directReport?.status.id ?? knownNode?.id ?? members.find((member) => member.url === url)?.id ?? null;
+    const listed = knownNode ?? members.find((member) => member.url === url) ?? findRemoval(removals, url, response);
+    const id = directReport?.status.id ?? listed?.id ?? null;
     const report = directReport ?? relayedReports.get(id ?? '') ?? null;
     const name = report?.status.name || knownNodes.find((node) => node.id === id)?.name || stripScheme(url);
     const existing = nodes.get(id ?? url);
@@ -249,6 +255,7 @@ export function buildObservation(
     leader: reports.find(({ status }) => status === leader) ?? null,
     membershipSource,
     removedIds: context.removedIds,
+    removals,
     peerProbes,
     isCutByUser,
     userCuts,
@@ -271,6 +278,20 @@ function isAwaitingConfiguration({ report }: ObservedNode, membershipSource: Nod
 
 export function listStatuses(probes: readonly Pick<ProbeResult, 'response'>[]): readonly NodeStatus[] {
   return probes.flatMap(({ response }) => (response.type === 'report' ? response.report.status : []));
+}
+
+function listRemovals(probes: readonly Pick<ProbeResult, 'response'>[]): readonly Removal[] {
+  const members = findNewestConfigStatus(listStatuses(probes))?.members ?? [];
+  return probes
+    .flatMap(({ response }) => (response.type === 'report' && response.report.stats.removals) || [])
+    .filter((removal) => members.every(({ id, url }) => id !== removal.id && url !== removal.url))
+    .sort((a, b) => b.index - a.index);
+}
+
+/** Whatever answers at a retired address, or accepts connections there, is judged by itself. */
+function findRemoval(removals: readonly Removal[], url: string, { type }: ProbeResult['response']) {
+  if (!['refused', 'unreachable', 'unresolved'].includes(type)) return undefined;
+  return removals.find((removal) => findNode([{ ...removal, name: null }], url));
 }
 
 /** Lists the peers that the nodes have heard from, latest first. A configuration contains no names. */

@@ -1,7 +1,9 @@
 // Tells a planned leadership transfer (dissertation 3.10) from an election that a failure caused.
 
+import type { NodeReport } from '../../client/protocol/schema.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
-import type { ServiceEvent, ServiceStats } from '../../raft/stats.ts';
+import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
+import type { LeaderGap, ServiceEvent, ServiceStats } from '../../raft/stats.ts';
 
 type RoleChange = Extract<ServiceEvent, { type: 'role' }>;
 
@@ -30,4 +32,28 @@ export function isTransferTerm(term: number, statsByNode: readonly ServiceStats[
   }
   // The previous leader has lost its events in an exit. A node skips the pre-vote only if a leader asks it to.
   return hasSkippedPreVote;
+}
+
+/** Whether the old leader was asked to hand over to `winner`, or lost its vote, and `gap` ended before a timeout would. */
+export function isHandOver(
+  term: number,
+  gap: LeaderGap,
+  winner: NodeReport,
+  statsByNode: readonly ServiceStats[],
+): boolean {
+  const { events, electionTimeoutMs = DEFAULT_TIMING.electionTimeoutMsMin } = winner.stats;
+  if (gap.lengthMs === null || gap.lengthMs >= electionTimeoutMs) return false;
+  const transfers = statsByNode.flatMap((stats) => stats.transfers ?? []);
+  if (transfers.some((each) => each.term === term && each.target === winner.status.id)) return true;
+  const earlier = events.slice(
+    0,
+    Math.max(
+      0,
+      events.findIndex((each) => each.type === 'leader' && each.term === term),
+    ),
+  );
+  const oldLeaderId = earlier.findLast((each) => each.type === 'leader')?.leaderId;
+  // A gap ends with the winner's first commit, which commits this configuration too.
+  const members = earlier.findLast((each) => each.type === 'configuration');
+  return oldLeaderId !== undefined && members?.oldVoters === null && !members.voters.includes(oldLeaderId);
 }

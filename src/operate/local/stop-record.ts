@@ -39,8 +39,11 @@ export async function readStopCause({ outputPath }: NodeOutput): Promise<string 
 
 /** Whether a stopped node exited by itself, because it was removed from the cluster. */
 export async function hasExitedAfterRemoval({ outputPath }: NodeOutput): Promise<boolean> {
-  const lines = await readRecentLines(outputPath).catch(() => []);
-  return REMOVAL_PATTERN.test(lines.at(-2) ?? '');
+  return endsWithRemoval(await readRecentLines(outputPath).catch(() => []));
+}
+
+export function endsWithRemoval(output: readonly string[]): boolean {
+  return REMOVAL_PATTERN.test(output.at(-2) ?? '');
 }
 
 /** Returns the times at which a node exited because a command stopped, killed or removed it, in epoch milliseconds. */

@@ -27,7 +27,9 @@ export class ClusterEventHistory {
       const votes = mergeVotes(this.#eventsByKey.get(key), event);
       // Only the winner of an election reports the gap before it, and may have exited since.
       const gap = event.gap ?? this.#eventsByKey.get(key)?.gap;
-      this.#eventsByKey.set(key, { ...event, atMs, ...(votes.length > 0 && { votes }), ...(gap && { gap }) });
+      const isHandOver = event.isHandOver ?? this.#eventsByKey.get(key)?.isHandOver;
+      const details = { ...(votes.length > 0 && { votes }), ...(gap && { gap }), ...(isHandOver && { isHandOver }) };
+      this.#eventsByKey.set(key, { ...event, atMs, ...details });
     }
     for (const node of overview.nodes) if (!node.isUnobserved) this.#recordStateChange(node, overview);
     if (this.#previousOverview === undefined)

@@ -1,9 +1,17 @@
 import { expect, it } from 'vitest';
 import { renderClusterEvents, renderWriteStatus } from '../../../src/cli/tui/top/health-lines.ts';
+import { renderNodeDetail } from '../../../src/cli/tui/top/node-detail.ts';
+import { filterAndSortNodes } from '../../../src/cli/tui/top/node-order.ts';
 import { renderNodeTable } from '../../../src/cli/tui/top/node-table.ts';
+import { createTopState } from '../../../src/cli/tui/top/top-state.ts';
+import { requirePresent } from '../../../src/lib/assert.ts';
+import type { ClusterOverview, NodeOverview } from '../../../src/operate/health/overview.ts';
+import { READD_ADVICE } from '../../../src/operate/local/names.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { Inspected } from './inspected.ts';
 import { HEALTHY, MAJORITY_LOST } from './overviews.ts';
+
+const DOWN = MAJORITY_LOST.nodes.find(({ state }) => state === 'stopped');
 
 it('stresses the warning, not the good news, while a voter is out', () => {
   const nodes = HEALTHY.nodes.map((node, i) => (i === 2 ? { ...node, state: 'stopped' as const } : node));
@@ -23,9 +31,50 @@ it.each([
   [{ type: 'role' }, 'note'],
   [{ type: 'role', term: 2 }, 'plain'],
   [{ type: 'started' }, 'plain'],
-] as const)('shows the event %o as %s, whatever its message', (kind, style) => {
-  const [spans] = renderClusterEvents([{ atMs: 0, node: 'node1', message: 'text', ...kind }], { atMs: 0 });
-  expect(spans?.at(-1)).toEqual({ text: 'text', style });
+] as const)('shows the event %o as %s while its trouble lasts', (kind, style) => {
+  const event = { atMs: 0, node: DOWN?.name ?? '', message: 'text', ...kind };
+  const render = (overview: ClusterOverview) => renderClusterEvents([event], overview)[0]?.at(-1);
+  const later = [
+    { atMs: 2, node: 'other', message: '', type: 'role', term: 9 },
+    { atMs: 1, node: event.node, message: '', type: 'started' },
+  ] as const;
+
+  expect(render({ ...MAJORITY_LOST, events: [event] })).toEqual({ text: 'text', style });
+  expect(render({ ...MAJORITY_LOST, events: [...later, event] })?.style).toBe('plain');
+  expect(render({ ...HEALTHY, events: [event] })?.style).toBe('plain');
+});
+
+it('shows removed nodes in grey, after the others', () => {
+  const nodes = HEALTHY.nodes.map(
+    (node, i): NodeOverview => (i === 0 ? { ...node, state: 'stopped', part: 'removed' } : node),
+  );
+  const overview = { ...HEALTHY, nodes };
+  const sorted = filterAndSortNodes(
+    overview,
+    createTopState({ columns: 80, rows: 24 }, { canChangeCluster: true, isLocal: true }),
+  );
+  const lastRow = renderNodeTable(sorted, overview, 80, '').at(-1) ?? [];
+
+  expect(lastRow.map(({ text }) => text).join('')).toMatch(/^ +node1 +removed /);
+  expect(new Set(lastRow.filter(({ text }) => text.trim() !== '').map(({ style }) => style))).toEqual(new Set(['dim']));
+});
+
+it('does not explain the exit of a removed node by the signal that ended its earlier run', () => {
+  const output = [
+    'stopping: SIGTERM',
+    'node1 has stopped',
+    'node1 (1) listens on',
+    `${READD_ADVICE} raft config add node1`,
+    'node1 has stopped',
+  ];
+  const node = { ...requirePresent(DOWN, 'a stopped node'), reason: '' };
+  const [, reason] = renderNodeDetail(
+    node,
+    HEALTHY,
+    80,
+    output.map((text) => `12:00 info ${text}`),
+  );
+  expect(reason?.[0]?.text).toBe('It exited because it was removed from the cluster.');
 });
 
 it('keeps selected damage red, and shows a command that can be pasted', async () => {

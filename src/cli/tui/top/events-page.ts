@@ -67,13 +67,18 @@ function renderEventsPage(state: TopState, overview: ClusterOverview): EventsPag
     })),
     ...unknownSpans.map(({ fromMs, toMs }) => ({
       atMs: toMs,
-      rows: [span(`Write availability unknown for about ${formatPreciseDuration(toMs - fromMs)}`, 'note')],
+      rows: [
+        span(
+          `Write availability unknown for about ${formatPreciseDuration(toMs - fromMs)}`,
+          toMs === overview.atMs ? 'note' : 'plain',
+        ),
+      ],
     })),
     ...events.map((event) => {
       const text = `${describeEvent(event)}${event.votes ? `; ${describeVotes(event.votes)}` : ''}`;
       return {
         atMs: event.atMs,
-        rows: [span(text, getEventStyle(event))],
+        rows: [span(text, getEventStyle(event, overview))],
         subject: isSelectable(event) ? { event } : undefined,
       };
     }),
@@ -89,10 +94,11 @@ function renderEventsPage(state: TopState, overview: ClusterOverview): EventsPag
     if (item.subject) selectable.push({ subject: item.subject, start, end: lines.length });
   }
   const enterHint = state.canOpenLogs && selectable.length > 0 ? 'Enter opens the log, ' : '';
+  const outageCount = outages.filter((outage) => !isHandOver(outage)).length;
   const hasEstimates = outages.some(({ accuracy }) => accuracy === 'estimate' || accuracy === 'lower-bound');
   const caveat = `Times without writes are estimates: the nodes are polled every ${formatDuration(outageLog.intervalMs)}`;
   return {
-    title: outages.length === 0 ? 'Events' : `Events, ${pluralize(outages.length, 'outage')}`,
+    title: outageCount === 0 ? 'Events' : `Events, ${pluralize(outageCount, 'outage')}`,
     lines: lines.length > 0 ? lines : [line(filter === '' ? 'No events yet.' : 'No event matches the filter.', 'dim')],
     legend: hasEstimates ? [line(caveat, 'dim')] : [],
     keyHints: { scroll: 'j k move', back: `${enterHint}Esc goes back, / filters` },
@@ -104,8 +110,18 @@ function renderEventsPage(state: TopState, overview: ClusterOverview): EventsPag
 export function renderLatestOutage({ outageLog }: TopState, overview: ClusterOverview): Line {
   const [latest] = outageLog?.read(overview).outages.toSorted((a, b) => b.toMs - a.toMs) ?? [];
   if (latest === undefined) return [];
-  const headline = describeOutage(latest, overview.atMs).slice(0, 1);
-  return latest.isOngoing ? headline : [span(`${formatRecentTime(latest.toMs, overview.atMs)} `, 'dim'), ...headline];
+  if (latest.isOngoing) return describeOutage(latest, overview.atMs).slice(0, 1);
+  const kind = isHandOver(latest) ? 'hand-over' : 'outage';
+  return line(`Last ${kind} ${formatAge(latest, overview.atMs)}: ${describeLength(latest)}`, 'dim');
+}
+
+/** Only the new leader's measurement is exact enough: polls may have seen writes stop for another reason. */
+function isHandOver({ accuracy, election }: Outage): boolean {
+  return accuracy === 'reported' && election?.isHandOver === true;
+}
+
+function formatAge({ toMs }: Outage, nowMs: number): string {
+  return `${formatDuration(Math.max(0, nowMs - toMs))} ago`;
 }
 
 function describeEvent({ type, node, message }: ClusterEvent): string {
@@ -118,8 +134,11 @@ function describeOutage(outage: Outage, nowMs: number): readonly Span[] {
   const start = hasStart ? `, from ${formatRecentTime(fromMs, nowMs)}` : '';
   const before = eventBefore ? describeEvent(eventBefore) : 'none seen';
   const leader = election ? `${election.node}, in term ${election.term}` : isOngoing ? 'none yet' : 'no election seen';
+  const length = describeLength(outage) + start;
   return [
-    span(`Outage${isOngoing ? ', ongoing' : ''}: ${describeLength(outage)}${start}`, isOngoing ? 'alarm' : 'warning'),
+    isOngoing
+      ? span(`Outage, ongoing: ${length}`, 'alarm')
+      : span(`${isHandOver(outage) ? 'Hand-over' : 'Outage'}: ${length} (${formatAge(outage, nowMs)})`, 'bold'),
     span(`├ event before: ${before}`),
     span(`╰ new leader: ${leader}`),
   ];

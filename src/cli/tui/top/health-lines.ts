@@ -69,7 +69,8 @@ export function describeLeader(overview: ClusterOverview): string {
 }
 
 /** Renders a dot for each voter, the state of the leader's log, and the latest event. */
-export function renderClusterFacts({ nodes, leader, events, atMs }: ClusterOverview, columns: number): readonly Line[] {
+export function renderClusterFacts(overview: ClusterOverview, columns: number): readonly Line[] {
+  const { nodes, leader, events } = overview;
   const voters = nodes.some((node) => node.isUnobserved) ? [] : nodes.filter(isVoter);
   const dots = voters.map(({ state }) => (state === 'running' ? span('● ', 'healthy') : span('○ ', 'fatal')));
   const upCount = voters.filter(({ state }) => state === 'running').length;
@@ -78,7 +79,7 @@ export function renderClusterFacts({ nodes, leader, events, atMs }: ClusterOverv
     .map(({ lastIndex, commitIndex }) =>
       line(`${lastIndex === null ? '' : `last index ${lastIndex}, `}commit index ${commitIndex}`),
     );
-  const [latest] = renderClusterEvents(events.slice(0, 1), { atMs }, columns - 'latest  '.length);
+  const [latest] = renderClusterEvents(events.slice(0, 1), overview, columns - 'latest  '.length);
   return [
     ...(dots.length === 0 ? [] : [[span('voters  ', 'dim'), ...dots, span(` ${upCount} of ${voters.length} up`)]]),
     ...logs.map((text) => [span('log     ', 'dim'), ...text]),
@@ -167,25 +168,23 @@ export function describeMembershipChange(overview: ClusterOverview): string {
 /** Renders the node versions during an upgrade, and the notes on the monitored system. */
 export function renderUpgradeStatus(overview: ClusterOverview, columns: number): readonly Line[] {
   const notes = [...(isUpgrading(overview) ? describeUpgrade(overview) : []), ...(overview.system?.notes ?? [])];
-  return notes
-    .flatMap((text) => renderSuggestions(text).split('\n'))
-    .flatMap((text) => wrapToLines(text, columns, 'note'));
+  return notes.flatMap((text) => renderSuggestions(text).split('\n')).flatMap((text) => wrapToLines(text, columns));
 }
 
 /** The votes of an election go below it if they do not fit in `columns` beside it. */
 export function renderClusterEvents(
   events: readonly ClusterEvent[],
-  { atMs }: Pick<ClusterOverview, 'atMs'>,
+  overview: ClusterOverview,
   columns = Number.POSITIVE_INFINITY,
 ): readonly Line[] {
-  const times = events.map((event) => formatRecentTime(event.atMs, atMs));
+  const times = events.map((event) => formatRecentTime(event.atMs, overview.atMs));
   const timeWidth = Math.max(0, ...times.map(({ length }) => length));
   const nameWidth = Math.max(0, ...events.map(({ node }) => measureText(node)));
   return events.flatMap((event, i) => {
     const text = [
       span(`${(times[i] ?? '').padStart(timeWidth)}  `, 'dim'),
       ...fitLine(line(event.node), nameWidth + 2),
-      span(event.message, getEventStyle(event)),
+      span(event.message, getEventStyle(event, overview)),
     ];
     if (event.votes === undefined) return [text];
     const votes = describeVotes(event.votes);
@@ -200,10 +199,20 @@ export function describeVotes(votes: NonNullable<ClusterEvent['votes']>): string
   return `votes seen: ${names.join(' ')}`;
 }
 
-/** Failures are red, and signs of trouble are orange. */
-export function getEventStyle(event: ClusterEvent): Style {
-  if (isKind(event, 'failed')) return 'fatal';
-  return isKind(event, 'leaderless', 'stalled', 'slow-disk', 'healed', 'fault', 'faults-ended') ? 'note' : 'plain';
+/** A failure is red, and a sign of trouble is orange, but only while that trouble lasts. */
+export function getEventStyle(event: ClusterEvent, { nodes, events, problems, canWrite }: ClusterOverview): Style {
+  const later = events.filter(({ atMs }) => atMs > event.atMs);
+  if (isKind(event, 'failed')) {
+    const isDown = nodes.some(
+      (node) => getNodeLabel(node) === event.node && node.state !== 'running' && node.part !== 'removed',
+    );
+    const hasReturned = later.some((each) => each.node === event.node && isKind(each, 'started', 'recovered'));
+    return isDown && !hasReturned ? 'fatal' : 'plain';
+  }
+  if (!isKind(event, 'leaderless', 'stalled', 'slow-disk', 'fault')) return 'plain';
+  const hasProblem = problems.some((problem) => event.node === '' || problem.nodes.includes(event.node));
+  const isOver = later.some((each) => isKind(each, 'elected', 'faults-ended'));
+  return (hasProblem || !canWrite) && !isOver ? 'note' : 'plain';
 }
 
 export function renderLocks({ locks, atMs, nodes }: ClusterOverview, rows: number): readonly Line[] {

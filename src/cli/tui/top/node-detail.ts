@@ -6,6 +6,7 @@ import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN_VALUE 
 import { parseStopReason } from '../../../lib/text/legacy-messages.ts';
 import { formatNodeRole, getNodeLabel, hideZeroLag } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
+import { endsWithRemoval } from '../../../operate/local/stop-record.ts';
 import { findNodeStateSinceMs } from '../../../operate/monitor/timeline/phase.ts';
 import { EMPTY_LINE, fitLine, type Line, line, span } from '../screen/line.ts';
 import { wrapParagraph } from '../screen/text-width.ts';
@@ -65,7 +66,7 @@ function renderOutage(
   const outputLines = output.slice(-OUTPUT_LINES_MAX).flatMap((text) => wrapParagraph(text, columns - 2));
   return [
     line(lastSeenText),
-    ...reasonLines.map((text) => line(text, 'note')),
+    ...reasonLines.map((text) => line(text, node.part === 'removed' ? 'plain' : 'note')),
     ...(outputLines.length === 0 ? [] : [EMPTY_LINE, line('Last output (press l for more):', 'dim')]),
     ...outputLines.map((text) => line(`  ${text}`)),
   ];
@@ -74,6 +75,8 @@ function renderOutage(
 /** Infers from its output why a process exited. A process that was killed had no time to log a reason. */
 function inferExitReason(output: readonly string[]): string {
   if (output.length === 0) return '';
+  // This is the only clean exit that nobody asked for, so a request to stop would be from an earlier run.
+  if (endsWithRemoval(output)) return 'it exited because it was removed from the cluster';
   const reason = parseStopReason(output);
   if (reason === undefined) return 'it exited without logging a reason: it was killed, or its host went down';
   return `it was stopped: ${reason}`;
@@ -98,7 +101,7 @@ function renderField([label, value]: Field): Line {
 
 function listMetrics(node: NodeOverview): readonly Field[] {
   return [
-    ['lag', formatDuration(node.lagMs, 'compact')],
+    ['delay', formatDuration(node.lagMs, 'compact')],
     ['entries behind', formatCount(node.lagEntries)],
     ['disk write, median', formatDuration(node.diskP50Ms, 'compact')],
     ['disk write, p99', formatDuration(node.diskP99Ms, 'compact')],

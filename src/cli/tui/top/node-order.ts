@@ -1,6 +1,6 @@
 // Filters and sorts the nodes that `raft top` lists.
 
-import { formatNodeRole, getNodeLabel } from '../../../operate/health/describe-overview.ts';
+import { formatNodeRole, getNodeLabel, isRetired } from '../../../operate/health/describe-overview.ts';
 import { isKind } from '../../../operate/health/event-kind.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import type { SortKey, TopState } from './top-state.ts';
@@ -8,7 +8,7 @@ import type { SortKey, TopState } from './top-state.ts';
 const SORT_VALUE_GETTERS: Readonly<Record<SortKey, ((node: NodeOverview) => number | null) | undefined>> = {
   // Sorting by name needs no value, because the nodes arrive in that order.
   name: undefined,
-  lag: ({ lagMs }) => lagMs,
+  delay: ({ lagMs }) => lagMs,
   disk: ({ diskP99Ms }) => diskP99Ms,
   rtt: ({ roundTripMs }) => roundTripMs,
   'event loop': ({ loopDelayMs }) => loopDelayMs,
@@ -23,8 +23,8 @@ export function getNextSortKey(key: SortKey): SortKey {
 }
 
 /**
- * Sorts the nodes by name, or by the chosen column in descending order with unknown values last. The same filter text
- * also applies to the `output` and `events` pages, so it is ignored here while one of them is open.
+ * Sorts the nodes by name, or by the chosen column in descending order with unknown values last. Removed nodes come
+ * after all others. The filter text is ignored while the `output` or `events` page is open, which it then applies to.
  */
 export function filterAndSortNodes(
   { nodes: allNodes, leader }: ClusterOverview,
@@ -35,8 +35,9 @@ export function filterAndSortNodes(
     (node) => !shouldFilter || includesIgnoreCase(`${getNodeLabel(node)} ${formatNodeRole(node, leader)}`, filter),
   );
   const getValue = SORT_VALUE_GETTERS[sort];
-  if (getValue === undefined) return nodes;
-  return nodes.toSorted((a, b) => (getValue(b) ?? -1) - (getValue(a) ?? -1));
+  return nodes.toSorted(
+    (a, b) => Number(isRetired(a)) - Number(isRetired(b)) || (getValue?.(b) ?? -1) - (getValue?.(a) ?? -1),
+  );
 }
 
 export function includesIgnoreCase(text: string, query: string): boolean {

@@ -1,9 +1,9 @@
 // Renders the node table of `raft top` from an overview: the status of all nodes at one point in time.
 
 import { formatBytes, formatCount, formatDuration, formatPercent, UNKNOWN_VALUE } from '../../../lib/text/format.ts';
-import { formatNodeRole, getNodeLabel, hideZeroLag } from '../../../operate/health/describe-overview.ts';
+import { formatNodeRole, getNodeLabel, hideZeroLag, isRetired } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview, ProblemCode } from '../../../operate/health/overview.ts';
-import { fitLine, type Line, type Span, type Style, span } from '../screen/line.ts';
+import { fitLine, type Line, line, type Span, type Style, span } from '../screen/line.ts';
 import { measureText } from '../screen/text-width.ts';
 import type { SortKey } from './top-state.ts';
 
@@ -13,7 +13,7 @@ interface Column {
   readonly title: string;
   /** Default: the title. */
   readonly sortKey?: SortKey;
-  /** A shorter title for the full screen. */
+  /** The title on the full screen, if it differs. */
   readonly screenTitle?: string;
   /** Wide enough for the longest value, so that the layout does not shift when values change. */
   readonly widthMin: number;
@@ -30,7 +30,14 @@ const RAFT_COLUMNS: readonly Column[] = [
 
 /** The columns after name and role, in their order in the plain text, which scripts may read. */
 const COLUMNS: readonly Column[] = [
-  { priority: 1, title: 'lag', ...showDuration('lagMs'), problemCodes: ['node-behind'] },
+  {
+    priority: 1,
+    title: 'lag',
+    screenTitle: 'delay',
+    sortKey: 'delay',
+    ...showDuration('lagMs'),
+    problemCodes: ['node-behind'],
+  },
   { priority: 5, title: 'behind', widthMin: 7, format: ({ lagEntries }) => formatCount(lagEntries) },
   { priority: 2, title: 'disk p99', sortKey: 'disk', ...showDuration('diskP99Ms'), problemCodes: ['slow-disk'] },
   { priority: 3, title: 'rtt', ...showDuration('roundTripMs'), problemCodes: ['slow-network'] },
@@ -92,15 +99,7 @@ export function renderNodeTable(
     const isSelected = node.url === selectedUrl;
     return [
       span((isSelected ? '>' : '').padEnd(MARKER_WIDTH)),
-      ...fitLine(
-        [
-          span(
-            getNodeLabel(node),
-            isSelected ? 'selected' : node.state === 'running' || node.isUnobserved ? 'bold' : 'fatal',
-          ),
-        ],
-        nameWidth,
-      ),
+      ...fitLine(line(getNodeLabel(node), isSelected ? 'selected' : getNameStyle(node)), nameWidth),
       span(COLUMN_GAP),
       span((isScreen && role === 'leader' ? '★ LEADER' : role).padEnd(roleWidth), getRoleStyle(node, role)),
       ...visibleColumns.map((column) => renderCell(column, node, overview)),
@@ -134,17 +133,20 @@ function renderCell(column: Column, node: NodeOverview, { problems, lostContact 
   const text = column.format(hideZeroLag(lostContact?.nodes.find(({ url }) => url === node.url) ?? node));
   const width = getColumnWidth(column);
   if (showsProblem && text !== UNKNOWN_VALUE) return span(`!${text}`.padStart(width), 'note');
-  return span(
-    text.padStart(width),
-    text === UNKNOWN_VALUE || node.isUnobserved ? 'dim' : node.state === 'running' ? 'plain' : 'removed',
-  );
+  if (text === UNKNOWN_VALUE || node.isUnobserved || isRetired(node)) return span(text.padStart(width), 'dim');
+  return span(text.padStart(width), node.state === 'running' ? 'plain' : 'removed');
+}
+
+function getNameStyle(node: NodeOverview): Style {
+  if (isRetired(node)) return 'dim';
+  return node.state === 'running' || node.isUnobserved ? 'bold' : 'fatal';
 }
 
 function getRoleStyle({ state, isUnobserved }: NodeOverview, role: string): Style {
   if (role === 'removed' || isUnobserved) return 'dim';
   if (state !== 'running') return 'alarm';
   if (role === 'leader') return 'leader';
-  return role === 'follower' ? 'plain' : 'note';
+  return ['candidate', 'pre-vote', 'no quorum', 'no answer'].includes(role) ? 'note' : 'plain';
 }
 
 /** Returns the width of a column, including the gap before it. */

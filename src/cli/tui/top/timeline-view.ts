@@ -4,7 +4,7 @@
 
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatCount, formatDuration } from '../../../lib/text/format.ts';
-import { getNodeLabel, hasLeftCluster } from '../../../operate/health/describe-overview.ts';
+import { getNodeLabel, hasLeftCluster, isRetired } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview, NodeOverview } from '../../../operate/health/overview.ts';
 import {
   computePeakCells,
@@ -15,6 +15,7 @@ import {
 } from '../../../operate/monitor/timeline/cells.ts';
 import { classifyPhase, type Phase } from '../../../operate/monitor/timeline/phase.ts';
 import { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
+import { isOutagePhase } from '../../../operate/recording/failures.ts';
 import { fitLine, type Line, measureLine, type Span, type Style, span, type TerminalSize } from '../screen/line.ts';
 import { measureText } from '../screen/text-width.ts';
 import { findAxisMax, renderAreaChart, renderSparkline, renderTimeTicks } from './chart.ts';
@@ -54,7 +55,7 @@ const formatLatency = (ms: number | null) => formatDuration(ms, 'compact');
 const CHARTS = {
   writesPerSecond: { title: 'Writes/s', palette: 'rate', format: formatCount },
   commitP99Ms: { title: 'Commit p99', palette: 'latency', format: formatLatency },
-  lagMs: { title: 'Lag', palette: 'latency', format: formatLatency },
+  lagMs: { title: 'Delay', palette: 'latency', format: formatLatency },
   diskP99Ms: { title: 'Disk write p99', palette: 'latency', format: formatLatency },
 } as const;
 
@@ -80,10 +81,12 @@ export function buildInitialTimeline(overview: ClusterOverview): Timeline {
 /** Renders the lanes for a panel of `size`. Spare rows get the legend, and `legendOverflow` is the rest of it. */
 export function renderLanes(input: TimelineInput, grid: TimeGrid, { columns, rows }: TerminalSize) {
   const lanes = listLanes({ ...input, nodes: selectVisibleNodes(input.nodes, input.selectedUrl, rows) }, grid);
-  const lines = lanes.map(({ node, phases }): Line => {
+  const lines = lanes.map((lane): Line => {
+    const { node } = lane;
     const isSelected = node.url === input.selectedUrl;
-    const label = [span(isSelected ? '> ' : '  '), span(getNodeLabel(node), isSelected ? 'selected' : 'bold')];
-    return [...fitLine(label, columns - grid.count), ...renderLane(phases)];
+    const style = isSelected ? 'selected' : isRetired(node) ? 'dim' : 'bold';
+    const label = [span(isSelected ? '> ' : '  '), span(getNodeLabel(node), style)];
+    return [...fitLine(label, columns - grid.count), ...renderLane(lane)];
   });
   const spareRows = rows - lines.length;
   // Without a spare row, the title has the only legend. The failures come last, so they are the ones that fit.
@@ -162,7 +165,7 @@ export function renderTextTimeline(input: TimelineInput, columns: number): reado
     return renderRow(formatLabel(label, value), [span(bars)]);
   };
   return [
-    ...lanes.map(({ node, phases }) => renderRow(getNodeLabel(node), renderLane(phases))),
+    ...lanes.map((lane) => renderRow(getNodeLabel(lane.node), renderLane(lane))),
     ...(traffic ? [renderRow(formatLabel('reads/s', formatCount(traffic.readsPerSecond)), [])] : []),
     renderChartRow('writes/s', 'writesPerSecond'),
     renderChartRow('commit p99', 'commitP99Ms'),
@@ -245,16 +248,23 @@ function buildGrid({ overview, timeline, zoom }: TimelineInput, cellCount: numbe
 }
 
 /** Renders one lane. Adjacent cells of the same phase are merged into one span. */
-function renderLane(phases: readonly (Phase | undefined)[]): readonly Span[] {
+function renderLane({ node, phases }: ReturnType<typeof listLanes>[number]): readonly Span[] {
   const pieces: Span[] = [];
-  for (const phase of phases) {
-    const [symbol, , style] = phase === undefined ? ([' ', '', 'plain'] as const) : PHASE_APPEARANCE[phase];
+  const lastChange = phases.findLastIndex((phase) => phase !== phases.at(-1));
+  for (const [i, phase] of phases.entries()) {
+    const symbol = phase === undefined ? ' ' : PHASE_APPEARANCE[phase][0];
+    const style = phase === undefined || isRetired(node) ? 'dim' : getPhaseStyle(phase, /* isCurrent */ i > lastChange);
     const last = pieces.at(-1);
     if (last?.style === style && last.text.startsWith(symbol))
       pieces[pieces.length - 1] = span(last.text + symbol, style);
     else pieces.push(span(symbol, style));
   }
   return pieces;
+}
+
+/** Trouble that is over loses its colour. */
+function getPhaseStyle(phase: Phase, isCurrent: boolean): Style {
+  return isCurrent || !isOutagePhase(phase) ? PHASE_APPEARANCE[phase][2] : 'plain';
 }
 
 /** Formats the times of the first and the last column, or only the last if both do not fit. */
@@ -269,8 +279,9 @@ function formatTimeAxis({ toMs, cellMs, count: cellCount }: TimeGrid, { atMs }: 
 /** Explains the symbols in the lanes. The second line has as many as fit in `columns`, and the first has the rest. */
 function renderLegend(lanes: ReturnType<typeof listLanes>, columns: number): readonly [Line, Line] {
   const items = PHASES.filter((phase) => lanes.some(({ phases }) => phases.includes(phase))).map((phase) => {
-    const [symbol, label, style] = PHASE_APPEARANCE[phase];
-    return [span(symbol, style), span(` ${label}`, 'dim'), span('  ')];
+    const [symbol, label] = PHASE_APPEARANCE[phase];
+    const isCurrent = lanes.some(({ node, phases }) => phases.at(-1) === phase && !isRetired(node));
+    return [span(symbol, getPhaseStyle(phase, isCurrent)), span(` ${label}`, 'dim'), span('  ')];
   });
   const split = items.findIndex((_, i) => measureLine(items.slice(i).flat().slice(0, -1)) <= columns);
   return [items.slice(0, split).flat().slice(0, -1), items.slice(split).flat().slice(0, -1)];

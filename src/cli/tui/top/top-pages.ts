@@ -110,7 +110,7 @@ const ACTION_KEY_HELP: readonly KeyHelp[] = [
 ];
 
 const COLUMN_HELP: readonly KeyHelp[] = [
-  ['lag', 'age of the oldest entry that the node is missing'],
+  ['delay', 'age of the oldest entry that the node is missing'],
   ['behind', 'number of entries that the node is missing'],
   ['disk p99', 'time to write and sync the log, 99th percentile'],
   ['rtt', 'round trip from the leader, including the disk write'],

@@ -5,7 +5,7 @@ import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
 import type { EventSubject } from './event-selection.ts';
 
-export type SortKey = 'name' | 'lag' | 'disk' | 'rtt' | 'event loop' | 'cpu' | 'memory';
+export type SortKey = 'name' | 'delay' | 'disk' | 'rtt' | 'event loop' | 'cpu' | 'memory';
 
 type StatusMessage = { readonly text: string; readonly isFailure: boolean };
 

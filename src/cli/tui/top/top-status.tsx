@@ -62,11 +62,11 @@ export function renderNotice(state: TopState, atMs: number): Line | undefined {
   const { runningActions, message, isPaused, filter, isTypingFilter } = state;
   if (isTypingFilter)
     return [span('/', 'bold'), span(`${filter}_`), span('   Enter applies the filter, Esc clears it', 'dim')];
-  if (message !== undefined) return line(message.text, message.isFailure ? 'fatal' : 'note');
+  if (message !== undefined) return line(message.text, message.isFailure ? 'fatal' : 'key');
   const progress = runningActions.map(({ action, nodeName }) => `${ACTION_TEXTS[action].running} ${nodeName}...`);
   const frozenText = isPaused ? `Frozen at ${formatRecentTime(atMs, atMs)}: p resumes` : '';
   const text = [describeFilter(state), ...progress, frozenText].filter((part) => part !== '').join('   ');
-  return text === '' ? undefined : line(text, 'note');
+  return text === '' ? undefined : line(text, 'key');
 }
 
 /** Shortens a long filter, so that the way to clear it fits. On the other pages, Esc goes back and keeps the filter. */

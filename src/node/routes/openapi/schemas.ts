@@ -248,6 +248,7 @@ const serviceStats = object<ServiceStats>({
   ),
   transfers: optional(array(object({ term: integer, target: string }))),
   moves: optional(array(object({ index: integer, id: string, url: string }))),
+  removals: optional(array(object({ index: integer, id: string, url: string }))),
   electionsWon: optional(
     array(
       object({

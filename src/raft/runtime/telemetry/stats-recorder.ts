@@ -2,6 +2,7 @@ import { SECOND_MS } from '../../../lib/time.ts';
 import type { LoggedEvent, Persist } from '../../core/effects.ts';
 import type { CoreState, PeerProgress } from '../../core/state.ts';
 import type { LogIndex, NodeId } from '../../model/brands.ts';
+import { logIndex } from '../../model/brands.ts';
 import type { Configuration, Member } from '../../model/configuration.ts';
 import { type ComparedMembership, compareMemberships, selectChanges } from '../../model/membership-changes.ts';
 import type { Clock, Hello } from '../../ports.ts';
@@ -19,6 +20,7 @@ import type {
 } from '../../stats.ts';
 import { HISTORY_SECONDS, Histogram, RECENT_SECONDS } from './histogram.ts';
 import { PeerRestarts } from './peer-restarts.ts';
+import { RemovalHistory } from './removals.ts';
 
 /** The last log index is sampled once a second, to estimate the age of the entries that a peer lacks. */
 const INDEX_SAMPLES_MAX = 3_600;
@@ -71,6 +73,7 @@ export class StatsRecorder {
   readonly #readUsage: () => ProcessUsage | null;
   readonly #startedAtMs: number;
   readonly #events: EventHistory;
+  readonly #removals = new RemovalHistory();
   readonly #latencies = {
     disk: new Histogram(),
     commit: new Histogram(),
@@ -230,6 +233,7 @@ export class StatsRecorder {
 
   recordInitialConfiguration(configuration: Configuration): void {
     this.#events.recordInitialConfiguration(configuration);
+    this.#removals.record(logIndex(0), configuration);
   }
 
   recordCoreEvent(event: LoggedEvent): void {
@@ -240,6 +244,7 @@ export class StatsRecorder {
       this.#leaderSinceMs = this.#clock.nowMs();
     }
     if (event.type === 'configuration') {
+      this.#removals.record(event.index, event.configuration);
       const members = new Set(event.members.map(({ id }) => id));
       for (const peerMap of [this.#contacts, this.#peerRestarts])
         for (const peer of peerMap.keys()) if (!members.has(peer)) peerMap.delete(peer);
@@ -287,6 +292,7 @@ export class StatsRecorder {
       membersBeforeEvents: this.#events.earlierMembers,
       transfers: this.#events.listTransfers(),
       moves: this.#events.listMoves(),
+      removals: this.#removals.listCommitted(core.commitIndex),
       electionsWon: this.#events.listElectionsWon(),
     };
   }

@@ -113,7 +113,7 @@ it.each([
   [200, 60],
 ])('shows the latest outage on the first page at %ix%i', (columns, rows) => {
   const older = { ...OUTAGE, fromMs: NOW_MS - 70_000, toMs: NOW_MS - 60_000 };
-  expect(new Screen([older, OUTAGE], { columns, rows }).text).toContain('14:03:07 Outage');
+  expect(new Screen([older, OUTAGE], { columns, rows }).text).toContain('Last outage 5 s ago: no writes');
   expect(new Screen([], { columns, rows }).text).not.toContain('Outage');
 });
 

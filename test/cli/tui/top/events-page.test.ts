@@ -60,7 +60,7 @@ it('finds an outage from before the first poll only if the events show one', () 
     'Outage: no writes for about 0.4 s\n├ event before: node2 went down\n╰ new leader: node1, in term 3',
   );
   expect(show(buildEvent(5_200, 'node1', { leaderlessMs: 200 }))).toContain(
-    'no leader for an unknown time\n├ event before: none seen',
+    'no leader for an unknown time (5 s ago)\n├ event before: none seen',
   );
   expect(show(buildEvent(30_000, 'node1', { leaderlessMs: 200 }))).toBe('');
   expect(show(buildEvent(25_000, 'node1', { leaderlessMs: 20_000 }))).toContain('at least 20 s');
@@ -115,7 +115,7 @@ describe('a gap that the new leader reports', () => {
     expect(showLive(20_000, elect(5_000, 20))).toMatch(/^Outage: no writes for about 15 s\n.*\n.*term 3$/);
     expect(showLive(20_000, elect(5_000, null))).toMatch(/^Outage: no writes for about 15 s\n.*\n.*term 3$/);
     expect(showAfterwards(elect(5_000, null), lateLoss)).toMatch(
-      /^Outage: no leader for an unknown time\n.*\n.*term 3$/,
+      /^Outage: no leader for an unknown time \(5 s ago\)\n.*\n.*term 3$/,
     );
     expect(showAfterwards(elect(5_000, 20))).toBe('');
   });

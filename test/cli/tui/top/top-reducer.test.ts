@@ -51,7 +51,7 @@ class Screen {
 
 it.each([40, 80])('shows the sorted column on a screen of %i columns', (columns) => {
   const screen = new Screen(HEALTHY, { columns });
-  for (const title of ['lag', 'disk p99', 'rtt', 'loop', 'cpu', 'memory']) {
+  for (const title of ['delay', 'disk p99', 'rtt', 'loop', 'cpu', 'memory']) {
     screen.press('s');
     expect(screen.lines.find((text) => /node +role/.test(text))).toContain(title);
   }
@@ -124,7 +124,7 @@ describe('the selection', () => {
     screen.overview = JOINT;
     screen.press('s');
     expect(screen.selected).toBe('node2');
-    expect(screen.lastLine).toBe('Sorted by lag.');
+    expect(screen.lastLine).toBe('Sorted by delay.');
     expect(screen.text).toMatch(/node4 .*\n.*node2 /);
   });
 
@@ -402,7 +402,7 @@ it('shows a result until the next key, or until it was there for some seconds', 
   expect(screen.lastLine).toBe('node3 is running.');
   screen.press('s');
   screen.tell({ type: 'message-expired', message });
-  expect(screen.lastLine).toBe('Sorted by lag.');
+  expect(screen.lastLine).toBe('Sorted by delay.');
   screen.tell({ type: 'message-expired', message: screen.state.message });
   expect(screen.lastLine).toContain('? help');
 });

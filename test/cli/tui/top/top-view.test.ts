@@ -115,7 +115,7 @@ function withNodeCount(overview: ClusterOverview, count: number): ClusterOvervie
 it.each([3, 5, 7, 9])('shows the term, the indexes and the election of %i nodes on 80x24', (count) => {
   const [, status, ...rest] = frameOf(withNodeCount(LEADER_DIED, count), 80, 24);
   expect(status).toContain('no leader. Term 3.');
-  expect(rest.join('\n')).toMatch(/role +term +last index +committed +lag/);
+  expect(rest.join('\n')).toMatch(/role +term +last index +committed +delay/);
   expect(rest.join('\n')).toContain('node2  started an election');
 });
 

@@ -1,0 +1,90 @@
+import { expect, it } from 'vitest';
+import { buildOverview } from '../../../src/operate/health/build-overview.ts';
+import { buildObservation, type ProbeResult } from '../../../src/operate/health/observation.ts';
+import { ClusterEventHistory } from '../../../src/operate/monitor/event-history.ts';
+import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
+import { statusOf } from '../../cli/statuses.ts';
+import { statsWith, threeNodes } from './reports.ts';
+
+const OLD_URL = 'http://127.0.0.1:9';
+const REMOVED = { stats: { removals: [{ index: logIndex(5), id: '9', url: OLD_URL }] } };
+
+function poll(results: readonly ProbeResult[]) {
+  return buildOverview(buildObservation(results, { knownNodes: [] }, 10), { isLocal: false });
+}
+
+function listAdvice(results: readonly ProbeResult[]) {
+  return poll(results).steps?.flatMap(({ problem, suggestions }) => (problem === undefined ? suggestions : []));
+}
+
+const refuse = (url: string): ProbeResult => ({ url, response: { type: 'refused', reason: 'nothing listens' } });
+
+it.each([OLD_URL, 'http://localhost:9'])(
+  'the recorded removal at %s takes one line, even while a member is down',
+  (url) => {
+    const expected = [`${url.slice('http://'.length)} was removed. Drop it from your list of servers.`];
+    expect(listAdvice([...threeNodes({ 2: REMOVED }), refuse(url)])).toEqual(expected);
+    expect(listAdvice([...threeNodes({ 2: REMOVED, 3: null }), refuse(url)])).toEqual(expected);
+  },
+);
+
+it('an address without that record, or from before a recovery, may still have writes', () => {
+  const recoveredFrom = {
+    clusterId: 'old',
+    successorId: 'new',
+    lastIndex: 1,
+    lastTerm: 1,
+    members: [{ id: '9', url: OLD_URL }],
+  };
+  const recovered = threeNodes({ 2: REMOVED }).map((each) =>
+    each.response.type === 'report'
+      ? { ...each, response: { ...each.response, report: { ...each.response.report, recoveredFrom } } }
+      : each,
+  );
+  const warning = expect.stringContaining('may have writes');
+  expect(listAdvice([...threeNodes({ 2: REMOVED }), refuse('http://127.0.0.1:8')])).toContainEqual(warning);
+  expect(listAdvice([...recovered, refuse(OLD_URL)])).toContainEqual(warning);
+});
+
+it('another cluster at a retired address is reported as at any other', () => {
+  const report = { status: statusOf('7', { clusterId: 'other' }), stats: statsWith() };
+  const other: ProbeResult = { url: OLD_URL, response: { type: 'report', report } };
+  const { problems } = poll([...threeNodes({ 2: REMOVED }), other]);
+  expect(problems.map(({ code }) => code)).toContain('other-cluster');
+  expect(problems).toEqual(poll([...threeNodes(), other]).problems);
+});
+
+const elect = (id: string, number: number) =>
+  ({ atMs: number, type: 'leader', leaderId: nodeId(id), term: term(number) }) as const;
+const configure = (voters: string, oldVoters?: string) =>
+  ({
+    atMs: 1,
+    type: 'configuration',
+    index: logIndex(5),
+    voters: [...voters].map(nodeId),
+    oldVoters: oldVoters ? [...oldVoters].map(nodeId) : null,
+    learners: [],
+  }) as const;
+
+it.each([
+  ['a requested transfer', 999, [], '1', true],
+  ['a requested transfer', 1_000, [], '1', undefined],
+  ['a requested transfer', null, [], '1', undefined],
+  ['a transfer to another node', 100, [], '3', undefined],
+  ['the removal of the leader', 100, [configure('13')], undefined, true],
+  ['the unfinished removal of the leader', 100, [configure('13', '123')], undefined, undefined],
+  ['the removal of a follower', 100, [configure('12')], undefined, undefined],
+  ['nothing', 100, [], undefined, undefined],
+])('after %s, a gap of %s ms is judged', (_, lengthMs, changes, target, isHandOver) => {
+  const electionsWon = [{ term: term(2), votes: [], gap: { lengthMs, toMs: 2 } }];
+  const winner = {
+    stats: { electionTimeoutMs: 1_000, electionsWon, events: [elect('2', 1), ...changes, elect('1', 2)] },
+  };
+  const oldLeader = { stats: { transfers: target === undefined ? [] : [{ term: term(2), target: nodeId(target) }] } };
+  const history = new ClusterEventHistory();
+
+  history.update(poll(threeNodes({ 1: winner, 2: oldLeader })));
+  const events = history.update(poll(threeNodes({ 1: winner })));
+
+  expect(events.find((event) => event.term === 2)?.isHandOver).toBe(isHandOver);
+});
