@@ -8,6 +8,7 @@ import { checkDestination } from '../cli/io/check-path.ts';
 import { LiveArea } from '../cli/io/live-area.ts';
 import { writeNewFile } from '../cli/io/new-file.ts';
 import { hanging } from '../cli/io/paragraph.ts';
+import { canRedraw } from '../cli/io/terminal.ts';
 import { createChaosActions, renderChaosSummary } from '../cli/trials/chaos-report.ts';
 import { VIOLATION_EXIT_CODE } from '../cli/trials/simulation-report.ts';
 import { requirePresent } from '../lib/assert.ts';
@@ -107,7 +108,7 @@ commands instead, which change its state permanently, and is checked against a r
         stopController.signal.aborted || secondsLeft <= 0
           ? 'repairing and checking the cluster'
           : `${secondsLeft} s left`;
-      statusArea?.show([`${answered.toLocaleString('en')} requests answered, ${statusText}`]);
+      if (canRedraw()) statusArea?.show([`${answered.toLocaleString('en')} requests answered, ${statusText}`]);
     }, PROGRESS_REFRESH_MS);
     const runChaos = () =>
       chaosRun.run().finally(() => {

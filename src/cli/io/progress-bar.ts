@@ -1,4 +1,5 @@
 import { formatBytes } from '../../lib/text/format.ts';
+import { canRedraw } from './terminal.ts';
 
 /** The bar appears only after this delay, so that short tasks show none. */
 const APPEAR_DELAY_MS = 400;
@@ -21,7 +22,7 @@ export interface BarProgress {
 /** Describes the speed of the work, such as `500 MiB/s`. */
 export type DescribeRate = (perSecond: number, progress: BarProgress) => string;
 
-/** Draws a bar on stderr if stderr is a terminal. Call `clear` before printing; the next update redraws the bar. */
+/** Draws a bar on stderr if `canRedraw`. Call `clear` before printing; the next update redraws the bar. */
 export class ProgressBar {
   readonly #label: string;
   readonly #describeRate: DescribeRate;
@@ -40,9 +41,10 @@ export class ProgressBar {
 
   draw(progress: BarProgress): void {
     const nowMs = performance.now();
-    if (!process.stderr.isTTY || nowMs - this.#createdAtMs < APPEAR_DELAY_MS) return;
+    if (nowMs - this.#createdAtMs < APPEAR_DELAY_MS) return;
     this.#lastDrawnAtMs = nowMs;
-    this.#isDrawn = true;
+    this.#isDrawn = canRedraw();
+    if (!this.#isDrawn) return;
     const elapsedMs = nowMs - (progress.workStartedMs ?? this.#createdAtMs);
     const line = formatProgressLine(this.#label, { ...progress, elapsedMs }, this.#describeRate);
     process.stderr.write(`${CLEAR_LINE}${line.slice(0, (process.stderr.columns || 80) - 1)}`);

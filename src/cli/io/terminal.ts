@@ -1,3 +1,4 @@
+import { isInBackground } from '../../lib/sys/platform/process-files.ts';
 import { escapeControlCharacters, escapeMultilineText } from '../../lib/text/terminal-escape.ts';
 
 /** Whether a command can show a full-screen UI. Its layout needs WebAssembly, which `node --jitless` disables. */
@@ -6,6 +7,11 @@ export function canUseFullScreen(): boolean {
   const isInteractive =
     [CI, CONTINUOUS_INTEGRATION].every((value = '') => /^(false|0|)$/i.test(value)) && TERM !== 'dumb';
   return isInteractive && 'WebAssembly' in globalThis && process.stdin.isTTY && process.stdout.isTTY;
+}
+
+/** Whether to show progress on stderr now. A background job would draw over the prompt, and over other commands. */
+export function canRedraw(): boolean {
+  return process.stderr.isTTY && !isInBackground();
 }
 
 type Stream = Pick<NodeJS.WriteStream, 'isTTY'>;

@@ -19,6 +19,13 @@ export function isIgnoringSignal(pid: number, signal: NodeJS.Signals): boolean {
   return (Number(readStatFields(pid)[STAT_FIELD.ignoredSignals]) & (1 << (constants.signals[signal] - 1))) !== 0;
 }
 
+/** Whether another process group has this process's terminal, as after `&` or under `timeout`. False if unknown. */
+export function isInBackground(): boolean {
+  const fields = readStatFields(process.pid);
+  const foregroundGroup = fields[STAT_FIELD.foregroundGroup];
+  return Number(foregroundGroup) > 0 && foregroundGroup !== fields[STAT_FIELD.group];
+}
+
 export function readStatFields(pid: number): readonly string[] {
   const stat = readProcFile(pid, 'stat');
   // The name may contain spaces and parentheses, so the fields are counted from the last parenthesis.
