@@ -12,7 +12,7 @@ import { getQuorumSize } from '../../raft/model/configuration.ts';
 import { changesVoters, selectChanges } from '../../raft/model/membership-changes.ts';
 import type { Output } from '../io/output.ts';
 import { warning } from '../io/paragraph.ts';
-import { listChanges } from './change-report.ts';
+import { formatNames, listChanges } from './change-report.ts';
 
 type Voters = readonly { readonly id: string; readonly url?: string | null | undefined }[];
 
@@ -29,9 +29,25 @@ export function describeVoterChange({ view, members }: Change, undo: string): Ou
   return countSpare(view, members.voters) < countSpare(view) ? [warning(tolerance), undo.split('\n')] : tolerance;
 }
 
-export function compareFaultTolerance({ view, members }: Change): string {
-  const [before, after] = [countSpare(view), countSpare(view, members.voters)].map((count) => Math.max(0, count));
-  return `Nodes that can fail: ${before} before the change, ${after} after it.`;
+/** `stopped` are the new voters that the change would have to start. */
+export function compareFaultTolerance({ view, members }: Change, stopped: Voters): string {
+  const spare = countSpare(view, members.voters);
+  const [before, after] = [countSpare(view), spare - stopped.length].map((count) => Math.max(0, count));
+  const comparison = `Nodes that can fail: ${before} before the change, ${after} after it`;
+  if (spare < 0) return `${comparison}. The running voters would not be a majority.`;
+  if (stopped.length === 0 || spare === 0) return `${comparison}.`;
+  return `${comparison}, or ${spare} with ${formatNames(stopped, view)} running.`;
+}
+
+/** Lists the removed nodes of a local cluster that have exited, and that `members` makes voters again. */
+export function listStoppedNewVoters({ view, members }: Change): Voters {
+  if (!view.isLocal) return [];
+  return selectChanges(listChanges(view, members), 'added').filter(
+    ({ id, role, url }) =>
+      role === 'voter' &&
+      view.known.some((node) => node.id === id && node.url === url) &&
+      view.answers.every(({ status }) => status?.id !== id),
+  );
 }
 
 export function describeFaultTolerance(view: ClusterView, voters: Voters = listVoters(view)): string {

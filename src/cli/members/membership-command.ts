@@ -20,9 +20,9 @@ import type { Membership } from '../../client/protocol/membership-plan.ts';
 import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { fetchRelayedStatus } from '../../client/relayed-status.ts';
 import { requirePresent } from '../../lib/assert.ts';
+import type { KnownNode } from '../../lib/find-node.ts';
 import { INDEX_MAX, MEMBERSHIP_CHANGE_TIMEOUT_MS, STATUS_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
-import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { getField } from '../../net/http/json.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
@@ -34,12 +34,20 @@ import { BaseCommand } from '../base-command.ts';
 import { findCluster } from '../cluster/find-cluster.ts';
 import { integerFlag, secondsFlag, serverFlags } from '../flags/flags.ts';
 import { LiveArea } from '../io/live-area.ts';
-import { markStrings, type Output } from '../io/output.ts';
+import { markStrings } from '../io/output.ts';
 import { paragraph, printWarning } from '../io/paragraph.ts';
+import { canRedraw } from '../io/terminal.ts';
+import { fetchNewNodes } from './arguments.ts';
 import { formatNames, listChanges, renderChanges, toChangesJson } from './change-report.ts';
 import { PHASE_DESCRIPTIONS } from './config-report.ts';
-import { compareFaultTolerance, describeFaultTolerance, describeVoterChange, suggestUndo } from './fault-tolerance.ts';
-import { listLoopbackWarnings } from './mistakes.ts';
+import {
+  compareFaultTolerance,
+  describeFaultTolerance,
+  describeVoterChange,
+  listStoppedNewVoters,
+  suggestUndo,
+} from './fault-tolerance.ts';
+import { describeRetiredServers, listLoopbackWarnings } from './mistakes.ts';
 
 /** The flags of the `raft config` commands that change members. */
 export const membershipChangeFlags = {
@@ -105,9 +113,16 @@ export abstract class MembershipCommand extends BaseCommand {
   ): Promise<void> {
     this.#isDryRun = flags['dry-run'];
     const targetCluster = await findCluster(flags, this.#isDryRun ? 'read' : 'change');
+    let newNodes: Promise<readonly KnownNode[]> | undefined;
+    const planAndAskNames: MembershipPlanner = async (view, leader) => {
+      const members = await plan(view, leader);
+      // Asked during the change, because this host may wait in vain for a node that only the cluster can reach.
+      newNodes = fetchNewNodes(view, members).catch(() => []);
+      return members;
+    };
     const request = {
       targetCluster,
-      plan: this.#warnOfLoopback(plan),
+      plan: this.#warnOfLoopback(planAndAskNames),
       submit: targetCluster.localCluster && createLocalSubmitter(targetCluster.localCluster, this.note),
       dependsOnCurrentMembers,
       isDryRun: this.#isDryRun,
@@ -119,25 +134,35 @@ export abstract class MembershipCommand extends BaseCommand {
     const change = await changeMembers(request, this.withProgress);
     if (targetCluster.localCluster && !this.#isDryRun) await waitForSuccessor(targetCluster, change, request.timeoutMs);
     const { index, isChanged, members } = change;
+    const namedView = { ...change.view, known: [...change.view.known, ...((await newNodes) ?? [])] };
     // A new node may have the name of a member that is down, so a remembered name would seem to be the new node's.
     const isNew = ({ id }: PeerAddress) => change.view.known.every((node) => node.id !== id);
-    const view = members.voters.concat(members.learners).some(isNew) ? { ...change.view, remembered: [] } : change.view;
-    const lines = renderChanges(change.view, members, this.#isDryRun);
-    const changes = toChangesJson(change.view, members);
+    const view = members.voters.concat(members.learners).some(isNew) ? { ...namedView, remembered: [] } : namedView;
+    const lines = renderChanges(namedView, members, this.#isDryRun);
+    const changes = toChangesJson(namedView, members);
     if (this.#isDryRun) {
       const needed = getQuorumSize(members.voters.length);
       const checkedView = await recheckMembers(view);
-      const alive = members.voters.length - listUnresponsiveVoters(checkedView, members).length;
-      const phases = computeChangePhases(members, checkedView);
-      const json = { index, ...toMembersJson(members, view), needed, alive, phases, changes };
-      const tolerance = compareFaultTolerance({ view: checkedView, members });
-      return this.printResult(json, () =>
-        markStrings([renderDryRun({ ...change, view }, needed, alive), tolerance, lines], paragraph),
+      const stopped = listStoppedNewVoters(change);
+      const alive = members.voters.length - listUnresponsiveVoters(checkedView, members).length - stopped.length;
+      const phases = computeChangePhases(
+        members,
+        checkedView,
+        stopped.map(({ id }) => id),
       );
+      const json = { index, ...toMembersJson(members, view), needed, alive, phases, changes };
+      const report = [
+        lines.length === 0 ? 'Nothing to change.' : lines,
+        `New configuration: ${formatMembers(members, view)}.`,
+        compareFaultTolerance({ view: checkedView, members }, stopped),
+        'The leader would accept the change. Nothing was changed.',
+      ];
+      return this.printResult(json, () => markStrings(report, paragraph));
     }
     const json = { index, changed: isChanged, ...toMembersJson(members, view), changes };
     this.printResult(json, () => markStrings([describeResult({ ...change, view }), lines], paragraph));
     this.note(describeVoterChange(change, suggestUndo(change, targetCluster.localCluster?.nodes)));
+    this.note(describeRetiredServers(change.view, members));
   }
 
   /** Each warning is printed once, although a plan can run several times. */
@@ -175,18 +200,6 @@ async function waitForSuccessor(
     return (leader && leader.id !== view.leader?.id && leader.commitIndex >= index) || undefined;
   };
   await pollUntil(hasTakenOver, Math.min(timeoutMs, SUCCESSOR_WAIT_MS), POLL_MS).catch(() => {});
-}
-
-function renderDryRun({ members, view }: MembershipChangeResult, quorumSize: number, aliveCount: number): Output {
-  const faultTolerance =
-    aliveCount < quorumSize
-      ? 'That is not a majority.'
-      : `${pluralize(aliveCount - quorumSize, 'more node')} can fail.`;
-  return [
-    'The leader would accept the change. Nothing was changed.',
-    `New configuration: ${formatMembers(members, view)}.`,
-    `A majority is ${quorumSize} of ${pluralize(members.voters.length, 'voter')}. Alive now: ${aliveCount}. ${faultTolerance}`,
-  ];
 }
 
 function describeResult({ index, isChanged, members, view }: MembershipChangeResult): string {
@@ -239,7 +252,7 @@ async function showChangeProgress(
       .then(({ id, url }) => client.status(url, limits).catch(() => fetchRelayed(id)))
       .then((status) => renderChangeProgress(status, view))
       .catch(() => ['No leader. The next leader will finish or roll back the change.']);
-    if (!signal.aborted) liveArea.show(lines);
+    if (!signal.aborted && canRedraw()) liveArea.show(lines);
   }
 }
 
@@ -247,7 +260,7 @@ async function showChangeProgress(
  * Computes the majorities that each phase of a membership change needs (§6), and how many more failures it tolerates.
  * `--dry-run --json` prints this for compatibility with older scripts.
  */
-function computeChangePhases(members: Membership, view: ClusterView): readonly object[] {
+function computeChangePhases(members: Membership, view: ClusterView, stoppedIds: readonly string[]): readonly object[] {
   const currentMembers = view.leader?.members ?? [];
   const buildMajority = (
     configurationName: string,
@@ -256,8 +269,10 @@ function computeChangePhases(members: Membership, view: ClusterView): readonly o
     const voterRows = nodes.map(({ id, url = null }) => ({
       id,
       name: findNodeName(view, id),
-      // New members count as alive, because the leader accepts them only if they respond.
-      alive: !currentMembers.some((member) => member.id === id && member.url === url && member.isHeard === false),
+      // Other new members count as alive, because the leader accepts them only if they respond.
+      alive:
+        !stoppedIds.includes(id) &&
+        !currentMembers.some((member) => member.id === id && member.url === url && member.isHeard === false),
     }));
     const alive = voterRows.filter((voter) => voter.alive).length;
     return { of: configurationName, voters: voterRows, needed: getQuorumSize(voterRows.length), alive };

@@ -4,7 +4,10 @@
 import { type ClusterView, getNodeNameOrId } from '../../client/admin/cluster-view.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
 import { createUsageError } from '../../lib/errors.ts';
+import { findNode } from '../../lib/find-node.ts';
 import { isLoopbackUrl } from '../../lib/node-url.ts';
+import { compareNaturally } from '../../lib/text/format.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { type MemberChange, selectChanges } from '../../raft/model/membership-changes.ts';
 import type { Output } from '../io/output.ts';
@@ -57,5 +60,24 @@ export function describeLoneVoter(view: ClusterView, members: Membership, operan
       `This removes ${formatNames(removed, view)}, and leaves ${formatNames(members.voters, view)} as the only member.`,
     ),
     `To add a member instead: ${suggest('config add', [isNewVoter ? operand : 'NODE'])}`,
+  ];
+}
+
+/** Says what to set `RAFT_SERVER` to, if a change has removed the last member that it leads to. */
+export function describeRetiredServers(view: ClusterView, { voters, learners }: Membership): Output {
+  const servers = (process.env.RAFT_SERVER ?? '').split(',').map((server) => server.trim());
+  const answering = view.answers.flatMap(({ url, status, isRelayed }) =>
+    status && !isRelayed ? { id: status.id, url } : [],
+  );
+  const listedIds = [...view.known, ...answering]
+    .filter(({ id, url }) => servers.some((server) => findNode([{ id, name: null, url }], server)))
+    .map(({ id }) => id);
+  const members = [...voters, ...learners];
+  const wasMember = view.leader?.members.some(({ id }) => listedIds.includes(id));
+  if (!wasMember || members.some(({ id }) => listedIds.includes(id))) return undefined;
+  const urls = voters.flatMap(({ url }) => url ?? []).sort(compareNaturally);
+  return [
+    warning('RAFT_SERVER no longer has the address of a member.'),
+    `Use the current members: export RAFT_SERVER=${quoteShellArg(urls.join(','))}`,
   ];
 }

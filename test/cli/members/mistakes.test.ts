@@ -1,9 +1,12 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { renderOutput } from '../../../src/cli/io/output.ts';
+import { rejectMissingLocalNodes } from '../../../src/cli/members/arguments.ts';
 import { renderChanges } from '../../../src/cli/members/change-report.ts';
-import { compareFaultTolerance } from '../../../src/cli/members/fault-tolerance.ts';
-import { listLoopbackWarnings, rejectLoopbackMove } from '../../../src/cli/members/mistakes.ts';
+import { compareFaultTolerance, listStoppedNewVoters } from '../../../src/cli/members/fault-tolerance.ts';
+import { describeRetiredServers, listLoopbackWarnings, rejectLoopbackMove } from '../../../src/cli/members/mistakes.ts';
 import { buildClusterView } from '../../../src/client/admin/cluster-view.ts';
 import type { MemberStatus } from '../../../src/client/protocol/schema.ts';
+import { toRaftError } from '../../../src/lib/errors.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { describeLoneVoter } from '../../support/piped.ts';
 import { member, statusOf } from '../statuses.ts';
@@ -66,7 +69,7 @@ it('one name is suspicious only if it replaces most of the healthy voters', () =
 it('a dry run has a line for each kind of change, and counts the failures before and after', () => {
   const view = createView(member('1'), member('2'), member('3'), member('4', { part: 'learner' }));
   const members = { voters: [at('1'), at('4', 'http://new')], learners: [at('2'), at('5')] };
-  expect([...renderChanges(view, members, true), compareFaultTolerance({ view, members })]).toEqual([
+  expect([...renderChanges(view, members, true), compareFaultTolerance({ view, members }, [])]).toEqual([
     'Would add 5.',
     'Would remove node3.',
     'Would promote node4.',
@@ -74,4 +77,40 @@ it('a dry run has a line for each kind of change, and counts the failures before
     'Would move node4 from http://node-4 to http://new.',
     'Nodes that can fail: 1 before the change, 0 after it.',
   ]);
+});
+
+it('a dry run does not count a stopped node that it would add again as alive', () => {
+  const two = createView(member('1'), member('2'));
+  const view = { ...two, isLocal: true, known: [...two.known, { ...at('3'), name: 'node3' }] };
+  const change = { view, members: toVoters(at('1'), at('2'), at('3'), at('4'), at('5')) };
+
+  expect(compareFaultTolerance(change, listStoppedNewVoters(change))).toBe(
+    'Nodes that can fail: 0 before the change, 1 after it, or 2 with node3 running.',
+  );
+  expect(listStoppedNewVoters({ ...change, view: { ...view, isLocal: false } })).toEqual([]);
+});
+
+it.each([
+  ['http://node-3', true],
+  ['node-2, node-3', true],
+  ['http://node-1,http://node-3', false],
+  ['http://elsewhere', false],
+  ['', false],
+])('a change that keeps only node1 warns of RAFT_SERVER=%s: %s', (servers, warns) => {
+  vi.stubEnv('RAFT_SERVER', servers);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const text = renderOutput(describeRetiredServers(three, toVoters(at('1'))));
+  expect(text.endsWith('export RAFT_SERVER=http://node-1')).toBe(warns);
+});
+
+it('a near miss gets only the nearest name', () => {
+  const suggest = (name: string) => {
+    try {
+      return rejectMissingLocalNodes({ ...three, isLocal: true }, [name], false);
+    } catch (error) {
+      return toRaftError(error).suggestions;
+    }
+  };
+  expect(suggest('nod3')).toEqual(['Did you mean node3?']);
+  expect(suggest('node4')).toContainEqual(expect.stringContaining('raft cluster add node4'));
 });

@@ -107,7 +107,7 @@ describe('the members of a cluster', () => {
     expect(refused).toMatchObject({ code: 3, stderr: expect.stringContaining(message) });
     expect(preview.code).toBe(3);
     expect(JSON.parse(preview.stdout)).toMatchObject({ error: { code: 'quorum-at-risk', message } });
-    expect(forced).toMatchObject({ code: 0, stdout: expect.stringContaining('That is not a majority.') });
+    expect(forced).toMatchObject({ code: 0, stdout: expect.stringContaining('would not be a majority.') });
     expect(transfer.code).toBe(69);
     expect(transfer.stderr).toContain(`${dead} cannot become the leader: it does not answer.`);
     expect(transfer.stderr).toContain('raft status --dir');
@@ -133,7 +133,7 @@ describe('the members of a cluster', () => {
 
     expect(JSON.parse(add.stdout).voters).toEqual(
       expect.arrayContaining([
-        { id: '99', name: null, url },
+        { id: '99', name: dead, url },
         { id, name: null, url: (await cluster.node(dead)).url },
       ]),
     );
@@ -192,9 +192,13 @@ describe('raft config set', () => {
     const set = (to: string, ...flags: string[]) =>
       cluster.run('config', 'set', leader, `${follower}=${to}`, ...others, '--learner', 'reader', ...flags);
 
-    expect((await set(moved, '--dry-run')).stdout).toContain(
-      `\nNodes that can fail: 1 before the change, 1 after it.\nWould move ${follower} from ${url} to ${moved}.\n`,
-    );
+    expect((await set(moved, '--dry-run')).stdout.split('\n')).toEqual([
+      `Would move ${follower} from ${url} to ${moved}.`,
+      expect.stringMatching(/^New configuration: voters /),
+      'Nodes that can fail: 1 before the change, 1 after it.',
+      'The leader would accept the change. Nothing was changed.',
+      '',
+    ]);
     const { changes, index } = JSON.parse((await set(moved, '--json')).stdout);
     expect(changes).toEqual([{ type: 'moved', id, name: follower, role: 'voter', url: moved, previousUrl: url }]);
     const repeated = await set(moved, '--json', '--expect', String(index));
@@ -212,7 +216,7 @@ describe('raft config set', () => {
     const terminal = new PtyTerminal(['config', 'set', 'reader', '--dir', cluster.dir], { columns: 200, rows: 24 });
     onTestFinished(() => terminal.close());
 
-    expect(await terminal.shows(/Press Ctrl-C to cancel/)).toContain('raft config add NODE');
+    expect(await terminal.shows(/Continuing in 4 seconds\. Press Ctrl-C to cancel/)).toContain('raft config add NODE');
     terminal.type('\x03');
 
     await terminal.shows(/Nothing was changed\./);
