@@ -196,7 +196,8 @@ function findSelfUrlInPeers(
   const self = peers.find((peer) => peer.id === id);
   if (self === undefined)
     throw createUsageError(`${format('peers')} does not include this node (${id}).`, [
-      `Add it: ${id}=http://HOST:PORT`,
+      `To join a running cluster, replace ${format('peers')} with ${format('join', peers.flatMap(({ url }) => url ?? []).join(','))}`,
+      `To start a new cluster, add this node to ${format('peers')} on every node: ${id}=http://HOST:PORT`,
     ]);
   if (advertise !== undefined && advertise !== self.url)
     throw createUsageError(

@@ -34,6 +34,8 @@ export interface PtyOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** The `bin/run.js` of another build. */
   readonly program?: string;
+  /** A command that runs raft, such as `timeout 5`. */
+  readonly wrapper?: readonly string[];
 }
 
 /** How a command left its terminal. */
@@ -58,13 +60,23 @@ export class PtyTerminal {
 
   constructor(
     args: readonly string[],
-    { columns, rows, cwd, hasJobs = false, isHangupIgnored = false, input = '', env = {}, program = RUN }: PtyOptions,
+    {
+      columns,
+      rows,
+      cwd,
+      hasJobs = false,
+      isHangupIgnored = false,
+      input = '',
+      env = {},
+      program = RUN,
+      wrapper = [],
+    }: PtyOptions,
   ) {
     assert(existsSync(fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))), 'npm run build first');
     const { PATH = '', HOME = '', TMPDIR = '/tmp' } = process.env;
     this.#terminal = new xterm.Terminal({ cols: columns, rows, allowProposedApi: true });
     const script = `${isHangupIgnored ? 'trap "" HUP; ' : ''}${hasJobs ? SCRIPT_WITH_JOBS : SCRIPT}`;
-    this.#pty = spawn('sh', ['-c', script, 'sh', process.execPath, program, ...args], {
+    this.#pty = spawn('sh', ['-c', script, 'sh', ...wrapper, process.execPath, program, ...args], {
       cols: columns,
       rows,
       name: env.TERM ?? 'xterm-256color',

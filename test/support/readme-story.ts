@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { execa } from 'execa';
 import type { ClusterOverview } from '../../src/operate/health/overview.ts';
 import { blocksOf, readDocument } from '../docs/markdown.ts';
+import { waitUntilCalm } from './calm.ts';
 import { eventually } from './eventually.ts';
 import { PtyTerminal } from './pty-terminal.ts';
 
@@ -42,8 +43,10 @@ export class ReadmeStory {
     });
 
     await this.#type('raft cluster start');
-    await this.#type('raft leader transfer node5', ...NO_DEADLINE);
-    await this.#type('raft config set node1 node2 node3', ...NO_DEADLINE);
+    for (const change of ['raft leader transfer node5', 'raft config set node1 node2 node3']) {
+      await this.#type(change, ...NO_DEADLINE);
+      await waitUntilCalm(this.#options);
+    }
     await this.#open('raft log inspect node1.log', async (inspector) => {
       await inspector.shows((text) => text.includes('quit') && !text.includes('indexing'));
       inspector.type('/remove\r');
@@ -67,7 +70,7 @@ export class ReadmeStory {
     await this.#waitForWrites();
     const [killed] = /node\d/.exec((await this.#type('raft cluster kill leader')).stdout) ?? [];
     await this.#waitForWrites();
-    await top.shows(new RegExp(`Writes are accepted.*╰ [^\\n]*Outage.*${killed} +down`, 's'));
+    await top.shows(new RegExp(`Writes are accepted.*╰ [^\\n]*Last outage.*${killed} +down`, 's'));
     this.#options.onScreen?.('failover', top);
     top.type('e');
     const rows = [
