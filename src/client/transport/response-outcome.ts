@@ -249,15 +249,17 @@ function explainCertificateProblem({ reason, code }: TlsFailure) {
   };
 }
 
+export const WAIT_SUGGESTION = suggest('leader show', [{ wait: '60s' }], 'waits for a cluster that is starting');
+
 export function createAllDownError(addressCount: number, cause: RaftError): RaftError {
   if (addressCount === 1) {
     return new RaftError('unreachable', cause.message, {
-      suggestions: ['Check the address, and that the node is running.'],
+      suggestions: ['Check the address, and that the node is running.', WAIT_SUGGESTION],
       cause,
     });
   }
   return new RaftError('unreachable', `None of the ${addressCount} nodes answered.`, {
-    suggestions: [`Start them: ${suggest('cluster start')}`],
+    suggestions: [`Start them: ${suggest('cluster start')}`, WAIT_SUGGESTION],
     cause,
   });
 }
