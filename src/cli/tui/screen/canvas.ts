@@ -14,10 +14,12 @@ export function renderRows(element: ReactElement, columns: number, { hasColor = 
 export class Canvas {
   readonly #screen = new FullScreen();
   readonly #hasColor = process.stdout.hasColors();
-  #isClosed = false;
+  #redraw = (): void => {};
 
-  enter(): void {
-    this.#screen.enter();
+  /** Until the process is in the foreground, nothing is drawn. If it gets there later, calls `redraw`. */
+  enter(redraw: () => void): void {
+    this.#redraw = redraw;
+    this.#screen.enter(redraw);
   }
 
   /** Restores the terminal and suspends the process, as Ctrl-Z does. Returns when the process is resumed. */
@@ -27,7 +29,7 @@ export class Canvas {
     // Signal the whole process group, as the terminal would: a parent that keeps running would block the shell.
     process.kill(0, 'SIGTSTP');
     // Execution continues here after SIGCONT. Without a job-control shell, the signal does not stop the process.
-    this.#screen.enter();
+    this.#screen.enter(this.#redraw);
   }
 
   /** Reclaims the terminal after SIGCONT. */
@@ -37,18 +39,17 @@ export class Canvas {
 
   /** Restores the terminal. Later calls of `draw` are ignored. */
   leave(): void {
-    this.#isClosed = true;
     this.#screen.leave();
   }
 
   draw(view: ReactElement): void {
-    if (this.#isClosed) return;
+    if (!this.#screen.isOpen) return;
     this.#screen.paint(renderRows(view, getTerminalSize().columns, { hasColor: this.#hasColor }));
   }
 
   /** Clears the screen and draws `view`. Needed after a resize, because terminals reflow text in different ways. */
   clearAndRedraw(view: ReactElement): void {
-    this.#screen.clear();
+    if (this.#screen.isOpen) this.#screen.clear();
     this.draw(view);
   }
 }

@@ -1,3 +1,4 @@
+import { isInBackground } from '../../../lib/sys/platform/process-files.ts';
 import type { TerminalSize } from './line.ts';
 
 const ESCAPE = '\u001b';
@@ -29,13 +30,37 @@ const ERASE_LINE = `${ESCAPE}[2K`;
 const WRAP_OFF = `${ESCAPE}[?7l`;
 const WRAP_ON = `${ESCAPE}[?7h`;
 
+const FOREGROUND_POLL_MS = 100;
+
 /** Takes over the terminal, and restores it when the view closes or the process exits (except on SIGKILL). */
 export class FullScreen {
   readonly #onExit = () => this.leave();
   #isOpen = false;
   #paintedRows: readonly string[] = [];
+  #foregroundTimer: NodeJS.Timeout | undefined;
 
-  enter(): void {
+  /**
+   * In the background, a change of the terminal's mode stops the process, which then handles no signal. So this waits
+   * for the foreground, and then calls `onLateOpen`.
+   */
+  enter(onLateOpen: () => void): void {
+    if (!isInBackground()) return this.#open();
+    process.stdin.pause();
+    process.stderr.write('raft shows no screen in the background. Use fg, or timeout --foreground.\n');
+    // A shell sends no signal when it moves a running job to the foreground.
+    this.#foregroundTimer = setInterval(() => {
+      if (isInBackground()) return;
+      clearInterval(this.#foregroundTimer);
+      this.#open();
+      onLateOpen();
+    }, FOREGROUND_POLL_MS);
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  #open(): void {
     this.#paintedRows = [];
     this.#isOpen = true;
     process.on('exit', this.#onExit);
@@ -69,6 +94,7 @@ export class FullScreen {
   }
 
   leave(): void {
+    clearInterval(this.#foregroundTimer);
     if (!this.#isOpen) return;
     this.#isOpen = false;
     process.off('exit', this.#onExit);

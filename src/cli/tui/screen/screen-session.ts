@@ -52,7 +52,7 @@ export class ScreenSession<Result> {
     process.stdout.on('resize', onResize);
     process.on('SIGCONT', onSigcont);
     try {
-      this.canvas.enter();
+      this.canvas.enter(onResize);
       onStart().catch(this.fail);
       // The terminal may have been closed while an earlier view had the screen.
       if (!process.stdin.readable) onTerminalClosed();
