@@ -142,16 +142,20 @@ async function* readRows<Row>(
   // A running node may have appended entries since the tail was found.
   let remainingCount = followed ? Infinity : (selection?.tail?.count ?? Infinity);
   let shownChange: ChangeBounds | undefined;
-  for await (const batch of followed ?? readBatches(selection?.skipEarlierSegments(location) ?? location, options))
-    for (const stored of batch) {
+  for await (const batch of followed ?? readBatches(selection?.skipEarlierSegments(location) ?? location, options)) {
+    const searched = selector?.needsSearch
+      ? batch.map((each) => selector.evaluate(moveToOrigin(each, location).item))
+      : [];
+    await selector?.search();
+    for (const [position, stored] of batch.entries()) {
       progress?.(stored);
       const segmentItem = moveToOrigin(stored, location);
       members?.observeItem(segmentItem);
       const frame = stored.item.type === 'entry' && stored.segment.format === undefined ? stored.item.frame : undefined;
       if (frame) changeTimes?.observe(Number(frame.index), Number(frame.term), frame.command);
-      const decision = selector?.evaluate(segmentItem.item) ?? { isShown: true, shouldStop: false };
-      matches?.observe(segmentItem.item, decision);
-      if (decision.isShown) {
+      const { isShown = true, shouldStop } = searched[position] ?? selector?.evaluate(segmentItem.item) ?? {};
+      matches?.observe(segmentItem.item, { isShown });
+      if (isShown) {
         if (stored.item.type === 'entry' && remainingCount-- === 0) return;
         shownChange = (frame && changeTimes?.find(frame)) ?? shownChange;
         const itemWithTime = followed ? segmentItem : addEstimatedTime(segmentItem, selection);
@@ -159,8 +163,9 @@ async function* readRows<Row>(
       }
       // The upper bound of a change may lie past the selection. In a followed log, it may never arrive.
       const awaitsBound = !followed && shownChange !== undefined && shownChange.next === undefined;
-      if (decision.shouldStop && !awaitsBound) return;
+      if (shouldStop && !awaitsBound) return;
     }
+  }
 }
 
 /** Gives an entry of a partial copy the file name and the offset that it has on its node. */

@@ -12,7 +12,7 @@ import { EntryVariables, WHERE_CONTEXT } from './expression/entry-values.ts';
 import { Expression } from './expression/expression.ts';
 import { MemberHistory } from './members.ts';
 import { decodeEntryPayload, getPayloadKind, getPayloadTimeMs } from './payload.ts';
-import { applyIgnoreCase, compileSearchPattern } from './search-pattern.ts';
+import { applyIgnoreCase, compileSearchPattern, type SearchOptions, searchItems } from './search-pattern.ts';
 import { createWordFilter } from './word-filter.ts';
 
 /** The filters for a log. An entry is selected if it passes all that are given. */
@@ -66,6 +66,14 @@ export interface SelectorDecision {
   readonly shouldStop: boolean;
 }
 
+/** An entry that passes if one of `texts` matches `--grep`, and then `matchesRest`. */
+interface PendingMatch {
+  readonly texts: readonly string[];
+  readonly matchesRest: () => boolean;
+  /** Set by `Selector.search`. */
+  isFound?: boolean | undefined;
+}
+
 interface UntimedChange {
   readonly description: string;
   readonly isShown: boolean;
@@ -114,7 +122,7 @@ export class Selection {
   readonly #sinceMs: number;
   readonly #untilMs: number;
   readonly #kinds: readonly string[] | undefined;
-  readonly #grepPattern: RegExp | undefined;
+  readonly grepPattern: RegExp | undefined;
   readonly #mayMatchGrep: ReturnType<typeof createWordFilter>;
   readonly #whereCondition: Expression<EntryVariables> | undefined;
   /** The estimated times, for a log whose entries have no timestamps. */
@@ -156,7 +164,7 @@ export class Selection {
     this.#untilMs = until?.getTime() ?? Number.POSITIVE_INFINITY;
     this.#kinds = kind?.map((each) => (each === 'config' ? 'configuration' : each));
     const pattern = grep && applyIgnoreCase(grep, ignoresCase);
-    this.#grepPattern = pattern === undefined ? undefined : compileGrepPattern(pattern);
+    this.grepPattern = pattern === undefined ? undefined : compileGrepPattern(pattern);
     this.#mayMatchGrep = pattern === undefined ? undefined : createWordFilter(pattern);
     this.#whereCondition = where;
     this.#estimatedTimes = estimatedTimes;
@@ -179,28 +187,31 @@ export class Selection {
   }
 
   /** Whether an entry passes all filters except the index range. `timeMs` is its own or its inherited time. */
-  matches(entry: LogEntry, timeMs: number | undefined, history?: MemberHistory): boolean {
+  matches(entry: LogEntry, timeMs: number | undefined, history?: MemberHistory): boolean | PendingMatch {
     return (!this.hasTimeRange || this.#isInTimeRange(entry, timeMs)) && this.#matchesContent(entry, history);
   }
 
-  #matchesContent(entry: LogEntry, history: MemberHistory | undefined): boolean {
+  settle(match: boolean | PendingMatch): boolean {
+    if (typeof match === 'boolean') return match;
+    return (match.isFound ?? match.texts.some((text) => this.grepPattern?.test(text))) && match.matchesRest();
+  }
+
+  #matchesContent(entry: LogEntry, history: MemberHistory | undefined): boolean | PendingMatch {
     if (this.#term !== undefined && entry.term !== this.#term) return false;
     // Decoding is the expensive part, so skip it if no filter needs the payload.
-    if (this.#kinds === undefined && this.#grepPattern === undefined && this.#whereCondition === undefined) return true;
+    if (this.#kinds === undefined && this.grepPattern === undefined && this.#whereCondition === undefined) return true;
     if (entry.foreign === undefined && this.#mayMatchGrep?.(entry.command) === false) return false;
     // `--where` gets one set of variables for each key that the entry changes. All sets share the kind and payload.
     const [firstVars, ...otherVars] = EntryVariables.listPerChangedKey(entry, this.#whereCondition?.stringLiterals);
     if (firstVars === undefined) return false;
     if (![firstVars, ...otherVars].some((each) => this.#hasSelectedKind(each))) return false;
-    const grep = this.#grepPattern;
-    if (grep !== undefined) {
-      const { payload } = firstVars;
-      const texts =
-        this.members && history ? history.listSearchableTexts(entry.index, payload) : listSearchableTexts(payload);
-      if (!texts.some((text) => grep.test(text))) return false;
-    }
     const where = this.#whereCondition;
-    return where === undefined || [firstVars, ...otherVars].some((each) => where.evaluate(each));
+    const matchesRest = () => where === undefined || [firstVars, ...otherVars].some((each) => where.evaluate(each));
+    if (this.grepPattern === undefined) return matchesRest();
+    const { payload } = firstVars;
+    const texts =
+      this.members && history ? history.listSearchableTexts(entry.index, payload) : listSearchableTexts(payload);
+    return { texts, matchesRest };
   }
 
   #hasSelectedKind(vars: EntryVariables): boolean {
@@ -223,7 +234,8 @@ export class Selection {
     if (outcome === 'leftOut' || getPayloadKind(payload) === 'command')
       this.untimed[outcome] = { first: this.untimed[outcome]?.first ?? entry.index, last: entry.index };
     if (inheritedTimeMs === undefined || getPayloadKind(payload) !== 'configuration') return false;
-    if (!this.hasBoundBetween(inheritedTimeMs, Infinity) || !this.#matchesContent(entry, history)) return false;
+    if (!this.hasBoundBetween(inheritedTimeMs, Infinity) || !this.settle(this.#matchesContent(entry, history)))
+      return false;
     const description = history.describe(entry.index, payload, Infinity);
     this.untimedChanges.set(entry.index, { description, isShown: this.#isInTimeRange(entry, inheritedTimeMs) });
     return true;
@@ -264,6 +276,7 @@ export class Selector {
   #timeMs: number | undefined;
   /** The indexes added to `untimedChanges` since that timestamp. */
   readonly #openChanges: bigint[] = [];
+  readonly #pendingMatches: PendingMatch[] = [];
   #currentIndex = 0n;
   /** Undefined once it is passed, so that the replacements of earlier entries are selected too. */
   #tailBoundary: TailBoundary | undefined;
@@ -280,6 +293,23 @@ export class Selector {
     this.#tailBoundary = selection.tail?.boundary;
   }
 
+  /** If so, evaluate a batch of items and await `search` before reading `isShown`, which could otherwise block. */
+  get needsSearch(): boolean {
+    return this.#selection.grepPattern !== undefined;
+  }
+
+  /** Runs `--grep` on the entries that were evaluated since the last call. */
+  async search(options?: SearchOptions): Promise<void> {
+    const [pattern, matches] = [this.#selection.grepPattern, this.#pendingMatches.splice(0)];
+    if (pattern === undefined || matches.length === 0) return;
+    const results = await searchItems(
+      pattern,
+      matches.map(({ texts }) => texts),
+      options,
+    );
+    for (const [i, match] of matches.entries()) match.isFound = results[i];
+  }
+
   evaluate(item: LogItem): SelectorDecision {
     const { fromIndex, toIndex, hasTimeRange, members } = this.#selection;
     if (hasTimeRange || members !== undefined) this.#history.observeItem({ item });
@@ -293,9 +323,12 @@ export class Selector {
     if (isUntimed && this.#selection.recordUntimed(item.frame, this.#timeMs, this.#history))
       this.#openChanges.push(item.frame.index);
     const isLastOfRange = item.type === 'entry' && this.#currentIndex === toIndex;
-    const isShown =
-      isInRange && (item.type === 'problem' || this.#selection.matches(item.frame, this.#timeMs, this.#history));
-    return { isShown, shouldStop: isLastOfRange && this.#isFollowing && !this.#canIndexesRepeat };
+    const shouldStop = isLastOfRange && this.#isFollowing && !this.#canIndexesRepeat;
+    const selection = this.#selection;
+    const match = isInRange && (item.type === 'problem' || selection.matches(item.frame, this.#timeMs, this.#history));
+    if (typeof match === 'boolean') return { isShown: match, shouldStop };
+    this.#pendingMatches.push(match);
+    return new PendingDecision(selection, match, shouldStop);
   }
 
   /** A change of members is not in doubt if the timestamps around it are on the same side of the time range. */
@@ -314,6 +347,22 @@ export class Selector {
     const isPast = index > boundary.indexMax || term > boundary.termMax;
     if (isPast || (index === boundary.index && offset === boundary.offset)) this.#tailBoundary = undefined;
     return isPast;
+  }
+}
+
+class PendingDecision implements SelectorDecision {
+  readonly shouldStop: boolean;
+  readonly #selection: Selection;
+  readonly #match: PendingMatch;
+
+  constructor(selection: Selection, match: PendingMatch, shouldStop: boolean) {
+    this.#selection = selection;
+    this.#match = match;
+    this.shouldStop = shouldStop;
+  }
+
+  get isShown(): boolean {
+    return this.#selection.settle(this.#match);
   }
 }
 

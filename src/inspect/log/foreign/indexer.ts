@@ -68,11 +68,14 @@ export class ForeignIndexer implements Indexer {
       this.#resetRows();
     }
     const totalBytes = sum(await Promise.all(location.segments.map(({ path }) => readFileSize(path).catch(() => 0))));
+    const reportProgress = () => onProgress?.({ doneBytes: Math.min(totalBytes, this.rows.extent.offset), totalBytes });
     for await (const items of this.#tailReader.poll(location)) {
+      const decisions = items.map(({ item }) => this.#selector?.evaluate(item));
+      await this.#selector?.search({ signal, onSlow: reportProgress });
       if (!isChanged) this.rows.truncate(this.#confirmedCounts.rowCount, this.#confirmedCounts.skippedCount);
       isChanged = true;
-      for (const item of items) this.#addItem(item);
-      await onProgress?.({ doneBytes: Math.min(totalBytes, this.rows.extent.offset), totalBytes });
+      for (const [i, item] of items.entries()) this.#addItem(item, decisions[i]?.isShown !== false);
+      await reportProgress();
       if (signal?.aborted === true) break;
     }
     if (!isChanged) return false;
@@ -85,9 +88,8 @@ export class ForeignIndexer implements Indexer {
     return true;
   }
 
-  #addItem({ segment, item, isProvisional }: TailItem): void {
+  #addItem({ segment, item, isProvisional }: TailItem, isShown: boolean): void {
     this.rows.startSegment(segment);
-    const isShown = this.#selector?.evaluate(item).isShown !== false;
     if (item.type === 'entry')
       this.rows.addForeignEntry(item.frame, {
         isShown,

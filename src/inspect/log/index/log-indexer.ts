@@ -161,19 +161,29 @@ export class LogIndexer implements Indexer {
         lastEntryOffset: lastEntry.offset,
       };
     };
-    const options = { ...this.#options, ...continuity, batchChecker: this.#crcChecker, startOffset, onScanned };
+    const steps: (() => void)[] = [];
+    const schedule = this.#selector?.needsSearch
+      ? (step: () => void) => steps.push(step)
+      : (step: () => void) => step();
+    const options = { ...this.#options, ...continuity, batchChecker: this.#crcChecker, startOffset };
     for await (const doneBytes of scanSegment(this.#location, segment, {
       ...options,
-      ...this.#createVisitor(lastEntry),
+      ...this.#createVisitor(lastEntry, schedule),
+      onScanned: (result) => schedule(() => onScanned(result)),
     })) {
+      await this.#selector?.search({ signal, onSlow: () => onBytesScanned(doneBytes) });
+      for (const step of steps.splice(0)) step();
       await onBytesScanned(doneBytes);
       if (this.#isPastSelection || signal?.aborted === true) break;
     }
     return true;
   }
 
-  /** Creates a visitor that adds rows and updates `lastEntry` with each valid entry. */
-  #createVisitor(lastEntry: { offset: number; end: number; rowCount: number }): ScanVisitor {
+  /** Creates a visitor that adds rows and updates `lastEntry` with each valid entry, both through `schedule`. */
+  #createVisitor(
+    lastEntry: { offset: number; end: number; rowCount: number },
+    schedule: (step: () => void) => void,
+  ): ScanVisitor {
     return {
       frame: (offset, index, term, commandBytes, chunk, frameStart) => {
         // An entry past the selection can still bound the time of one in it.
@@ -185,16 +195,19 @@ export class LogIndexer implements Indexer {
           frame: decodeFrameUnchecked(chunk, frameStart, offset),
         });
         this.#isPastSelection = decision?.shouldStop === true;
-        if (decision?.isShown !== false) this.rows.addEntry(offset, index, term, chunk, frameStart);
-        else if (!this.#isPastSelection) this.rows.skipEntry();
-        lastEntry.offset = offset;
-        lastEntry.end = offset + FRAME_HEADER_BYTES + commandBytes;
-        lastEntry.rowCount = this.rows.rowCount;
+        schedule(() => {
+          if (decision?.isShown !== false) this.rows.addEntry(offset, index, term, chunk, frameStart);
+          else if (!decision.shouldStop) this.rows.skipEntry();
+          lastEntry.offset = offset;
+          lastEntry.end = offset + FRAME_HEADER_BYTES + commandBytes;
+          lastEntry.rowCount = this.rows.rowCount;
+        });
       },
       problem: (problem) => {
         if (this.#isPastSelection) return;
         this.rows.members.observeDamage(problem);
-        if (this.#selector?.evaluate({ type: 'problem', problem }).isShown !== false) this.rows.addDamage(problem);
+        if (this.#selector?.evaluate({ type: 'problem', problem }).isShown !== false)
+          schedule(() => this.rows.addDamage(problem));
       },
     };
   }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { dumpLog } from '../../../../src/inspect/log/entry/output-rows.ts';
+import { searchItems } from '../../../../src/inspect/log/entry/search-pattern.ts';
 import { Selection, type SelectionRequest, Selector } from '../../../../src/inspect/log/entry/selection.ts';
 import { locateLog } from '../../../../src/inspect/log/locate.ts';
 import type { LogItem } from '../../../../src/inspect/log/log-file.ts';
@@ -170,4 +171,13 @@ describe('a range of indexes', () => {
   it('of a log that is followed ends also where its last entry is not chosen', async () => {
     expect(await shown({ to: 2n, kind: ['session'] }, [entry(1n), entry(2n)], true)).toBe('.');
   });
+});
+
+it('a search that is too slow for the main thread finds the same, unless it is aborted', async () => {
+  const pattern = /^(a+)+$|b/u;
+  const items = [['x', `${'a'.repeat(26)}!b`], ['aa'], ['x']];
+  const endless = searchItems(pattern, [['aa'], [`${'a'.repeat(99)}!`]], { signal: AbortSignal.timeout(1) });
+
+  expect(await searchItems(pattern, items)).toEqual([true, true, false]);
+  expect(await endless).toEqual([false, false]);
 });
