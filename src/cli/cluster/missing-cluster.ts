@@ -1,7 +1,9 @@
-import { dirname } from 'node:path';
+import { dirname, join, sep } from 'node:path';
 import { RaftError } from '../../lib/errors.ts';
+import { findWorkingDirectory } from '../../lib/sys/working-directory.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { MissingClusterError, peekCluster } from '../../operate/local/cluster-file.ts';
+import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { appendClusterFlags } from '../render-suggestions.ts';
 import { maskArguments } from '../secret-arguments.ts';
 
@@ -13,11 +15,13 @@ export async function explainMissingCluster(error: RaftError, id: string, argv: 
   const line = ['raft', ...id.split(':'), ...argv.map(quoteShellArg)].join(' ');
   const advise = (...advice: string[]) =>
     new RaftError(error.code, error.message, { suggestions: [...advice, ...otherAdvice] });
-  const dir = await findEnclosingCluster(process.cwd());
+  const cwd = findWorkingDirectory();
+  const dir = cwd && (await findEnclosingCluster(cwd));
+  const cluster = dir && `${cwd}${sep}`.startsWith(dir + sep) ? 'the cluster that you are in' : `the cluster in ${dir}`;
   // The arguments of these commands can be secrets, and the errors of a script often go to a log.
   if (dir !== undefined && /^(kv:(put|cas|txn)|command|query|lock)$/.test(id))
-    return advise(`To use the cluster that you are in, add --dir ${quoteShellArg(dir)}`);
-  if (dir !== undefined) return advise(`Use the cluster that you are in: ${appendClusterFlags(line, { dir })}`);
+    return advise(`To use ${cluster}, add --dir ${quoteShellArg(dir)}`);
+  if (dir !== undefined) return advise(`Use ${cluster}: ${appendClusterFlags(line, { dir })}`);
   const addresses = maskArguments(argv)
     .join(' ')
     .match(/[^\s,=]+:\d+/g);
@@ -31,6 +35,6 @@ export async function explainMissingCluster(error: RaftError, id: string, argv: 
 }
 
 async function findEnclosingCluster(dir: string): Promise<string | undefined> {
-  if ((await peekCluster(dir)) !== undefined) return dir;
+  for (const each of [dir, join(dir, DEFAULT_CLUSTER_DIR)]) if ((await peekCluster(each)) !== undefined) return each;
   return dirname(dir) === dir ? undefined : await findEnclosingCluster(dirname(dir));
 }

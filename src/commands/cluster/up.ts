@@ -1,4 +1,5 @@
 import * as Flags from '@oclif/core/flags';
+import type { InferredFlags } from '@oclif/core/interfaces';
 import { pointInTimeFlags } from '../../cli/backup/snapshot-argument.ts';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { renderReadyCluster } from '../../cli/cluster/ready-lines.ts';
@@ -16,10 +17,12 @@ import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { isRemovedNode, readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import type { LaunchedNode } from '../../operate/local/launch.ts';
 import { MembershipSteps } from '../../operate/local/membership-steps.ts';
+import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { NodeNameResolver } from '../../operate/local/node-names.ts';
 import { CLUSTER_DEFAULTS } from '../../operate/local/prepare.ts';
 import type { ReadyCluster } from '../../operate/local/readiness.ts';
 import { completeRunningCluster, explainExit, startCluster } from '../../operate/local/start-cluster.ts';
+import { withStartLock } from '../../operate/local/start-lock.ts';
 import { superviseCluster } from '../../operate/local/supervise.ts';
 import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 
@@ -87,6 +90,12 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ClusterUp);
+    await (flags['if-needed']
+      ? withStartLock(flags.dir ?? DEFAULT_CLUSTER_DIR, () => this.#start(flags))
+      : this.#start(flags));
+  }
+
+  async #start(flags: InferredFlags<typeof ClusterUp.flags>): Promise<void> {
     const mode = flags.detach ? 'detached' : 'supervised';
     const { cluster, origin, isRunning } = await setUpCluster(flags, this.note, this);
     const printReady = async (ready: ReadyCluster, changed = true) => {

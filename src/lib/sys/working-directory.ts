@@ -8,3 +8,8 @@ export function findWorkingDirectory(): string | undefined {
     return undefined;
   }
 }
+
+/** Also undefined if this user cannot enter it, as after `sudo -u`. No child process can start there. */
+export function findEnterableWorkingDirectory(): string | undefined {
+  return existsSync('./.') ? findWorkingDirectory() : undefined;
+}

@@ -32,7 +32,7 @@ import {
 import { ensureClusterCredentials } from './cluster-tls.ts';
 import { rejectShadowed } from './copied-cluster.ts';
 import { warnOfClusterFile } from './file-warnings.ts';
-import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR } from './names.ts';
+import { CLUSTER_FILE, DEFAULT_CLUSTER_DIR, START_LOCK_DIR } from './names.ts';
 
 /** How long to wait for another command that is editing `cluster.json`, or starting removed nodes. */
 const EDIT_LOCK_TIMEOUT_MS = 60_000;
@@ -62,7 +62,8 @@ export async function readCluster(directory: string): Promise<Cluster | undefine
   if (loaded !== undefined) return loaded.cluster;
   const names = await readdir(dir).catch((error) => throwUnlessMissing(error, dir));
   // Other hidden files count here: a home directory or a checkout may have no others.
-  const unrelatedFile = names?.find((name) => !PLACEHOLDER_FILES.includes(name) && !TEMPORARY_FILE_PATTERN.test(name));
+  const isOwn = (name: string) => name === START_LOCK_DIR || TEMPORARY_FILE_PATTERN.test(name);
+  const unrelatedFile = names?.find((name) => !PLACEHOLDER_FILES.includes(name) && !isOwn(name));
   if (unrelatedFile === undefined) return undefined;
   throw new RaftError(
     'configuration',

@@ -23,7 +23,8 @@ export class EarlyExitError extends RaftError {
   constructor(node: ClusterNode, exit: ProcessExit, output: string) {
     const headline = `${node.name} ${describeExit(exit)} while it was starting.`;
     super((exit.code !== undefined && ERROR_CODE_BY_EXIT_CODE[exit.code]) || 'unexpected', `${headline}${output}`, {
-      suggestions: [`cat ${quoteShellArg(node.outputPath)}   # shows its full output`],
+      suggestions:
+        exit.spawnFailure === undefined ? [`cat ${quoteShellArg(node.outputPath)}   # shows its full output`] : [],
     });
     this.node = node;
     this.summary = [

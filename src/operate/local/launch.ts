@@ -6,7 +6,8 @@ import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { describeSystemError, isPermissionError } from '../../lib/fs-errors.ts';
 import { PRIVATE_FILE_MODE, precreateFileIfRoot } from '../../lib/sys/owner.ts';
-import { findWorkingDirectory } from '../../lib/sys/working-directory.ts';
+import { listInheritableDescriptors } from '../../lib/sys/platform/descriptors.ts';
+import { findEnterableWorkingDirectory } from '../../lib/sys/working-directory.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { requireTlsServerSupport } from '../../net/tls/server-support.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
@@ -24,10 +25,12 @@ export type LaunchMode =
   /** The node outlives the command, even under `raft lock`, which stops all other processes that its job started. */
   | 'detached';
 
-/** How a process exited. Either `code` or `signal` is defined. */
+/** How a process exited. One of the three is defined. */
 export interface ProcessExit {
   readonly code: number | undefined;
   readonly signal: string | undefined;
+  /** Why there never was a process. */
+  readonly spawnFailure?: string | undefined;
 }
 
 /** A node process that this command started. */
@@ -89,13 +92,16 @@ function spawnNode(
 ): Omit<LaunchedNode, 'credentials'> {
   // execa passes a file stream's descriptor to the child, which then writes directly to the file.
   const stream = file.createWriteStream();
+  // A detached node must not hold the script's files, as of `flock 200`. Node can only put another file in their place.
+  const inherited = mode === 'detached' ? listInheritableDescriptors() : [];
+  const others = Array.from({ length: Math.max(2, ...inherited) - 2 }, (_, i) =>
+    inherited.includes(i + 3) ? stream : ('ignore' as const),
+  );
   const subprocess = execa(process.execPath, args, {
     // Nothing is written to this pipe: the node sees it close when this process exits or is killed. `'ignore'` would
     // need /dev/null, which a minimal root file system may lack.
-    stdin: 'pipe',
-    stdout: stream,
-    stderr: stream,
-    cwd: findWorkingDirectory() ?? dirname(node.outputPath),
+    stdio: ['pipe', stream, stream, ...others],
+    cwd: findEnterableWorkingDirectory() ?? dirname(node.outputPath),
     buffer: false,
     reject: false,
     cleanup: false,
@@ -104,10 +110,14 @@ function spawnNode(
     env: mode === 'detached' ? { [JOB_VARIABLE]: NO_JOB } : {},
   });
   if (mode === 'detached') {
-    subprocess.stdin.destroy();
+    subprocess.stdin?.destroy();
     subprocess.unref();
   }
-  const exited = subprocess.then((result) => ({ code: result.exitCode, signal: result.signal }));
+  const exited = subprocess.then((result) => ({
+    code: result.exitCode,
+    signal: result.signal,
+    ...(subprocess.pid === undefined && { spawnFailure: result.originalMessage }),
+  }));
   const kill: LaunchedNode['kill'] = (signal) => void subprocess.kill(signal);
   return { node, pid: subprocess.pid, outputStartOffset: startOffset, exited, kill };
 }
@@ -138,6 +148,7 @@ export async function stopChildren(children: readonly LaunchedNode[]): Promise<v
 
 /** Returns a phrase such as `exited with code 65` or `was killed by SIGKILL`. */
 export function describeExit(exit: ProcessExit): string {
+  if (exit.spawnFailure !== undefined) return `failed (${exit.spawnFailure})`;
   if (exit.signal !== undefined) return `was killed by ${exit.signal}`;
   return `exited with code ${exit.code ?? 'unknown'}`;
 }

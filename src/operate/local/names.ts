@@ -15,6 +15,9 @@ export const NETWORK_FILE = 'network.json';
 /** The file with the latest partitions and heals, which `raft top` lists as events. */
 export const NETWORK_EVENTS_FILE = 'network-events.json';
 
+/** The subdirectory whose lock `raft cluster up --if-needed` holds until the cluster is ready. */
+export const START_LOCK_DIR = '.starting';
+
 /** The subdirectory with the node and admin certificates, if the cluster uses TLS. */
 export const TLS_DIR = 'tls';
 

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { TestCluster } from './cluster-runner.ts';
 import type { Ended } from './runner.ts';
 import { canReadCheckout } from './runner.ts';
 
@@ -38,6 +39,22 @@ async function lockedDirectory(name: string): Promise<string> {
 }
 
 describe.runIf(canReadCheckout(NOBODY))('a user without permission', () => {
+  it('starts a cluster from a directory that it cannot enter, as after sudo -u', async () => {
+    await using cluster = await TestCluster.create();
+    const closed = join(cluster.dir, '../closed');
+    await mkdir(closed);
+    await chmod(join(closed, '..'), 0o777);
+    // Node enters `cwd` before it changes the user, and so does the shell before it closes the directory.
+    const script = `chmod 0 . 2>/dev/null; exec "$@"`;
+    const args = [process.execPath, RUN, 'cluster', 'up', '-dn1', '--base-port=0', `--dir=${cluster.dir}`];
+    if ('uid' in NOBODY) await chmod(closed, 0o700);
+
+    const { status, stderr } = spawnSync('sh', ['-c', script, 'sh', ...args], { ...NOBODY, cwd: closed });
+
+    await chmod(closed, 0o700);
+    expect(status, String(stderr)).toBe(0);
+  });
+
   it("gets exit code 77 when starting another user's cluster", async () => {
     const dir = await lockedDirectory('raft-data');
     await chmod(dir, 0o755);

@@ -1,7 +1,8 @@
 // What each system reveals about the open files of this process.
 
-import { constants, existsSync, readFileSync, type Stats } from 'node:fs';
+import { constants, existsSync, readdirSync, type Stats } from 'node:fs';
 import { isLinux, isWindows } from './os.ts';
+import { readProcFile } from './process-files.ts';
 
 /**
  * Returns a link to the file behind a descriptor, which opens it anew even after its deletion. Only Linux has one: on
@@ -36,8 +37,20 @@ export function isPartlyRead(fd: number): boolean {
   return readDescriptorField(fd, 'pos') !== '0';
 }
 
+/** Linux's flag for a descriptor that a child process does not get. */
+const O_CLOEXEC = 0o2000000;
+
+/** Lists the descriptors above 2 that a child process would get: Node marks only the lowest ones. Linux only. */
+export function listInheritableDescriptors(): readonly number[] {
+  const descriptors = findDescriptorPath(0) === undefined ? [] : readdirSync('/proc/self/fd').map(Number);
+  // A descriptor has no flags if it was closed since, as that of the listing was.
+  return descriptors.filter((fd) => {
+    const flags = /^flags:\s*(\d+)/m.exec(readProcFile('self', `fdinfo/${fd}`))?.[1];
+    return fd > 2 && flags !== undefined && (Number.parseInt(flags, 8) & O_CLOEXEC) === 0;
+  });
+}
+
 function readDescriptorField(fd: number, name: string): string {
-  const path = `/proc/self/fdinfo/${fd}`;
-  const text = isLinux() && existsSync(path) ? readFileSync(path, 'latin1') : '';
+  const text = readProcFile('self', `fdinfo/${fd}`);
   return new RegExp(`^${name}:\\s*(\\d+)`, 'm').exec(text)?.[1] ?? '0';
 }
