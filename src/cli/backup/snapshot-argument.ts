@@ -1,11 +1,14 @@
 // Loads the state that a command's FILE argument names: a snapshot, or a backup at a point in time.
 
 import { stat } from 'node:fs/promises';
+import { readBytes } from '../../inspect/log/log-file.ts';
 import { loadSnapshot } from '../../inspect/log/snapshot-file.ts';
-import { createUsageError, RaftError } from '../../lib/errors.ts';
+import { concatBytes } from '../../lib/bytes.ts';
+import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
+import { copyToTempFile } from '../../lib/sys/temp-copy.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
@@ -19,8 +22,12 @@ import { requireRedirectedInput } from '../io/binary-streams.ts';
 import { streamStandardInput } from '../io/standard-input.ts';
 import { createIndexOrTimeFlag } from '../log/selection-flags.ts';
 
+const GZIP_MAGIC_BYTES = 3;
+
 export const snapshotArgument = {
-  file: requiredArgument('A file from raft snapshot save, a directory from raft backup, or - for standard input.'),
+  file: requiredArgument(
+    'A file from raft snapshot save (also gzipped), a directory from raft backup, or - for standard input.',
+  ),
 };
 
 export const pointInTimeFlags = {
@@ -100,9 +107,11 @@ export function formatSnapshotPosition({ info: { index, timeMs } }: Snapshot): s
 
 /** Reads a snapshot from a file or from standard input. Errors: `no-such-file` and other read errors, `damaged`. */
 async function requireSnapshot(path: string): Promise<Snapshot> {
-  const snapshot = await (path === STDIO_PATH ? readStdinSnapshot() : loadSnapshot(path)).catch((cause: unknown) => {
-    throw cause instanceof RaftError ? cause : createReadError(path, cause);
-  });
+  const snapshot = await (path === STDIO_PATH ? readStdinSnapshot() : readFileSnapshot(path, path)).catch(
+    (cause: unknown) => {
+      throw cause instanceof RaftError ? cause : createReadError(path, cause);
+    },
+  );
   if (snapshot !== undefined) return snapshot;
   throw new RaftError('damaged', `${path} is not a snapshot that raft wrote, or it is damaged.`, {
     suggestions: [
@@ -114,5 +123,31 @@ async function requireSnapshot(path: string): Promise<Snapshot> {
 
 async function readStdinSnapshot(): Promise<Snapshot | undefined> {
   requireRedirectedInput('A snapshot');
-  return await readSnapshot(createStreamReader(streamStandardInput()));
+  const input = streamStandardInput();
+  const head: Uint8Array[] = [];
+  for (let chunk = await input.next(); !chunk.done; chunk = await input.next()) {
+    head.push(chunk.value);
+    if (concatBytes(head).length >= GZIP_MAGIC_BYTES) break;
+  }
+  const whole = (async function* () {
+    yield* head;
+    yield* input;
+  })();
+  const { isGzip } = await import('../../inspect/open/unpack.ts');
+  if (!isGzip(concatBytes(head))) return await readSnapshot(createStreamReader(whole));
+  return await readFileSnapshot(await copyToTempFile(whole, 'Standard input'), 'Standard input');
+}
+
+/** Unpacks a gzipped file as the log tools do, with their limits. */
+async function readFileSnapshot(path: string, name: string): Promise<Snapshot | undefined> {
+  const snapshot = await loadSnapshot(path);
+  if (snapshot !== undefined) return snapshot;
+  const { isGzip, unpackFile } = await import('../../inspect/open/unpack.ts');
+  if (!isGzip(await readBytes(path, 0, GZIP_MAGIC_BYTES))) return undefined;
+  const unpacked = await unpackFile(path, name).catch((error: unknown) => {
+    // An archive of something else is no snapshot, like any other file.
+    if (toRaftError(error).code !== 'unsupported') throw error;
+    return undefined;
+  });
+  return unpacked && (await loadSnapshot(unpacked.path));
 }
