@@ -19,6 +19,8 @@ export interface KvCallOptions extends RequestCallOptions {
 export interface LeaseClock extends Clock {
   /** Reads a clock that counts time asleep and never steps, in milliseconds. Without it, `wallMs` is used. */
   readonly bootMs?: (() => number) | undefined;
+  /** The same clock, where it has only whole seconds. It backs up `wallMs`. */
+  readonly bootSeconds?: (() => number) | undefined;
 }
 
 /** Access to the key-value store of a real or simulated cluster. */

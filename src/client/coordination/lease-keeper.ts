@@ -1,4 +1,5 @@
 import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { SECOND_MS } from '../../lib/time.ts';
 import type { LeaseTimes, LockHolder } from '../../raft/model/lock.ts';
 import type { KvCallOptions, KvConnection, LeaseClock } from './kv-connection.ts';
 import type { Lease } from './types.ts';
@@ -38,7 +39,13 @@ const CLUSTER_RESET_REASON = 'the cluster was recreated or rolled back, and no l
 export function startStopwatch(clock: LeaseClock): () => number {
   const readSleepAwareMs = () => clock.bootMs?.() ?? clock.wallMs();
   const [monotonicStartMs, sleepAwareStartMs] = [clock.nowMs(), readSleepAwareMs()];
-  return () => Math.max(clock.nowMs() - monotonicStartMs, readSleepAwareMs() - sleepAwareStartMs);
+  const startSeconds = clock.bootSeconds?.() ?? 0;
+  return () => {
+    const seconds = (clock.bootSeconds?.() ?? 0) - startSeconds;
+    const elapsedMs = Math.max(clock.nowMs() - monotonicStartMs, readSleepAwareMs() - sleepAwareStartMs);
+    // Whole seconds are off by less than one. If both other clocks have certainly missed time, assume the most.
+    return (seconds - 1) * SECOND_MS > elapsedMs ? (seconds + 1) * SECOND_MS : elapsedMs;
+  };
 }
 
 export interface GrantedLease {

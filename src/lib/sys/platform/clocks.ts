@@ -1,8 +1,9 @@
 import { isLinux, isWindows } from './os.ts';
 
-/** Whether `os.uptime` is precise enough to time a short lease. */
-export function hasPreciseUptime(): boolean {
-  return isLinux();
+/** How `os.uptime` can time a lease: precisely, in the whole seconds of Bun and Deno, or not at all. */
+export function classifyUptime(): 'precise' | 'seconds' | undefined {
+  if (!isLinux()) return undefined;
+  return 'bun' in process.versions || 'deno' in process.versions ? 'seconds' : 'precise';
 }
 
 /** Whether the system keeps its time zones in TZif files. */
