@@ -90,3 +90,12 @@ function parseNameAndNumber(text: string): readonly [name: string, number: numbe
   const { key, value } = parseKeyValue(text, text.lastIndexOf('='));
   return [key, parseWholeNumber(value, { min: 1, max: INDEX_MAX })];
 }
+
+/** Warns of a condition that reads like a comparison: `a!=5` is split at its `=`, like any other. */
+export function describeComparison(condition: Condition): string | undefined {
+  if (!('key' in condition)) return undefined;
+  const value = 'value' in condition ? condition.value : undefined;
+  if (!/[!<>]\s*$/.test(condition.key) && !value?.startsWith('=')) return undefined;
+  const operand = value === undefined ? '' : ` has the value ${JSON.stringify(value)}`;
+  return `This tests ${operand && 'whether '}the key ${JSON.stringify(condition.key)}${operand}. Conditions test only for equality.`;
+}

@@ -94,7 +94,7 @@ export abstract class Coordinator implements Coordination {
   }
 
   register(key: string, value: string, options: RegisterOptions = {}): Promise<Registration> {
-    checkOptions('register', options, ['ttlMs', 'onChange']);
+    checkOptions('register', options, ['ttlMs', 'onChange', 'onDetach']);
     return keepKeyRegistered(this.#connection, key, () => this.#putWithLease(key, value, options), options);
   }
 
@@ -202,7 +202,7 @@ async function keepKeyRegistered(
   connection: KvConnection,
   key: string,
   write: () => Promise<LeasedKey>,
-  { onChange }: RegisterOptions,
+  { onChange, onDetach }: RegisterOptions,
 ): Promise<Registration> {
   const firstWrite = await write();
   let { lease } = firstWrite;
@@ -227,7 +227,8 @@ async function keepKeyRegistered(
     }
   };
   const restoreLoop = (async () => {
-    while (!stopSignal.aborted) await restoreKey(await waitForKeyLoss(connection, key, lease, stopSignal));
+    while (!stopSignal.aborted)
+      await restoreKey(await waitForKeyLoss(connection, { key, lease, onDetach }, stopSignal));
   })();
   const release = async () => {
     unlink();
@@ -244,21 +245,28 @@ async function keepKeyRegistered(
  */
 async function waitForKeyLoss(
   connection: KvConnection,
-  key: string,
-  lease: Lease,
+  {
+    key,
+    lease,
+    onDetach,
+  }: { readonly key: string; readonly lease: Lease; readonly onDetach: (() => void) | undefined },
   stopSignal: AbortSignal,
 ): Promise<RaftError> {
   const controller = new AbortController();
   const unlink = linkSignals(controller, lease.signal, stopSignal);
   const { signal } = controller;
   try {
-    for (;;) {
+    for (let wasDetached = false; ; ) {
       await sleepOnClock(connection.clock, lease.ttlMs / 2, signal);
       if (signal.aborted) return toRaftError(signal.reason);
       // Ignore errors: an outage is detected through the lease.
       const response = await connection.send('get', { key }, { signal }).catch(() => undefined);
       // `answered-no` is the error code for a negative result.
       if (response?.found === false) return new RaftError('answered-no', 'It was deleted.');
+      if (response === undefined) continue;
+      const isDetached = response.lease === undefined;
+      if (isDetached && !wasDetached) onDetach?.();
+      wasDetached = isDetached;
     }
   } finally {
     unlink();

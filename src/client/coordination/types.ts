@@ -62,6 +62,8 @@ export interface Lease {
 export interface RegisterOptions extends LeaseOptions {
   /** Called with `lost` for each new reason why the key may be gone, and `written` once it is back. Must not throw. */
   onChange?(state: 'lost' | 'written', reason?: Error): void;
+  /** Called if another write has taken the key off its lease, so that it outlives this client. Must not throw. */
+  onDetach?(): void;
 }
 
 export interface Registration {

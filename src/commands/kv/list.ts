@@ -4,6 +4,7 @@ import { withReader } from '../../cli/cluster/find-cluster.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { countFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
+import { createLineBreakWarner } from '../../cli/kv/line-breaks.ts';
 import { listKvItems } from '../../client/kv-list.ts';
 import { createUsageError } from '../../lib/errors.ts';
 
@@ -11,8 +12,8 @@ export class KvList extends BaseCommand {
   static override summary = 'List keys and their values, sorted by key.';
 
   static override description =
-    prose`Prints one key per line, followed by a tab and its value. A long list is read in pages, so it can include
-writes made while the command runs.`;
+    prose`Prints each key, a tab and its value, which can have several lines. A long list is read in pages, so it can
+include writes made while the command runs.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -24,6 +25,7 @@ writes made while the command runs.`;
 
   static override flags = {
     prefix: Flags.string({ description: 'Same as the PREFIX argument.', helpValue: 'PREFIX' }),
+    keys: Flags.boolean({ description: 'Print only the keys.' }),
     limit: countFlag({ description: 'List at most this many keys.' }),
     stale: Flags.boolean({ description: 'Read from any node. The values may be stale.' }),
     ...requestFlags,
@@ -35,9 +37,16 @@ writes made while the command runs.`;
       throw createUsageError('Give PREFIX or --prefix, not both.');
     const prefix = args.prefix ?? flags.prefix ?? '';
     const consistency = flags.stale ? 'stale' : 'linearizable';
+    const advice = `For one line per key, use ${flags.keys ? '' : '--keys or '}--json.`;
+    const warnOfLineBreak = createLineBreakWarner(this.jsonEnabled(), advice);
     await withReader(flags, async (client) => {
-      for await (const item of listKvItems(client, { prefix, limit: flags.limit, consistency }))
-        await this.writeResult(item, () => `${escapeLineIfTty(item.key)}\t${escapeLineIfTty(item.value)}`);
+      for await (const item of listKvItems(client, { prefix, limit: flags.limit, consistency })) {
+        const fields = flags.keys ? [item.key] : [item.key, item.value];
+        await this.writeResult(flags.keys ? { key: item.key } : item, () =>
+          fields.map((text) => escapeLineIfTty(text)).join('\t'),
+        );
+        warnOfLineBreak(item.key, fields);
+      }
     });
   }
 }

@@ -3,8 +3,9 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { leaseTtlFlag, writeFlags } from '../../cli/flags/flags.ts';
+import { printWarning } from '../../cli/io/paragraph.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
-import { applyTransaction, keyArgument, readValueArgument, sendKvCommand } from '../../cli/kv/kv.ts';
+import { applyTransaction, keyArgument, queryKv, readValueArgument, sendKvCommand } from '../../cli/kv/kv.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 
@@ -62,12 +63,22 @@ expires, even if it had a TTL before.`;
           ? `The key may be gone and will be written again. ${reason?.message}`
           : 'The key was written again.',
       );
-    const registration = await client.register(key, value, { ttlMs, onChange });
+    let hasWarned = false;
+    const onDetach = (): void => {
+      hasWarned = true;
+      printWarning(
+        'Another write has taken the key off its lease. It no longer expires, and stays when this command ends.',
+      );
+    };
+    const registration = await client.register(key, value, { ttlMs, onChange, onDetach });
     this.#printWritten(key, registration.index);
     if (process.stderr.isTTY) this.noteText('Press Ctrl-C to delete it.');
     await signalReceived;
     if (!(await registration.release()))
-      this.noteText('The cluster has not confirmed that the key is deleted. It will expire.');
+      return this.noteText('The cluster has not confirmed that the key is deleted. It will expire.');
+    // The key is checked only twice per TTL.
+    const left = await queryKv(client, { op: 'get', key }, 'linearizable').catch(() => undefined);
+    if (!hasWarned && left?.found && left.lease === undefined) onDetach();
   }
 
   #printWritten(key: string, index: number): void {

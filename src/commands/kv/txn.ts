@@ -4,10 +4,15 @@ import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { HELP_SUGGESTION } from '../../cli/failure.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { leaseTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
-import { paragraph } from '../../cli/io/paragraph.ts';
+import { paragraph, printWarning } from '../../cli/io/paragraph.ts';
 import { isInputPiped, readFileOrStdin } from '../../cli/io/standard-input.ts';
 import { applyTransaction } from '../../cli/kv/kv.ts';
-import { parseTransactionInput, throwIfStdinHasTransaction, transactionFlags } from '../../cli/kv/transaction-flags.ts';
+import {
+  describeComparison,
+  parseTransactionInput,
+  throwIfStdinHasTransaction,
+  transactionFlags,
+} from '../../cli/kv/transaction-flags.ts';
 import { createUsageError } from '../../lib/errors.ts';
 
 export class KvTxn extends BaseCommand {
@@ -49,6 +54,8 @@ Condition and change flags can be repeated. If a key contains "=", pass the tran
       flags['if-absent'],
       flags['if-lock'],
     ].flatMap((each) => each ?? []);
+    for (const text of [...(flags.if ?? []), ...(flags['if-index'] ?? [])].map(describeComparison))
+      if (text !== undefined) printWarning(text);
     const changes = [fileTransaction?.changes, flags.put, flags.delete].flatMap((each) => each ?? []);
     if (conditions.length + changes.length === 0)
       throw createUsageError('Pass --put, --delete or a condition.', [HELP_SUGGESTION]);

@@ -4,6 +4,7 @@ import { withReader } from '../../cli/cluster/find-cluster.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { countFlag, integerFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
+import { createLineBreakWarner } from '../../cli/kv/line-breaks.ts';
 import type { WatchEvent } from '../../client/protocol/schema.ts';
 import type { WatchNotice, WatchTarget } from '../../client/watch.ts';
 import { assertNever } from '../../lib/assert.ts';
@@ -48,9 +49,11 @@ limits only how long the watch may take to start. The exit code is 3 if the hist
     await withReader(flags, async (client) => {
       const onNotice = (notice: WatchNotice): void => this.#printNotice(notice, target);
       const batches = client.watchBatches({ ...target, onNotice, ...(from === undefined ? {} : { from }) });
+      const warnOfLineBreak = createLineBreakWarner(this.jsonEnabled(), 'For one line per change, use --json.');
       let printedCount = 0;
       for await (const changes of batches) {
         await this.writeVerbatim(changes.map((change) => this.#formatEvent(change)).join(''));
+        for (const change of changes) warnOfLineBreak(change.key, [change.key, change.value]);
         printedCount += changes.length;
         if (changeLimit !== undefined && printedCount >= changeLimit) break;
       }
