@@ -1,5 +1,6 @@
 /**
- * Builds the program when npm prepares this directory: after `npm ci`, before it packs, and for an installation from git.
+ * Builds the program after `npm ci`, before packing, and for an installation from git. `prepack` runs it too, because
+ * pnpm runs `prepare` first. Whichever call finds an unchanged build does nothing.
  * It is JavaScript, since the tools may be missing.
  */
 import { spawnSync } from 'node:child_process';

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { expect, it } from 'vitest';
 import { temporaryDirectory } from './support/temporary-directory.ts';
@@ -40,6 +40,24 @@ it('a global install builds only if the sources, the packages or the build have 
   write('npm-cli.js', 'process.exit(1)');
   expect(install).toThrow();
   expect(install, 'a failed build is not remembered').toThrow();
+});
+
+it('the build survives the order of pnpm: prepare, and then prepack', () => {
+  const root = temporaryDirectory();
+  const { scripts } = JSON.parse(readFileSync(join(import.meta.dirname, '../package.json'), 'utf8'));
+  const build = 'mkdir -p dist/cli && echo built > dist/cli/main.js';
+  writeFileSync(join(root, 'package.json'), JSON.stringify({ type: 'module', scripts: { ...scripts, build } }));
+  cpSync(join(import.meta.dirname, '../scripts/prepare.js'), join(root, 'scripts/prepare.js'));
+  mkdirSync(join(root, 'node_modules/typescript'), { recursive: true });
+
+  for (const script of ['prepare', 'prepack']) execFileSync('npm', ['run', '--silent', script], { cwd: root });
+
+  expect(readFileSync(join(root, 'dist/cli/main.js'), 'utf8')).toBe('built\n');
+});
+
+it('no package is installed only as a peer dependency, which Yarn 1 would skip', () => {
+  const { packages } = JSON.parse(readFileSync(join(import.meta.dirname, '../package-lock.json'), 'utf8'));
+  expect(Object.keys(packages).filter((path) => packages[path].peer && !packages[path].optional)).toEqual([]);
 });
 
 it('a raft that was not built says how and where to build it', () => {

@@ -4,7 +4,7 @@ import { link, lstat, open, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { getSystemErrorCode } from '../fs-errors.ts';
 import { inheritDirectoryOwner, PRIVATE_FILE_MODE, trySetOwner } from './owner.ts';
-import { fsyncDirectory, renameWhenFree } from './platform/files.ts';
+import { fsyncDirectory, renameWhenFree, syncFile } from './platform/files.ts';
 
 export interface AtomicWriteOptions {
   /** Whether to replace an existing file, keeping its owner and mode. By default, an existing file causes EEXIST. */
@@ -56,7 +56,7 @@ async function writeAndSync(
     // Set the mode after the owner, because `chown` can clear mode bits.
     if (existing !== undefined) await file.chmod(mode ?? existing.mode & 0o7777);
     for await (const chunk of chunks) await file.writeFile(chunk);
-    await file.sync();
+    await syncFile(file);
   } finally {
     await file.close();
   }

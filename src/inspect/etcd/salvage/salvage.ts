@@ -6,6 +6,7 @@ import { RaftError } from '../../../lib/errors.ts';
 import { createWriteError } from '../../../lib/fs-errors.ts';
 import { compareBigInts } from '../../../lib/math.ts';
 import { writeFileAtomic } from '../../../lib/sys/atomic-write.ts';
+import { syncFile } from '../../../lib/sys/platform/files.ts';
 import { type BoltPair, encodeBoltFile } from '../../../logfmt/containers/bbolt-writer.ts';
 import { readSha256 } from '../../../logfmt/sha256.ts';
 import { runFileParser } from '../../log/foreign/server-files.ts';
@@ -207,7 +208,7 @@ async function writeBackup(path: string, buckets: ReadonlyMap<string, Iterable<B
       await file.write(metaPages, 0, metaPages.length, 0);
       const hash = (await runFileParser(temporaryPath, readSha256)) ?? new Uint8Array(0);
       await file.write(hash, 0, hash.length, (await file.stat()).size);
-      await file.sync();
+      await syncFile(file);
     } finally {
       await file.close();
     }

@@ -26,6 +26,11 @@ export function getDurableWriteFlags(): number | undefined {
   return isLinux() ? fs.constants.O_WRONLY | fs.constants.O_DSYNC : undefined;
 }
 
+/** Like `file.sync()`, which throws under Yarn's Plug'n'Play. */
+export function syncFile(file: { readonly fd: number }): Promise<void> {
+  return promisify(fs.fsync)(file.fd);
+}
+
 /** Makes the names that were created, renamed or removed in a directory durable. */
 export async function fsyncDirectory(path: string): Promise<void> {
   try {
