@@ -32,7 +32,7 @@ it('a Parquet file has the entries that were asked for, and is not written to a 
     const { code, text } = await terminal.left();
     expect(code).toBe(2);
     expect(text).toContain('--format parquet is binary');
-    expect(text).toContain(`raft log export ${log} --format parquet --output FILE`);
+    expect(text.replaceAll(/\\\r\n +/g, '')).toContain(`raft log export ${log} --format parquet --output FILE`);
   } finally {
     terminal.close();
   }
