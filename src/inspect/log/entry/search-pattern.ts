@@ -2,7 +2,6 @@
 
 import { once } from 'node:events';
 import { type Context, createContext, runInContext } from 'node:vm';
-import { getField } from '../../../net/http/json.ts';
 
 const IGNORE_CASE_PREFIX = /^(\(\?i\))+/;
 
@@ -52,7 +51,7 @@ export async function searchItems(
   try {
     return runInContext('search()', searchContext, { timeout: BLOCKING_MS_MAX });
   } catch (error) {
-    if (getField(error, 'code') !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
+    if ((error as NodeJS.ErrnoException).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
   }
   await onSlow?.();
   const { Worker } = await import('node:worker_threads');
