@@ -129,7 +129,7 @@ describe('raft status', () => {
 
     const lines = text.slice(0, text.indexOf('ended with')).split('\r\n');
     expect(lines.filter((line) => line.length > 60)).toEqual([]);
-    expect(lines).toContain(`  ${kv.url}`);
+    expect(lines).toContainEqual(expect.stringMatching(`^ +1 .*  ${kv.url}$`));
     const coloured = terminal.cells.map((row) =>
       row.map((cell) => (cell.isFgDefault() ? '' : cell.getChars())).join(''),
     );

@@ -44,10 +44,10 @@ it("names Consul's servers by their IDs, even if they have had the same address"
   expect(await describeServer('consul-reused')).toEqual([
     '3 voters: consul-1, consul-2, consul-3',
     'add consul-4 as a learner',
-    'add consul-4 as a voter',
+    'promote consul-4',
     'remove consul-3',
     'add consul-new as a learner',
-    'add consul-new as a voter',
+    'promote consul-new',
   ]);
 });
 
@@ -55,7 +55,7 @@ it("names Nomad's servers from its gossip file", async () => {
   expect(await describeServer('nomad-removed')).toEqual([
     '3 voters: nomad-1.global, nomad-2.global, nomad-3.global',
     'add nomad-4.global as a learner',
-    'add nomad-4.global as a voter',
+    'promote nomad-4.global',
     'remove nomad-3.global',
   ]);
 });
@@ -63,7 +63,7 @@ it("names Nomad's servers from its gossip file", async () => {
 it('shows an address that two servers have had, even if the gossip file lacks one of them', async () => {
   editGossipFile('nomad-reused', (text) => text.replaceAll(/^.*nomad-3.*\n/gm, ''));
   expect((await describeServer('nomad-reused')).slice(2, 5)).toEqual([
-    'add nomad-4.global as a voter',
+    'promote nomad-4.global',
     'remove 127.0.0.3:4647',
     'add 127.0.0.3:4647 as a learner',
   ]);
@@ -90,7 +90,7 @@ it('takes no name from an address, and claims no change, where missing entries m
   };
   const previews = await describeConfigurations({ ...location, segments: [{ ...location.segments[0], format }] });
   expect(previews.slice(2)).toEqual([
-    'add 127.0.0.4:4647 as a voter',
+    'promote 127.0.0.4:4647',
     '3 voters: 127.0.0.1:4647, 127.0.0.2:4647, 127.0.0.4:4647',
   ]);
 });
@@ -151,7 +151,7 @@ describe('after compaction', () => {
   it("names Consul's servers from both snapshots", async () => {
     expect(await describeServer('consul-compacted')).toEqual([
       '3 voters: consul-1, consul-2, consul-3; 1 learner: consul-4',
-      'add consul-4 as a voter',
+      'promote consul-4',
       'remove consul-3',
     ]);
   });
@@ -186,7 +186,7 @@ describe('after compaction', () => {
   });
 
   it("shows the addresses of Nomad's servers, whose snapshots have no names", async () => {
-    expect((await describeServer('nomad-compacted')).at(-1)).toBe('add 127.0.0.4:4647 as a voter');
+    expect((await describeServer('nomad-compacted')).at(-1)).toBe('promote 127.0.0.4:4647');
   });
 });
 
