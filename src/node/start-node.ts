@@ -130,7 +130,8 @@ export async function startNode(options: StartNodeOptions & { readonly machine?:
   const { current, ended, requestStop } = await launch(nodeOptions, policy, leadership, options.signal);
   const url = findOwnUrl(settings, current);
   const caller = new LocalCaller(() => findServer(current));
-  const credentials = settings.tls && new Credentials(settings.tls.files);
+  // The node itself warns of these files.
+  const credentials = settings.tls && new Credentials(settings.tls.files, { warn: () => {} });
   const clientOptions: HttpClientOptions = { servers: url, credentials, waitsWhileDown: seeds !== undefined };
   const client = createClient(clientOptions);
   let wasStoppedRead = false;

@@ -10,12 +10,10 @@ import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { requireClusterFiles } from '../../operate/local/cluster-file.ts';
 import { describeShadowed, isShadowed, rejectShadowed } from '../../operate/local/copied-cluster.ts';
+import { warnOfClusterFile } from '../../operate/local/file-warnings.ts';
 import { type TargetCluster, toTargetCluster } from '../../operate/target-cluster.ts';
 import { printWarning } from '../io/paragraph.ts';
 import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster-flags.ts';
-
-/** A command may load the same files several times. */
-const printedTrustWarnings = new Set<string>();
 
 type RequestFlags = ServerFlags & { readonly timeout?: number | undefined };
 
@@ -63,14 +61,8 @@ async function resolveCluster(flags: ServerFlags): Promise<TargetCluster> {
 export async function loadCredentials(files: readonly string[] | undefined): Promise<Credentials | undefined> {
   if (files === undefined) return undefined;
   // Imported lazily, because most runs do not use TLS.
-  const { Credentials, describeWideTrust } = await import('../../net/tls/credentials.ts');
-  const credentials = new Credentials(files);
-  const warning = describeWideTrust(files, credentials.identity);
-  if (warning !== undefined && !printedTrustWarnings.has(warning)) {
-    printedTrustWarnings.add(warning);
-    printWarning(warning);
-  }
-  return credentials;
+  const { Credentials } = await import('../../net/tls/credentials.ts');
+  return new Credentials(files, { warn: warnOfClusterFile });
 }
 
 /** Parses the addresses in `RAFT_SERVER`. Errors: `usage`. */

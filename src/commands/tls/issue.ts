@@ -5,6 +5,7 @@ import { countFlag, directoryFlag } from '../../cli/flags/flags.ts';
 import { parseHosts } from '../../cli/flags/parse-values.ts';
 import { printWarning } from '../../cli/io/paragraph.ts';
 import { readLeafCertificates, renderCertificateTable, resolveCaDirectory } from '../../cli/node/certificates.ts';
+import { describeCutLifetimes } from '../../cli/node/lifetime-notes.ts';
 import { requireNodeId } from '../../client/addresses.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { CertificateAuthority } from '../../net/tls/authority.ts';
@@ -118,6 +119,7 @@ client commands also read its path from RAFT_TLS. The log records the client's n
         `The new certificate no longer includes ${droppedHosts.join(', ')}. --host replaces the entire list.`,
       );
     this.printResult(rows[0], () => renderCertificateTable(rows));
+    this.note(describeCutLifetimes(authority, [file], flags.ca));
   }
 }
 

@@ -8,7 +8,9 @@ import {
   renderCertificateTable,
   resolveCaDirectory,
 } from '../../cli/node/certificates.ts';
-import { CertificateAuthority } from '../../net/tls/authority.ts';
+import { describeCutLifetimes, describeUnknownLifetime } from '../../cli/node/lifetime-notes.ts';
+import { CertificateAuthority, type CertificateRequest } from '../../net/tls/authority.ts';
+import { describeAuthorityDeadline } from '../../net/tls/validity.ts';
 
 export class TlsRenew extends BaseCommand {
   static override summary = 'Renew all certificates in a certificate authority (CA) directory.';
@@ -38,12 +40,20 @@ before you use --forget-old-ca.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TlsRenew);
-    let authority = CertificateAuthority.open(resolveCaDirectory(args.directory));
-    if (flags['new-ca']) authority = await authority.rotate();
-    else if (flags['forget-old-ca']) authority = await authority.dropOldAuthorities();
-    const rows = readLeafCertificates(await authority.renew());
+    const directory = resolveCaDirectory(args.directory);
+    const previous = CertificateAuthority.open(directory);
+    let authority = previous;
+    if (flags['new-ca']) authority = await previous.rotate();
+    else if (flags['forget-old-ca']) authority = await previous.dropOldAuthorities();
+    const unknown: CertificateRequest[] = [];
+    const files = await authority.renew((request) => unknown.push(request));
+    const rows = readLeafCertificates(files);
     this.printResult({ certificates: rows }, () =>
       rows.length === 0 ? 'There are no certificates to renew.' : renderCertificateTable(rows),
     );
+    if (flags['new-ca']) this.noteText(describeAuthorityDeadline(previous.endsMs, Date.now()));
+    this.note(describeCutLifetimes(authority, files, args.directory));
+    // Under the same CA, a new certificate would be cut as well.
+    if (flags['new-ca']) this.note(unknown.map((request) => describeUnknownLifetime(request, args.directory)));
   }
 }

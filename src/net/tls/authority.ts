@@ -2,7 +2,7 @@ import { createPrivateKey, generateKeyPairSync, type KeyObject, randomBytes } fr
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { assert } from '../../lib/assert.ts';
+import { assert, requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { createWriteError, isNotFoundError } from '../../lib/fs-errors.ts';
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
@@ -23,7 +23,7 @@ import {
 import { hasEncryptedKey } from './pem-mistake.ts';
 import { type Caller, parseCertificateSubject, toOrganizationalUnits } from './roles.ts';
 import { signToken } from './token.ts';
-import { getCertificateValidity } from './validity.ts';
+import { getCertificateValidity, OWN_AUTHORITY_PREFIX } from './validity.ts';
 
 const CERTIFICATE_FILE = 'ca.crt';
 const KEY_FILE = 'ca.key';
@@ -33,13 +33,13 @@ const GIT_IGNORE_FILE = '.gitignore';
 /** The patterns also match the temporary files that a killed process leaves behind. */
 const GIT_IGNORE_TEXT = `# These files contain private keys.\n${KEY_FILE}*\n*.pem*\n`;
 
-const AUTHORITY_LIFETIME_DAYS = 3_650;
+export const AUTHORITY_LIFETIME_DAYS = 3_650;
 
 /** Every node certificate includes these hosts, for connections from the node's own host. */
 const LOCAL_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '::1'];
 
 /** The subject and lifetime of a node or client certificate to issue. */
-export interface CertificateRequest extends Caller {
+export interface CertificateRequest extends Caller, Pick<CertificateContent, 'isLifetimeUnknown'> {
   /** Additional host names and IP addresses of a node, for clients that verify them. */
   readonly hosts: readonly string[];
   readonly days: number;
@@ -122,7 +122,7 @@ export class CertificateAuthority {
   }
 
   /** Returns a new private key, its certificate and the trusted CA certificates, as one PEM text. */
-  async issue({ name, role, scope, hosts, days }: CertificateRequest): Promise<string> {
+  async issue({ name, role, scope, hosts, days, isLifetimeUnknown }: CertificateRequest): Promise<string> {
     const key = generatePrivateKey();
     const usage =
       // `peer` is the access role of nodes.
@@ -130,7 +130,7 @@ export class CertificateAuthority {
         ? ({ type: 'node', hosts: [...new Set([...LOCAL_HOSTS, ...hosts])] } as const)
         : ({ type: 'client' } as const);
     const certificate = await signCertificate(
-      { name, organizationalUnits: toOrganizationalUnits({ name, role, scope }), key, days, usage },
+      { name, organizationalUnits: toOrganizationalUnits({ name, role, scope }), key, days, isLifetimeUnknown, usage },
       this.#issuer,
     );
     return `${toPem(key)}${certificate}${this.#trustedPem}`;
@@ -157,17 +157,22 @@ export class CertificateAuthority {
   }
 
   /** Reissues every certificate in the directory with the same subject, hosts and lifetime. Returns their paths. */
-  async renew(): Promise<readonly string[]> {
+  async renew(onUnknownLifetime?: (request: CertificateRequest) => void): Promise<readonly string[]> {
+    const { readRequestedDays } = await import('./certificate.ts');
     const files = readdirSync(this.#directory).filter((name) => ISSUED_FILE_PATTERN.test(name));
     const renewed: string[] = [];
     for (const file of files) {
-      const [leaf] = parsePemCertificates(readFileSync(join(this.#directory, file), 'utf8'));
+      const [leaf, ...issuers] = parsePemCertificates(readFileSync(join(this.#directory, file), 'utf8'));
       const caller = parseCertificateSubject(parseSubject(leaf));
       if (leaf === undefined || caller === undefined) continue;
       const { startsMs, endsMs } = getCertificateValidity(leaf);
       // A certificate never outlives its CA, so the old lifetime may be under a day. Renew for at least one.
-      const days = Math.max(1, Math.round((endsMs - startsMs) / DAY_MS));
-      const request = { ...caller, hosts: listCertificateHosts(leaf), days };
+      const requestedDays = readRequestedDays(String(leaf));
+      const days = requestedDays ?? Math.max(1, Math.round((endsMs - startsMs) / DAY_MS));
+      const wasCut = days < AUTHORITY_LIFETIME_DAYS && issuers.some(({ validTo }) => validTo === leaf.validTo);
+      const isLifetimeUnknown = wasCut && requestedDays === undefined;
+      const request = { ...caller, hosts: listCertificateHosts(leaf), days, isLifetimeUnknown };
+      if (isLifetimeUnknown) onUnknownLifetime?.(request);
       renewed.push(await this.issueFile(file.slice(0, -'.pem'.length), request));
     }
     return renewed;
@@ -195,6 +200,11 @@ export class CertificateAuthority {
     return new CertificateAuthority(directory, trustedPem, key);
   }
 
+  /** When this CA expires, and with it every certificate that it has issued. */
+  get endsMs(): number {
+    return getCertificateValidity(requirePresent(parsePemCertificates(this.#ownRootPem)[0], 'a root')).endsMs;
+  }
+
   get #ownRootPem(): string {
     return `${parsePemCertificates(this.#trustedPem).find(isRootCertificate)}`;
   }
@@ -217,7 +227,7 @@ function createPassphraseError(keyPath: string, certificatesPath: string): RaftE
 function buildAuthorityContent(): CertificateContent {
   return {
     // The random suffix is needed because two CAs of the same cluster must have different names.
-    name: `raft CA ${randomBytes(4).toString('hex')}`,
+    name: `${OWN_AUTHORITY_PREFIX}${randomBytes(4).toString('hex')}`,
     organizationalUnits: [],
     key: generatePrivateKey(),
     days: AUTHORITY_LIFETIME_DAYS,

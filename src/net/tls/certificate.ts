@@ -6,6 +6,7 @@ import {
   BasicConstraintsExtension,
   ExtendedKeyUsage,
   ExtendedKeyUsageExtension,
+  Extension,
   KeyUsageFlags,
   KeyUsagesExtension,
   Name,
@@ -22,6 +23,10 @@ const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const CLOCK_SKEW_MS = 3_600_000;
 const SERIAL_BYTES = 16;
 
+/** The Netscape comment: an extension with free text, which every TLS library ignores. */
+const COMMENT_OID = '2.16.840.1.113730.1.13';
+const IA5_STRING_TAG = 0x16;
+
 export interface Issuer {
   /** The CA's certificate as PEM; undefined when a new CA signs its own certificate. */
   readonly certificate: string | undefined;
@@ -35,6 +40,8 @@ export interface CertificateContent {
   /** The subject's key. Only its public part goes into the certificate. */
   readonly key: KeyObject;
   readonly days: number;
+  /** Set if `days` is only what was left of an earlier lifetime, and so is not worth recording. */
+  readonly isLifetimeUnknown?: boolean | undefined;
   readonly usage:
     | { readonly type: 'authority' }
     | { readonly type: 'client' }
@@ -69,9 +76,22 @@ export async function createCertificate(content: CertificateContent, issuer: Iss
       await SubjectKeyIdentifierExtension.create(publicKey),
       ...(issuerCertificate === undefined ? [] : [await AuthorityKeyIdentifierExtension.create(issuerCertificate)]),
       ...buildExtensions(content.usage),
+      ...(expiresAtMs < nowMs + days * DAY_MS && !content.isLifetimeUnknown ? [buildLifetimeComment(days)] : []),
     ],
   });
   return `${certificate.toString('pem')}\n`;
+}
+
+function buildLifetimeComment(days: number): Extension {
+  const text = Buffer.from(`raft: requested for ${days} days`);
+  return new Extension(COMMENT_OID, /* critical */ false, Uint8Array.of(IA5_STRING_TAG, text.length, ...text));
+}
+
+/** Returns the lifetime that was asked for, if the CA's end has cut it short. Releases up to 0.11.0 did not record it. */
+export function readRequestedDays(pem: string): number | undefined {
+  const comment = new X509Certificate(pem).getExtension(COMMENT_OID);
+  const days = comment && /raft: requested for (\d+) days$/.exec(Buffer.from(comment.value).toString('latin1'))?.[1];
+  return days ? Number(days) : undefined;
 }
 
 function buildExtensions(usage: CertificateContent['usage']) {

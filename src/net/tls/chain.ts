@@ -1,8 +1,17 @@
 // Selects trust anchors, and explains certificate chains. Only OpenSSL decides whether a chain is trusted.
 
 import type { X509Certificate } from 'node:crypto';
+import { pluralize } from '../../lib/text/pluralize.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
+import { DAY_MS } from '../../lib/time.ts';
 import { isRootCertificate, parseSubject } from './pem.ts';
-import { getCertificateValidity, type Validity } from './validity.ts';
+import {
+  describeAuthorityDeadline,
+  getCertificateValidity,
+  isDueForRenewal,
+  OWN_AUTHORITY_PREFIX,
+  type Validity,
+} from './validity.ts';
 
 type Certificates = readonly X509Certificate[];
 
@@ -37,9 +46,29 @@ export function findShortestPath(chain: Certificates, anchors: Certificates): Ce
   return chain.slice(0, 1);
 }
 
-/** Returns the validity of the certificate that expires first. The earlier one in `path` wins a tie. */
+/** Returns the validity of the certificate that expires first. A CA wins a tie: it has cut the other one short. */
 export function findFirstExpiry(path: Certificates): Validity | undefined {
-  return path.map(getNamedValidity).sort((a, b) => a.endsMs - b.endsMs)[0];
+  return path
+    .map(getNamedValidity)
+    .toReversed()
+    .sort((a, b) => a.endsMs - b.endsMs)[0];
+}
+
+/** Returns a warning if a certificate in `path`, which leads from a leaf to its anchor, is due for renewal. */
+export function describeDueRenewal(path: Certificates, files: string, nowMs: number): string | undefined {
+  // If a CA is due too, a renewal of the leaf alone would not last.
+  const due = path.findLast((each) => isDueForRenewal(getCertificateValidity(each), nowMs));
+  if (due === undefined) return undefined;
+  const { endsMs } = getCertificateValidity(due);
+  const isOwn = due.issuer.includes(OWN_AUTHORITY_PREFIX);
+  const renewal = due.ca ? suggest('tls renew', [{ 'new-ca': true }]) : suggest('tls renew');
+  const owner = due.ca ? ` of the CA ${getAuthorityName(due)}` : '';
+  return [
+    `The certificate${owner} in ${files} ${endsMs < nowMs ? 'expired' : 'expires'} on ${due.validTo}.`,
+    ...(endsMs < nowMs ? [] : [`That is in ${pluralize(Math.ceil((endsMs - nowMs) / DAY_MS), 'day')} or less.`]),
+    isOwn ? `Where you keep the CA, run \`${renewal}\`, and copy the new files over the old ones.` : 'Renew it.',
+    ...(due.ca ? [describeAuthorityDeadline(endsMs, nowMs)] : []),
+  ].join(' ');
 }
 
 export function getAuthorityName(certificate: X509Certificate): string {

@@ -13,7 +13,13 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { checkOptions } from '../../lib/sys/known-options.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { DAY_MS } from '../../lib/time.ts';
-import { findFirstExpiry, findShortestPath, getAuthorityName, selectTrustAnchors } from './chain.ts';
+import {
+  describeDueRenewal,
+  findFirstExpiry,
+  findShortestPath,
+  getAuthorityName,
+  selectTrustAnchors,
+} from './chain.ts';
 import {
   findPemPrivateKey,
   hasPartialPemBlock,
@@ -24,10 +30,11 @@ import {
 } from './pem.ts';
 import { findPemMistake } from './pem-mistake.ts';
 import { type Caller, parseCertificateSubject } from './roles.ts';
-import { isDueForRenewal, isValidAt, type TlsError, type Validity } from './validity.ts';
+import { isValidAt, type TlsError, type Validity } from './validity.ts';
 
 const CLIENT_AUTH_OID = '1.3.6.1.5.5.7.3.2';
 const RELOAD_CHECK_INTERVAL_MS = 1_000;
+const IDLE_CHECK_INTERVAL_MS = 5_000;
 
 /**
  * TLS options for speed. Only two curves are offered, because with Node's default list a handshake takes three times
@@ -42,7 +49,10 @@ const FAST_TLS_OPTIONS = {
 export interface CredentialsOptions {
   /** Validates the files, and throws if they cannot be used. Called again whenever they change. */
   check?(identity: Identity): void;
-  /** Called if changed files are invalid, if the certificate expires soon, or if a root admits other intermediates. */
+  /**
+   * Called if changed files are invalid, if a root admits other intermediates, and daily if the certificate expires
+   * soon. Without it, only an expiry is reported, as a process warning.
+   */
   warn?(message: string): void;
 }
 
@@ -67,7 +77,8 @@ export interface ClientTlsOptions {
 
 /**
  * A private key, its certificate and the trusted CA certificates, loaded from PEM files in any order. Changed files
- * are reloaded for the next connection. If they are invalid, the previous content stays in use.
+ * are reloaded for the next connection. If they are invalid, the previous content stays in use. So does a valid
+ * certificate while the one in the files is expired or not valid yet, if their CAs accept it.
  *
  * @example
  * ```ts
@@ -78,9 +89,10 @@ export interface ClientTlsOptions {
 export class Credentials {
   readonly files: readonly string[];
   readonly #options: CredentialsOptions;
-  #identity: Identity;
-  /** From the certificate to its anchor. */
-  #path: readonly X509Certificate[] = [];
+  /** What the files last held. */
+  #loaded: Version;
+  /** `#loaded`, or an earlier certificate with the CAs of `#loaded`. */
+  #current: Version;
   #filesFingerprint: string;
   #checkedAtMs = performance.now();
   #warnedAtMs = 0;
@@ -91,30 +103,28 @@ export class Credentials {
     this.files = files;
     this.#options = options;
     this.#filesFingerprint = readFilesFingerprint(files);
-    this.#identity = this.#loadIdentity();
+    this.#loaded = this.#load();
+    this.#current = this.#loaded;
+    this.#warnIfExpiring();
+    checkPeriodically(new WeakRef(this));
   }
 
   /** The current content of the files. The same object is returned until they change. */
   get identity(): Identity {
     const nowMs = performance.now();
-    if (nowMs - this.#checkedAtMs < RELOAD_CHECK_INTERVAL_MS) return this.#identity;
+    if (nowMs - this.#checkedAtMs < RELOAD_CHECK_INTERVAL_MS) return this.#current.identity;
     this.#checkedAtMs = nowMs;
+    this.#reloadIfChanged();
+    if (this.#current !== this.#loaded && (isUsable(this.#loaded) || !isUsable(this.#current)))
+      this.#current = this.#loaded;
     this.#warnIfExpiring();
-    const fingerprint = readFilesFingerprint(this.files);
-    if (fingerprint === this.#filesFingerprint) return this.#identity;
-    this.#filesFingerprint = fingerprint;
-    try {
-      this.#identity = this.#loadIdentity();
-    } catch (error) {
-      this.#options.warn?.(`${toRaftError(error).message} The last valid certificate stays in use.`);
-    }
-    return this.#identity;
+    return this.#current.identity;
   }
 
   /** The validity period of the certificate, or of its CA if that expires first; undefined without a certificate. */
   get validity(): Validity | undefined {
     // Reading `identity` reloads changed files.
-    return this.identity.chain.length === 0 ? undefined : findFirstExpiry(this.#path);
+    return this.identity.chain.length === 0 ? undefined : findFirstExpiry(this.#current.path);
   }
 
   /** When the certificate or its CA expires, in milliseconds since the Unix epoch; undefined without a certificate. */
@@ -127,32 +137,77 @@ export class Credentials {
     return { secureContext: this.identity.context, checkServerIdentity: checkNodeIdentity };
   }
 
-  #loadIdentity(): Identity {
+  #reloadIfChanged(): void {
+    const fingerprint = readFilesFingerprint(this.files);
+    if (fingerprint === this.#filesFingerprint) return;
+    this.#filesFingerprint = fingerprint;
+    try {
+      this.#loaded = this.#load();
+    } catch (error) {
+      this.#options.warn?.(`${toRaftError(error).message} The last valid certificate stays in use.`);
+      return;
+    }
+    const unusable = this.#loaded.path.find((each) => !isValidAt(each, Date.now()));
+    const kept = unusable && replaceAnchors(this.#current.identity, this.#loaded.identity);
+    this.#current = kept ?? this.#loaded;
+    if (unusable !== undefined && kept !== undefined)
+      this.#options.warn?.(
+        `The new certificate in ${this.files.join(', ')} is valid only from ${unusable.validFrom} to ${unusable.validTo}. The previous one stays in use until a new one is valid, but not after a restart.`,
+      );
+  }
+
+  #load(): Version {
     const identity = readIdentity(this.files);
     this.#options.check?.(identity);
-    this.#path = findShortestPath(identity.chain, identity.roots);
     const warning = describeWideTrust(this.files, identity);
     if (warning !== undefined) this.#options.warn?.(warning);
-    return identity;
+    return { identity, path: findShortestPath(identity.chain, identity.roots) };
   }
 
   /** Warns at most once a day if the certificate expires soon or has expired. */
   #warnIfExpiring(): void {
-    const validity = findFirstExpiry(this.#path);
     const nowMs = Date.now();
-    if (validity === undefined || nowMs - this.#warnedAtMs < DAY_MS) return;
-    if (!isDueForRenewal(validity, nowMs)) return;
+    if (Math.abs(nowMs - this.#warnedAtMs) < DAY_MS) return;
+    const warning = describeDueRenewal(this.#current.path, this.files.join(', '), nowMs);
+    if (warning === undefined) return;
     this.#warnedAtMs = nowMs;
-    const verb = validity.endsMs < nowMs ? 'expired' : 'expires';
-    const date = this.#path.map(({ validTo }) => validTo).find((each) => Date.parse(each) === validity.endsMs);
-    const owner = validity.authority === undefined ? '' : ` of the CA ${validity.authority}`;
-    this.#options.warn?.(`The certificate${owner} in ${this.files.join(', ')} ${verb} on ${date}.`);
+    if (this.#options.warn === undefined) process.emitWarning(warning, 'RaftWarning');
+    else this.#options.warn(warning);
   }
 
   /** Creates an HTTPS agent that uses these credentials, or the version of them that `view` selects. */
   agent(options: AgentOptions, view: Pick<Credentials, 'identity' | 'client'> = this): Agent {
     return new ReloadingAgent(options, view);
   }
+}
+
+interface Version {
+  readonly identity: Identity;
+  /** From the certificate to its anchor. */
+  readonly path: readonly X509Certificate[];
+}
+
+function isUsable({ path }: Version): boolean {
+  return path.every((certificate) => isValidAt(certificate, Date.now()));
+}
+
+/** Returns the certificate and key of `previous` with the trusted CAs of `next`; undefined unless that is usable. */
+function replaceAnchors(
+  { caller, chain, pem: { cert, key } }: Identity,
+  { roots, pem: nextPem }: Identity,
+): Version | undefined {
+  const path = findShortestPath(chain, roots);
+  if (path.length < 2 || !path.every((certificate) => isValidAt(certificate, Date.now()))) return undefined;
+  const pem = { ...nextPem, cert, key };
+  return { identity: { caller, chain, roots, pem, context: createSecureContext(pem) }, path };
+}
+
+/** A program that keeps its connections never asks for its certificate, and so would get no warning. */
+function checkPeriodically(credentials: WeakRef<Credentials>): void {
+  const timer = setInterval(
+    () => credentials.deref()?.identity ?? clearInterval(timer),
+    IDLE_CHECK_INTERVAL_MS,
+  ).unref();
 }
 
 /** What a connection pool needs of credentials. */

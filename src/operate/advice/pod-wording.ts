@@ -61,7 +61,7 @@ export function wordPodStep(step: PlannedStep, pods: Pods): Wording | undefined 
       };
     case 'renew':
       return {
-        command: suggest('tls renew'),
+        command: suggest('tls renew', [{ 'new-ca': step.replacesAuthority }]),
         reason: 'where you keep the certificate authority',
         after: [`Then follow ${POD_GUIDES.secret}`],
       };

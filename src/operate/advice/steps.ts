@@ -48,7 +48,8 @@ export type Stake = 'old-cluster' | 'other-cluster' | 'unexamined' | 'membership
 
 export type Action =
   | ({ readonly action: 'check' } & Check)
-  | { readonly action: 'start' | 'stop' | 'resume' | 'heal' | 'renew' }
+  | { readonly action: 'start' | 'stop' | 'resume' | 'heal' }
+  | { readonly action: 'renew'; readonly replacesAuthority?: boolean }
   | { readonly action: 'examine' | 'recover' | 'restore' }
   | { readonly action: 'transfer'; readonly reason?: string; readonly target?: NodeRef | undefined }
   | { readonly action: 'remove'; readonly replacement?: NodeRef }

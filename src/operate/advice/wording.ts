@@ -120,11 +120,8 @@ function wordAction(step: PlannedStep, { isLocal, tlsDirectory, recovery }: Surr
       return { command: suggest('cluster heal') };
     case 'transfer':
       return { command: suggest('leader transfer', step.target ? [step.target.name] : []), reason: step.reason };
-    case 'renew': {
-      if (tlsDirectory !== undefined) return { command: suggest('tls renew', [tlsDirectory]) };
-      const files = nodes.length === 1 ? `file of ${list} to its host` : 'files over the old ones on each host';
-      return { command: suggest('tls renew'), reason: `then copy the new ${files}` };
-    }
+    case 'renew':
+      return wordRenewal(step, tlsDirectory);
     case 'add': {
       if (step.target !== undefined) return wordEmptyHost(step.nodes, step.target);
       if (step.url === undefined) return { text: `To add ${list} again`, command: suggest('config add', names) };
@@ -174,6 +171,17 @@ function wordAction(step: PlannedStep, { isLocal, tlsDirectory, recovery }: Surr
     default:
       return assertNever(step, 'action');
   }
+}
+
+function wordRenewal(
+  { nodes, replacesAuthority }: Extract<PlannedStep, { action: 'renew' }>,
+  tlsDirectory: string | undefined,
+): Wording {
+  if (tlsDirectory !== undefined)
+    return { command: suggest('tls renew', [tlsDirectory, { 'new-ca': replacesAuthority }]) };
+  const isOneFile = nodes.length === 1 && !replacesAuthority;
+  const files = isOneFile ? `file of ${formatNames(nodes)} to its host` : 'files over the old ones on each host';
+  return { command: suggest('tls renew', [{ 'new-ca': replacesAuthority }]), reason: `then copy the new ${files}` };
 }
 
 function wordExamination({ nodes, isFallback }: PlannedStep, isLocal: boolean): Wording {

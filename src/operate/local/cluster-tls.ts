@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
-import { noteOfClusterFile } from './file-warnings.ts';
+import { noteOfClusterFile, warnOfClusterFile } from './file-warnings.ts';
 import { TLS_DIR } from './names.ts';
 
 const CERTIFICATE_VALIDITY_DAYS = 3_650;
@@ -23,7 +23,10 @@ export async function ensureClusterCredentials(cluster: Cluster): Promise<Cluste
   if (!cluster.nodes.some(isTlsNode)) return cluster;
   await issueMissingCertificates(cluster);
   const { Credentials } = await import('../../net/tls/credentials.ts');
-  return { ...cluster, credentials: new Credentials([join(cluster.dir, TLS_DIR, `${ADMIN_NAME}.pem`)]) };
+  return {
+    ...cluster,
+    credentials: new Credentials([join(cluster.dir, TLS_DIR, `${ADMIN_NAME}.pem`)], { warn: warnOfClusterFile }),
+  };
 }
 
 async function issueMissingCertificates(cluster: Cluster): Promise<void> {

@@ -9,7 +9,12 @@ import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
 import { DAY_MS } from '../../../lib/time.ts';
-import { isDueForRenewal, RENEW_AUTHORITY_SUGGESTION } from '../../../net/tls/validity.ts';
+import {
+  describeAuthorityDeadline,
+  isDueForRenewal,
+  OWN_AUTHORITY_PREFIX,
+  RENEW_AUTHORITY_SUGGESTION,
+} from '../../../net/tls/validity.ts';
 import { isUserMachine } from '../../../raft/machine/machine-name.ts';
 import { type Finding, findDenial, formatNodeNames, PLANNED_STEPS, type Suggestion } from '../finding.ts';
 import { isTunnelled, mayBeLinkFailure } from '../indirect-nodes.ts';
@@ -236,12 +241,12 @@ export function findNodesOutOfReach({ nodes }: Observation, diagnosed: ReadonlyS
 }
 
 /** Reports node certificates that expire soon, as one problem, because one command renews them all, and each such CA. */
-export function findExpiringCertificates({ nodes }: Observation): readonly Finding[] {
+export function findExpiringCertificates({ nodes, atMs }: Observation): readonly Finding[] {
   const expiring = nodes.filter(isRunning).flatMap((node) => {
     // Nodes without TLS and nodes of earlier releases report no certificate.
     const { certificate, stats } = node.report;
     if (certificate === undefined || !isDueForRenewal(certificate, stats.atMs)) return [];
-    return [{ node, leftMs: certificate.endsMs - stats.atMs, authority: certificate.authority }];
+    return [{ node, leftMs: certificate.endsMs - stats.atMs, ...certificate }];
   });
   return [...new Set(expiring.map(({ authority }) => authority))].map((authority) => {
     const group = expiring.filter((each) => each.authority === authority);
@@ -251,9 +256,13 @@ export function findExpiringCertificates({ nodes }: Observation): readonly Findi
       authority === undefined
         ? `The ${affected.length === 1 ? 'certificate' : 'certificates'} of ${names} ${describeExpiry(remainingMs)}.`
         : `The certificate of the CA ${authority}, used by ${names}, ${describeExpiry([Math.min(...remainingMs)])}.`;
-    const renewal = { action: 'renew', nodes: affected } as const;
-    const suggestions = [authority === undefined ? renewal : RENEW_AUTHORITY_SUGGESTION];
-    return { code: 'certificate-expires', nodes: affected, message, suggestions };
+    const finding = { code: 'certificate-expires', nodes: affected, message } as const;
+    if (authority === undefined) return { ...finding, suggestions: [{ action: 'renew', nodes: affected }] };
+    const renewal = authority.startsWith(OWN_AUTHORITY_PREFIX)
+      ? ({ action: 'renew', nodes: affected, replacesAuthority: true } as const)
+      : RENEW_AUTHORITY_SUGGESTION;
+    const endsMs = Math.min(...group.map((each) => each.endsMs));
+    return { ...finding, suggestions: [renewal, describeAuthorityDeadline(endsMs, atMs)] };
   });
 }
 

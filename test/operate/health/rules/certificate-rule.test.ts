@@ -7,12 +7,12 @@ const DAY_MS = 86_400_000;
 const { atMs } = statsWith();
 
 /** The problems of three nodes whose certificates were issued for `days`, and have so many left; null without one. */
-function problems(days: number, left: readonly (number | null)[], place: Partial<Surroundings> = {}) {
+function problems(days: number, left: readonly (number | null)[], place: Partial<Surroundings> = {}, ca = {}) {
   const answers = threeNodes().map(({ url, response }, at) => {
     const leftDays = left[at] ?? null;
     if (response.type !== 'report' || leftDays === null) return { url, response };
     const endsMs = atMs + leftDays * DAY_MS;
-    const certificate = { startsMs: endsMs - days * DAY_MS, endsMs };
+    const certificate = { startsMs: endsMs - days * DAY_MS, endsMs, ...ca };
     return { url, response: { ...response, report: { ...response.report, certificate } } };
   });
   return findProblems(buildObservation(answers, { knownNodes: [] }, 0), { isLocal: false, ...place });
@@ -44,4 +44,17 @@ describe('a certificate', () => {
     expect(problem?.suggestions).toEqual(["raft tls renew '/my data/tls'"]);
     expect(problems(365, [-1, null, null])[0]?.message).toMatch(/ has expired\.$/);
   });
+});
+
+it.each([
+  ['raft CA 0a1b2c3d', /^raft tls renew --new-ca {3}# then copy the new files /],
+  ['Example Root', /^Renew the CA's certificate/],
+])('the end of the CA %s has its own advice, with a date for the clients', (authority, step) => {
+  const date = new Date(atMs + 12 * DAY_MS).toISOString().slice(0, 10);
+  expect(problems(3_650, [12, null, null], {}, { authority })).toMatchObject([
+    {
+      message: expect.stringContaining(`the CA ${authority}`),
+      suggestions: [expect.stringMatching(step), expect.stringContaining(`before ${date}`)],
+    },
+  ]);
 });
