@@ -15,6 +15,7 @@ import type { ClusterChoice } from './cluster-choice.ts';
 import { createDeadlineError } from './deadline.ts';
 import { type FetchReport, Link } from './link.ts';
 import type { WatchEvent, WatchLine } from './protocol/schema.ts';
+import type { MemberRoute } from './router.ts';
 import { fetchServerReport, findReportedMemberUrls, getFirstContactGraceMs, surveyServers } from './survey.ts';
 import { openStream, type StreamResponse } from './transport/http-stream.ts';
 import { OtherClusterError } from './transport/other-cluster-error.ts';
@@ -59,6 +60,8 @@ export interface WatchClientContext {
   readonly agents: HttpAgents;
   readonly cluster: ClusterChoice;
   readonly servers: readonly string[];
+  /** What the client's calls have found out about the members. */
+  readonly getRoute?: () => MemberRoute | undefined;
   readonly timeoutMs: number;
   /** Aborted when the client is closed. */
   readonly closed: AbortSignal;
@@ -68,6 +71,9 @@ export interface WatchClientContext {
 
 /** The pause after each failed pass (one attempt on every server). The last value repeats. */
 const RECONNECT_BACKOFF_MS: readonly number[] = [20, 50, 100, 200, 500];
+
+/** After an outage of this length, a watch tries retired addresses too: one of them may be the only way in. */
+const RETIRED_RETRY_AFTER_MS = 10_000;
 
 /** Error codes that every server would return, so trying another one is pointless. */
 const FATAL_ERROR_CODES: ReadonlySet<RaftErrorCode> = new Set(['usage', 'bad-request', 'unsupported']);
@@ -131,6 +137,8 @@ class ResumableWatch {
   #failedPassCount = 0;
   /** The members' URLs, from the last heartbeat line of the watch stream, or else from a server's status. */
   #memberUrls: readonly string[] = [];
+  /** The configured addresses whose hosts seem to be gone. Each silent one would cost a timeout. */
+  #retiredUrls: readonly string[] = [];
 
   constructor(client: WatchClientContext, options: WatchOptions, signal: AbortSignal) {
     this.#client = client;
@@ -139,6 +147,22 @@ class ResumableWatch {
     this.#timeoutMs = readTimeoutMs('timeoutMs', options.timeoutMs) ?? client.timeoutMs;
     this.#nextIndex = readNumber('from', options.from);
     this.#keyOrPrefixParams = buildWatchQuery(options, this.#nextIndex);
+    const route = client.getRoute?.();
+    if (route === undefined || client.servers.every((url) => route.members.includes(url))) return;
+    this.#recordMembers(route);
+    this.#leaderHint = route.server;
+  }
+
+  /**
+   * An address that is no member's may be a gateway, and the only way in. So it counts as retired only if it has been
+   * a member's, or if a member serves the client at an address that was not configured.
+   */
+  #recordMembers({ server, members }: MemberRoute): void {
+    const { servers } = this.#client;
+    const mayBeRetired = (url: string) =>
+      !servers.includes(server) || this.#memberUrls.includes(url) || this.#retiredUrls.includes(url);
+    this.#retiredUrls = servers.filter((url) => !members.includes(url) && mayBeRetired(url));
+    this.#memberUrls = members;
   }
 
   async *streamEvents(): AsyncGenerator<WatchEvent, void> {
@@ -209,10 +233,13 @@ class ResumableWatch {
     return servers[this.#nextServerPosition++ % servers.length] ?? '';
   }
 
-  /** Lists the configured servers. Once all of them have failed, adds the other members. */
+  /** Lists the configured servers. Once all of them have failed, adds the other members. Retired ones come last. */
   #listCandidateServers(): readonly string[] {
     const { servers } = this.#client;
-    return this.#failedPassCount === 0 ? servers : [...new Set([...servers, ...this.#memberUrls])];
+    if (this.#retiredUrls.length === 0 && this.#failedPassCount === 0) return servers;
+    const current = [...new Set([...servers, ...this.#memberUrls])].filter((url) => !this.#retiredUrls.includes(url));
+    const skipsRetired = this.#phase !== 'starting' && this.#getMsSinceProgress() < RETIRED_RETRY_AFTER_MS;
+    return skipsRetired ? current : [...current, ...this.#retiredUrls];
   }
 
   /** Yields the changes from one server until it fails, and returns the failure. */
@@ -263,7 +290,7 @@ class ResumableWatch {
           break;
         case 'heartbeat': {
           const knowsLeader = line.leaderId !== null;
-          if (line.members.length > 0) this.#memberUrls = line.members;
+          if (line.members.length > 0) this.#recordMembers({ server, members: line.members });
           if (knowsLeader && line.index >= this.#highestSeenIndex) {
             this.#recordProgress(server, line.index);
             break;
