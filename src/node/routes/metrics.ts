@@ -11,7 +11,9 @@ type Sample = readonly [value: number | null, labels?: Labels];
 
 /** A metric's name ends with its unit, and a counter's name with `_total`. Counters reset when the process restarts. */
 export function renderPrometheusMetrics({ status, stats, certificate, traffic }: NodeReport): string {
-  const { totals, latencies, queues, peers, differences, state, leases = 0, locks } = stats;
+  const { totals, latencies, queues, differences, state, leases = 0, locks } = stats;
+  // A removed node's last responses put it back into the statistics.
+  const peers = stats.peers.filter(({ id }) => status.members.some((member) => member.id === id));
   // Label peers by address, which is how operators and Prometheus identify a node.
   const getPeerLabels = (id: string): Labels => {
     const url = status.members.find((member) => member.id === id)?.url;

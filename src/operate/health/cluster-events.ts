@@ -1,3 +1,4 @@
+import type { NodeReport } from '../../client/protocol/schema.ts';
 import { compareNaturally, formatDuration } from '../../lib/text/format.ts';
 import { type ComparedMembership, compareMemberships, type MemberChange } from '../../raft/model/membership-changes.ts';
 import type { MemberIds, ServiceEvent, ServiceStats } from '../../raft/stats.ts';
@@ -26,7 +27,11 @@ export function mergeNodeEvents({ nodes, knownNodes }: Observation): readonly Cl
       if (event.type === 'leader') {
         const votes = listKnownVotes(event.leaderId, event.term, nodes).map((id) => ({ id, name: getName(id) }));
         const details = { ...(votes.length > 0 && { votes }), ...findGap(event.leaderId, event.term, nodes) };
-        return [{ ...base, node: getName(event.leaderId), term: event.term, ...details }];
+        const isFirstNews =
+          nodeEvents.find(({ type }) => type === 'leader') === event && nodeEvents[0]?.type === 'started';
+        const electedAtMs = isFirstNews ? dateFirstNews(event, nodes) : atMs;
+        if (electedAtMs === undefined) return [];
+        return [{ ...base, atMs: electedAtMs, node: getName(event.leaderId), term: event.term, ...details }];
       }
       if (event.type === 'removed') return [{ ...base, index: event.index }];
       if (event.type === 'slow') return [event.what === 'process' ? { ...base, pausedMs: event.tookMs } : base];
@@ -48,6 +53,29 @@ export function mergeNodeEvents({ nodes, knownNodes }: Observation): readonly Cl
     .filter((event) => !listedKeys.has(getEventKey(event)) && listedKeys.add(getEventKey(event)))
     .slice(-OVERVIEW_EVENTS_MAX)
     .reverse();
+}
+
+/**
+ * A node reports the first leader that it hears of as of then. If the others have already dropped that election from
+ * their events, only its winner can date it, and only while it leads. Otherwise returns undefined.
+ */
+function dateFirstNews(
+  { atMs, term, leaderId }: Extract<ServiceEvent, { type: 'leader' }>,
+  nodes: readonly ObservedNode[],
+): number | undefined {
+  const reports = nodes.flatMap(({ report }) => report ?? []);
+  const isListedBy = ({ stats }: NodeReport) =>
+    stats.events.some((each) => each.type === 'leader' && each.term === term);
+  const hasDroppedEarlierEvents = ({
+    stats: {
+      events: [oldest],
+    },
+  }: NodeReport) => oldest !== undefined && oldest.type !== 'started' && oldest.atMs < atMs;
+  const winner = reports.find(({ status }) => status.id === leaderId);
+  const isForgotten = reports.some((report) => hasDroppedEarlierEvents(report) && !isListedBy(report));
+  if (!isForgotten || (winner && isListedBy(winner))) return atMs;
+  const ledForMs = winner?.status.term === term ? winner.stats.leaderForMs : null;
+  return winner && ledForMs !== null ? Math.round(winner.stats.atMs - ledForMs) : undefined;
 }
 
 /** Lists the votes that the winner counted, and those that nodes still in its term report. Following is not voting. */

@@ -218,8 +218,13 @@ class NativeClusterPoller implements ClusterPoller {
   }
 
   #rememberNodes({ nodes }: Observation, results: readonly ProbeResult[]): void {
-    for (const { id, name, url, report } of nodes)
-      if (id !== null && report !== null) this.#knownNodes.set(id, { id, name: report.status.name ? name : null, url });
+    for (const { id, name, url, report } of nodes) {
+      if (id === null || report === null) continue;
+      // A retired node keeps its name for old events, but not an address that another node has taken over.
+      for (const [key, old] of this.#knownNodes)
+        if (old.url === url && old.id !== id) this.#knownNodes.set(key, { ...old, url: '' });
+      this.#knownNodes.set(id, { id, name: report.status.name ? name : null, url });
+    }
     // The user may know a node by another address than its peers do, such as `localhost`.
     for (const { url, response } of results) {
       const node = response.type === 'report' ? this.#knownNodes.get(response.report.status.id) : undefined;

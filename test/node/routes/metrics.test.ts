@@ -80,3 +80,10 @@ it.each([
 
   expect(page.split('\n').filter((each) => !stored.includes(each))).toEqual([line]);
 });
+
+it('has no series for a node that was removed', () => {
+  const peers = [...REPORT.stats.peers, { ...PEER, id: nodeId('9'), lastContactMs: 1, lagMs: 1 }];
+  expect(renderPrometheusMetrics({ ...REPORT, stats: { ...REPORT.stats, peers } })).toBe(
+    renderPrometheusMetrics(REPORT),
+  );
+});

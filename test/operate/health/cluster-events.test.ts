@@ -3,6 +3,7 @@ import { mergeNodeEvents } from '../../../src/operate/health/cluster-events.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
 import { logIndex, nodeId } from '../../../src/raft/model/brands.ts';
 import type { ServiceEvent, ServiceStats } from '../../../src/raft/stats.ts';
+import { statusOf } from '../../cli/statuses.ts';
 import { threeNodes } from './reports.ts';
 
 const toIds = (digits: string) => [...digits].map((id) => nodeId(id));
@@ -109,4 +110,21 @@ it('drops a change that was rolled back, and shows the one that took its index',
 
   expect(events.filter((event) => event.startsWith('node4'))).toEqual(['node4|is becoming a voter']);
   expect(events).toContain('node1|rolled back a membership change');
+});
+
+it.each([
+  [3_600_000, [-3_600_000]],
+  [null, []],
+])('dates an election that only a new node still lists by its winner, who has led for %s ms', (leaderForMs, dates) => {
+  const atMs = 5_000_000;
+  const old = { stats: { atMs, leaderForMs, events: [configuration(atMs - 9_000, '123')] } };
+  const events = [
+    { type: 'started', atMs: atMs - 2_000 },
+    { type: 'leader', atMs: atMs - 1_000, leaderId: nodeId('1'), term: statusOf('1').term },
+  ] as ServiceEvent[];
+  const results = threeNodes({ 1: old, 2: old, 3: { stats: { atMs, events } } });
+  const elections = mergeNodeEvents(buildObservation(results, { knownNodes: [] }, atMs)).filter(({ message }) =>
+    message.startsWith('became leader'),
+  );
+  expect(elections.map((event) => event.atMs - atMs)).toEqual(dates);
 });

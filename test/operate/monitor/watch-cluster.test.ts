@@ -3,6 +3,8 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { NodeProbe } from '../../../src/client/node-probe.ts';
 import type { ClusterEvent, ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { observeCluster, watchCluster } from '../../../src/operate/monitor/watch-cluster.ts';
+import { nodeId } from '../../../src/raft/model/brands.ts';
+import { member } from '../../cli/statuses.ts';
 import { HEALTHY } from '../../cli/tui/overviews.ts';
 import { threeNodes } from '../health/reports.ts';
 
@@ -35,6 +37,33 @@ it('keeps the names of dead nodes, also of one that the user gave by another add
   expect(await poll()).toEqual(['node1 stopped', 'node2 stopped', 'node3 stopped']);
   downUrls = ['http://node-2'];
   expect(await poll()).toEqual(['node1 running', 'node2 stopped', 'node3 running']);
+  await overviews.return(undefined);
+});
+
+it('revives no removed node when its successor at the same address goes down', async () => {
+  let [thirdId, isThirdUp] = ['3', true];
+  const probe = vi.spyOn(NodeProbe.prototype, 'fetchReport').mockImplementation(async (url) => {
+    const members = [member('1'), member('2'), member(thirdId, { url: 'http://node-3' })];
+    const status = { members };
+    const results = threeNodes({ 1: { status }, 2: { status }, 3: { status: { members, id: nodeId(thirdId) } } });
+    const response = results.find((each) => each.url === url)?.response;
+    const isUp = isThirdUp || url !== 'http://node-3';
+    return response?.type === 'report' && isUp ? response : { type: 'refused', reason: '' };
+  });
+  const relay = vi.spyOn(NodeProbe.prototype, 'fetchReportVia').mockResolvedValue(undefined);
+  onTestFinished(() => {
+    probe.mockRestore();
+    relay.mockRestore();
+  });
+  const servers = threeNodes().map(({ url }) => url);
+  const overviews = watchCluster({ servers, localCluster: undefined, credentials: undefined, intervalMs: 1 });
+  const poll = async () => ((await overviews.next()).value as ClusterOverview).nodes.map(({ id }) => id).sort();
+
+  expect(await poll()).toEqual(['1', '2', '3']);
+  thirdId = '4';
+  expect(await poll()).toEqual(['1', '2', '4']);
+  isThirdUp = false;
+  expect(await poll()).toEqual(['1', '2', '4']);
   await overviews.return(undefined);
 });
 
