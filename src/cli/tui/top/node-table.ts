@@ -15,7 +15,7 @@ interface Column {
   readonly sortKey?: SortKey;
   /** The title on the full screen, if it differs. */
   readonly screenTitle?: string;
-  /** Wide enough for the longest value, so that the layout does not shift when values change. */
+  /** Wide enough for any usual value, so that the layout does not shift when values change. */
   readonly widthMin: number;
   readonly format: (node: NodeOverview) => string;
   /** If a node has one of these problems, its value in this column is marked with `!`. */
@@ -88,9 +88,9 @@ export function renderNodeTable(
   const roleWidth = Math.max(ROLE_WIDTH_MIN, ...nodes.map((node) => formatNodeRole(node, overview.leader).length));
   const isScreen = selectedUrl !== undefined;
   const visibleColumns = chooseColumns(
+    (isScreen ? listScreenColumns(sort) : COLUMNS).map((column) => widenToFit(column, overview)),
     columns - MARKER_WIDTH - nameWidth - COLUMN_GAP.length - roleWidth,
     isScreen,
-    sort,
   );
   const titles = ['node'.padEnd(nameWidth), COLUMN_GAP, 'role'.padEnd(roleWidth), ...visibleColumns.map(formatTitle)];
   const heading = [span(' '.repeat(MARKER_WIDTH) + titles.join(''), 'bold')];
@@ -108,9 +108,13 @@ export function renderNodeTable(
   return [heading, ...rows];
 }
 
+function widenToFit(column: Column, { nodes, lostContact }: ClusterOverview): Column {
+  const widths = (lostContact?.nodes ?? nodes).map((node) => column.format(node).length);
+  return { ...column, widthMin: Math.max(column.widthMin, ...widths) };
+}
+
 /** Returns the columns that fit. On the full screen, they share the width that is left. */
-function chooseColumns(availableWidth: number, isScreen: boolean, sort: SortKey): readonly Column[] {
-  const all = isScreen ? listScreenColumns(sort) : COLUMNS;
+function chooseColumns(all: readonly Column[], availableWidth: number, isScreen: boolean): readonly Column[] {
   const measureUpTo = (priority: number) =>
     all.reduce((width, column) => width + (column.priority <= priority ? getColumnWidth(column) : 0), 0);
   const fitting = all.filter(({ priority }) => measureUpTo(priority) <= availableWidth);

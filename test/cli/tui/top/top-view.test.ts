@@ -209,3 +209,11 @@ it('the details of a node say that it avoids leading', () => {
   const text = renderNodeDetail(node, LEADER_DIED, 80).flatMap((spans) => spans.map((each) => each.text));
   expect(text.join('')).toContain('voter, avoids leading');
 });
+
+it.each([80, 160])('keeps indexes of 12 digits and terms of 6 apart on %i columns', (columns) => {
+  const index = 123_456_789_012;
+  const large = { term: 654_321, lastIndex: index, commitIndex: index, lastApplied: index };
+  const overview = { ...HEALTHY, nodes: HEALTHY.nodes.map((node) => ({ ...node, ...large })) };
+  expect(frameOf(overview, columns, 24).join('\n')).toMatch(/ follower +654321 +123456789012 +123456789012 /);
+  expect(formatTopText(overview, { columns })).not.toMatch(/\d{13}/);
+});
