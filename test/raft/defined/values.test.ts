@@ -121,3 +121,9 @@ describe('a state in a snapshot', () => {
     expect(() => decodeDefinedSnapshot(encodeUtf8(text))).toThrow(expect.objectContaining({ code }));
   });
 });
+
+it('a small binary value keeps no memory but its own, from an input and from a snapshot', () => {
+  const bytes = Buffer.from('abcd');
+  for (const value of [parseValue(formatInput(bytes)), copyState(bytes)] as Buffer[])
+    expect([String(value), value.buffer.byteLength]).toEqual(['abcd', 4]);
+});
