@@ -24,3 +24,13 @@ export function suggestLargerHeap(stateBytesMax: number): string | undefined {
 export function suggestDoubleHeap(heapBytes: number): string {
   return `--max-old-space-size=${Math.ceil((2 * heapBytes) / MIB)}`;
 }
+
+/** What a process needs besides its state. */
+const PROCESS_BYTES = 64 * MIB;
+
+/** Warns if a full state and its snapshot do not fit. The limit stays, because a lower one could make a store full. */
+export function describeSmallContainer(stateBytesMax: number, containerBytes: number | undefined): string | undefined {
+  if (containerBytes === undefined || 2 * stateBytesMax + PROCESS_BYTES <= containerBytes) return undefined;
+  const [stateMib, containerMib] = [stateBytesMax, containerBytes].map((bytes) => Math.round(bytes / MIB));
+  return `The state may grow to ${stateMib} MiB, which does not fit in this container's ${containerMib} MiB of memory: the node would be killed before the store is full. Give it more memory or, if the state is small, a lower --max-old-space-size.`;
+}

@@ -6,6 +6,8 @@ import { requirePresent } from '../lib/assert.ts';
 import type { RaftError } from '../lib/errors.ts';
 import { LINK_FAULTS_POLL_MS, NO_LINK_FAULTS, parseLinkFaults } from '../lib/link-faults.ts';
 import { createSafeLogger, type Logger } from '../lib/logger.ts';
+import { describeSmallContainer } from '../lib/state-limit.ts';
+import { readContainerBytes } from '../lib/sys/heap.ts';
 import { pluralize } from '../lib/text/pluralize.ts';
 import { suggest } from '../lib/text/suggestion.ts';
 import type { TlsOptions } from '../net/http/tls-acceptor.ts';
@@ -162,6 +164,7 @@ export async function openNode(options: NodeOptions, life: Life): Promise<Runnin
     const joining = await startJoin(options, life, { server, url: ownUrl, credentials: tls?.credentials, hadEntries });
     const joinCheck = { ...options, credentials: tls?.credentials, predecessorId: recoveredFrom?.clusterId };
     reportIgnoredJoin(joinCheck, server.stopped).catch(() => {});
+    warnOfSmallContainer(server, logger);
     if (tls !== undefined) scheduleTransferBeforeExpiry(server, tls.credentials, logger);
     if (movedUrls.size > 0) void commitMovedAddresses(server, movedUrls, logger);
     return { ...joining, id: options.id, server, url, waitReason, stopped: server.stopped };
@@ -170,6 +173,12 @@ export async function openNode(options: NodeOptions, life: Life): Promise<Runnin
     await network.close();
     throw error;
   }
+}
+
+function warnOfSmallContainer(server: Server, logger: Logger): void {
+  const state = server.isRunning ? server.stats().state : undefined;
+  const warning = state && describeSmallContainer(state.bytesMax, readContainerBytes());
+  if (warning !== undefined) logger.warn(warning);
 }
 
 function toMovedUrlMap({ moved = [] }: NodeOptions): ReadonlyMap<NodeId, string> {

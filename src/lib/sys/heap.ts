@@ -26,10 +26,15 @@ export function readHeapBytesMax(workerOldMib?: number): number {
   return Math.min(oldMib, totalMib) * 2 ** 20;
 }
 
-/** The memory of the container, or else of the host. Without a limit, Node.js reports 0 or 2^64-1. */
+/** The memory of the container, or else of the host. */
 function readMemoryMib(): number {
-  const limitBytes = process.constrainedMemory();
-  return Math.floor((limitBytes > 0 && limitBytes < 2 ** 64 ? limitBytes : totalmem()) / 2 ** 20);
+  return Math.floor((readContainerBytes() ?? totalmem()) / 2 ** 20);
+}
+
+/** Without a limit, Node.js reports 0 or 2^64-1. */
+export function readContainerBytes(): number | undefined {
+  const limitBytes = process.constrainedMemory?.() ?? 0;
+  return limitBytes > 0 && limitBytes < 2 ** 64 ? limitBytes : undefined;
 }
 
 /** Includes garbage that has not been collected yet. Returns 0 if the runtime cannot measure it, as Bun 1.3. */
