@@ -19,7 +19,7 @@ const KEEP_ONE_SIDE_SUGGESTIONS: readonly Suggestion[] = [
 ];
 
 const PREVIOUS_CODE_SUGGESTION =
-  "If the machine's code has changed without a new version, deploy the previous code on all nodes.";
+  "If the machine's code has changed without a new version, deploy the previous code on all nodes. Another version of Node can also be the cause, if the machine uses ** or Math functions such as pow: then run the previous one.";
 
 /** A restart or a rejoin runs the commands again, so only a snapshot file is sure to keep the acknowledged state. */
 const CHOOSE_STATE_SUGGESTIONS: readonly Suggestion[] = [
@@ -204,12 +204,12 @@ export function findReplayMismatches(observation: Observation): readonly Finding
   const mismatches = nodes.flatMap(({ report }) => report?.stats.replayMismatch ?? []);
   const [first] = mismatches.toSorted((a, b) => a.through - b.through);
   if (first === undefined) return [];
-  const message = `On ${formatNodeNames(nodes)}, a replay gave different results than the first run, starting between entries ${first.after + 1} and ${first.through}: the machine's code has changed without a new version, or is not deterministic.`;
+  const message = `On ${formatNodeNames(nodes)}, a replay gave different results than the first run, starting between entries ${first.after + 1} and ${first.through}: the machine's code has changed without a new version, runs on another version of Node, or is not deterministic.`;
   const isPermanent = mismatches.some(({ isInSnapshot }) => isInSnapshot);
   const suggestions = [
     isPermanent
       ? `A snapshot already has the new results. To undo them, restore a backup with the previous code: ${suggest('snapshot restore', [{ help: true }])}`
-      : 'Deploy the previous code to get the original results back, then make the change as a new version.',
+      : 'Deploy the previous code, on the previous version of Node, to get the original results back, then make the change as a new version.',
     `${isPermanent ? 'To' : 'If these nodes are already back on the previous code, or to'} accept the new results: stop each in turn, delete the file "hashes" in its data directory, and start it again.`,
   ];
   return [{ code: 'replay-differs', nodes, message, suggestions }];
