@@ -6,7 +6,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { describeSystemError, isPermissionError } from '../../lib/fs-errors.ts';
 import { PRIVATE_FILE_MODE, precreateFileIfRoot } from '../../lib/sys/owner.ts';
-import { listInheritableDescriptors } from '../../lib/sys/platform/descriptors.ts';
+import { markInheritedDescriptors } from '../../lib/sys/platform/descriptors.ts';
 import { findEnterableWorkingDirectory } from '../../lib/sys/working-directory.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { requireTlsServerSupport } from '../../net/tls/server-support.ts';
@@ -92,22 +92,17 @@ function spawnNode(
 ): Omit<LaunchedNode, 'credentials'> {
   // execa passes a file stream's descriptor to the child, which then writes directly to the file.
   const stream = file.createWriteStream();
-  // A detached node must not hold the script's files, as of `flock 200`. Node can only put another file in their place.
-  const inherited = mode === 'detached' ? listInheritableDescriptors() : [];
-  const others = Array.from({ length: Math.max(2, ...inherited) - 2 }, (_, i) =>
-    inherited.includes(i + 3) ? stream : ('ignore' as const),
-  );
   const subprocess = execa(process.execPath, args, {
     // Nothing is written to this pipe: the node sees it close when this process exits or is killed. `'ignore'` would
     // need /dev/null, which a minimal root file system may lack.
-    stdio: ['pipe', stream, stream, ...others],
+    stdio: ['pipe', stream, stream],
     cwd: findEnterableWorkingDirectory() ?? dirname(node.outputPath),
     buffer: false,
     reject: false,
     cleanup: false,
     detached: mode === 'detached',
     // Override the variable by which `raft lock` finds the processes to stop, so that a detached node survives.
-    env: mode === 'detached' ? { [JOB_VARIABLE]: NO_JOB } : {},
+    env: mode === 'detached' ? { [JOB_VARIABLE]: NO_JOB, ...markInheritedDescriptors() } : {},
   });
   if (mode === 'detached') {
     subprocess.stdin?.destroy();

@@ -1,6 +1,6 @@
 // What each system reveals about the open files of this process.
 
-import { constants, existsSync, readdirSync, type Stats } from 'node:fs';
+import { closeSync, constants, existsSync, readdirSync, type Stats } from 'node:fs';
 import { isLinux, isWindows } from './os.ts';
 import { readProcFile } from './process-files.ts';
 
@@ -40,8 +40,29 @@ export function isPartlyRead(fd: number): boolean {
 /** Linux's flag for a descriptor that a child process does not get. */
 const O_CLOEXEC = 0o2000000;
 
+const INHERITED_VARIABLE = 'RAFT_INHERITED_FDS';
+
+/**
+ * Returns the environment that makes a child let go of the caller's files, such as that of `flock 200`, in
+ * `closeInheritedDescriptors`. Node has no way to withhold them.
+ */
+export function markInheritedDescriptors(): Record<string, string> {
+  return { [INHERITED_VARIABLE]: listInheritableDescriptors().join(' ') };
+}
+
+export function closeInheritedDescriptors(): void {
+  const marked = process.env[INHERITED_VARIABLE]?.split(' ').map(Number);
+  if (marked === undefined) return;
+  delete process.env[INHERITED_VARIABLE];
+  try {
+    for (const fd of listInheritableDescriptors()) if (marked.includes(fd)) closeSync(fd);
+  } catch {
+    // Deno closes only what it has opened.
+  }
+}
+
 /** Lists the descriptors above 2 that a child process would get: Node marks only the lowest ones. Linux only. */
-export function listInheritableDescriptors(): readonly number[] {
+function listInheritableDescriptors(): readonly number[] {
   const descriptors = findDescriptorPath(0) === undefined ? [] : readdirSync('/proc/self/fd').map(Number);
   // A descriptor has no flags if it was closed since, as that of the listing was.
   return descriptors.filter((fd) => {
