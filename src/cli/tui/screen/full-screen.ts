@@ -44,12 +44,12 @@ export class FullScreen {
    * for the foreground, and then calls `onLateOpen`.
    */
   enter(onLateOpen: () => void): void {
-    if (!isInBackground()) return this.#open();
+    if (!isInBackground(process.stdin.fd)) return this.#open();
     process.stdin.pause();
     process.stderr.write('raft shows no screen in the background. Use fg, or timeout --foreground.\n');
     // A shell sends no signal when it moves a running job to the foreground.
     this.#foregroundTimer = setInterval(() => {
-      if (isInBackground()) return;
+      if (isInBackground(process.stdin.fd)) return;
       clearInterval(this.#foregroundTimer);
       this.#open();
       onLateOpen();

@@ -1,6 +1,6 @@
 // Reads `/proc/PID`. Every command loads this file, so unlike `processes.ts`, it must not load `node:child_process`.
 
-import { readFileSync } from 'node:fs';
+import { fstatSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isLinux } from './os.ts';
 
@@ -9,6 +9,7 @@ export const STAT_FIELD = {
   state: 0,
   parent: 1,
   group: 2,
+  terminal: 4,
   foregroundGroup: 5,
   startTime: 19,
   ignoredSignals: 30,
@@ -19,11 +20,15 @@ export function isIgnoringSignal(pid: number, signal: NodeJS.Signals): boolean {
   return (Number(readStatFields(pid)[STAT_FIELD.ignoredSignals]) & (1 << (constants.signals[signal] - 1))) !== 0;
 }
 
-/** Whether another process group has this process's terminal, as after `&` or under `timeout`. False if unknown. */
-export function isInBackground(): boolean {
+/** The device number of `/dev/tty`, which stands for a process's own terminal. */
+const OWN_TERMINAL_DEVICE = 5 << 8;
+
+/** Whether `fd` is this process's terminal and another group has it, as after `&` or under `timeout`. False if unknown. */
+export function isInBackground(fd: number): boolean {
   const fields = readStatFields(process.pid);
   const foregroundGroup = fields[STAT_FIELD.foregroundGroup];
-  return Number(foregroundGroup) > 0 && foregroundGroup !== fields[STAT_FIELD.group];
+  if (!(Number(foregroundGroup) > 0) || foregroundGroup === fields[STAT_FIELD.group]) return false;
+  return [Number(fields[STAT_FIELD.terminal]), OWN_TERMINAL_DEVICE].includes(fstatSync(fd).rdev);
 }
 
 export function readStatFields(pid: number): readonly string[] {
