@@ -72,8 +72,8 @@ export interface WatchClientContext {
 /** The pause after each failed pass (one attempt on every server). The last value repeats. */
 const RECONNECT_BACKOFF_MS: readonly number[] = [20, 50, 100, 200, 500];
 
-/** After an outage of this length, a watch tries retired addresses too: one of them may be the only way in. */
-const RETIRED_RETRY_AFTER_MS = 10_000;
+/** How long a watch waits for a retired address to show that it is alive. One that answers later is used later. */
+const RETIRED_WAIT_MS = 250;
 
 /** Error codes that every server would return, so trying another one is pointless. */
 const FATAL_ERROR_CODES: ReadonlySet<RaftErrorCode> = new Set(['usage', 'bad-request', 'unsupported']);
@@ -99,6 +99,8 @@ export async function* watchChanges(
   try {
     yield* new ResumableWatch(client, options, stop.signal).streamEvents();
   } finally {
+    // Ends the requests that still wait for silent servers.
+    stop.abort();
     unlink();
   }
 }
@@ -137,8 +139,9 @@ class ResumableWatch {
   #failedPassCount = 0;
   /** The members' URLs, from the last heartbeat line of the watch stream, or else from a server's status. */
   #memberUrls: readonly string[] = [];
-  /** The configured addresses whose hosts seem to be gone. Each silent one would cost a timeout. */
+  /** The configured addresses that are no member's, and are skipped until they answer. Each could cost a timeout. */
   #retiredUrls: readonly string[] = [];
+  readonly #probedUrls = new Set<string>();
 
   constructor(client: WatchClientContext, options: WatchOptions, signal: AbortSignal) {
     this.#client = client;
@@ -148,26 +151,35 @@ class ResumableWatch {
     this.#nextIndex = readNumber('from', options.from);
     this.#keyOrPrefixParams = buildWatchQuery(options, this.#nextIndex);
     const route = client.getRoute?.();
-    if (route === undefined || client.servers.every((url) => route.members.includes(url))) return;
-    this.#recordMembers(route);
-    this.#leaderHint = route.server;
+    if (route !== undefined && client.servers.some((url) => !route.members.includes(url))) this.#recordMembers(route);
   }
 
-  /**
-   * An address that is no member's may be a gateway, and the only way in. So it counts as retired only if it has been
-   * a member's, or if a member serves the client at an address that was not configured.
-   */
+  /** Unless a member serves the client at its own address, a configured one may be the only way in: a gateway. */
   #recordMembers({ server, members }: MemberRoute): void {
-    const { servers } = this.#client;
-    const mayBeRetired = (url: string) =>
-      !servers.includes(server) || this.#memberUrls.includes(url) || this.#retiredUrls.includes(url);
-    this.#retiredUrls = servers.filter((url) => !members.includes(url) && mayBeRetired(url));
+    const isDirect = [members, this.#memberUrls, this.#retiredUrls].some((urls) => urls.includes(server));
+    this.#retiredUrls = isDirect ? this.#client.servers.filter((url) => !members.includes(url)) : [];
     this.#memberUrls = members;
+  }
+
+  async #probeRetiredUrls(): Promise<void> {
+    const urls = this.#retiredUrls.filter((url) => !this.#probedUrls.has(url));
+    if (urls.length === 0) return;
+    const probes = urls.map(async (url) => {
+      this.#probedUrls.add(url);
+      const { type } = await fetchServerReport(this.#client.agents, url, REQUEST_TIMEOUT_MS, this.#signal);
+      this.#probedUrls.delete(url);
+      if (type === 'silent') return;
+      this.#retiredUrls = this.#retiredUrls.filter((each) => each !== url);
+      this.#leaderHint ??= url;
+    });
+    const waitMs = Math.min(RETIRED_WAIT_MS, this.#getAttemptTimeoutMs() / 4);
+    await Promise.race([Promise.all(probes), sleep(waitMs, this.#signal)]);
   }
 
   async *streamEvents(): AsyncGenerator<WatchEvent, void> {
     while (!this.#signal.aborted) {
       this.#client.cluster.throwIfContested();
+      await this.#probeRetiredUrls();
       const server = this.#chooseServer();
       const failure = (await this.#chooseCluster(server)) ?? (yield* this.#watchServer(server));
       if (this.#signal.aborted) return;
@@ -233,13 +245,11 @@ class ResumableWatch {
     return servers[this.#nextServerPosition++ % servers.length] ?? '';
   }
 
-  /** Lists the configured servers. Once all of them have failed, adds the other members. Retired ones come last. */
+  /** Lists the configured servers. Once all of them have failed, adds the other members. They replace retired ones. */
   #listCandidateServers(): readonly string[] {
     const { servers } = this.#client;
     if (this.#retiredUrls.length === 0 && this.#failedPassCount === 0) return servers;
-    const current = [...new Set([...servers, ...this.#memberUrls])].filter((url) => !this.#retiredUrls.includes(url));
-    const skipsRetired = this.#phase !== 'starting' && this.#getMsSinceProgress() < RETIRED_RETRY_AFTER_MS;
-    return skipsRetired ? current : [...current, ...this.#retiredUrls];
+    return [...new Set([...servers, ...this.#memberUrls])].filter((url) => !this.#retiredUrls.includes(url));
   }
 
   /** Yields the changes from one server until it fails, and returns the failure. */

@@ -11,11 +11,12 @@ const PUT = '{"type":"put","index":9,"key":"a","value":"1"}\n';
 
 /** A server that answers each watch with the next of `streams` and ends it. After the last one, it is silent. */
 async function startScript() {
-  const script = { url: '', streams: [] as string[], unanswered: 0 };
+  const script = { url: '', streams: [] as string[], unanswered: 0, isGone: false };
   const server = createServer((request, response) => {
-    if (!request.url?.startsWith('/raft/watch')) response.writeHead(404).end();
-    else if (script.streams.length === 0) script.unanswered++;
-    else response.end(script.streams.shift());
+    const isWatch = request.url?.startsWith('/raft/watch');
+    if (isWatch && script.streams.length > 0) response.end(script.streams.shift());
+    else if (isWatch) script.unanswered++;
+    else if (!script.isGone) response.writeHead(404).end();
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => void server.close().closeAllConnections());
@@ -33,6 +34,7 @@ async function readFirstChange(url: string) {
 
 it('a watch does not go back to a configured host that has left the cluster', async () => {
   const [old, next] = await Promise.all([startScript(), startScript()]);
+  old.isGone = true;
   old.streams.push(formatHeartbeat(old, next) + formatHeartbeat(next));
   next.streams.push(formatHeartbeat(next), PUT);
 
@@ -47,6 +49,15 @@ it('a watch goes back to a gateway, although that is no member', async () => {
 
   expect(await readFirstChange(gateway.url)).toMatchObject({ index: 9 });
   expect(member.unanswered).toBe(0);
+});
+
+it('a watch that a member has served goes back to its gateway if that answers', async () => {
+  const [gateway, member] = await Promise.all([startScript(), startScript()]);
+  gateway.streams.push(formatHeartbeat(member), PUT);
+  member.streams.push(formatHeartbeat(member));
+
+  expect(await readFirstChange(gateway.url)).toMatchObject({ index: 9 });
+  expect(member.streams).toEqual([]);
 });
 
 it('a new watch starts at a member that its client has found', async () => {
