@@ -5,9 +5,10 @@ import { countFlag, directoryFlag } from '../../cli/flags/flags.ts';
 import { parseHosts } from '../../cli/flags/parse-values.ts';
 import { printWarning } from '../../cli/io/paragraph.ts';
 import { readLeafCertificates, renderCertificateTable, resolveCaDirectory } from '../../cli/node/certificates.ts';
-import { describeCutLifetimes } from '../../cli/node/lifetime-notes.ts';
+import { DEFAULT_VALIDITY_DAYS, describeAuthorityEnd, describeCutLifetimes } from '../../cli/node/lifetime-notes.ts';
 import { requireNodeId } from '../../client/addresses.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
+import { DAY_MS } from '../../lib/time.ts';
 import { CertificateAuthority } from '../../net/tls/authority.ts';
 import {
   type Caller,
@@ -19,7 +20,6 @@ import {
 } from '../../net/tls/roles.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 
-const DEFAULT_VALIDITY_DAYS = 365;
 const VALIDITY_DAYS_MAX = 3_650;
 
 /** Restricted because a client's name is also used as a file name. */
@@ -92,7 +92,10 @@ client commands also read its path from RAFT_TLS. The log records the client's n
     const directory = resolveCaDirectory(flags.ca);
     for (const warning of listScopeWarnings(identity)) printWarning(warning);
     if (flags.token) {
-      const token = CertificateAuthority.openForTokens(directory).issueToken(identity, days);
+      const signer = CertificateAuthority.openForTokens(directory);
+      const token = signer.issueToken(identity, days);
+      if (signer.endsMs < Date.now() + days * DAY_MS)
+        this.note(describeAuthorityEnd(signer.endsMs, "so the token's client will need a new ca.crt", flags.ca));
       return this.printResult({ ...identity, token }, () => token);
     }
     const authority = CertificateAuthority.open(directory);

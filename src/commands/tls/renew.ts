@@ -51,7 +51,7 @@ before you use --forget-old-ca.`;
     this.printResult({ certificates: rows }, () =>
       rows.length === 0 ? 'There are no certificates to renew.' : renderCertificateTable(rows),
     );
-    if (flags['new-ca']) this.noteText(describeAuthorityDeadline(previous.endsMs, Date.now()));
+    if (flags['new-ca']) this.noteText(describeAuthorityDeadline(previous.firstTrustEndsMs, Date.now()));
     this.note(describeCutLifetimes(authority, files, args.directory));
     // Under the same CA, a new certificate would be cut as well.
     if (flags['new-ca']) this.note(unknown.map((request) => describeUnknownLifetime(request, args.directory)));

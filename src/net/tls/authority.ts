@@ -2,7 +2,7 @@ import { createPrivateKey, generateKeyPairSync, type KeyObject, randomBytes } fr
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { assert, requirePresent } from '../../lib/assert.ts';
+import { assert } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { createWriteError, isNotFoundError } from '../../lib/fs-errors.ts';
 import { writeFileAtomic } from '../../lib/sys/atomic-write.ts';
@@ -95,7 +95,7 @@ export class CertificateAuthority {
   }
 
   /** A token needs only the key, so the user's own CA can sign one, even an intermediate. */
-  static openForTokens(directory: string): Pick<CertificateAuthority, 'issueToken'> {
+  static openForTokens(directory: string): Pick<CertificateAuthority, 'issueToken' | 'endsMs'> {
     return CertificateAuthority.#read(directory, { needsRoot: false });
   }
 
@@ -200,9 +200,17 @@ export class CertificateAuthority {
     return new CertificateAuthority(directory, trustedPem, key);
   }
 
-  /** When this CA expires, and with it every certificate that it has issued. */
+  /** When this CA expires, and with it every certificate that it has issued. Infinity for a key without a root. */
   get endsMs(): number {
-    return getCertificateValidity(requirePresent(parsePemCertificates(this.#ownRootPem)[0], 'a root')).endsMs;
+    const root = parsePemCertificates(this.#trustedPem).find(isRootCertificate);
+    return root === undefined ? Infinity : getCertificateValidity(root).endsMs;
+  }
+
+  /** When the first of the trusted CAs that are still valid expires: a client may know only that one. */
+  get firstTrustEndsMs(): number {
+    const roots = parsePemCertificates(this.#trustedPem).filter(isRootCertificate);
+    const ends = roots.map((root) => getCertificateValidity(root).endsMs);
+    return Math.min(this.endsMs, ...ends.filter((endsMs) => endsMs > Date.now()));
   }
 
   get #ownRootPem(): string {

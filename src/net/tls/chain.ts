@@ -56,18 +56,22 @@ export function findFirstExpiry(path: Certificates): Validity | undefined {
 
 /** Returns a warning if a certificate in `path`, which leads from a leaf to its anchor, is due for renewal. */
 export function describeDueRenewal(path: Certificates, files: string, nowMs: number): string | undefined {
+  const due = path.filter((each) => isDueForRenewal(getCertificateValidity(each), nowMs));
+  const [first, last] = [findFirstExpiry(due), due.at(-1)];
+  if (first === undefined || last === undefined) return undefined;
+  const date = due.find(({ validTo }) => Date.parse(validTo) === first.endsMs)?.validTo;
+  const owner = first.authority === undefined ? '' : ` of the CA ${first.authority}`;
+  const days = Math.floor((first.endsMs - nowMs) / DAY_MS);
   // If a CA is due too, a renewal of the leaf alone would not last.
-  const due = path.findLast((each) => isDueForRenewal(getCertificateValidity(each), nowMs));
-  if (due === undefined) return undefined;
-  const { endsMs } = getCertificateValidity(due);
-  const isOwn = due.issuer.includes(OWN_AUTHORITY_PREFIX);
-  const renewal = due.ca ? suggest('tls renew', [{ 'new-ca': true }]) : suggest('tls renew');
-  const owner = due.ca ? ` of the CA ${getAuthorityName(due)}` : '';
+  const renewal = last.ca ? suggest('tls renew', [{ 'new-ca': true }]) : suggest('tls renew');
   return [
-    `The certificate${owner} in ${files} ${endsMs < nowMs ? 'expired' : 'expires'} on ${due.validTo}.`,
-    ...(endsMs < nowMs ? [] : [`That is in ${pluralize(Math.ceil((endsMs - nowMs) / DAY_MS), 'day')} or less.`]),
-    isOwn ? `Where you keep the CA, run \`${renewal}\`, and copy the new files over the old ones.` : 'Renew it.',
-    ...(due.ca ? [describeAuthorityDeadline(endsMs, nowMs)] : []),
+    `The certificate${owner} in ${files} ${days < 0 ? 'expired' : 'expires'} on ${date}.`,
+    ...(days > 0 ? [`That is in ${pluralize(days, 'day')}.`] : []),
+    ...(last.ca && first.authority === undefined ? [`Its CA lasts only until ${last.validTo}.`] : []),
+    last.issuer.includes(OWN_AUTHORITY_PREFIX)
+      ? `Where you keep the CA, run \`${renewal}\`, and copy the new files over the old ones.`
+      : 'Renew it.',
+    ...(last.ca ? [describeAuthorityDeadline(getCertificateValidity(last).endsMs, nowMs)] : []),
   ].join(' ');
 }
 

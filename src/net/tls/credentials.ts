@@ -105,7 +105,8 @@ export class Credentials {
     this.#filesFingerprint = readFilesFingerprint(files);
     this.#loaded = this.#load();
     this.#current = this.#loaded;
-    this.#warnIfExpiring();
+    // If it has expired, the first call fails and says so.
+    if (isUsable(this.#current)) this.#warnIfExpiring();
     checkPeriodically(new WeakRef(this));
   }
 
@@ -241,7 +242,7 @@ export function selectClientAnchors({ roots }: Identity, nowMs: number): readonl
 }
 
 /** Returns a warning if an intermediate signed the certificate, but a root extends the trust to its siblings. */
-export function describeWideTrust(files: readonly string[], { chain, roots }: Identity): string | undefined {
+function describeWideTrust(files: readonly string[], { chain, roots }: Identity): string | undefined {
   const [, issuer, ...above] = findShortestPath(chain, roots);
   const root = above.at(-1);
   if (issuer === undefined || root === undefined) return undefined;

@@ -94,9 +94,10 @@ it('a cluster with TLS serves for eleven years, if its operator does what the wa
   await backup.line(/Copying/);
   let backupOutput = '';
   backup.child.stderr?.on('data', (text) => (backupOutput += text));
-  const issueToken = async () => (await site.run('tls issue robot --role read --token --days 3650')).stdout.trim();
+  const issueToken = () => site.run('tls issue robot --role read --token --days 3650');
   let token = await issueToken();
   const advised: string[] = [];
+  let notes = '';
   let day = 0;
 
   while (day < 11 * 365) {
@@ -104,7 +105,7 @@ it('a cluster with TLS serves for eleven years, if its operator does what the wa
     day = site.readLastDay('node-1.pem') - 25;
     site.setDay(day);
     const put = await site.run(`kv put day ${day} --tls app.pem --timeout 60`);
-    const header = `Authorization: Bearer ${token}`;
+    const header = `Authorization: Bearer ${token.stdout.trim()}`;
     expect(site.curl('-H', header, '--location-trusted', '--retry', '20', `${url}/kv/day`)).toBe(String(day));
 
     const { suggestions } = await eventually('status warns', () => findExpiry(site));
@@ -112,7 +113,7 @@ it('a cluster with TLS serves for eleven years, if its operator does what the wa
     const backupWarning = await eventually('the backup warns', () => /backup\.pem expires .*/.exec(backupOutput)?.[0]);
     for (const warning of [put.stderr, backupWarning]) expect(warning).toContain(`\`raft ${command}\``);
     advised.push(command);
-    await site.run(command);
+    notes += (await site.run(command)).stderr;
     for (const name of [...NODES, 'app', 'backup']) site.distribute(`${name}.pem`);
     if (suggestions.some((text) => text.includes('ca.crt'))) site.distribute('ca.crt');
     await eventually('the warning ends', async () => (await findExpiry(site)) === undefined || undefined);
@@ -121,6 +122,10 @@ it('a cluster with TLS serves for eleven years, if its operator does what the wa
   }
 
   expect(advised.filter((command) => command !== 'tls renew')).toEqual(['tls renew --new-ca']);
+  expect(notes).toMatch(
+    /^Warning: The CA expires on (\S+), which cuts short .*new CA certificate before \1:[^\n]*\n$/s,
+  );
+  expect(token.stderr).toContain('will need a new ca.crt');
   expect(site.readLastDay('backup.pem') - day).toBe(365);
   const copied = await eventually('the backup has the last write', async () => {
     const { stdout } = await raft(['log', 'inspect', 'copies'], site);

@@ -78,6 +78,24 @@ describe('a certificate that the end of its CA cuts short', () => {
   });
 });
 
+it('a certificate that ends just before its CA gives its own date, and the advice for the CA', async () => {
+  const { authority, setDay } = await createSite();
+  setDay(3_265);
+  const file = await authority.issueFile('ann', ANN);
+  setDay(3_627.5);
+
+  expect(load(file).warnings).toEqual([expect.stringMatching(/^The certificate in .* in 2 days\. Its CA .*--new-ca/)]);
+});
+
+it('after two replacements of a CA, clients have until the end of the oldest one that is still valid', async () => {
+  const { authority, setDay, toDay } = await createSite();
+  setDay(3_630);
+  const second = await authority.rotate();
+  expect(toDay(second.firstTrustEndsMs)).toBe(3_650);
+  setDay(3_700);
+  expect(toDay(second.firstTrustEndsMs)).toBe(3_630 + 3_650);
+});
+
 describe('credentials', () => {
   it('warn once a day in the last month, even if nothing uses them', async () => {
     const { authority, setDay } = await createSite();
@@ -88,7 +106,7 @@ describe('credentials', () => {
       return warnings.length;
     });
     expect(counts).toEqual([0, 1, 1, 2]);
-    expect(warnings[0]).toMatch(/ann\.pem expires on .* 29 days or less\. .*`raft tls renew`/);
+    expect(warnings[0]).toMatch(/ann\.pem expires on .* in 28 days\. .*`raft tls renew`/);
     expect(credentials.validity?.authority).toBeUndefined();
   });
 
@@ -97,7 +115,10 @@ describe('credentials', () => {
     const file = await authority.issueFile('ann', ANN);
     const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     setDay(366);
-    new Credentials([file]);
+    const credentials = new Credentials([file]);
+    expect(emitWarning).not.toHaveBeenCalled();
+    setDay(366.1);
+    expect(credentials.endsMs).toBeLessThan(Date.now());
 
     expect(emitWarning).toHaveBeenCalledWith(expect.stringContaining(`${file} expired on`), 'RaftWarning');
   });
