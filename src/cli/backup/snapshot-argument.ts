@@ -1,5 +1,6 @@
 // Loads the state that a command's FILE argument names: a snapshot, or a backup at a point in time.
 
+import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { readBytes } from '../../inspect/log/log-file.ts';
 import { loadSnapshot } from '../../inspect/log/snapshot-file.ts';
@@ -8,6 +9,7 @@ import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
+import { isPipe } from '../../lib/sys/platform/descriptors.ts';
 import { copyToTempFile } from '../../lib/sys/temp-copy.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
@@ -62,7 +64,7 @@ export async function loadSnapshotArgument(
   const machine = await loadOptionalMachine(machineFlag);
   const stats = path === STDIO_PATH ? undefined : await stat(path).catch(() => undefined);
   if (stats?.isDirectory() !== true) {
-    const snapshot = await requireSnapshot(path);
+    const snapshot = await requireSnapshot(path, stats !== undefined && isPipe(stats));
     // Only a check: this throws if another machine wrote the snapshot, or if `machine` lacks an enabled command.
     if (machine !== undefined) new (await import('../../operate/backup/replay.ts')).BackupReplay(snapshot, machine);
     if (pointInTime === undefined) return snapshot;
@@ -106,12 +108,16 @@ export function formatSnapshotPosition({ info: { index, timeMs } }: Snapshot): s
 }
 
 /** Reads a snapshot from a file or from standard input. Errors: `no-such-file` and other read errors, `damaged`. */
-async function requireSnapshot(path: string): Promise<Snapshot> {
-  const snapshot = await (path === STDIO_PATH ? readStdinSnapshot() : readFileSnapshot(path, path)).catch(
-    (cause: unknown) => {
-      throw cause instanceof RaftError ? cause : createReadError(path, cause);
-    },
-  );
+async function requireSnapshot(path: string, isStream: boolean): Promise<Snapshot> {
+  if (path === STDIO_PATH) requireRedirectedInput('A snapshot');
+  const read = () => {
+    if (path === STDIO_PATH) return readStreamSnapshot(streamStandardInput(), 'Standard input');
+    if (isStream) return readStreamSnapshot(createReadStream(path)[Symbol.asyncIterator](), path);
+    return readFileSnapshot(path, path);
+  };
+  const snapshot = await read().catch((cause: unknown) => {
+    throw cause instanceof RaftError ? cause : createReadError(path, cause);
+  });
   if (snapshot !== undefined) return snapshot;
   throw new RaftError('damaged', `${path} is not a snapshot that raft wrote, or it is damaged.`, {
     suggestions: [
@@ -121,9 +127,10 @@ async function requireSnapshot(path: string): Promise<Snapshot> {
   });
 }
 
-async function readStdinSnapshot(): Promise<Snapshot | undefined> {
-  requireRedirectedInput('A snapshot');
-  const input = streamStandardInput();
+async function readStreamSnapshot(
+  input: AsyncIterableIterator<Uint8Array>,
+  name: string,
+): Promise<Snapshot | undefined> {
   const head: Uint8Array[] = [];
   for (let chunk = await input.next(); !chunk.done; chunk = await input.next()) {
     head.push(chunk.value);
@@ -135,7 +142,7 @@ async function readStdinSnapshot(): Promise<Snapshot | undefined> {
   })();
   const { isGzip } = await import('../../inspect/open/unpack.ts');
   if (!isGzip(concatBytes(head))) return await readSnapshot(createStreamReader(whole));
-  return await readFileSnapshot(await copyToTempFile(whole, 'Standard input'), 'Standard input');
+  return await readFileSnapshot(await copyToTempFile(whole, name), name);
 }
 
 /** Unpacks a gzipped file as the log tools do, with their limits. */
