@@ -10,9 +10,9 @@ import { maskArguments } from '../secret-arguments.ts';
 /** If the user seems to have a cluster already, suggests their command line for that one, instead of a new cluster. */
 export async function explainMissingCluster(error: RaftError, id: string, argv: readonly string[]): Promise<RaftError> {
   const missing = [error, error.cause].find((each) => each instanceof MissingClusterError);
-  if (missing === undefined) return error;
+  if (missing === undefined) return id.startsWith('log:') ? await explainMissingNode(error, id, argv) : error;
   const otherAdvice = error.suggestions.filter((each) => !missing.suggestions.includes(each));
-  const line = ['raft', ...id.split(':'), ...argv.map(quoteShellArg)].join(' ');
+  const line = formatCommandLine(id, argv);
   const advise = (...advice: string[]) =>
     new RaftError(error.code, error.message, { suggestions: [...advice, ...otherAdvice] });
   const cwd = findWorkingDirectory();
@@ -32,6 +32,20 @@ export async function explainMissingCluster(error: RaftError, id: string, argv: 
     `Give the address of a current member: ${appendClusterFlags(line, { server })}`,
     'Start each new member with --join. Without it, a node forms a cluster of its own.',
   );
+}
+
+/** A log command takes the name of a node for that of a file, unless it finds the node's cluster. */
+async function explainMissingNode(error: RaftError, id: string, argv: readonly string[]): Promise<RaftError> {
+  const cwd = findWorkingDirectory();
+  const dir = cwd && (await findEnclosingCluster(cwd));
+  const name = /^(\S+?)(\.log)? does not exist/.exec(error.message)?.[1];
+  if (!dir || !(await peekCluster(dir))?.nodes.some((node) => node.name === name)) return error;
+  const advice = `Use the cluster in ${dir}: ${appendClusterFlags(formatCommandLine(id, argv), { dir })}`;
+  return new RaftError(error.code, error.message, { suggestions: [advice] });
+}
+
+function formatCommandLine(id: string, argv: readonly string[]): string {
+  return ['raft', ...id.split(':'), ...argv.map(quoteShellArg)].join(' ');
 }
 
 async function findEnclosingCluster(dir: string): Promise<string | undefined> {

@@ -37,6 +37,7 @@ export async function openLogTable(names: readonly string[], { dir, ...request }
   if (names.length === 0 && (await findLocalCluster(dir)) === undefined)
     throw createUsageError('There is no local cluster here.', [
       `Name the logs: ${suggest('log inspect', ['LOG', 'LOG'])}`,
+      'Use --dir if the cluster is in another directory.',
     ]);
   const flags = { alone: false, dir };
   const { logs, failure } = await openComparedLogs(names.length === 0 ? [undefined] : names, {

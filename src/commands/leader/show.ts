@@ -51,6 +51,7 @@ async function retryWhileStarting<T>(attempt: (leftMs: number) => Promise<T>, wa
         const suggestions = error.suggestions.filter((each) => each !== WAIT_SUGGESTION);
         throw new RaftError(error.code, `Gave up after ${formatDuration(waitMs, 'precise')}. ${error.message}`, {
           suggestions,
+          cause: error,
         });
       }
     }

@@ -32,7 +32,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 it('simultaneous starts all succeed, another command waits for them, and the node keeps no file of theirs', async () => {
   const waiting = raft(['leader', 'show', '--wait', '2m', '--server', `127.0.0.1:${cluster.basePort}`]);
   const up = `"$0" "$1" cluster up -n 1 --base-port ${cluster.basePort} --detach --if-needed`;
-  const script = `exec 200>script.lock; for i in 1 2 3; do { ${up} >/dev/null; echo $?; } & done; wait`;
+  const script = `ulimit -n 1024; exec 200>script.lock 1023>script.lock; for i in 1 2 3; do { ${up} >/dev/null; echo $?; } & done; wait`;
 
   const starts = spawnSync('bash', ['-c', script, process.execPath, RUN], { cwd: project, env: createEnvironment() });
 
@@ -60,6 +60,11 @@ it('an error in a subdirectory names the cluster above, and leaves it running', 
 
   expect(down).toMatchObject({ code: 66, stderr: expect.stringContaining(`raft cluster down --dir ${cluster.dir}\n`) });
   expect(await cluster.pids()).toHaveLength(1);
+  for (const line of ['leader show --wait 0.1', 'log verify node1.log']) {
+    const { stderr } = await raft(line.split(' '), { cwd: join(project, 'src') });
+    expect(stderr).toContain(`raft ${line} --dir ${cluster.dir}\n`);
+  }
+  expect((await raft(['log', 'verify', 'node9'], { cwd: join(project, 'src') })).stderr).not.toContain(cluster.dir);
 });
 
 it('a piped listing warns once of values with several lines, and --keys leaves them out', async () => {
@@ -116,8 +121,15 @@ it('a gzipped snapshot is read from a file and from a pipe, unless it is cut sho
   ]);
 
   expect(plain.code).toBe(0);
-  for (const { stdout } of [file, piped])
-    expect({ ...JSON.parse(stdout), file: path }).toEqual(JSON.parse(plain.stdout));
+  const named = spawnSync('bash', [
+    '-c',
+    '"$0" "$1" snapshot inspect <(cat "$2") --json',
+    process.execPath,
+    RUN,
+    packedPath,
+  ]);
+  for (const { stdout } of [file, piped, named])
+    expect({ ...JSON.parse(String(stdout)), file: path }).toEqual(JSON.parse(plain.stdout));
   expect(cut).toMatchObject({ code: 65, stdout: expect.stringContaining('truncated') });
 });
 
@@ -161,6 +173,16 @@ it('a view that starts in the background appears in the foreground', async () =>
   await terminal.shows(/LEADER/);
   terminal.type('q');
   expect(await terminal.left()).toMatchObject({ code: 0, isCooked: true });
+});
+
+it('a background job draws on a terminal that is not its own', async () => {
+  const script = `import os, pty, subprocess, sys, termios
+reader, other = pty.openpty()
+termios.tcsetwinsize(other, (24, 80))
+top = subprocess.Popen(sys.argv[1:], stdin=other, stdout=other, process_group=0)
+while b'LEADER' not in os.read(reader, 65536): pass
+top.kill()`;
+  expect(await openTerminal(['top'], ['python3', '-c', script]).left()).toMatchObject({ code: 0 });
 });
 
 it('a benchmark in the background draws no progress', async () => {
