@@ -221,8 +221,8 @@ export function buildInspectorHelp({ size, screenMetrics, selectedLog }: Inspect
   if (selectedLog !== undefined)
     return buildHelpPage(TABLE_KEY_HELP, [line('A cell shows the term of an entry.', 'dim')], measurePage(size));
   const keys = INSPECTOR_KEY_HELP.filter(([key]) => !screenMetrics.unusedKeys.includes(key));
-  const legend = 'Map: █▓ selected, ╪ damage, │┃ terms. Time: ≥ at or after, ≤ at or before';
-  return buildHelpPage(keys, [line(legend, 'dim')], measurePage(size));
+  const rows = keys.toSpliced(-1, 0, ['≥ ≤', 'a time is a bound: at or after, at or before']);
+  return buildHelpPage(rows, [line('Map: █▓ selected, ╪ damage, │┃ terms', 'dim')], measurePage(size));
 }
 
 function buildListPanel(state: InspectorState, data: InspectorData): PanelContent {
