@@ -7,6 +7,7 @@ import {
   loadRecoveryPlan,
   resumeRecovery,
 } from '../../../src/cli/backup/recovery.ts';
+import { renderOutput } from '../../../src/cli/io/output.ts';
 import { requireClusterFiles } from '../../../src/operate/local/cluster-file.ts';
 import { type Cluster, encodeClusterFile, getNodePaths } from '../../../src/operate/local/cluster-format.ts';
 import { readRemovedNodeIds } from '../../../src/operate/local/current-members.ts';
@@ -165,7 +166,7 @@ it.for([
   expect(loaded.steps.map(({ action }) => action)).not.toContain('examine');
   await recoverCluster(cluster, loaded.plan);
   const kept = expect.stringContaining(join(cluster.dir, givenUp, 'before-rejoin-1'));
-  expect(await describeGivenUp(loaded)).toEqual([kept, kept]);
+  expect(renderOutput(await describeGivenUp(loaded)).split('\n')).toEqual([kept, kept]);
 });
 
 it('names the place of a typo in a cluster.json that cannot be rebuilt', async () => {
