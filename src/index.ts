@@ -130,6 +130,7 @@ export type {
   Queues,
   RecentLatency,
   RecentWrites,
+  Removal,
   ReplayMismatch,
   Restarts,
   ServiceEvent,

@@ -15,7 +15,6 @@ import type { ClusterChoice } from './cluster-choice.ts';
 import { createDeadlineError } from './deadline.ts';
 import { type FetchReport, Link } from './link.ts';
 import type { WatchEvent, WatchLine } from './protocol/schema.ts';
-import type { MemberRoute } from './router.ts';
 import { fetchServerReport, findReportedMemberUrls, getFirstContactGraceMs, surveyServers } from './survey.ts';
 import { openStream, type StreamResponse } from './transport/http-stream.ts';
 import { OtherClusterError } from './transport/other-cluster-error.ts';
@@ -67,6 +66,12 @@ export interface WatchClientContext {
   readonly closed: AbortSignal;
   /** Whether the consumer accepts several changes with the same index (one transaction), as with `watchBatches`. */
   readonly allowsBatches: boolean;
+}
+
+/** The members' URLs, and the server that was in use when they were known. */
+export interface MemberRoute {
+  readonly server: string;
+  readonly members: readonly string[];
 }
 
 /** The pause after each failed pass (one attempt on every server). The last value repeats. */
