@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { renderFailure } from '../../../src/cli/failure.ts';
 import { advice } from '../../../src/cli/io/advice.ts';
-import { getSurface, type Output, renderOutput, type Surface } from '../../../src/cli/io/output.ts';
+import { getSurface, markStrings, type Output, renderOutput, type Surface } from '../../../src/cli/io/output.ts';
 import { errorMessage, hanging, paragraph, warning } from '../../../src/cli/io/paragraph.ts';
 import { alignRight, table } from '../../../src/cli/io/table.ts';
 import { span } from '../../../src/cli/tui/screen/line.ts';
@@ -86,6 +86,12 @@ describe('prose', () => {
     expect(show(message, 30, ['My Projects', 'raft (1)'])).toContain(text);
   });
 
+  it('puts a long first word beside its label', () => {
+    expect(show(warning('a-word-that-is-longer-than-the-line next'), 34)).toBe(
+      'Warning: a-word-that-is-longer-than-the-line\n         next',
+    );
+  });
+
   it("wraps a later sentence of an error, but not a node's output", () => {
     const message = 'node1 has exited.\n  node1 | a long line of its own output.\nNothing was changed by this command.';
     expect(show(errorMessage(message), 30)).toBe(
@@ -156,6 +162,16 @@ describe('advice', () => {
     expect(show(advice(line), 30)).toBe(line);
   });
 
+  it('indents the rest of a usage line, and takes no flag for the value of another', () => {
+    expect(show(advice('Usage: raft config set NODE...'), 24)).toBe('Usage: raft config set\n       NODE...');
+    const command = suggest('cluster up', [{ detach: true, 'base-port': 7700 }]);
+    expect(show(advice(command), 34)).toBe('raft cluster up --detach \\\n  --base-port 7700');
+  });
+
+  it('marks the strings of nested output', () => {
+    expect(show(markStrings([['one two'], 'three'], warning), 80)).toBe('Warning: one two\nWarning: three');
+  });
+
   it('keeps whole what follows a colon, unless the line ends as a sentence', () => {
     expect(show(advice('Or give up what it lacks: --force --dir DIR'), 36)).toBe(
       'Or give up what it lacks:\n--force --dir DIR',
@@ -215,6 +231,19 @@ describe('a table', () => {
       [['a', 'one.example two.example three.example']],
     );
     expect(show(hosts, 26)).toBe('name\n  hosts\na\n  one.example two.example\n  three.example');
+  });
+
+  it('wraps the words of a cell that has a line of its own', () => {
+    const columns = [{ title: 'name' }, { title: 'role' }, { title: 'hosts', wraps: true }];
+    expect(show(table(columns, [['a-very-long-name', 'a-very-long-role', 'one.example two.example']]), 26)).toContain(
+      'hosts  one.example\n       two.example',
+    );
+  });
+
+  it('keeps the other columns of a first band whose first column wraps', () => {
+    expect(show(table([{ title: 'hosts', wraps: true }, { title: 'n' }], [['a b', '1']]), 80)).toBe(
+      'hosts  n\na b    1',
+    );
   });
 
   it('shows every cell, in order, within any width that holds the widest', () => {

@@ -53,7 +53,7 @@ describe('on Windows', () => {
     vi.spyOn(fs, 'fsync').mockImplementation((fd, done) => {
       const path = writable.get(fd);
       if (path !== undefined) flushed.push(path);
-      done(writable.delete(fd) ? null : createError('EPERM'));
+      done(writable.delete(fd) || fs.fstatSync(fd).isFile() ? null : createError('EPERM'));
     });
     return flushed;
   }

@@ -106,7 +106,7 @@ describe('credentials', () => {
       return warnings.length;
     });
     expect(counts).toEqual([0, 1, 1, 2]);
-    expect(warnings[0]).toMatch(/ann\.pem expires on .* in 28 days\. .*`raft tls renew`/);
+    expect(warnings[0]).toMatch(/ann\.pem expires on .* in 28 days\. Where .*`raft tls renew`/);
     expect(credentials.validity?.authority).toBeUndefined();
   });
 

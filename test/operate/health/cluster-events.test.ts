@@ -128,3 +128,15 @@ it.each([
   );
   expect(elections.map((event) => event.atMs - atMs)).toEqual(dates);
 });
+
+it('keeps the date of an election that a node with all of its events has not seen', () => {
+  const started = { type: 'started', atMs: 1_000 } as ServiceEvent;
+  const elected = { type: 'leader', atMs: 2_000, leaderId: nodeId('1'), term: statusOf('1').term } as ServiceEvent;
+  const results = threeNodes({
+    1: null,
+    2: { stats: { events: [started] } },
+    3: { stats: { events: [started, elected] } },
+  });
+  const events = mergeNodeEvents(buildObservation(results, { knownNodes: [] }, 3_000));
+  expect(events.find(({ message }) => message.startsWith('became leader'))?.atMs).toBe(2_000);
+});

@@ -46,6 +46,11 @@ it('an address without that record, or from before a recovery, may still have wr
   expect(listAdvice([...recovered, refuse(OLD_URL)])).toContainEqual(warning);
 });
 
+it('an outdated record does not call a member removed', () => {
+  const outdated = { stats: { removals: [{ index: logIndex(5), id: '3', url: OLD_URL }] } };
+  expect(listAdvice([...threeNodes({ 2: outdated }), refuse(OLD_URL)])?.join()).not.toContain('was removed');
+});
+
 it('another cluster at a retired address is reported as at any other', () => {
   const report = { status: statusOf('7', { clusterId: 'other' }), stats: statsWith() };
   const other: ProbeResult = { url: OLD_URL, response: { type: 'report', report } };

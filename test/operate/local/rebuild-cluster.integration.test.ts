@@ -147,7 +147,7 @@ it('reports each mistake in cluster.json once, and keeps each edit in a copy tha
     await markEstablished({ dir });
     await readCluster(dir);
     const copy = `${path}.damaged${position === 0 ? '' : `-${position + 1}`}`;
-    expect(warnings.slice(1)).toEqual([`Warning: Replaced ${path}. The old file, with any edits, is now ${copy}.`]);
+    expect(warnings.slice(1)).toEqual([`Replaced ${path}. The old file, with any edits, is now ${copy}.`]);
     expect(readFileSync(copy, 'utf8')).toBe(text.replace(from, to));
   }
 });

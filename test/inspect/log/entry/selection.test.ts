@@ -170,6 +170,7 @@ describe('a range of indexes', () => {
 
   it('of a log that is followed ends also where its last entry is not chosen', async () => {
     expect(await shown({ to: 2n, kind: ['session'] }, [entry(1n), entry(2n)], true)).toBe('.');
+    expect(await shown({ to: 2n, grep: 'absent' }, [entry(1n), entry(2n)], true)).toBe('.');
   });
 });
 

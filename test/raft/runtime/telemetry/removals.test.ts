@@ -34,3 +34,11 @@ it.each([
 it('does not take an addition that was rolled back for a removal', () => {
   expect(record([4, '12'], [6, '123'], [4, '12'])(9)).toEqual([]);
 });
+
+it('forgets a removal if the node is back at another address', () => {
+  const history = new RemovalHistory();
+  const moved = { id: nodeId('3'), url: 'http://new-host', incarnation: null };
+  for (const [index, voters] of [toMembers('123'), toMembers('12'), [...toMembers('12'), moved]].entries())
+    history.record(logIndex(index), { voters, oldVoters: null, learners: [] });
+  expect(history.listCommitted(logIndex(9))).toEqual([]);
+});
