@@ -144,13 +144,10 @@ export abstract class MembershipCommand extends BaseCommand {
       const needed = getQuorumSize(members.voters.length);
       const checkedView = await recheckMembers(view);
       const stopped = listStoppedNewVoters(change);
-      const alive = members.voters.length - listUnresponsiveVoters(checkedView, members).length - stopped.length;
-      const phases = computeChangePhases(
-        members,
-        checkedView,
-        stopped.map(({ id }) => id),
-      );
-      const json = { index, ...toMembersJson(members, view), needed, alive, phases, changes };
+      // This includes the stopped nodes, which the change starts: scripts compare it with `needed`.
+      const alive = members.voters.length - listUnresponsiveVoters(checkedView, members).length;
+      const phases = computeChangePhases(members, checkedView);
+      const json = { index, ...toMembersJson(members, view), needed, alive, stopped: stopped.length, phases, changes };
       const report = [
         lines.length === 0 ? 'Nothing to change.' : lines,
         `New configuration: ${formatMembers(members, view)}.`,
@@ -260,7 +257,7 @@ async function showChangeProgress(
  * Computes the majorities that each phase of a membership change needs (§6), and how many more failures it tolerates.
  * `--dry-run --json` prints this for compatibility with older scripts.
  */
-function computeChangePhases(members: Membership, view: ClusterView, stoppedIds: readonly string[]): readonly object[] {
+function computeChangePhases(members: Membership, view: ClusterView): readonly object[] {
   const currentMembers = view.leader?.members ?? [];
   const buildMajority = (
     configurationName: string,
@@ -269,10 +266,8 @@ function computeChangePhases(members: Membership, view: ClusterView, stoppedIds:
     const voterRows = nodes.map(({ id, url = null }) => ({
       id,
       name: findNodeName(view, id),
-      // Other new members count as alive, because the leader accepts them only if they respond.
-      alive:
-        !stoppedIds.includes(id) &&
-        !currentMembers.some((member) => member.id === id && member.url === url && member.isHeard === false),
+      // New members count as alive, because the leader accepts them only if they respond.
+      alive: !currentMembers.some((member) => member.id === id && member.url === url && member.isHeard === false),
     }));
     const alive = voterRows.filter((voter) => voter.alive).length;
     return { of: configurationName, voters: voterRows, needed: getQuorumSize(voterRows.length), alive };
