@@ -71,8 +71,8 @@ it('top opens compacted logs, and the table follows the members and a new data d
   await press('q', /3 logs/);
 
   await cluster.do('cluster add node4');
-  await terminal.shows(/4 logs .*no conflict.*node3 +node4.*add node4/s);
-  await press('\r', /no damage.*add node4/s);
+  await terminal.shows(/4 logs .*no conflict.*node3 +node4.*promote node4/s);
+  await press('\r', /no damage.*promote node4/s);
   await press('q', /4 logs/);
   await cluster.do('cluster stop node3', 'node rejoin node3');
   await cluster.put({ after: 'rejoin' });
