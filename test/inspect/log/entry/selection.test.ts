@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { MemberHistory } from '../../../../src/inspect/log/entry/members.ts';
 import { dumpLog } from '../../../../src/inspect/log/entry/output-rows.ts';
 import { searchItems } from '../../../../src/inspect/log/entry/search-pattern.ts';
 import { Selection, type SelectionRequest, Selector } from '../../../../src/inspect/log/entry/selection.ts';
@@ -45,6 +46,9 @@ describe('a selection', () => {
     ['the words for a configuration', { grep: '^3 voters: 1,2,3$' }, '6'],
     ['the bytes of what is no text', { grep: '^0xfffe$' }, '7'],
     ['a word in a text, not a kind of entry', { grep: 'session|command' }, ''],
+    ['a text in a time range', { grep: '^3 voters: 1,2,3$', since: new Date(0) }, '6'],
+    ['no words of a row, also in a time range', { grep: '^3 voters: 1, 2, 3$', since: new Date(0) }, ''],
+    ['the words of a row, if asked', { grep: '^3 voters: 1, 2, 3$', members: new MemberHistory() }, '6'],
     ['all of it together', { from: 2n, term: 1n, grep: 'user' }, '2 3'],
     ['an operation', { where: 'op == "put" || op == "delete"' }, '2 5'],
     ['a key', { where: 'key.startsWith("user/") && key != "user/ann"' }, '3'],
