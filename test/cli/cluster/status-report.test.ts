@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest';
+import { renderClusterStatus as buildStatus } from '../../../src/cli/cluster/status-report.ts';
+import { renderOutput } from '../../../src/cli/io/output.ts';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { mergeBusyHosts } from '../../../src/operate/health/busy-hosts.ts';
 import { buildObservation, type ProbeResult } from '../../../src/operate/health/observation.ts';
@@ -78,4 +80,16 @@ it('renders the suggestions of a problem, but not its message', () => {
   const problems = overview.problems.map((problem) => ({ ...problem, ...text }));
 
   expect(renderClusterStatus({ ...overview, problems })).toContain('todo: raft cluster down\n  Look:\n    raft top');
+});
+
+it('keeps indexes of 12 digits and terms of 6 whole and apart on 80 columns', () => {
+  const overview = observe(threeNodes());
+  const index = 123_456_789_012;
+  const large = { term: 654_321, lastIndex: index, commitIndex: index, lastApplied: index };
+  const status = buildStatus({ ...overview, nodes: overview.nodes.map((node) => ({ ...node, ...large })) });
+
+  const text = renderOutput(status, { isTTY: true, columns: 80, hasColors: false, phrases: [] });
+
+  expect(text.match(/ 654321( +123456789012){3} /g)).toHaveLength(3);
+  expect(text.split('\n').filter((line) => line.length > 80)).toEqual([]);
 });

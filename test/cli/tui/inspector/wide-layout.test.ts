@@ -135,3 +135,12 @@ describe('shows no members', () => {
     expect(await showFile(path, '&"a"\rG')).toMatch(/╭ Damage(?![\s\S]*╭ Members)/);
   });
 });
+
+it('keeps an index of 12 digits and a term of 6 apart on 80 columns', async () => {
+  await using dir = await TempDir.make();
+  const path = await dir.write('log', encodeFrames(entriesOf([[654_321, 'put a b']], 123_456_789_012)));
+  const inspector = await Inspected.open(path, { columns: 80, rows: 24 });
+  using _ = { [Symbol.dispose]: () => inspector.close() };
+
+  expect(inspector.frame).toMatch(/>123456789012 +654321 +put "a" = "b"/);
+});
