@@ -53,7 +53,7 @@ it('raft log diff calls local nodes by name in its text, and by path in JSON', a
 it('raft config set names the members that it removes and adds', async () => {
   const set = async (...args: readonly string[]) => (await cluster.run('config', 'set', ...args)).stdout;
 
-  expect(await set('node1', '--dry-run')).toMatch(/\nWould remove node2\.\n$/);
+  expect(await set('node1', '--dry-run')).toMatch(/^Would remove node2\.\n.* Nothing was changed\.\n$/s);
   expect(await set('node1')).toMatch(/^Configuration \d+: voters node1\.\nRemoved node2\.\n$/);
   expect(await set('node1', 'node2')).toMatch(/\nAdded node2\.\n$/);
 });
