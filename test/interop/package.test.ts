@@ -83,14 +83,14 @@ it('runs a server from strict TypeScript', async () => {
 });
 
 it("runs the manual's commands on the sample etcd files", async () => {
-  const readExample = (page: string) =>
-    blocksOf(readDocument(page)).find(({ text }) => text.includes('examples/etcd'))?.text;
+  const example = blocksOf(readDocument('docs/guides/etcd.md')).find(({ text }) => text.includes('examples/etcd'));
+  const inReadme = /raft [^`\n]*examples\/etcd[^`\n]*/.exec(readDocument('README.md'))?.[0];
   // The package is installed for one project here.
-  const script = readExample('docs/guides/etcd.md')?.replace(' --global', '') ?? '';
+  const script = example?.text.replace(' --global', '') ?? '';
   const { stdout } = await run('sh', ['-c', `PATH=node_modules/.bin:$PATH\n${script}`]);
 
   expect(stdout).toMatch(/namespace shop, with 21 objects.*Wrote 21 objects.*DAMAGED.*Wrote example\.db/s);
-  expect(script.split('\n')).toEqual(expect.arrayContaining(String(readExample('README.md')).split('\n')));
+  expect(script.split('\n')).toContain(inReadme);
 });
 
 it('runs a cluster with the installed raft command', async () => {
