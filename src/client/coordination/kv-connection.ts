@@ -19,7 +19,7 @@ export interface KvCallOptions extends RequestCallOptions {
 export interface LeaseClock extends Clock {
   /** Reads a clock that counts time asleep and never steps, in milliseconds. Without it, `wallMs` is used. */
   readonly bootMs?: (() => number) | undefined;
-  /** The same clock, where it has only whole seconds. It backs up `wallMs`. */
+  /** Reads the time since boot, on runtimes that give only whole seconds. It reveals a sleep that `wallMs` misses. */
   readonly bootSeconds?: (() => number) | undefined;
 }
 
