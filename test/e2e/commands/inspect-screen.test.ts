@@ -104,7 +104,8 @@ describe('raft log inspect on a terminal of 80x24', () => {
   });
 
   it('tells what happened to a key, and goes from change to change', async () => {
-    const terminal = inspect(fixturePath('etcd/kubernetes'));
+    // The undelete command has the path, and a long one would push the effect's neighbours off the screen.
+    const terminal = inspect('kubernetes', [], { cwd: fixturePath('etcd') });
     await terminal.shows(/61 entries, no damage ╮$/m);
     for (const [keys, shown] of [
       [

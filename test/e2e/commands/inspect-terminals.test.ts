@@ -145,9 +145,10 @@ describe('raft log inspect on a terminal', () => {
   });
 
   it('opens no screen on a file that is no log, on a terminal that can do nothing, and where CI is set', async () => {
-    const notALog = inspect(fixturePath('damaged-log/not-a-log.log'));
+    // With an absolute path, the error would wrap at another word in each checkout.
+    const notALog = inspect('not-a-log.log', [], { cwd: fixturePath('damaged-log') });
     expect(await notALog.left()).toMatchObject({ code: 65, isFirstScreen: true });
-    expect(notALog.text.replaceAll('\n', '')).toContain('is not a Raft log');
+    expect(notALog.text).toContain('not-a-log.log is not a Raft log');
 
     const cwd = temporaryDirectory();
     copyFileSync(fixturePath('seed-log/cluster-node1.log'), join(cwd, 'a.log'));
