@@ -10,6 +10,9 @@ const NODES = scaled(3, 5);
 const ROUNDS = scaled(3, 20);
 const WRITES = 100;
 
+/** A third of the kills find no command that is replicated but unanswered, so it may take more rounds to find one. */
+const EXTRA_ROUNDS_MAX = 15;
+
 it('a cluster loses no write and applies none twice while its leader is killed again and again', async () => {
   const cluster = await RealCluster.start(NODES);
   const counters = Counters.start(
@@ -17,8 +20,9 @@ it('a cluster loses no write and applies none twice while its leader is killed a
     CLIENTS,
     cluster.nodes.map(({ url }) => url),
   );
-  for (let round = 0; round < ROUNDS; round++) {
+  for (let round = 0; round < ROUNDS + EXTRA_ROUNDS_MAX; round++) {
     await counters.more(WRITES);
+    if (round >= ROUNDS && (await counters.copies()).repeated > 0) break;
     const leader = await cluster.leader();
     await cluster.kill(leader);
     await counters.more(1);
