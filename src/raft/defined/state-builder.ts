@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { RaftError } from '../../lib/errors.ts';
+import { decodeKeptBuffer } from './buffer-slab.ts';
 import { HOLE, type Token } from './state-tokens.ts';
-import { decodeOwnBuffer } from './value-json.ts';
 
 /** A container that still lacks items. The key and the value of a pair count as one item each. */
 interface OpenContainer {
@@ -57,7 +57,7 @@ export class StateBuilder {
       case 'bytes':
         return this.#register(Uint8Array.from(Buffer.from(String(argument), 'base64')));
       case 'buffer':
-        return this.#register(decodeOwnBuffer(String(argument)));
+        return this.#register(decodeKeptBuffer(String(argument)));
       default:
         throw createDamagedStateError(`it has the unknown tag "${tag}"`);
     }
