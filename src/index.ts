@@ -4,6 +4,11 @@
  * @packageDocumentation
  */
 
+import { request } from 'node:http';
+import { setRequestFunction } from './net/http/open-request.ts';
+
+setRequestFunction(request);
+
 export { createClient } from './client/client.ts';
 export type * from './client/client-types.ts';
 export type { Commands } from './client/command-series.ts';

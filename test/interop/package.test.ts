@@ -152,4 +152,12 @@ describe('with other tools', () => {
   it.each(['nock', 'global-agent/bootstrap'])('uses TLS although %s has patched node:http', async (tool) => {
     expect((await run(process.execPath, ['--require', tool, 'tls.mjs', `${tool}-data`])).stdout).toBe('blue');
   });
+
+  it('is not caught by a patch of http.request that the program imports first', async () => {
+    const patch = "require('node:http').request = () => { throw new Error('caught'); };";
+    writeFileSync(join(project, 'patch.cjs'), patch);
+    writeFileSync(join(project, 'patched.mjs'), `import './patch.cjs'; import ${NAMES} from 'raft-toolkit';${PROGRAM}`);
+
+    expect((await run(process.execPath, ['patched.mjs', 'patched-data'])).stdout).toBe('olleh');
+  });
 });
