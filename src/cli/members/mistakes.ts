@@ -3,6 +3,7 @@
 
 import { type ClusterView, getNodeNameOrId } from '../../client/admin/cluster-view.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
+import type { MemberStatus } from '../../client/protocol/schema.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
 import { isLoopbackUrl } from '../../lib/node-url.ts';
@@ -66,15 +67,14 @@ export function describeLoneVoter(view: ClusterView, members: Membership, operan
 /** Says what to set `RAFT_SERVER` to, if a change has removed the last member that it leads to. */
 export function describeRetiredServers(view: ClusterView, { voters, learners }: Membership): Output {
   const servers = (process.env.RAFT_SERVER ?? '').split(',').map((server) => server.trim());
-  const answering = view.answers.flatMap(({ url, status, isRelayed }) =>
-    status && !isRelayed ? { id: status.id, url } : [],
-  );
-  const listedIds = [...view.known, ...answering]
-    .filter(({ id, url }) => servers.some((server) => findNode([{ id, name: null, url }], server)))
-    .map(({ id }) => id);
-  const members = [...voters, ...learners];
-  const wasMember = view.leader?.members.some(({ id }) => listedIds.includes(id));
-  if (!wasMember || members.some(({ id }) => listedIds.includes(id))) return undefined;
+  const isAt = ({ id, url }: MemberStatus, address: string) => findNode([{ id, name: null, url: url ?? '' }], address);
+  const previous = view.leader?.members ?? [];
+  const listed = previous.filter((member) => servers.some((server) => isAt(member, server)));
+  const keepsListedMember = [...voters, ...learners].some(({ id }) => listed.some((member) => member.id === id));
+  // An address that answers, but is no member's own, may be a load balancer, which outlives the node behind it.
+  const answering = view.answers.filter(({ status, isRelayed }) => status !== undefined && !isRelayed);
+  const hasBalancer = answering.some(({ url }) => !previous.some((member) => isAt(member, url)));
+  if (listed.length === 0 || keepsListedMember || hasBalancer) return undefined;
   const urls = voters.flatMap(({ url }) => url ?? []).sort(compareNaturally);
   return [
     warning('RAFT_SERVER no longer has the address of a member.'),

@@ -103,6 +103,16 @@ it.each([
   expect(text.endsWith('export RAFT_SERVER=http://node-1')).toBe(warns);
 });
 
+it.each(['http://balancer', 'http://balancer,http://node-3'])(
+  'RAFT_SERVER=%s is not retired with the node that the balancer chose',
+  (servers) => {
+    vi.stubEnv('RAFT_SERVER', servers);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const view = buildClusterView([...three.answers, { url: 'http://balancer', status: three.answers[2]?.status }], []);
+    expect(describeRetiredServers(view, toVoters(at('1'), at('2')))).toBeUndefined();
+  },
+);
+
 it('a near miss gets only the nearest name', () => {
   const suggest = (name: string) => {
     try {
