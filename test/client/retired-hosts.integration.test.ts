@@ -1,8 +1,10 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
+import { REQUEST_TIMEOUT_MS } from '../../src/lib/limits.ts';
+import * as pauses from '../../src/lib/sys/sleep.ts';
 import { startNode } from '../../src/node/start-node.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -60,15 +62,29 @@ it('a watch that a member has served goes back to its gateway if that answers', 
   expect(member.streams).toEqual([]);
 });
 
+async function start(id: string, join?: string) {
+  const logger = { info: () => {}, warn: () => {} };
+  const options = { id, dataDir: temporaryDirectory(), listen: '127.0.0.1:0', logger, onFailure: () => {} };
+  const node = await startNode({ ...options, ...(join && { join }) });
+  onTestFinished(() => node.stop());
+  await node.ready({ timeoutMs: 60_000 });
+  return node;
+}
+
+it('a new watch does not wait for a silent address while a member works', async () => {
+  const [node, gone] = await Promise.all([start('1'), startScript()]);
+  gone.isGone = true;
+  using client = createClient({ servers: [node.url, gone.url], timeoutMs: 20_000 });
+  const { index } = await client.put('a', '1');
+  // No pause ends, so a watch that waits for the address uses up its time before the probe gives up.
+  vi.spyOn(pauses, 'sleep').mockImplementation(() => new Promise(() => {}));
+  onTestFinished(() => void vi.restoreAllMocks());
+
+  const watch = client.watch({ key: 'a', from: index, timeoutMs: REQUEST_TIMEOUT_MS - 1000 })[Symbol.asyncIterator]();
+  expect((await watch.next()).value).toMatchObject({ value: '1' });
+});
+
 it('a new watch starts at a member that its client has found', async () => {
-  const start = async (id: string, join?: string) => {
-    const logger = { info: () => {}, warn: () => {} };
-    const options = { id, dataDir: temporaryDirectory(), listen: '127.0.0.1:0', logger, onFailure: () => {} };
-    const node = await startNode({ ...options, ...(join && { join }) });
-    onTestFinished(() => node.stop());
-    await node.ready({ timeoutMs: 60_000 });
-    return node;
-  };
   const old = await start('1');
   const next = await start('2', old.url);
   using client = createClient({ servers: [old.url], timeoutMs: 20_000 });
