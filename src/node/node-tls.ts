@@ -15,7 +15,7 @@ export interface NodeTlsSettings {
 }
 
 /**
- * The deny file is polled until `signal` aborts. Errors: `no-such-file`, `not-permitted`, `unsupported`, and
+ * The files are checked for changes until `signal` aborts. Errors: `no-such-file`, `not-permitted`, `unsupported`, and
  * `configuration` if the certificate is not for this node or the deny file is invalid.
  */
 export async function loadNodeTls(
@@ -42,7 +42,7 @@ export async function loadNodeTls(
       },
     );
   };
-  const credentials = new Credentials(files, { check: checkIdentity, warn: (message) => logger.warn(message) });
+  const credentials = new Credentials(files, { check: checkIdentity, warn: (message) => logger.warn(message), signal });
   if (acceptsPlain)
     logger.warn(
       'With --accept-plain, anyone can connect without TLS and read or change all data. To require TLS, restart with --tls but without --accept-plain.',

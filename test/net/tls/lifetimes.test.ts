@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { copyFileSync, readFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { describeCutLifetimes } from '../../../src/cli/node/lifetime-notes.ts';
@@ -108,6 +108,18 @@ describe('credentials', () => {
     expect(counts).toEqual([0, 1, 1, 2]);
     expect(warnings[0]).toMatch(/ann\.pem expires on .* in 28 days\. Where .*`raft tls renew`/);
     expect(credentials.validity?.authority).toBeUndefined();
+  });
+
+  it('that nothing uses do not miss their files', async () => {
+    const { authority, setDay } = await createSite();
+    const file = await authority.issueFile('ann', ANN);
+    const { credentials, warnings } = load(file);
+    rmSync(file);
+    setDay(1);
+    expect(warnings).toEqual([]);
+
+    expect(credentials.identity.caller?.name).toBe('ann');
+    expect(warnings).toEqual([expect.stringContaining('does not exist')]);
   });
 
   it('without a logger give a process warning', async () => {
