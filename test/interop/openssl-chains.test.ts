@@ -10,12 +10,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { renderOutput } from '../../src/cli/io/output.ts';
+import { listCertificateRows, renderCertificateTable } from '../../src/cli/node/certificates.ts';
 import { createClient } from '../../src/client/client.ts';
 import { DAY_MS } from '../../src/lib/time.ts';
 import { sendExchange } from '../../src/net/http/exchange.ts';
 import { openPool } from '../../src/net/http/open-pool.ts';
 import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
+import { readPem } from '../../src/net/tls/pem.ts';
 import { startNode } from '../../src/node/start-node.ts';
 import { createSocketDialer } from '../../src/raft/transport/socket-stream.ts';
 import { eventually } from '../support/eventually.ts';
@@ -39,9 +42,16 @@ function sign(name: string, issuer: string, extensions: string, days: number, re
   );
 }
 
-function create(name: string, issuer: string, subject: string, extensions: string, days: number): void {
+function create(
+  name: string,
+  issuer: string,
+  subject: string,
+  extensions: string,
+  days: number,
+  curve = 'P-256',
+): void {
   openssl(
-    `req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj ${subject} -keyout ${name}.key -out ${name}.csr`,
+    `req -newkey ec -pkeyopt ec_paramgen_curve:${curve} -nodes -subj ${subject} -keyout ${name}.key -out ${name}.csr`,
   );
   sign(name, issuer, extensions, days);
 }
@@ -334,4 +344,24 @@ describe('credentials', () => {
     expect(Math.round((endsMs - Date.now()) / DAY_MS)).toBe(90);
     expect(warn).not.toHaveBeenCalled();
   });
+});
+
+it.each(['P-384', 'P-521'])('a node and a client with %s keys can use TLS 1.2', async (curve) => {
+  create('large-node', 'prod', '/OU=raft-peer/CN=1', LEAF, 300, curve);
+  create('large-admin', 'prod', '/OU=raft-admin/CN=admin', LEAF, 300, curve);
+  const { url } = await start('large-node prod');
+  const pem = toPem('large-admin');
+  const options = { key: pem, cert: pem, maxVersion: 'TLSv1.2', rejectUnauthorized: false, agent: false } as const;
+
+  const [response] = await once(get(`${url}/raft/status`, options), 'response');
+
+  expect(response.resume().statusCode).toBe(200);
+});
+
+it.each(['/O=example', '/'])('a certificate with the subject %s is listed without a name', (subject) => {
+  create('nameless', 'prod', subject, LEAF, 300);
+  const rows = listCertificateRows(readPem(join(directory, 'nameless.crt')));
+
+  expect(rows).toMatchObject([{ name: '' }]);
+  expect(renderOutput(renderCertificateTable(rows))).toMatch(/\(none\).*\(none\)/);
 });

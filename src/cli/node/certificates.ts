@@ -34,7 +34,7 @@ export function resolveCaDirectory(explicitDir: string | undefined): string {
 /** A certificate in `raft tls show --json`. */
 export interface CertificateRow {
   readonly file: string;
-  /** The subject's common name. For a node's certificate, this is the node id. */
+  /** The subject's common name, or empty if it has none. For a node's certificate, this is the node id. */
   readonly name: string;
   /** Null if the certificate grants no role. */
   readonly role: Role | 'authority' | null;
@@ -74,7 +74,7 @@ function toCertificateRow(file: string, certificate: X509Certificate): Certifica
   const caller = parseCertificateSubject(subject);
   return {
     file,
-    name: String(subject.CN),
+    name: String(subject.CN ?? ''),
     role: isRootCertificate(certificate) || certificate.ca ? 'authority' : (caller?.role ?? null),
     ...(caller?.scope && { scope: caller.scope }),
     hosts: listCertificateHosts(certificate),
@@ -94,7 +94,7 @@ export function renderCertificateTable(rows: readonly CertificateRow[]): Output 
     ],
     rows.map(({ file, name, role, validUntil, hosts }) => [
       file,
-      role === 'peer' ? `node ${name}` : name,
+      role === 'peer' ? `node ${name}` : name || '(none)',
       role ?? '(none)',
       Date.parse(validUntil) < nowMs ? span(`${validUntil.slice(0, 10)} (expired)`, 'fatal') : validUntil.slice(0, 10),
       hosts.join(' '),
