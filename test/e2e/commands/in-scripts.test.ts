@@ -175,6 +175,29 @@ it('a view that starts in the background appears in the foreground', async () =>
   expect(await terminal.left()).toMatchObject({ code: 0, isCooked: true });
 });
 
+/** Like sudo with `exec_background`: gives its command the terminal only once that has stopped. */
+const SUDO_MONITOR = `import os, signal, subprocess, sys
+open('/proc/self/comm', 'w').write('sudo')
+command = subprocess.Popen(sys.argv[1:], process_group=0)
+for relayed in signal.SIGINT, signal.SIGHUP: signal.signal(relayed, lambda *_: command.terminate())
+signal.signal(signal.SIGTTOU, signal.SIG_IGN)
+while os.WIFSTOPPED(os.waitpid(command.pid, os.WUNTRACED)[1]):
+    os.tcsetpgrp(0, command.pid)
+    os.killpg(command.pid, signal.SIGCONT)`;
+const LIKE_SUDO = ['python3', '-c', 'import pty, sys; pty.spawn(sys.argv[1:])', 'python3', '-c', SUDO_MONITOR];
+
+it('a view gets the terminal from sudo, unless timeout is in between', async () => {
+  const direct = openTerminal(['top'], LIKE_SUDO);
+  const timed = openTerminal(['top'], [...LIKE_SUDO, 'timeout', '1h']);
+  await direct.shows(/LEADER/);
+  await timed.shows(/no screen in the background/);
+
+  direct.type('q');
+  timed.type('\u0003');
+
+  for (const terminal of [direct, timed]) expect(await terminal.left()).toMatchObject({ code: 0, isCooked: true });
+});
+
 it('a background job draws on a terminal that is not its own', async () => {
   const script = `import os, pty, subprocess, sys, termios
 reader, other = pty.openpty()
