@@ -91,7 +91,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
   async run(): Promise<void> {
     const { flags } = await this.parse(ClusterUp);
     await (flags['if-needed']
-      ? withStartLock(flags.dir ?? DEFAULT_CLUSTER_DIR, () => this.#start(flags))
+      ? withStartLock(flags.dir ?? DEFAULT_CLUSTER_DIR, this.note, () => this.#start(flags))
       : this.#start(flags));
   }
 

@@ -21,12 +21,20 @@ const WAIT_MS = 10 * MINUTE_MS;
 const POLL_MS = 100;
 
 /** Runs `start` once no other command does. If the directory cannot be locked, `start` finds out whether that matters. */
-export async function withStartLock<T>(dir: string, start: () => Promise<T>): Promise<T> {
+export async function withStartLock<T>(
+  dir: string,
+  note: (message: string) => void,
+  start: () => Promise<T>,
+): Promise<T> {
   // Throws for a directory of other files, in which nothing must be created.
   await readCluster(dir);
   const lockDir = join(dir, START_LOCK_DIR);
   const createdDir = await makeDirectories(dir).catch(() => undefined);
-  const lock = await pollUntil(() => tryLock(lockDir), WAIT_MS, POLL_MS);
+  let lock = await tryLock(lockDir);
+  if (lock === undefined) {
+    note(`Waiting for another command that is starting the cluster in ${dir}.`);
+    lock = await pollUntil(() => tryLock(lockDir), WAIT_MS, POLL_MS);
+  }
   if (lock === undefined)
     throw new RaftError(
       'already-running',
