@@ -425,6 +425,12 @@ describe.each([
     expect(await endless.untilClosed()).toMatch(/^HTTP\/1\.1 431 /);
   });
 
+  it.each(['A: b\r', 'A: \r', 'A\r: b', 'A: b\nB: c'])('names the likely fault of the header %j', async (header) => {
+    const client = connect((await start()).port);
+    client.send(`GET /get HTTP/1.1\r\nHost: a\r\n${header}\r\n\r\n`);
+    expect(await client.untilClosed()).toMatch(/^HTTP\/1\.1 400 .*carriage return in a header/s);
+  });
+
   itWithNode('tells a route that the connection is broken', async () => {
     let aborted: Promise<void> | undefined;
     const handled = new Promise<void>((resolve) => {

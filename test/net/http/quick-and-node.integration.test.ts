@@ -78,7 +78,7 @@ function withoutLastRefusal(effect: Effect, other: Effect): Effect {
   const [last = '', otherLast = ''] = [effect.answers.at(-1), other.answers.at(-1)];
   const isRefusedTwice =
     [last, otherLast].every((answer) => /^4/.test(answer)) &&
-    `${last}${otherLast}`.includes('This is not an HTTP request.');
+    /This is not an HTTP request|The request has an invalid character/.test(`${last}${otherLast}`);
   return isRefusedTwice ? { ...effect, answers: effect.answers.slice(0, -1) } : effect;
 }
 
