@@ -1,7 +1,7 @@
 // Predicts whether the API server can read a stored value. It builds no object, because it runs for every listed key.
 
 import { decodeUtf8, startsWith } from '../../../lib/bytes.ts';
-import { tryParseJson } from '../../../lib/json.ts';
+import { isShallowJson, tryParseJson } from '../../../lib/json.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 import type { Decodability } from '../../model/key-state.ts';
 import { CBOR_PREFIX, decodeEnvelope, ENCRYPTED_PREFIX, OPEN_BRACE, PROTOBUF_PREFIX } from './decode-object.ts';
@@ -33,7 +33,7 @@ function checkJson(json: unknown, group: string | undefined): Decodability {
   if (json === undefined) return 'undecodable';
   const { apiVersion, kind, metadata } = Object(json);
   const presentCount = [apiVersion, kind, metadata].filter(Boolean).length;
-  if (presentCount < 2) return 'not-an-object';
+  if (presentCount < 2 || !isShallowJson(apiVersion)) return 'not-an-object';
   if (group === undefined || (presentCount === 3 && String(apiVersion).startsWith(`${group}/`))) return 'decodable';
   // No flipped bit turns GROUP/VERSION into a bare version.
   return /^\w+$/.test(String(apiVersion ?? '')) ? 'not-an-object' : 'undecodable';

@@ -1,20 +1,15 @@
 // Parses and formats the JSON of Kubernetes, whose integers have 64 bits. One that a number cannot hold is a bigint.
 // Node 20 gives a reviver no access to the source text, so such an integer passes through JSON as a marked string.
 
-import { isObjectOrArray, tryParseJson } from '../../../lib/json.ts';
-
-/** Deeper JSON is not decoded, because walking it could overflow the stack. No real object is nested this deeply. */
-const NESTING_DEPTH_MAX = 200;
+import { isShallowJson, tryParseJson } from '../../../lib/json.ts';
 
 /** Begins the string of an integer. Go never writes a lone surrogate, so no real string begins with it. */
 const MARK = '\udfff';
 
 /** Returns undefined if the text is not JSON or is nested too deeply. */
 export function parseShallowJson(text: string): unknown {
-  const isShallow = (json: unknown, depth: number): boolean =>
-    !isObjectOrArray(json) || (depth > 0 && Object.values(json).every((child) => isShallow(child, depth - 1)));
   const json = tryParseJson(text);
-  if (json === undefined || !isShallow(json, NESTING_DEPTH_MAX)) return undefined;
+  if (json === undefined || !isShallowJson(json)) return undefined;
   if (!/[:,[]\s*-?\d{16}/.test(text)) return json;
   const marked = text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[-+.\deE]+/g, (token) =>
     /^-?\d{16,19}$/.test(token) ? `"${MARK}${token}"` : token,

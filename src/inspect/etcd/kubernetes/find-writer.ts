@@ -3,7 +3,7 @@
 // So only the difference between the entries of two versions shows the writer.
 
 import { decodeUtf8, startsWith } from '../../../lib/bytes.ts';
-import { isRecord, tryParseJson } from '../../../lib/json.ts';
+import { isRecord, isShallowJson, tryParseJson } from '../../../lib/json.ts';
 import { FieldReader } from '../../../logfmt/containers/protobuf.ts';
 import type { ManagerEntry, ObjectMetadata } from '../../model/kubernetes-write.ts';
 import { decodeEnvelope, OPEN_BRACE, PROTOBUF_PREFIX } from './decode-object.ts';
@@ -137,7 +137,7 @@ function parseJsonMetadata(value: Uint8Array): ObjectMetadata | undefined {
         manager: typeof manager === 'string' ? manager : '',
         scope: [operation, apiVersion, subresource].filter((part) => typeof part === 'string').join(''),
         time: parseSeconds(time),
-        fieldsBytes: JSON.stringify(fieldsV1).length,
+        fieldsBytes: isShallowJson(fieldsV1) ? JSON.stringify(fieldsV1).length : 0,
       };
     }),
   };

@@ -3,7 +3,7 @@
 // named only if a request shows that it made the change, and no request of another user could have made it.
 // One case cannot be told apart: the log lacks the real request, but has a repetition of it from the same moment.
 
-import { findOwnValue, isRecord } from '../../../lib/json.ts';
+import { findOwnValue, isRecord, isShallowJson } from '../../../lib/json.ts';
 import type { KubernetesWrite } from '../../model/kubernetes-write.ts';
 import { parseSeconds } from './find-writer.ts';
 import { findRoot } from './key-roots.ts';
@@ -134,7 +134,8 @@ function summarizeRequest(event: AuditEvent, key: string) {
   if (!mayInclude || !isKeyInResource(key, objectRef)) return undefined;
   const isDeletion = verb.startsWith('delete') || objectRef.subresource === 'eviction';
   const query = new URLSearchParams(requestURI.split('?')[1]);
-  const body = isDeletion || verb === 'patch' ? JSON.stringify(event.requestObject ?? null) : '';
+  const needsBody = isDeletion || verb === 'patch';
+  const body = needsBody && isShallowJson(event.requestObject) ? JSON.stringify(event.requestObject ?? null) : '';
   if (query.has('dryRun') || (isDeletion && body.includes('"dryRun":['))) return undefined;
   const revision = object?.metadata?.resourceVersion;
   const isRevisionNew =

@@ -1,7 +1,7 @@
 // Formats commands and values for the terminal, with control characters made safe.
 
 import { decodeUtf8 } from '../../../lib/bytes.ts';
-import { isObjectOrArray, tryParseJson } from '../../../lib/json.ts';
+import { isObjectOrArray, isShallowJson, tryParseJson } from '../../../lib/json.ts';
 import { DETAIL_TEXT_CHARACTERS_MAX } from '../../../lib/limits.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 
@@ -37,7 +37,7 @@ export function formatTextPreview(text: string, charactersMax: number = PREVIEW_
   return `${kept.replace(/\u200D$/, '')}…`;
 }
 
-/** Splits a value into escaped lines for the inspector. JSON is pretty-printed. */
+/** Splits a value into escaped lines for the inspector. JSON is pretty-printed, unless it is nested too deeply. */
 export function renderValueLines(text: string): readonly string[] {
   const truncated = text.slice(0, DETAIL_TEXT_CHARACTERS_MAX);
   const json = parseJsonObjectOrArray(truncated);
@@ -52,5 +52,5 @@ export function parseJsonObjectOrArray(text: string): object | undefined {
   // Reject text with 16 digits in a row: `JSON.parse` could round such a number.
   if (!/^\s*[[{]/.test(text) || /\d{16}/.test(text)) return undefined;
   const value = tryParseJson(text);
-  return isObjectOrArray(value) ? value : undefined;
+  return isObjectOrArray(value) && isShallowJson(value) ? value : undefined;
 }
