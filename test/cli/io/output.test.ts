@@ -1,4 +1,5 @@
 import { stripVTControlCharacters } from 'node:util';
+import Table from 'cli-table3';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { renderFailure } from '../../../src/cli/failure.ts';
@@ -244,6 +245,23 @@ describe('a table', () => {
     expect(show(table([{ title: 'hosts', wraps: true }, { title: 'n' }], [['a b', '1']]), 80)).toBe(
       'hosts  n\na b    1',
     );
+  });
+
+  it('aligns a long table as one, and gives cli-table3 few rows at a time', () => {
+    const draw = vi.spyOn(Table.prototype, 'toString');
+    onTestFinished(() => draw.mockRestore());
+    const names = Array.from({ length: 300 }, (_, i) => `é${i}`);
+    const rows = [...names.map((name, i) => [name, `$&${i}`]), ['🇩🇪👍🏽日本', '']];
+
+    expect(renderOutput(table([{ title: 'name' }, ...alignRight('n')], rows)).split('\n')).toEqual([
+      'name          n',
+      ...names.map((name, i) => `${name.padEnd(8)}  ${`$&${i}`.padStart(5)}`),
+      '🇩🇪👍🏽日本',
+    ]);
+    const batches = draw.mock.contexts as readonly Table.Table[];
+    expect(Math.max(...batches.map(({ length }) => length))).toBeLessThan(50);
+    // Each name is measured and drawn. The numbers have few lengths.
+    expect(batches.flat(2).length).toBeLessThan(2 * names.length + 50);
   });
 
   it('shows every cell, in order, within any width that holds the widest', () => {
