@@ -8,6 +8,7 @@ import { requireMachine } from '../client/require-machine.ts';
 import { createUsageError } from '../lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../lib/limits.ts';
 import { isLoopbackUrl } from '../lib/node-url.ts';
+import { escapeLineBreaks } from '../lib/text/terminal-escape.ts';
 import { LIMIT_MEASUREMENT_MS, measureSingleConnectionLimit, runBenchmark } from '../testing/bench/benchmark.ts';
 import { LeaderTracker } from '../testing/bench/leader-tracker.ts';
 
@@ -79,7 +80,8 @@ bench/1 and so on stay in the store. With --rate, latency includes the wait for 
       runBenchmark(options, mainProgress.recordResponse, tracker),
     );
     const leaderLossWarning = describeLeaderLoss(result, tracker.remoteLeaderUrl);
-    if (tracker.url !== url) this.note(`The load moved to ${tracker.status.name || tracker.url} during the run.`);
+    if (tracker.url !== url)
+      this.note(`The load moved to ${escapeLineBreaks(tracker.status.name) || tracker.url} during the run.`);
     this.note(leaderLossWarning);
     // A short second run measures the best throughput of one connection (`optimum` in JSON).
     const singleConnectionProgress = new BenchmarkProgress(LIMIT_MEASUREMENT_MS);

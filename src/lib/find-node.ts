@@ -1,6 +1,7 @@
 import { distance as editDistance } from 'fastest-levenshtein';
 import { createUsageError, RaftError } from './errors.ts';
 import { suggest } from './text/suggestion.ts';
+import { escapeLineBreaks } from './text/terminal-escape.ts';
 
 /** Names the current leader, unless a node has this name. */
 export const LEADER_ALIAS = 'leader';
@@ -38,7 +39,7 @@ export function findNode<T extends KnownNode>(
 export function requireNode<T extends KnownNode>(nodes: readonly T[], text: string, leaderId?: string | null): T {
   const node = findNode(nodes, text, leaderId);
   if (node !== undefined) return node;
-  const names = nodes.map(({ id, name }) => name ?? id).join(', ');
+  const names = nodes.map(({ id, name }) => escapeLineBreaks(name ?? id)).join(', ');
   if (text === LEADER_ALIAS)
     throw new RaftError('no-leader', `No leader found among ${names}. Name the node instead.`, {
       suggestions: [suggest('status', [], 'shows what is wrong')],
@@ -67,7 +68,9 @@ export function suggestNearestName(names: readonly (string | null)[], text: stri
         name !== text && distance <= TYPO_DISTANCE_MAX && 2 * distance < Math.max(name.length, text.length),
     )
     .sort((a, b) => a.distance - b.distance);
-  return nearest === undefined || nearest.distance === next?.distance ? [] : [`Did you mean ${nearest.name}?`];
+  return nearest === undefined || nearest.distance === next?.distance
+    ? []
+    : [`Did you mean ${escapeLineBreaks(nearest.name)}?`];
 }
 
 function matchesAddress(url: string, text: string, isSameHost: (a: string, b: string) => boolean): boolean {

@@ -11,6 +11,7 @@ import { createLightClient } from '../client/http-client.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
 import { suggest } from '../lib/text/suggestion.ts';
+import { escapeLineBreaks } from '../lib/text/terminal-escape.ts';
 import { isUserMachine } from '../raft/machine/machine-name.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { LockHolder } from '../raft/model/lock.ts';
@@ -146,7 +147,7 @@ async function checkAndReserve(
   const { index, ...unavailableNodes } = await client.reserveStop(request, { timeoutMs });
   if (index !== null) return { id, name, index };
   if (!isShared && unavailableNodes.reserved.includes(id))
-    throw new RaftError('quorum-at-risk', `${name} is already reserved for a stop.`, {
+    throw new RaftError('quorum-at-risk', `${escapeLineBreaks(name)} is already reserved for a stop.`, {
       suggestions: suggestRelease([name]),
     });
   throw createStopDeniedError(
@@ -165,7 +166,7 @@ async function fetchReservations(client: RaftClient): Promise<ReadonlyMap<string
 }
 
 function createStopDeniedError(name: string, reason: string, reservedNames: readonly string[]): RaftError {
-  return new RaftError('quorum-at-risk', `Do not stop ${name}. ${reason}`, {
+  return new RaftError('quorum-at-risk', escapeLineBreaks(`Do not stop ${name}. ${reason}`), {
     suggestions: [suggest('status', [], 'shows the state of each node'), ...suggestRelease(reservedNames)],
   });
 }

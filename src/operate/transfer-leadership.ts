@@ -1,6 +1,7 @@
 import {
   type ClusterView,
   fetchClusterView,
+  findNodeName,
   getNodeNameOrId,
   requireKnownNode,
   requireLeader,
@@ -41,7 +42,8 @@ function assertCanLead(view: ClusterView, clusterStatus: NodeStatus, id: string)
   const member = clusterStatus.members.find((each) => each.id === id);
   if (member === undefined || member.part === 'learner') {
     throw new RaftError('usage', `${name} cannot become the leader: it is not a voter.`, {
-      suggestions: member === undefined ? [] : [suggest('config promote', [name], 'makes it a voter')],
+      suggestions:
+        member === undefined ? [] : [suggest('config promote', [findNodeName(view, id) ?? id], 'makes it a voter')],
     });
   }
   if (member.isHeard !== false || view.answers.some(({ status }) => status?.id === id)) return;

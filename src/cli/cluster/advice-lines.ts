@@ -1,5 +1,6 @@
 // Lays out advice, so that the steps to take and their alternatives look different.
 
+import { escapeLineBreaks } from '../../lib/text/terminal-escape.ts';
 import type { Step } from '../../operate/advice/steps.ts';
 import type { ClusterOverview, Problem } from '../../operate/health/overview.ts';
 import type { Adviser } from '../io/advice.ts';
@@ -22,14 +23,14 @@ export function renderSteps(
   );
   const rest = [...suggestions];
   for (const line of alternatives.flatMap((step) => step.suggestions)) rest.splice(rest.lastIndexOf(line), 1);
-  const lines = rest.map((line) => render(`  ${line}`));
+  const lines = rest.map((line) => render(`  ${escapeLineBreaks(line)}`));
   if (alternatives.length === 0) return lines;
   const heading = alternatives.filter(hasIntro).length > 1 ? '  Alternatives:' : '  Alternative:';
   return [...lines, heading, ...alternatives.map((step) => renderAlternative(step, render))];
 }
 
 function renderAlternative(step: Step, render: Adviser): Output {
-  const lines = step.suggestions.map((line) => render(`    ${line}`));
+  const lines = step.suggestions.map((line) => render(`    ${escapeLineBreaks(line)}`));
   // A command keeps its line to itself, so that it can be pasted.
   return hasIntro(step) ? (surface) => `  - ${renderOutput(lines, surface).trimStart()}` : lines;
 }

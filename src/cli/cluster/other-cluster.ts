@@ -3,6 +3,7 @@ import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import type { OtherClusterError } from '../../client/transport/other-cluster-error.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { escapeLineBreaks } from '../../lib/text/terminal-escape.ts';
 import { readCluster } from '../../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import { findNodeProcess } from '../../operate/local/node-process.ts';
@@ -23,7 +24,7 @@ export async function explainOtherClusterError(
   const responder =
     responderStatus === undefined
       ? 'a node'
-      : `${responderStatus.name || `node ${responderStatus.id}`}, process ${responderStatus.pid},`;
+      : `${escapeLineBreaks(responderStatus.name) || `node ${responderStatus.id}`}, process ${responderStatus.pid},`;
   const message = `The cluster in ${resolve(dir)} is stopped, and another one uses its addresses: ${responder} answers at ${error.server}. Nothing was changed.`;
   const suggestions = [suggest('cluster up', [], 'starts this cluster, once the other one is stopped')];
   if (responderStatus !== undefined)

@@ -7,6 +7,7 @@ import { requireNode } from '../../lib/find-node.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { formatBytes } from '../../lib/text/format.ts';
+import { escapeLineBreaks } from '../../lib/text/terminal-escape.ts';
 import { FETCH_SILENCE_MS_MAX, LogMirror, type MirrorOptions } from '../../operate/staging/log-mirror.ts';
 import { MirroredMember, SILENT_MEMBER_ERROR } from '../../operate/staging/mirrored-member.ts';
 import { StagedLog } from '../../operate/staging/staged-log.ts';
@@ -32,7 +33,7 @@ export async function chooseRemoteLog(argument: string | undefined, use: LogUse,
   const connection = await connectToLogs(use.flags);
   const node = argument === undefined ? connection.status : await findMember(connection, argument);
   const flags = { server: use.flags.server?.join(','), tls: use.flags.tls?.join(',') };
-  const name = `${node.name} via ${new URL(connection.server).host}`;
+  const name = `${escapeLineBreaks(node.name)} via ${new URL(connection.server).host}`;
   const stage = async (): Promise<OpenedLog> => {
     // Until the first change of members, they are the initial ones, which no entry lists.
     const founders = node.configuration.index === 0 ? node.members : [];

@@ -5,6 +5,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { findNode, type KnownNode, requireNode } from '../../lib/find-node.ts';
 import { repeatUntil } from '../../lib/sys/repeat-until.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { escapeLineBreaks } from '../../lib/text/terminal-escape.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { parseNodeId } from '../../raft/model/brands.ts';
 import type { Contact } from '../../raft/stats.ts';
@@ -208,8 +209,9 @@ export function findNodeName({ known, remembered }: ClusterView, id: string): st
   return [...remembered, ...known].find((node) => node.id === id)?.name ?? null;
 }
 
+/** For messages. A suggested command needs the exact name, from `findNodeName`. */
 export function getNodeNameOrId(view: ClusterView, id: string): string {
-  return findNodeName(view, id) ?? id;
+  return escapeLineBreaks(findNodeName(view, id) ?? id);
 }
 
 /**

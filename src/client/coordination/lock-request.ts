@@ -3,6 +3,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 import { readInteger, readNumber } from '../../lib/number-option.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { escapeLineBreaks } from '../../lib/text/terminal-escape.ts';
 import { sleepOnClock } from '../../lib/time.ts';
 import { formatLockHolders, type LockHolder, type LockState } from '../../raft/model/lock.ts';
 import { isTransientClusterError, type KvConnection, OUTAGE_RETRY_MS } from './kv-connection.ts';
@@ -119,7 +120,7 @@ export class LockRequest {
     // Name the holders only if there was no wait. After a wait, the recorded ones may be out of date.
     const reason =
       waitMs === 0 && this.#contendedLock !== undefined
-        ? `is ${formatLockHolders(this.#contendedLock)}`
+        ? `is ${escapeLineBreaks(formatLockHolders(this.#contendedLock))}`
         : `was not acquired within ${waitMs / 1_000} s`;
     return new RaftError('answered-no', `The lock ${JSON.stringify(name)} ${reason}.`, {
       suggestions: [suggest('lock', [{ list: true }], 'shows who holds it, and since when')],

@@ -6,6 +6,7 @@ import { StrangerError, WAIT_SUGGESTION } from '../../client/transport/response-
 import { RaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { formatDuration } from '../../lib/text/format.ts';
+import { escapeLineBreaks } from '../../lib/text/terminal-escape.ts';
 import { MissingClusterError } from '../../operate/local/cluster-file.ts';
 
 const RETRY_MS = 200;
@@ -33,7 +34,10 @@ command keeps trying, so that a script can wait for a cluster that is starting.`
     const { id, name, url, term } = await (flags.wait === undefined
       ? findLeader(flags.timeout)
       : retryWhileStarting((leftMs) => findLeader(Math.min(leftMs, flags.timeout ?? ATTEMPT_MS_MAX)), flags.wait));
-    this.printResult({ id, name, url, term }, () => `${name || id} is the leader in term ${term} at ${url}`);
+    this.printResult(
+      { id, name, url, term },
+      () => `${escapeLineBreaks(name || id)} is the leader in term ${term} at ${url}`,
+    );
   }
 }
 

@@ -3,6 +3,7 @@ import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { requestFlags } from '../../cli/flags/flags.ts';
 import { paragraph } from '../../cli/io/paragraph.ts';
+import { escapeLineBreaks } from '../../lib/text/terminal-escape.ts';
 import { transferLeadership } from '../../operate/transfer-leadership.ts';
 
 export class LeaderTransfer extends BaseCommand {
@@ -23,6 +24,8 @@ the leader does not change and the exit code is 69.`;
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LeaderTransfer);
     const { id, name, url, term } = await transferLeadership(await findCluster(flags), args.node, flags.timeout);
-    this.printResult({ id, name, url, term }, () => paragraph(`${name || id} is the leader in term ${term} at ${url}`));
+    this.printResult({ id, name, url, term }, () =>
+      paragraph(`${escapeLineBreaks(name || id)} is the leader in term ${term} at ${url}`),
+    );
   }
 }

@@ -4,8 +4,8 @@ import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { leaseTtlFlag, longDurationFlag, serverFlags } from '../../cli/flags/flags.ts';
 import { paragraph } from '../../cli/io/paragraph.ts';
-import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { formatDuration } from '../../lib/text/format.ts';
+import { escapeLineBreaks } from '../../lib/text/terminal-escape.ts';
 import { releaseStopReservations, requestStopPermit } from '../../operate/stop-permit.ts';
 
 export class NodeMayStop extends BaseCommand {
@@ -52,21 +52,21 @@ store.`;
       const releaseResult = await releaseStopReservations(targetCluster, args.node);
       const wasReserved = releaseResult.index !== null;
       return this.printResult(releaseResult, () =>
-        escapeLineIfTty(`${releaseResult.name} ${wasReserved ? 'is no longer' : 'was not'} reserved.`),
+        escapeLineBreaks(`${releaseResult.name} ${wasReserved ? 'is no longer' : 'was not'} reserved.`),
       );
     }
     const permit = await requestStopPermit(targetCluster, args.node, {
       reserveMs: flags.reserve,
       waitMs: flags.wait,
       canShareWith: () => flags.share,
-      onWait: (reason) => this.noteText(escapeLineIfTty(`Waiting: ${reason}`, process.stderr)),
+      onWait: (reason) => this.noteText(escapeLineBreaks(`Waiting: ${reason}`)),
     });
     const reservationNote =
       flags.reserve === undefined
         ? ''
         : ` The node is reserved for ${formatDuration(flags.reserve)}, or until it has restarted.`;
     this.printResult(permit, () =>
-      paragraph(escapeLineIfTty(`${permit.name} may stop: the other voters have a quorum.${reservationNote}`)),
+      paragraph(escapeLineBreaks(`${permit.name} may stop: the other voters have a quorum.${reservationNote}`)),
     );
   }
 }

@@ -12,3 +12,8 @@ export function escapeControlCharacters(text: string): string {
 export function escapeMultilineText(text: string): string {
   return text.replaceAll(/[^\n\t]+/g, escapeControlCharacters);
 }
+
+/** Keeps a name inside its row, sentence or comment. Unlike other control characters, these also harm a pipe. */
+export function escapeLineBreaks(text: string): string {
+  return text.replaceAll(/[\n\v\f\r\u0085\u2028\u2029]/g, '.');
+}

@@ -4,6 +4,7 @@ import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { requireNode } from '../../lib/find-node.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { compareNaturally } from '../../lib/text/format.ts';
+import { escapeLineBreaks } from '../../lib/text/terminal-escape.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { watchCluster } from '../monitor/watch-cluster.ts';
 import type { TargetCluster } from '../target-cluster.ts';
@@ -39,7 +40,7 @@ export class ClusterMirror implements Disposable {
     this.#client = client;
     this.#status = status;
     if (status.members.length === 0)
-      throw new RaftError('unreachable', `${status.name || status.id} has not joined a cluster yet.`);
+      throw new RaftError('unreachable', `${escapeLineBreaks(status.name) || status.id} has not joined a cluster yet.`);
     this.#setMembers(status.members);
     this.#firstOverview = new Promise((resolve) => void this.#watch(cluster, resolve).finally(resolve));
   }

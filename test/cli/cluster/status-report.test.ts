@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { renderClusterStatus as buildStatus } from '../../../src/cli/cluster/status-report.ts';
 import { renderOutput } from '../../../src/cli/io/output.ts';
+import { formatTopText } from '../../../src/cli/tui/top/top-text.ts';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { mergeBusyHosts } from '../../../src/operate/health/busy-hosts.ts';
 import { buildObservation, type ProbeResult } from '../../../src/operate/health/observation.ts';
@@ -92,4 +93,18 @@ it('keeps indexes of 12 digits and terms of 6 whole and apart on 80 columns', ()
 
   expect(text.match(/ 654321( +123456789012){3} /g)).toHaveLength(3);
   expect(text.split('\n').filter((line) => line.length > 80)).toEqual([]);
+});
+
+it.each(['\n', '\r', '\u2028'])('keeps a name with %j inside its rows, sentences and advice', (lineBreak) => {
+  const render = (separator: string) => {
+    const name = `a${separator}touch b`;
+    const results = threeNodes({ 2: { status: { name }, ...slowDisk(78) }, 3: null });
+    const knownNodes = [{ id: '3', name: `${name}3`, url: 'http://node-3' }];
+    const overview = buildOverview(buildObservation(results, { knownNodes }, atMs), { isLocal: false });
+    expect(overview.nodes.map((node) => node.name)).toContain(name);
+    return `${renderClusterStatus(overview)}\n${formatTopText(overview, { columns: 200 })}`;
+  };
+
+  expect(render(lineBreak)).toContain('# on a.touch b');
+  expect(render(lineBreak)).not.toMatch(/^ *touch/m);
 });

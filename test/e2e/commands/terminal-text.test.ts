@@ -9,6 +9,7 @@ import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { raft, startNode, type TestNode } from './runner.ts';
 
+const NAME = 'node\u001b[2J\ntouch';
 const KEY = 'evil\u001b[2J';
 const VALUE = '\u001b[31mred\nx\ty\u009b1A';
 
@@ -16,10 +17,9 @@ const directory = temporaryDirectory(afterAll);
 let kv: TestNode;
 let echo: TestNode;
 
-/** Two clusters of one node, with a name that would clear the screen. */
+/** Two clusters of one node, with a name that would clear the screen and start a line. */
 beforeAll(async () => {
-  const start = (machine: string) =>
-    startNode(join(directory, machine), '--machine', machine, '--name', 'node\u001b[2J');
+  const start = (machine: string) => startNode(join(directory, machine), '--machine', machine, '--name', NAME);
   [kv, echo] = await Promise.all([start('kv'), start('echo')]);
   expect(await kv.run('kv', 'put', KEY, VALUE)).toMatchObject({ code: 0 });
 });
@@ -116,6 +116,31 @@ describe('on a terminal', () => {
 
     expect(shown).toContain('node.[2J');
     expect(shown).not.toContain('\u001b');
+  });
+});
+
+describe('a line break in a pipe', () => {
+  it.each(['config get', 'config remove nobody', 'config add 1', 'leader show', 'node may-stop 1', 'log stats'])(
+    'is a dot in the name that %s prints',
+    async (command) => {
+      const { stdout, stderr } = await kv.run(...command.split(' '));
+
+      expect(stdout + stderr).toContain('[2J.touch');
+      expect(stdout + stderr).not.toMatch(/^touch/m);
+    },
+  );
+
+  it('stays in JSON', async () => {
+    expect(JSON.parse((await kv.run('leader', 'show', '--json')).stdout).name).toBe(NAME);
+  });
+
+  it("is a dot in a lock's owner", async () => {
+    await kv.run(
+      'command',
+      JSON.stringify({ op: 'lock', lock: 'a', owner: 'x\ny', ttlMs: 60_000, slots: 1, wait: false }),
+    );
+
+    expect((await raft(['lock', '--try', '--server', kv.url, 'a', '--', 'true'])).stderr).toContain('held by x.y.');
   });
 });
 
