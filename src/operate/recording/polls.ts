@@ -55,8 +55,9 @@ function reportsTimeSince(before: ClusterOverview, after: ClusterOverview): bool
 /** Returns the events of all polls, newest first, each as it was last reported. */
 export function listAllEvents(overviews: readonly ClusterOverview[]): readonly ClusterEvent[] {
   const eventsByKey = new Map<string, ClusterEvent>();
-  // Successive polls share most of their event objects.
-  for (const event of new Set(overviews.flatMap(({ events }) => events))) {
+  // Successive polls share most of their lists and event objects.
+  const eventLists = new Set(overviews.map(({ events }) => events));
+  for (const event of new Set([...eventLists].flat())) {
     const key = getEventKey(event);
     eventsByKey.set(key, { ...event, atMs: eventsByKey.get(key)?.atMs ?? event.atMs });
   }
@@ -90,6 +91,8 @@ export function omitRemovedNodes(overviews: readonly ClusterOverview[]): readonl
     for (const { url, id, part, state } of nodes)
       if (part === 'removed' && state !== 'starting' && (id === null || id !== leader)) removedUrls.add(url);
       else if (part !== null) removedUrls.delete(url);
+    // A copy of every poll would take much of a long recording's memory.
+    if (removedUrls.size === 0) return overview;
     return { ...overview, nodes: nodes.filter(({ url }) => !removedUrls.has(url)) };
   });
 }
