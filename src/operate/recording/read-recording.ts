@@ -4,6 +4,7 @@ import { createReadError } from '../../lib/fs-errors.ts';
 import { getLocalZone } from '../../lib/sys/time-zone.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { convertToUtf8 } from '../../lib/text/text-encoding.ts';
 import { tryParseJsonBytes } from '../../net/http/json.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { OverviewDecoder, parseRecordingHeader, type RecordingHeader } from './format.ts';
@@ -20,6 +21,8 @@ export interface Recording {
 /** Longest accepted line, which is enough for an overview of a thousand nodes. */
 const LINE_BYTES_MAX = 4 * 1024 * 1024;
 
+const WHITESPACE_BYTES = Buffer.from(' \t\r');
+
 /**
  * Reads a recording, or the output of `raft top --json`. Throws `damaged` if the file is neither, `unsupported` if a
  * newer version wrote it, and `no-such-file`, `not-permitted` or `disk-failed` if it cannot be read.
@@ -28,24 +31,33 @@ export async function readRecording(path: string): Promise<Recording> {
   const decoder = new OverviewDecoder();
   const overviews: ClusterOverview[] = [];
   let header: RecordingHeader | undefined;
-  let lineCount = 0;
+  let lineNumber = 0;
+  let lastLineNumber = 0;
   let damagedLineNumber: number | undefined;
   const lineLimit = { bytesMax: LINE_BYTES_MAX, createTooLongError: () => createNotRecordingError(path) };
+  const invalidUtf16Error = createNotRecordingError(path);
   try {
-    for await (const lines of readLineBatches(createReadStream(path), lineLimit))
+    const chunks = convertToUtf8(readChunks(path), () => invalidUtf16Error);
+    for await (const lines of readLineBatches(chunks, lineLimit))
       for (const line of lines) {
-        lineCount++;
+        lineNumber++;
+        if (line.every((byte) => WHITESPACE_BYTES.includes(byte))) continue;
+        const isFirst = lastLineNumber === 0;
+        lastLineNumber = lineNumber;
         const value = tryParseJsonBytes(line);
-        if (lineCount === 1) header = parseRecordingHeader(value);
+        if (isFirst) header = parseRecordingHeader(value);
         // After a damaged line, only count the remaining lines: they are deltas that build on the damaged one.
-        if (damagedLineNumber !== undefined || (lineCount === 1 && header !== undefined)) continue;
+        if (damagedLineNumber !== undefined || (isFirst && header !== undefined)) continue;
         const overview = decoder.decode(value);
-        if (overview === undefined && lineCount === 1) throw createNotRecordingError(path);
-        if (overview === undefined) damagedLineNumber = lineCount;
+        if (overview === undefined && isFirst) throw createNotRecordingError(path);
+        if (overview === undefined) damagedLineNumber = lineNumber;
         else overviews.push(overview);
       }
   } catch (error) {
-    throw error instanceof RaftError ? error : createReadError(path, error);
+    if (error !== invalidUtf16Error) throw error instanceof RaftError ? error : createReadError(path, error);
+    // The file was cut in the middle of a character.
+    lastLineNumber = lineNumber + 1;
+    damagedLineNumber ??= lastLineNumber;
   }
   if (header === undefined && overviews.length === 0) throw createNotRecordingError(path);
   if (overviews.length === 0 && damagedLineNumber !== undefined)
@@ -55,8 +67,13 @@ export async function readRecording(path: string): Promise<Recording> {
   return {
     header: header ?? inferHeader(overviews),
     overviews,
-    damageWarning: damagedLineNumber === undefined ? undefined : describeDamage(path, damagedLineNumber, lineCount),
+    damageWarning:
+      damagedLineNumber === undefined ? undefined : describeDamage(path, damagedLineNumber, lastLineNumber),
   };
+}
+
+async function* readChunks(path: string): AsyncGenerator<Uint8Array> {
+  yield* createReadStream(path);
 }
 
 function describeDamage(path: string, damagedLineNumber: number, lineCount: number): string {

@@ -103,6 +103,48 @@ describe('a recording', () => {
     expect(damageWarning).toMatch(/^The last line of .* is incomplete and was skipped\.$/);
   });
 
+  it.each<[string, (text: string) => Buffer]>([
+    ['a byte-order mark', (text) => Buffer.from(`\uFEFF${text}`)],
+    ['UTF-16 and CR LF', (text) => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le')],
+    ['big-endian UTF-16', (text) => Buffer.from(text, 'utf16le').swap16()],
+    ['blank lines', (text) => Buffer.from(`\n${text.replaceAll('\n', '\r\n \t\r\n\n')}`)],
+  ])('is the same with %s', async (_, encode) => {
+    const path = record(SECONDS);
+    const clean = JSON.stringify(await readRecording(path));
+    writeFileSync(path, encode(readFileSync(path, 'utf8')));
+
+    expect(JSON.stringify(await readRecording(path))).toBe(clean);
+  });
+
+  it('counts blank lines when it names a damaged one', async () => {
+    const path = record(SECONDS);
+    appendFileSync(path, '\n{\n{}\n\n');
+
+    expect((await readRecording(path)).damageWarning).toMatch(/^Line 7 .* Lines 7 to 8 were skipped/);
+  });
+
+  it('loses only the last line if it ends in half a UTF-16 character', async () => {
+    const path = record(SECONDS);
+    writeFileSync(path, Buffer.from(readFileSync(path, 'utf8'), 'utf16le').subarray(0, -9));
+
+    const { overviews, damageWarning } = await readRecording(path);
+
+    expect(overviews).toHaveLength(SECONDS.length - 1);
+    expect(damageWarning).toMatch(/^The last line/);
+  });
+
+  it('gives each poll its own last minute, also after a gap', async () => {
+    const buildMinute = (at: number, scale: number) => Array.from({ length: 60 }, (_, slot) => scale * (at + slot));
+    const polls = [0, 1, 1, 4, 200, 201].map((at) => ({
+      ...second(at),
+      history: { writesPerSecond: buildMinute(at, 1), commitP99Ms: buildMinute(at, 2) },
+    }));
+
+    const { overviews } = await readRecording(record(polls));
+
+    expect(JSON.parse(JSON.stringify(overviews))).toEqual(polls);
+  });
+
   it('never replaces a file', () => {
     const path = record(SECONDS);
 
