@@ -81,6 +81,15 @@ it.each([
   expect(() => plan(`{"key":"a","value":"1"}\n${line}`)).toThrow(message);
 });
 
+it.each(['{"error":{"message":DEEP}}', '{"key":"a","value":"1","lease":DEEP}'])(
+  'refuses deep nesting in %s',
+  (item) => {
+    const deep = '['.repeat(100_000) + ']'.repeat(100_000);
+
+    expect(() => plan(item.replace('DEEP', deep))).toThrow('nested too deeply');
+  },
+);
+
 it.each([
   ['raft', 'YQ==', 'Yg=='],
   ['consul', 'YQ==', 'b'],
