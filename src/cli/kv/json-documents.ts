@@ -9,7 +9,11 @@ import { tryParseJson } from '../../lib/json.ts';
 import { describeInvalidJson } from '../../lib/text/error-place.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
+import { warnIfHeapIsLow } from '../io/heap-warning.ts';
 import { EXPORT_SUGGESTION } from './import-items.ts';
+
+/** The text, its parsed form and the puts are in memory together. Short keys take up to twice this much. */
+const HEAP_BYTES_PER_INPUT_BYTE = 5;
 
 /** Reads standard input for `-`. Documents are parsed on demand, so iterating can throw `usage`. */
 export async function readJsonDocuments(path: string): Promise<Iterable<unknown>> {
@@ -26,6 +30,7 @@ export async function readJsonDocuments(path: string): Promise<Iterable<unknown>
   } catch (cause) {
     throw cause instanceof RaftError ? cause : createReadError(name, cause);
   }
+  warnIfHeapIsLow('The import', HEAP_BYTES_PER_INPUT_BYTE * length);
   return parseJsonDocuments(Buffer.concat(chunks), name);
 }
 

@@ -2,6 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
+import { withHeapWarning } from '../../cli/io/heap-warning.ts';
 import { paragraph } from '../../cli/io/paragraph.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
@@ -217,14 +218,12 @@ defineMachine.`;
     const onDamage = () => {
       isSuspect = true;
     };
-    const state = await withThroughputBar('Replaying', async ({ update }) =>
-      readState(location, {
-        at: indexAtTime ?? at,
-        writerStatus,
-        onDamage,
-        progress: await createLogProgress(location, update),
-      }),
-    ).finally(() => this.checkSources(location));
+    const state = await withThroughputBar('Replaying', async (bar) => {
+      const progress = await createLogProgress(location, bar.update);
+      const read = () => readState(location, { at: indexAtTime ?? at, writerStatus, onDamage, progress });
+      // The replay of another system's log stops by itself before the heap is full.
+      return await (createLogSource(location).system === 'raft' ? withHeapWarning('The state', read, bar) : read());
+    }).finally(() => this.checkSources(location));
     await this.warnIfDamaged(location, isSuspect);
     this.note(state.note);
     if (typeof at === 'bigint' && state.index < at)
