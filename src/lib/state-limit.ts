@@ -32,5 +32,5 @@ const PROCESS_BYTES = 64 * MIB;
 export function describeSmallContainer(stateBytesMax: number, containerBytes: number | undefined): string | undefined {
   if (containerBytes === undefined || 2 * stateBytesMax + PROCESS_BYTES <= containerBytes) return undefined;
   const [stateMib, containerMib] = [stateBytesMax, containerBytes].map((bytes) => Math.round(bytes / MIB));
-  return `The state may grow to ${stateMib} MiB, which does not fit in this container's ${containerMib} MiB of memory: the node would be killed before the store is full. Give it more memory or, if the state is small, a lower --max-old-space-size.`;
+  return `The state may grow to ${stateMib} MiB, which does not fit in this container's ${containerMib} MiB memory limit. That may be a soft limit. If it is a hard one, the node would be killed before the store is full: give it more memory or, if the state is small, a lower --max-old-space-size.`;
 }

@@ -3,7 +3,7 @@ import { startNode } from '../../src/node/start-node.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 it.each([
-  [128, [expect.stringContaining("does not fit in this container's 128 MiB")]],
+  [128, [expect.stringMatching(/does not fit in this container's 128 MiB.* may be a soft limit/)]],
   [65_536, []],
   [0, []],
 ])('a node in a container of %i MiB says whether its store fits', async (mib, expected) => {
