@@ -84,6 +84,20 @@ it('a new watch does not wait for a silent address while a member works', async 
   expect((await watch.next()).value).toMatchObject({ value: '1' });
 });
 
+it('a new watch that has a silent address goes to the member that answered, not to the first one', async () => {
+  const [leader, gone] = await Promise.all([start('1'), startScript()]);
+  const follower = await start('2', leader.url);
+  gone.isGone = true;
+  using client = createClient({ servers: [follower.url, leader.url, gone.url], timeoutMs: 20_000 });
+  const { index } = await client.put('a', '1');
+  vi.spyOn(pauses, 'sleep').mockImplementation(() => new Promise(() => {}));
+  onTestFinished(() => void vi.restoreAllMocks());
+  const onNotice = vi.fn();
+
+  await client.watch({ key: 'a', from: index, onNotice })[Symbol.asyncIterator]().next();
+  expect(onNotice).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ server: leader.url }));
+});
+
 it('a new watch starts at a member that its client has found', async () => {
   const old = await start('1');
   const next = await start('2', old.url);

@@ -113,6 +113,14 @@ it.each(['http://balancer', 'http://balancer,http://node-3'])(
   },
 );
 
+it('a status that another node has relayed is no sign of a balancer', () => {
+  vi.stubEnv('RAFT_SERVER', 'http://node-3');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const relayed = { url: 'http://relay', status: three.answers[1]?.status, isRelayed: true };
+  const view = buildClusterView([...three.answers, relayed], []);
+  expect(renderOutput(describeRetiredServers(view, toVoters(at('1'))))).toContain('no longer has the address');
+});
+
 it('a near miss gets only the nearest name', () => {
   const suggest = (name: string) => {
     try {
