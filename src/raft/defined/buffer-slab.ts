@@ -9,10 +9,15 @@ const SLAB_BYTES = 8 * 1024;
 /** As in Node's pool, so that any typed array can view a value. */
 const ALIGNMENT = 8;
 
-let slab = new ArrayBuffer(0);
-let usedBytes = 0;
+interface Slab {
+  readonly memory: ArrayBuffer;
+  usedBytes: number;
+}
 
-/** Decodes base64. A small value shares its memory only with other values from this function. */
+/** The open slab for each power of two, so that a digest does not keep the larger values of its command alive. */
+const slabsBySizeClass = new Map<number, Slab>();
+
+/** Decodes base64. A small value shares its memory only with values of a similar size from this function. */
 export function decodeKeptBuffer(base64: string): Buffer {
   const buffer = allocate(Buffer.byteLength(base64, 'base64'));
   return buffer.subarray(0, buffer.write(base64, 'base64'));
@@ -20,13 +25,19 @@ export function decodeKeptBuffer(base64: string): Buffer {
 
 function allocate(size: number): Buffer {
   if (size >= SLAB_BYTES / 2) return Buffer.alloc(size);
-  if (usedBytes + size > slab.byteLength) {
-    slab = new ArrayBuffer(SLAB_BYTES);
-    usedBytes = 0;
-    // Transferring one value to a worker would empty its neighbours.
-    markAsUntransferable(slab);
-  }
-  const buffer = Buffer.from(slab, usedBytes, size);
-  usedBytes += Math.ceil(size / ALIGNMENT) * ALIGNMENT;
+  const slab = reserveSlab(size);
+  const buffer = Buffer.from(slab.memory, slab.usedBytes, size);
+  slab.usedBytes += Math.ceil(size / ALIGNMENT) * ALIGNMENT;
   return buffer;
+}
+
+function reserveSlab(size: number): Slab {
+  const sizeClass = Math.clz32(size);
+  const open = slabsBySizeClass.get(sizeClass);
+  if (open !== undefined && open.usedBytes + size <= SLAB_BYTES) return open;
+  const slab = { memory: new ArrayBuffer(SLAB_BYTES), usedBytes: 0 };
+  // Transferring one value to a worker would empty its neighbours.
+  markAsUntransferable(slab.memory);
+  slabsBySizeClass.set(sizeClass, slab);
+  return slab;
 }

@@ -3,9 +3,9 @@ import { decodeKeptBuffer } from '../../../src/raft/defined/buffer-slab.ts';
 
 const decodeAll = (values: Buffer[]) => values.map((value) => decodeKeptBuffer(value.toString('base64')));
 
-it('small values take little more memory than their bytes, whatever else uses the pool', () => {
+it('small values take little more memory than their bytes, whatever else is decoded', () => {
   const kept = Array.from({ length: 1000 }, () => {
-    Buffer.from('x'.repeat(3000));
+    decodeAll([Buffer.from('x'.repeat(3000))]);
     return decodeKeptBuffer(Buffer.alloc(32).toString('base64'));
   });
   const blocks = new Set(kept.map(({ buffer }) => buffer));
