@@ -44,7 +44,7 @@ export function requireNode<T extends KnownNode>(nodes: readonly T[], text: stri
     throw new RaftError('no-leader', `No leader found among ${names}. Name the node instead.`, {
       suggestions: [suggest('status', [], 'shows what is wrong')],
     });
-  throw createUsageError(`The cluster has no node "${text}". Its nodes are ${names}.`, [
+  throw createUsageError(`The cluster has no node "${escapeLineBreaks(text)}". Its nodes are ${names}.`, [
     ...suggestNearestName(
       nodes.map(({ name }) => name),
       text,

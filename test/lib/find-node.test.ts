@@ -76,3 +76,7 @@ it.each([
 ])('for the unknown name %s, suggests %j', (text, suggestions) => {
   expect(suggestNearestName(['node1', 'node2', 'node3', 'berlin', 'a', 'n5', null], text)).toEqual(suggestions);
 });
+
+it('an unknown name stays on the line of its error', () => {
+  expect(() => requireNode([{ id: '1', name: 'a', url: '' }], 'x\ny')).toThrow('has no node "x.y". Its nodes are a.');
+});
