@@ -9,9 +9,10 @@
 import { INDEX_ZERO, type NodeId } from '../model/brands.ts';
 import type { Draft } from './draft.ts';
 import { countInFlight, maySendAppend } from './in-flight.ts';
+import type { PeerProgress, PeerView } from './progress.ts';
 import { replicateTo, sendAppendEntries, sendNextEntries } from './replication.ts';
 import { mayOvertakeEntry } from './safeguards/overtaking.ts';
-import type { CoreView, PeerProgress, PeerView } from './state.ts';
+import type { CoreView } from './state.ts';
 
 /** Keeps heartbeats to a hung peer from accumulating. Requests with entries are limited separately. */
 const HEARTBEATS_IN_FLIGHT_MAX = 2;

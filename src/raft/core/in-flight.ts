@@ -5,16 +5,10 @@ import { assert } from '../../lib/assert.ts';
 import { computeTransferTimeoutMs } from '../../lib/limits.ts';
 import { logIndex, type NodeId } from '../model/brands.ts';
 import type { Draft } from './draft.ts';
+import type { InFlightRequest, PeerProgress, PeerView } from './progress.ts';
 import { captureDeliveryBaseline, computeSendableBytes, restartFlowMeasurement } from './safeguards/flow-control.ts';
 import { recordLostRequest } from './safeguards/sick-leader.ts';
-import {
-  allocateRequestId,
-  type CoreState,
-  type CoreView,
-  type InFlightRequest,
-  type PeerProgress,
-  type PeerView,
-} from './state.ts';
+import { allocateRequestId, type CoreState, type CoreView } from './state.ts';
 
 /** Whether no log read is pending, no retry delay is running, and the in-flight limits allow a request. */
 export function maySendAppend(state: CoreView, progress: PeerView): boolean {

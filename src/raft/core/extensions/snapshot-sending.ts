@@ -5,7 +5,8 @@ import type { NodeId } from '../../model/brands.ts';
 import type { Draft } from '../draft.ts';
 import { computeRequestBytesMax, trackRequest } from '../in-flight.ts';
 import { hasRecentContact } from '../peers.ts';
-import type { CoreState, CoreView, PeerProgress, PeerView } from '../state.ts';
+import type { PeerProgress, PeerView } from '../progress.ts';
+import type { CoreState, CoreView } from '../state.ts';
 
 const NO_DATA = new Uint8Array(0);
 

@@ -2,7 +2,8 @@
 // first. These rules keep the leader from taking that for a loss, and from sending the entries twice.
 
 import type { Conflict } from '../messages.ts';
-import type { CoreView, InFlightRequest, PeerView } from '../state.ts';
+import type { InFlightRequest, PeerView } from '../progress.ts';
+import type { CoreView } from '../state.ts';
 
 /**
  * Whether an empty append that leaves at `atMs` may arrive before the entry at `index`, which travels on another

@@ -2,7 +2,8 @@
 // control, the choice of a successor and the rules for a sick leader depend on it.
 
 import type { AppendEntriesResponse, FollowerResponse } from '../messages.ts';
-import type { CoreState, CoreView, InFlightRequest, PeerProgress, PeerView } from '../state.ts';
+import type { InFlightRequest, PeerProgress, PeerView } from '../progress.ts';
+import type { CoreState, CoreView } from '../state.ts';
 import { updateFlowControl } from './flow-control.ts';
 import { findOvertakenWrite } from './overtaking.ts';
 
