@@ -1,0 +1,41 @@
+// Explains why an election does not end. Every election has refusals, so they are logged only once they go on.
+
+import type { RefusedVote, VoteRefusal } from '../../core/effects.ts';
+import type { CoreView } from '../../core/state.ts';
+import type { MemberFormatter } from './server-status.ts';
+
+/** For how many maximum election timeouts a node refuses votes before it says why. */
+const QUIET_TIMEOUTS = 3;
+
+const REASONS: Readonly<Record<VoteRefusal, string>> = {
+  'stale-term': 'its term is behind',
+  'already-voted': 'this node has already voted in that term',
+  'log-behind': 'its log is behind',
+  'has-leader': 'this node has a leader',
+  unreachable: 'this node cannot connect to it',
+  'never-a-member': 'this node has never been a member with its current data directory',
+  'data-in-doubt': "a majority has not confirmed that this node's data is complete",
+  outdated: "this node's data is outdated",
+  'lacks-lost-entries': 'its log may lack entries that this node has lost to damage',
+};
+
+export class RefusalLog {
+  #firstRefusalMs: number | undefined;
+  readonly #logged = new Set<string>();
+
+  /** Returns the line to log, once for each candidate and reason. */
+  describe({ nowMs, options }: CoreView, refusal: RefusedVote, format: MemberFormatter): string | undefined {
+    this.#firstRefusalMs ??= nowMs;
+    const isLasting = nowMs - this.#firstRefusalMs >= QUIET_TIMEOUTS * options.electionTimeoutMsMax;
+    const key = `${refusal.candidateId} ${refusal.reason}`;
+    if (!isLasting || this.#logged.has(key)) return undefined;
+    this.#logged.add(key);
+    return `denied a ${refusal.isPreVote ? 'pre-vote' : 'vote'} to node ${format(refusal.candidateId)}: ${REASONS[refusal.reason]}`;
+  }
+
+  /** Starts over, because there is a leader. */
+  reset(): void {
+    this.#firstRefusalMs = undefined;
+    this.#logged.clear();
+  }
+}
