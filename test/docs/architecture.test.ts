@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
+import { linksOf, problemOf } from './links.ts';
 import { readDocument } from './markdown.ts';
 
 const PAGE = readDocument('docs/internals/architecture.md');
@@ -32,4 +33,29 @@ it('each deviation from the paper gives its reason, rule, code and test', () => 
 it('the transcript on the page is part of a test', () => {
   const [, file, text] = /<!-- transcript: (\S+) -->\n```text\n(.+?)```/s.exec(PAGE) ?? [];
   expect(readDocument(`test/raft/core/transcripts/${file}`)).toContain(text);
+});
+
+describe("the core's README", () => {
+  const path = 'src/raft/core/README.md';
+  const text = readDocument(path);
+
+  it("is linked from the project's README and from this page", () => {
+    expect(linksOf(readDocument('README.md'))).toContain(path);
+    expect(linksOf(PAGE)).toContain(`../../${path}`);
+  });
+
+  it('links each function to the file that declares it', () => {
+    const citations = [...text.matchAll(/\[`(\w+)[^`]*`\]\(([^)]+)\)/g)];
+    const wrong = citations.filter(([, name = '', file]) => !isDeclared(name, `src/raft/core/${file}`));
+    expect(citations.length).toBeGreaterThan(14);
+    expect(wrong.map(([citation]) => citation)).toEqual([]);
+  });
+
+  it('defines each transcript that it names, as a file that exists', () => {
+    const targets = new Map(
+      [...text.matchAll(/^\[([\w-]+)\]: (\S+)$/gm)].map(([, name, target = '']) => [name, target]),
+    );
+    expect(new Set(text.match(/(?<=\[)[\w-]+(?=\][^(:])/g))).toEqual(new Set(targets.keys()));
+    expect([...targets.values()].flatMap((target) => problemOf(path, target) ?? [])).toEqual([]);
+  });
 });

@@ -5,6 +5,9 @@ import { toSlashPath } from '../../src/lib/sys/platform/files.ts';
 import { checkCitation, findCitations, linksOf, problemOf } from './links.ts';
 import { codeIn, documents, proseOf, ROOT, readDocument } from './markdown.ts';
 
+/** The one page in the source that the manual links to. It is for reading in a clone, beside the code. */
+const CORE_README = 'src/raft/core/README.md';
+
 it.each([
   ['docs/README.md', (page: string) => !/\/decisions\/\d/.test(page)],
   ['docs/internals/decisions/README.md', (page: string) => page.includes('/decisions/')],
@@ -77,13 +80,15 @@ describe('the installed package', () => {
 
   it.for([...pages])('has every file that %s links to', (page) => {
     const paths = linksOf(readDocument(page)).flatMap((target) => target.split('#')[0] || []);
-    expect(paths.filter((path) => !isShipped(posix.join(page, '..', path)))).toEqual([]);
+    const files = paths.map((path) => posix.join(page, '..', path));
+    expect(files.filter((file) => !isShipped(file) && file !== CORE_README)).toEqual([]);
   });
 });
 
 it('no page for users leads into the source', () => {
   const pages = documents().filter((page) => /^(README|docs\/(?!internals))/.test(page));
-  expect(pages.filter((page) => /\bsrc\/|see the source/i.test(readDocument(page)))).toEqual([]);
+  const texts = pages.map((page) => ({ page, text: readDocument(page).replace(`(${CORE_README})`, '') }));
+  expect(texts.filter(({ text }) => /\bsrc\/|see the source/i.test(text)).map(({ page }) => page)).toEqual([]);
 });
 
 it('the files that documents name by their path exist', () => {
