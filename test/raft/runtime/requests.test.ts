@@ -11,8 +11,10 @@ import { logIndex, type NodeId, nodeId, term } from '../../../src/raft/model/bra
 import type { SessionPlace } from '../../../src/raft/model/session-command.ts';
 import type { Forwarder } from '../../../src/raft/ports.ts';
 import { Applier, createInitialPosition } from '../../../src/raft/runtime/applier.ts';
-import { ClientRequests } from '../../../src/raft/runtime/client-requests.ts';
+import { ClientReads } from '../../../src/raft/runtime/client-reads.ts';
+import { ClientWrites } from '../../../src/raft/runtime/client-writes.ts';
 import { CoreDriver } from '../../../src/raft/runtime/core-driver.ts';
+import { LeaderRouter } from '../../../src/raft/runtime/leader-router.ts';
 import { PendingRequests } from '../../../src/raft/runtime/pending-requests.ts';
 import { StatsRecorder } from '../../../src/raft/runtime/telemetry/stats-recorder.ts';
 import type { CommandOptions } from '../../../src/raft/service.ts';
@@ -71,12 +73,15 @@ function follower(...answers: readonly LeaderAnswer[]) {
     transferLeadership: unused,
   };
   const transport = { start: unused, send: unused, stop: unused };
-  const requests = new ClientRequests({
+  const driver = new CoreDriver({ core, store: UNUSED_STORE, clock, recorder }, effects);
+  const router = new LeaderRouter({ core, clock, driver });
+  const deps = {
     queries: new TurnQueue(clock),
     core,
     clock,
     machine,
-    driver: new CoreDriver({ core, store: UNUSED_STORE, clock, recorder }, effects),
+    driver,
+    router,
     applier: new Applier(
       {
         store: UNUSED_STORE,
@@ -90,11 +95,8 @@ function follower(...answers: readonly LeaderAnswer[]) {
     ),
     connection: { transport, forward, setMembers: unused, identify: unused, askUptime: unused },
     self: { id: nodeId('1'), clusterId: 'cluster', incarnation: 'incarnation' },
-    peerMemory: { recall: unused, remember: unused, retain: unused, save: unused },
     pending,
     clusterLevel: {
-      current: 0,
-      enabledCommands: undefined,
       migration: undefined,
       supportsCommand: () => true,
       requireSupport: async () => {},
@@ -105,19 +107,20 @@ function follower(...answers: readonly LeaderAnswer[]) {
       mayFollowersAnswer: false,
       needsScreening: () => false,
       screen: unused,
-      listReservedIds: () => [],
     },
     sharedReads: { join: unused },
     stateBytesMax: 1,
-  });
+  };
+  const writes = new ClientWrites(deps);
+  const reads = new ClientReads(deps);
   /** Makes another node the leader, after a while. */
   const elect = (id: string) =>
     clock.after(100, () => {
       core.leaderId = nodeId(id);
-      requests.onLeaderChange();
+      router.onLeaderChange();
     });
   const ask = async (options: CommandOptions = {}) => {
-    const outcome = requests.submitCommand(new Uint8Array(1), options).then(
+    const outcome = writes.submitCommand(new Uint8Array(1), options).then(
       () => 'done',
       (error: RaftError) => error.code,
     );
@@ -129,7 +132,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
     const outcomes: string[] = [];
     const commands = Array.from({ length: count }, () => ({ command: new Uint8Array(1), place }));
     const sending = (async () => {
-      for await (const _ of requests.submitCommands(commands, {})) outcomes.push('done');
+      for await (const _ of writes.submitCommands(commands, {})) outcomes.push('done');
     })().catch((error: RaftError) => outcomes.push(error.code));
     await clock.run(REQUEST_TIMEOUT_MS);
     await sending;
@@ -154,7 +157,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
       leaderCommit: logIndex(leaderCommit),
     } as const;
     step(core, { type: 'receive', from: nodeId('2'), requestId: 1, message: heartbeat });
-    const outcome = requests.waitUntilReady({ timeoutMs: 100 }).then(
+    const outcome = reads.waitUntilReady({ timeoutMs: 100 }).then(
       () => true,
       (error: RaftError) => error.code,
     );
