@@ -18,6 +18,7 @@ export type RunFlags = { readonly 'data-dir': string } & Pick<
   Optional<'join' | 'tls' | 'allowed-hosts', readonly string[]> &
   Optional<'election-timeout-ms' | 'heartbeat-ms', number> &
   Optional<'auto-join' | 'learner' | 'standby' | 'established' | 'keep-damaged', boolean> &
+  Optional<'identity-from-hostname' | 'supervised', boolean> &
   Optional<'avoid-leading' | 'no-avoid-leading' | 'no-deny-file' | 'no-quick-http', boolean> & {
     readonly 'accept-plain': boolean;
   };

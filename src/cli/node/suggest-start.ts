@@ -16,6 +16,17 @@ import type { RunFlags } from './run-plan.ts';
 /** For a command that replaces a node whose settings were lost with its directory. */
 export const OTHER_FLAGS_REASON = 'add any other flags that it had, such as --deny-file';
 
+/** The flags that a printed join command leaves out on purpose. */
+type OmittedFlag =
+  // A join replaces these ways to start.
+  | ('peers' | 'auto-join' | 'established' | 'cluster-id' | 'moved')
+  // The settings already show their effect.
+  | ('identity-from-hostname' | 'no-deny-file' | 'no-avoid-leading')
+  // Only `raft cluster` and tests pass these.
+  | ('supervised' | 'output-file' | 'network-file');
+
+type KeyOfAny<Union> = Union extends unknown ? keyof Union : never;
+
 export interface UnstartedNode {
   readonly id: string;
   readonly url: string;
@@ -63,7 +74,7 @@ export function suggestJoinWithSettings(settings: NodeFlags, flags: RunFlags, se
   const defaultMs = DEFAULT_TIMING.electionTimeoutMsMin;
   const { id = 'ID', name, listen, tls, allowedHosts, electionTimeoutMs = defaultMs, heartbeatMs } = settings;
   const part = settings.join?.part;
-  const flagsBySetting: EverySetting<never, SuggestedFlags> = {
+  const flagsBySetting = {
     id: { id },
     listen: { listen: listen === undefined ? 'HOST:PORT' : formatListenAddress(listen) },
     advertise: { advertise: settings.advertise },
@@ -79,8 +90,16 @@ export function suggestJoinWithSettings(settings: NodeFlags, flags: RunFlags, se
     // The settings have only the machine's name, but the flag may be its file.
     machine: { machine: flags.machine ?? (settings.machine !== MACHINE_NAMES[0] && settings.machine) },
     join: { join: server, learner: part === 'learner', standby: part === 'none' },
+  } satisfies EverySetting<never, SuggestedFlags>;
+  type SettingFlag = KeyOfAny<(typeof flagsBySetting)[keyof EverySetting]>;
+  // A new flag does not compile until it is repeated above or here, or is listed in `OmittedFlag`.
+  const unsavedFlags: Record<
+    Exclude<keyof RunFlags, 'data-dir' | SettingFlag | OmittedFlag>,
+    SuggestedFlags[string]
+  > = {
+    'keep-damaged': flags['keep-damaged'],
+    'no-quick-http': flags['no-quick-http'],
   };
-  const unsavedFlags = { 'keep-damaged': flags['keep-damaged'], 'no-quick-http': flags['no-quick-http'] };
   const kept: SuggestedFlags = Object.assign({}, ...Object.values(flagsBySetting), unsavedFlags);
   return suggest('node run', [{ id, 'data-dir': resolve(flags['data-dir']), ...kept }], reason);
 }
