@@ -4,7 +4,7 @@ import type { RefusedVote, VoteRefusal } from '../../core/effects.ts';
 import type { CoreView } from '../../core/state.ts';
 import type { MemberFormatter } from './server-status.ts';
 
-/** For how many maximum election timeouts a node refuses votes before it says why. */
+/** For how many maximum election timeouts a node repeats a refusal before it says why. */
 const QUIET_TIMEOUTS = 3;
 
 const REASONS: Readonly<Record<VoteRefusal, string>> = {
@@ -20,22 +20,21 @@ const REASONS: Readonly<Record<VoteRefusal, string>> = {
 };
 
 export class RefusalLog {
-  #firstRefusalMs: number | undefined;
-  readonly #logged = new Set<string>();
+  /** By candidate and reason, when a repeated refusal is due to be logged; infinite once it was. */
+  readonly #dueMs = new Map<string, number>();
 
   /** Returns the line to log, once for each candidate and reason. */
   describe({ nowMs, options }: CoreView, refusal: RefusedVote, format: MemberFormatter): string | undefined {
-    this.#firstRefusalMs ??= nowMs;
-    const isLasting = nowMs - this.#firstRefusalMs >= QUIET_TIMEOUTS * options.electionTimeoutMsMax;
     const key = `${refusal.candidateId} ${refusal.reason}`;
-    if (!isLasting || this.#logged.has(key)) return undefined;
-    this.#logged.add(key);
+    const dueMs = this.#dueMs.get(key) ?? nowMs + QUIET_TIMEOUTS * options.electionTimeoutMsMax;
+    const isDue = nowMs >= dueMs;
+    this.#dueMs.set(key, isDue ? Number.POSITIVE_INFINITY : dueMs);
+    if (!isDue) return undefined;
     return `denied a ${refusal.isPreVote ? 'pre-vote' : 'vote'} to node ${format(refusal.candidateId)}: ${REASONS[refusal.reason]}`;
   }
 
   /** Starts over, because there is a leader. */
   reset(): void {
-    this.#firstRefusalMs = undefined;
-    this.#logged.clear();
+    this.#dueMs.clear();
   }
 }

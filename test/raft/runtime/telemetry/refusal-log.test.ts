@@ -35,6 +35,8 @@ it('a node says once in each outage why it denies a candidate', async () => {
     expect(denials).toContainEqual(expect.stringMatching(`^${behind.id} denied .* has not confirmed`));
     for (const node of others) cluster.start(node);
     await idle(5_000);
+    // The election that ends the outage has refusals of its own, which explain nothing.
+    expect(denials).toHaveLength(2 * outageCount);
   }
 });
 
