@@ -3,8 +3,8 @@
 //
 // - An empty append continues at nextIndex, as in the paper. It shows whether the entries before it have arrived, so its
 //   response waits for the peer's disk, and it is rejected if it overtakes them.
-// - A bare heartbeat continues at matchIndex. The peer always accepts it, and need not wait for its disk. It announces
-//   no commit beyond matchIndex.
+// - A bare heartbeat continues at matchIndex. It passes the consistency check unless the peer has lost entries, and its
+//   response need not wait for the disk. The peer learns no commit beyond matchIndex from it.
 
 import { INDEX_ZERO, type NodeId } from '../model/brands.ts';
 import type { Draft } from './draft.ts';

@@ -84,7 +84,7 @@ function rewindProgress(state: CoreState, progress: PeerProgress, request: InFli
   assert(progress.nextIndex <= state.log.lastIndex + 1, 'A peer was sent entries beyond the end of the log');
 }
 
-/** Drops the other in-flight requests with entries. The peer will reject them too, which adds no information. */
+/** Drops all in-flight requests but bare heartbeats. The peer will reject them too, which adds no information. */
 export function dropInFlightAppends(progress: PeerProgress): void {
   for (const [requestId, request] of progress.flights) if (!request.isHeartbeat) progress.flights.delete(requestId);
 }

@@ -63,6 +63,7 @@ export interface InFlightRequest {
   readonly bytes: number;
   /** The bytes that the peer had acknowledged when the request was sent, for measuring throughput. */
   readonly delivered: DeliveryBaseline;
+  /** True only for a bare heartbeat, not for an empty append: see heartbeats.ts. */
   readonly isHeartbeat: boolean;
   /** The commit index that the follower learns from the request. */
   readonly leaderCommit: LogIndex;
