@@ -2,14 +2,14 @@ import { expect, it } from 'vitest';
 import { PENDING_PROPOSAL_BYTES_MAX } from '../../../src/lib/limits.ts';
 import type { Effects } from '../../../src/raft/core/effects.ts';
 import type { Input } from '../../../src/raft/core/inputs.ts';
-import { step } from '../../../src/raft/core/step.ts';
 import { restoredCore } from '../../support/restored-core.ts';
+import { checkedStep } from './checked-step.ts';
 
 /** A sole voter that leads. */
 function leader() {
   const core = restoredCore({ size: 1, entries: 0 });
   const run = (input: Input): Effects => {
-    const effects = step(core, input);
+    const effects = checkedStep(core, input);
     if (effects.persist !== null) run({ type: 'persisted', sequence: effects.persist.sequence });
     return effects;
   };
