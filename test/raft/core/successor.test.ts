@@ -1,0 +1,84 @@
+// A preference about who leads must never leave a cluster without a leader.
+
+import { describe, expect, it } from 'vitest';
+import type { AppendEntriesResponse } from '../../../src/raft/core/messages.ts';
+import { nodeId } from '../../../src/raft/model/brands.ts';
+import { SingleNode } from './single-node.ts';
+
+describe('a node that avoids leading, and could win', () => {
+  /** The node has entry 1, and has just won a pre-vote. */
+  function createWaitingNode(): SingleNode {
+    const node = new SingleNode({ avoidsLeading: true });
+    node.receive('2', 'append term=1 entries=1/1:a');
+    while (node.core.role === 'follower') node.pass(50);
+    node.grantVotes();
+    return node;
+  }
+
+  /** Returns whether the node starts an election within this time, if all peers grant their pre-votes. */
+  function campaignsWithin(node: SingleNode, ms: number): boolean {
+    for (let passedMs = 0; passedMs < ms && node.core.currentTerm === 1; passedMs += 50) {
+      node.pass(50);
+      node.grantVotes();
+    }
+    return node.core.currentTerm > 1;
+  }
+
+  it('leaves the others an election timeout, and then campaigns itself', () => {
+    const node = createWaitingNode();
+    const { electionTimeoutMsMax } = node.core.options;
+    expect(campaignsWithin(node, electionTimeoutMsMax)).toBe(false);
+    expect(campaignsWithin(node, 10 * electionTimeoutMsMax)).toBe(true);
+  });
+
+  it.each([
+    ['a voter that cannot get its vote', '3', '0/0', true],
+    ['a voter that can win', '3', '1/1', false],
+    ['a node that is not a voter', '4', '0/0', false],
+  ])('after a pre-vote of %s (%s, last %s), stops waiting: %s', (_, peer, last, stopsWaiting) => {
+    const node = createWaitingNode();
+    node.receive(peer, `prevote term=2 last=${last}`);
+    expect(campaignsWithin(node, 100)).toBe(stopsWaiting);
+  });
+});
+
+describe('a leader that may choose its successor', () => {
+  function chooseSuccessor(node: SingleNode): string | undefined {
+    node.run({ type: 'transferLeadership', transferId: 1, target: null });
+    return node.core.transfer?.target;
+  }
+
+  it.each([
+    [[true], '3'],
+    [[true, false], '2'],
+  ])('goes by the latest of the announcements %j that node 2 avoids leading', (announcements, successor) => {
+    const node = new SingleNode().lead();
+    for (const avoidsLeading of announcements) node.run({ type: 'peerPreference', peer: nodeId('2'), avoidsLeading });
+    expect(chooseSuccessor(node)).toBe(successor);
+  });
+
+  it.each<Partial<AppendEntriesResponse>>([{ spareBytes: 1 }, { unapplied: 1_000 }])(
+    'passes over a follower that could not serve clients: %o',
+    (report) => {
+      const node = new SingleNode().lead();
+      node.run({ type: 'sendHeartbeats' });
+      node.answer('2', report);
+      expect(chooseSuccessor(node)).toBe('3');
+    },
+  );
+
+  it('takes a follower that has the committed entries, even if that one avoids leading', () => {
+    const node = new SingleNode().lead();
+    node.run({ type: 'peerPreference', peer: nodeId('3'), avoidsLeading: true });
+    node.propose();
+    node.answer('3');
+    expect(chooseSuccessor(node)).toBe('3');
+  });
+
+  it('refuses if no follower answers, so that it holds no commands back in vain', () => {
+    const node = new SingleNode().lead();
+    node.pass(node.core.options.electionTimeoutMsMin + 50);
+    expect(chooseSuccessor(node)).toBeUndefined();
+    expect(node.outcomes).toEqual([{ type: 'transferRejected', transferId: 1, reason: 'no-such-voter' }]);
+  });
+});
