@@ -74,6 +74,13 @@ it('the other learners stay while a new voter catches up', () => {
   expect(node.core.configuration.learners.map(({ id }) => id)).toEqual(['4', '5']);
 });
 
+it('a new address of a member is a change too', () => {
+  const node = new SingleNode().lead();
+  const voters = createRequest('123').voters.map((voter) => ({ ...voter, url: `http://node-${voter.id}` }));
+  change(node, createRequest('123', { voters }));
+  expect(node.core.configuration.voters).toEqual(voters);
+});
+
 it('a node stays connected to a member until its removal is committed', () => {
   const node = new SingleNode().lead();
   const listIds = () => listKnownMembers(node.core).map(({ id }) => id);
