@@ -30,9 +30,11 @@ export class StalledCalls {
 
   /** Lets the calls that wait for a sick former leader go to its successor. */
   release(sickness: LeaderSickness): void {
-    const { core, clock, applier } = this.#deps;
+    const { core, clock, applier, pending } = this.#deps;
     // The driver reports a pass's outcomes after its events, and they can add waiting calls.
     clock.soon(() => applier.rejectWaits('forwardable', createSteppedDownError()));
+    // A client with a session retries at the successor. Waiting for the backlog would use up its timeout.
+    if (sickness === 'apply-backlog') clock.soon(() => pending.abandonCommands('retryable'));
     if (sickness !== 'disk-stalled') return;
     this.#cancelRelease();
     this.#watchStall(clock.nowMs() + STALL_GRACE_MS, core.log.lastIndex);
