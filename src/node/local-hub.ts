@@ -6,6 +6,7 @@ import { systemClock } from '../raft/clock.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { Forwarder, IdentifiedNode } from '../raft/ports.ts';
 import type { Server } from '../raft/server.ts';
+import { SENDER } from '../raft/service.ts';
 import { LocalNetwork } from '../raft/transport/local-wire.ts';
 import { PeerTransport } from '../raft/transport/peer-transport.ts';
 
@@ -76,8 +77,8 @@ export class LocalHub {
       readIndex: async (leader, signal) => this.#requireServer(leader).readIndex({ signal, forwarded: true }),
       changeConfiguration: async (leader, request, signal) =>
         this.#requireServer(leader).changeConfiguration(request, { signal, forwarded: true }),
-      transferLeadership: async (leader, target, signal) =>
-        this.#requireServer(leader).transferLeadership(target, { signal, forwarded: true }),
+      transferLeadership: async (leader, target, signal, timeoutMs) =>
+        this.#requireServer(leader).transferLeadership(target, { signal, forwarded: true, [SENDER]: { timeoutMs } }),
     };
   }
 

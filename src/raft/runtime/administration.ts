@@ -1,12 +1,16 @@
 import { RaftError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_WAIT_MS_MAX } from '../../lib/limits.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import type { MachineService } from '../built-in-machine.ts';
 import { getLatestConfiguration } from '../core/extensions/configuration-log.ts';
-import { getVoterIds } from '../core/quorum.ts';
+import { estimateAppliedIndex, hasRecentContact } from '../core/peers.ts';
+import { getVoterIds, isVoter } from '../core/quorum.ts';
 import type { CoreView } from '../core/state.ts';
-import type { NodeId } from '../model/brands.ts';
+import type { LogIndex, NodeId } from '../model/brands.ts';
 import type { Clock, Connection, LocalIdentity, PeerMemory } from '../ports.ts';
 import type { MembershipRequest, MembershipResult, RequestOptions, TransferResult } from '../service.ts';
+import { SENDER } from '../service.ts';
+import type { Applier } from './applier.ts';
 import type { ClusterLevel } from './cluster-level.ts';
 import type { CoreDriver } from './core-driver.ts';
 import type { LeaderRouter } from './leader-router.ts';
@@ -14,9 +18,13 @@ import { dryRunChange, identifyMembers, validateMembershipRequest } from './memb
 import type { PendingRequests } from './pending-requests.ts';
 import { createChangeRejectionError } from './rejection-errors.ts';
 import { waitForQuorumLoss } from './stopped-voters.ts';
-import { pollUntil, toWaitLimits, type WaitLimits } from './waiting.ts';
+import { pollUntil, startDeadline, toWaitLimits, type WaitLimits } from './waiting.ts';
+
+/** A transfer stops waiting for its target this long before the caller's timeout, so that the refusal arrives. */
+const REFUSAL_MARGIN_MS = 1_000;
 
 export interface AdministrationDeps {
+  readonly applier: Pick<Applier, 'lastApplied'>;
   readonly core: CoreView;
   readonly driver: CoreDriver;
   readonly router: LeaderRouter;
@@ -51,16 +59,46 @@ export class Administration {
 
   async transferLeadership(target: NodeId | null, options: RequestOptions): Promise<TransferResult> {
     const { pending, driver, connection } = this.#deps;
-    const limits = this.#toWaitLimits(options);
+    const { timeoutMs } = this.#toWaitLimits(options);
+    // A remote caller's timeout limits only the wait for the target, which comes on top of the node's own limit.
+    const remoteMs = options[SENDER]?.timeoutMs;
+    const callerMs = Math.min(remoteMs ?? timeoutMs, MEMBERSHIP_CHANGE_WAIT_MS_MAX);
+    const totalMs = remoteMs === undefined ? timeoutMs : timeoutMs + callerMs;
+    const getLimits = startDeadline({ ...options, timeoutMs: totalMs }, this.#deps);
     return await this.#deps.router.runOrForward(
       options,
-      limits,
-      () =>
-        pending.trackTransfer(limits, (transferId) =>
+      getLimits(),
+      async () => {
+        if (target !== null && this.#countBacklog(target, this.#deps.applier.lastApplied) > 0)
+          await this.#waitUntilTargetApplies(target, callerMs, options.signal);
+        return await pending.trackTransfer(getLimits(), (transferId) =>
           driver.enqueue({ type: 'transferLeadership', transferId, target }),
-        ),
-      (leader, signal) => connection.forward.transferLeadership(leader, target, signal),
+        );
+      },
+      (leader, signal) => connection.forward.transferLeadership(leader, target, signal, callerMs),
     );
+  }
+
+  /** Waits until a voter has applied what this leader has now. Writes go on meanwhile, unlike in the core's transfer. */
+  async #waitUntilTargetApplies(target: NodeId, callerMs: number, signal: AbortSignal | undefined): Promise<void> {
+    const { clock, driver, applier } = this.#deps;
+    const { lastApplied } = applier;
+    const isCancelled = () => signal?.aborted === true || driver.isStopped;
+    const waitMs = callerMs - Math.min(REFUSAL_MARGIN_MS, callerMs / 5);
+    await pollUntil(clock, () => isCancelled() || this.#countBacklog(target, lastApplied) <= 0, waitMs);
+    const backlog = this.#countBacklog(target, lastApplied);
+    if (backlog <= 0 || isCancelled()) return;
+    const message = `Node ${target} has yet to apply ${pluralize(backlog, 'entry', 'entries')}, and could serve nobody until then. Nothing was changed.`;
+    throw new RaftError('unreachable', message, { suggestions: ['Try again later, or with a longer timeout.'] });
+  }
+
+  /** Returns 0 for a target that is silent, no voter, or only lacks entries: the core's transfer deals with those. */
+  #countBacklog(target: NodeId, throughIndex: LogIndex): number {
+    const { core } = this.#deps;
+    const progress = core.peers.get(target);
+    if (progress === undefined || progress.unapplied === 0) return 0;
+    const canLead = isVoter(core.configuration, target) && hasRecentContact(core, target);
+    return canLead ? throughIndex - estimateAppliedIndex(progress) : 0;
   }
 
   /** Transfers leadership if this node is the leader. Gives up if the transfer times out, or the others stop too. */

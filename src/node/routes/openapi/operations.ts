@@ -370,6 +370,13 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     id: 'transferLeadership',
     tag: 'cluster',
     summary: 'Transfer leadership to another node.',
+    parameters: [
+      defineHeaderParameter(
+        HEADERS.timeout,
+        'How many milliseconds to allow for a target that is still applying its log.',
+        integer,
+      ),
+    ],
     body: toJsonContent(schemas.transferRequest),
     response: toJsonContent(schemas.transferResult),
     errors: [...LEADER_ERRORS, 'bad-request', 'usage', 'change-in-progress', 'unsupported', 'outcome-unknown'],
