@@ -3,6 +3,7 @@ import type { BuiltInMachine } from './built-in-machine.ts';
 import { DefinedMachine } from './defined/defined-machine.ts';
 import { assertDefinition, listVersions, type UntypedDefinition } from './defined/definition.ts';
 import { listDefinitionWarnings } from './defined/definition-warnings.ts';
+import { createSparseWarning } from './defined/sparse-arrays.ts';
 import { type HandlerWrapper, wrapHandlers } from './defined/wrap-handlers.ts';
 import { KvMachine } from './kv/kv-machine.ts';
 import { EchoMachine } from './machine/echo-machine.ts';
@@ -43,11 +44,11 @@ export function getBuiltInType(name: string): MachineType {
 }
 
 /** Throws `usage` if the definition is invalid, or if its initial state cannot be stored. */
-export function toDefinedType(definition: unknown): Required<MachineType> {
+export function toDefinedType(definition: unknown, onSparse = createSparseWarning()): Required<MachineType> {
   assertDefinition(definition);
   const create = (wrap?: HandlerWrapper) => new DefinedMachine(wrap ? wrapHandlers(definition, wrap) : definition);
   try {
-    const states = listVersions(definition).map((version) => new DefinedMachine(version).state);
+    const states = listVersions(definition).map((version) => new DefinedMachine(version, onSparse).state);
     if (states.some((state) => typeof state !== 'object' || state === null))
       throw new Error('It must return an object, which the commands change in place.');
   } catch (error) {

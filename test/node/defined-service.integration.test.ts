@@ -51,3 +51,16 @@ it('a restarted node meets the deadline of its previous run', async () => {
   const expiredAt = await eventually('it expires', async () => (await node.queries.expired()).get('a'));
   expect(expiredAt).toBeGreaterThanOrEqual(deadline);
 });
+
+it('a node warns of a sparse array', async () => {
+  const { options, warnings } = createOptions();
+  const save = (state: { users: string[] }, id: number) => {
+    state.users[id] = 'ann';
+  };
+  const machine = defineMachine({ name: 'users', state: () => ({ users: [] as string[] }), commands: { save } });
+  const node = await startNode({ ...options, machine });
+  onTestFinished(() => node.stop());
+
+  await node.commands.save(1_100_000, PATIENT);
+  await eventually('it warns', async () => warnings.find((message) => message.startsWith('state.users is a huge')));
+});

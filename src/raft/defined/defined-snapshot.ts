@@ -5,6 +5,7 @@ import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
 import { createOtherVersionError } from '../../lib/errors.ts';
 import { tryParseJson } from '../../lib/json.ts';
 import type { VersionedCommands } from '../built-in-machine.ts';
+import type { OnSparseArray } from './sparse-arrays.ts';
 import { createDamagedStateError, StateBuilder } from './state-builder.ts';
 import { generateTokens, type Token } from './state-tokens.ts';
 
@@ -35,7 +36,7 @@ export interface DefinedState {
 }
 
 /** Reads the state lazily: the state must not change until the caller has consumed the last line. */
-export function* encodeDefinedSnapshot(content: DefinedState): Generator<Uint8Array, void> {
+export function* encodeDefinedSnapshot(content: DefinedState, onSparse?: OnSparseArray): Generator<Uint8Array, void> {
   const { machineName, nowMs, enabledCommands, version = 1, prepared } = content;
   yield encodeLine(
     version === 1 && prepared === undefined
@@ -44,7 +45,7 @@ export function* encodeDefinedSnapshot(content: DefinedState): Generator<Uint8Ar
   );
   let line: Token[] = [];
   let weight = 0;
-  for (const token of generateTokens(content.state)) {
+  for (const token of generateTokens(content.state, 'state', onSparse)) {
     line.push(token);
     const text = Array.isArray(token) ? token[1] : token;
     weight += TOKEN_WEIGHT + (typeof text === 'string' ? text.length : 0);

@@ -9,6 +9,7 @@ import { runSteps, type Steps } from '../../lib/steps.ts';
 import { describeMachine } from '../machine/machine-name.ts';
 import { getVersion, listVersions, type UntypedDefinition } from './definition.ts';
 import { prepareLossCheck } from './lost-collections.ts';
+import type { OnSparseArray } from './sparse-arrays.ts';
 import { StateBuilder } from './state-builder.ts';
 import { generateTokens, type Token } from './state-tokens.ts';
 import { COST_PER_STEP, getTokenCost, hashToken } from './value-hash.ts';
@@ -27,8 +28,8 @@ export type MigrationMode = 'committed' | 'trial' | 'test';
  * Copies a state through the snapshot encoding. Nodes in one process then share no objects, even if the user's code
  * returns a constant, and the state is the same as after restoring a snapshot.
  */
-export function copyState(state: unknown): unknown {
-  return runSteps(copyInSteps(state));
+export function copyState(state: unknown, onSparse?: OnSparseArray): unknown {
+  return runSteps(copyInSteps(state, onSparse));
 }
 
 /**
@@ -38,6 +39,7 @@ export function copyState(state: unknown): unknown {
 export function* migrateState(
   state: unknown,
   { from, target, mode }: { from: number; target: UntypedDefinition; mode: MigrationMode },
+  onSparse?: OnSparseArray,
 ): Steps<LoadMigrated> {
   const versions = listVersions(target).filter((each) => getVersion(each) > from && each.migrate !== undefined);
   const isTrial = mode === 'trial';
@@ -46,20 +48,20 @@ export function* migrateState(
     let result = state;
     for (current of versions) {
       // Two assignments, so that the result of one `migrate` is freed before the next one runs.
-      result = yield* copyInSteps(result);
+      result = yield* copyInSteps(result, onSparse);
       result = runMigrate(current, result, mode);
     }
     return result;
   }
   try {
-    if (versions.length === 0) return yield* encodeInSteps(state);
+    if (versions.length === 0) return yield* encodeInSteps(state, onSparse);
     const hashes = { first: INITIAL_HASH, second: INITIAL_HASH };
     const addTo = (run: keyof typeof hashes) => (token: Token) => {
       hashes[run] = hashInteger(hashes[run], hashToken(token));
     };
     // Only a hash of the first result is kept, so that the two are never in memory together.
-    if (isTrial) yield* visitTokens(yield* runMigrations(), addTo('first'));
-    const migrated = yield* copyInSteps(yield* runMigrations(), isTrial ? addTo('second') : undefined);
+    if (isTrial) yield* visitTokens(yield* runMigrations(), onSparse, addTo('first'));
+    const migrated = yield* copyInSteps(yield* runMigrations(), onSparse, isTrial ? addTo('second') : undefined);
     if (hashes.first === hashes.second) return createLoader(migrated);
     throw new Error(
       'two runs of migrate gave different states. Look for a random value, the clock, or a variable outside the state.',
@@ -89,7 +91,7 @@ function runMigrate(definition: UntypedDefinition, old: unknown, mode: Migration
  * Without a `migrate`, the state is still copied: that flattens its constants and getters, as on a member of an earlier
  * release. The copy waits outside the heap, except for long strings: parsing would duplicate those that are shared.
  */
-function* encodeInSteps(state: unknown): Steps<LoadMigrated> {
+function* encodeInSteps(state: unknown, onSparse?: OnSparseArray): Steps<LoadMigrated> {
   const batches: Uint8Array[] = [];
   const longStrings: string[] = [];
   let batch: Token[] = [];
@@ -101,7 +103,7 @@ function* encodeInSteps(state: unknown): Steps<LoadMigrated> {
     const isLong = typeof token === 'string' && token.length > INTERNED_LENGTH_MAX;
     batch.push(isLong ? [LONG_STRING_TAG, longStrings.push(token) - 1] : token);
   };
-  for (const _step of visitTokens(state, add)) {
+  for (const _step of visitTokens(state, onSparse, add)) {
     endBatch();
     yield;
   }
@@ -119,18 +121,18 @@ function createBatchLoader(batches: readonly Uint8Array[], longStrings: readonly
   };
 }
 
-function* copyInSteps(state: unknown, onToken?: (token: Token) => void): Steps<unknown> {
+function* copyInSteps(state: unknown, onSparse?: OnSparseArray, onToken?: (token: Token) => void): Steps<unknown> {
   const builder = new StateBuilder();
-  yield* visitTokens(state, (token) => {
+  yield* visitTokens(state, onSparse, (token) => {
     builder.add(token);
     onToken?.(token);
   });
   return builder.finish();
 }
 
-function* visitTokens(state: unknown, visit: (token: Token) => void): Steps<void> {
+function* visitTokens(state: unknown, onSparse: OnSparseArray | undefined, visit: (token: Token) => void): Steps<void> {
   let cost = 0;
-  for (const token of generateTokens(state)) {
+  for (const token of generateTokens(state, 'state', onSparse)) {
     visit(token);
     cost += getTokenCost(token);
     if (cost < COST_PER_STEP) continue;

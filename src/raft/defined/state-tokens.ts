@@ -4,6 +4,7 @@
 
 import { Buffer } from 'node:buffer';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
+import { estimateHoles, HOLES_MAX, type OnSparseArray } from './sparse-arrays.ts';
 import { classifyObject, formatSpecialNumber, isJsonNumber, type ObjectKind } from './value-json.ts';
 
 /** A JSON primitive, stored as it is, or a tag with an argument, such as `["map",2]`. */
@@ -65,10 +66,12 @@ export class Cursor {
 
 /**
  * The state must not change until the last token is read. Throws `bad-request` if a value cannot be stored. The
- * message begins with the value's path, such as `state.jobs.get(7).run`.
+ * message begins with the value's path, such as `state.jobs.get(7).run`. Calls `onSparse` before it reads the array
+ * with which the holes of the state become too many.
  */
-export function* generateTokens(state: unknown, rootName = 'state'): Generator<Token, void> {
+export function* generateTokens(state: unknown, rootName = 'state', onSparse?: OnSparseArray): Generator<Token, void> {
   const ids = new ObjectIds();
+  let holesLeft = HOLES_MAX;
   const stack: Cursor[] = [new Cursor([state], 'array')];
   for (let cursor = stack.at(-1); cursor !== undefined; cursor = stack.at(-1)) {
     const value = cursor.readNext();
@@ -80,6 +83,10 @@ export function* generateTokens(state: unknown, rootName = 'state'): Generator<T
     else if (value === HOLE) yield ['hole'];
     else {
       const id = ids.findOrAdd(value);
+      if (id === undefined && holesLeft > 0 && Array.isArray(value)) {
+        holesLeft -= estimateHoles(value);
+        if (holesLeft <= 0) onSparse?.(formatPath(rootName, stack));
+      }
       yield id === undefined ? openObject(value, classifyAt(value, rootName, stack), stack) : ['ref', id];
     }
   }

@@ -3,6 +3,7 @@
 // and then stored the constant again. Backups and peers hold these hashes, so the algorithm must never change.
 
 import { hashInteger, hashText, INITIAL_HASH } from '../../lib/hash.ts';
+import type { OnSparseArray } from './sparse-arrays.ts';
 import { generateTokens, type Token } from './state-tokens.ts';
 
 /** A step of this cost takes a few milliseconds. */
@@ -33,14 +34,14 @@ interface HashedObject {
  * Works in steps of a few milliseconds, and yields the cost so far after each: about the number of values read. The
  * state must not change meanwhile. Throws `bad-request` if a value cannot be stored.
  */
-export function* hashValues(state: unknown): Generator<number, number> {
+export function* hashValues(state: unknown, onSparse?: OnSparseArray): Generator<number, number> {
   const root: HashedObject = { hash: INITIAL_HASH, missingCount: 1, cyclicItems: undefined };
   const objects: HashedObject[] = [];
   const parents: HashedObject[] = [];
   let current = root;
   let cost = 0;
   let yieldedCost = 0;
-  for (const token of generateTokens(state)) {
+  for (const token of generateTokens(state, 'state', onSparse)) {
     const isTagged = typeof token === 'object' && token !== null;
     const content = isTagged ? token[1] : token;
     const itemsPerSize = isTagged ? ITEMS_BY_TAG[token[0]] : undefined;
