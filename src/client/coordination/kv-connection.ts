@@ -4,6 +4,8 @@ import type { Clock } from '../../raft/ports.ts';
 import type { RequestCallOptions } from '../client-types.ts';
 
 export interface KvCallOptions extends RequestCallOptions {
+  /** Marks a request that the library has encoded, as part of another call. Nobody reuses its bytes. */
+  readonly isInternal?: boolean;
   /** For long polls: how long the node may delay its response, in milliseconds. */
   readonly delayMs?: number;
   /** Whether the request creates a lease. If so, and the cluster's machine has no name, the client probes for `kv`. */
