@@ -25,11 +25,15 @@ export interface LeaseClock extends Clock {
   readonly bootSeconds?: (() => number) | undefined;
 }
 
+/** Sees each write and plain read of the program, so that a node can wait for them before it stops. */
+export type TrackCall = <Result>(call: Promise<Result>) => Promise<Result>;
+
 /** Access to the key-value store of a real or simulated cluster. */
 export interface KvConnection {
   readonly clock: LeaseClock;
   /** Aborted when the client is closed. */
   readonly closed: AbortSignal;
+  readonly track: TrackCall;
   send<Op extends KvRequest['op']>(op: Op, fields: object, options?: KvCallOptions): Promise<KvResponse<Op>>;
 }
 
