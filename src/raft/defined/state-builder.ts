@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { RaftError } from '../../lib/errors.ts';
-import { decodeKeptBuffer } from './buffer-slab.ts';
+import { decodeKeptBuffer } from '../machine/buffer-slab.ts';
 import { HOLE, type Token } from './state-tokens.ts';
 
 /** A container that still lacks items. The key and the value of a pair count as one item each. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { decodeKeptBuffer } from '../../../src/raft/defined/buffer-slab.ts';
+import { decodeKeptBuffer } from '../../../src/raft/machine/buffer-slab.ts';
 
 const decodeAll = (values: Buffer[]) => values.map((value) => decodeKeptBuffer(value.toString('base64')));
 
