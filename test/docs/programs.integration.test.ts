@@ -22,6 +22,18 @@ it("the README's counter continues after a restart", () => {
   expect(run()).toMatchObject({ status: 0, stdout: '2\n' });
 });
 
+it('the plain machine in docs/guides/library.md continues after a restart, and restores its snapshot', async () => {
+  const [port] = await reservePorts(1);
+  const example = exampleIn(readDocument('docs/guides/library.md'), 'plain.mjs').replace('7700', String(port));
+  const run = saveProgram(`${example}
+    const [original, copy] = [new Counter(), new Counter()];
+    for (const command of ['7', 'seven']) original.apply(1, Buffer.from(command));
+    copy.restore(original.snapshot());
+    console.log(copy.total);`);
+  expect(run()).toMatchObject({ status: 0, stdout: '{"total":5}\n7\n' });
+  expect(run()).toMatchObject({ status: 0, stdout: '{"total":10}\n7\n' });
+});
+
 it('the client in docs/guides/key-value.md prints what its comments say', () => {
   const example = exampleIn(readDocument('docs/guides/key-value.md'), 'client.mjs');
   const run = saveProgram(`
@@ -35,7 +47,7 @@ it('the client in docs/guides/key-value.md prints what its comments say', () => 
 
 it('the program with createServer in docs/guides/library.md works as it is printed', () => {
   const guide = readDocument('docs/guides/library.md');
-  const program = blocksOf(guide).find(({ language }) => language === 'js')?.text ?? '';
+  const program = blocksOf(guide).find(({ text }) => text.includes('createServer('))?.text ?? '';
   const port = '7700 + Number(server.id)';
   expect(program).toContain(port);
   // The ports of the example may be in use here.
