@@ -6,7 +6,8 @@ export interface StateMachine {
   readonly changes?: ChangeHistory;
   /**
    * Applies one committed command and returns its response. Report an invalid command in the response: an exception
-   * stops the node, and stops it again after each restart, because the command is committed.
+   * stops the node, and stops it again after each restart, because the command is committed. `command` is a copy, which
+   * the machine may keep and change.
    */
   apply(index: LogIndex, command: Uint8Array): Uint8Array;
   /** Runs a query without changing the state. Throws a `RaftError` (`machine-error`) if the query is invalid. */
@@ -16,11 +17,15 @@ export interface StateMachine {
   /** Whether a command can grow the state. A cluster that is low on memory or disk space rejects such commands. */
   canGrow?(command: Uint8Array): boolean;
   /**
-   * Serializes the entire state, as one buffer or in chunks of any size. Commands applied after this returns must not
-   * modify the chunks. A state machine without `snapshot` and `restore` replays its entire log at each start.
+   * Serializes the entire state, as one buffer or in chunks of any size. Applying pauses while a generator is read.
+   * Any other result above 32 MiB is read while commands are applied, so they must not modify it. A state machine
+   * without `snapshot` and `restore` replays its entire log at each start.
    */
   snapshot?(): Uint8Array | Iterable<Uint8Array>;
-  /** Replaces the state with one from `snapshot`, which was taken after the entry at `index`. */
+  /**
+   * Replaces the state with one from `snapshot`, which was taken after the entry at `index`. It may be `async`: the
+   * node awaits it, so it must not wait for the node. Any other result is ignored.
+   */
   restore?(snapshot: Uint8Array, index: LogIndex): void;
   /**
    * Returns a 32-bit unsigned hash of the entire state. Nodes compare their hashes after every 1,024 entries, and

@@ -75,7 +75,10 @@ function validateSnapshotMethods(machine: StateMachine): void {
   const restored: unknown = callWithErrorPrefix('restore() fails with the result of snapshot()', () =>
     machine.restore?.(Buffer.concat(chunks), INDEX_ZERO),
   );
-  if (restored instanceof Promise) throw new Error('restore() must not return a promise: it is not awaited.');
+  if (!(restored instanceof Promise)) return;
+  // An unhandled rejection would crash the process before it has reported the mistake.
+  restored.catch(() => {});
+  throw new Error('restore() must not return a promise: a node awaits it, but the simulator cannot.');
 }
 
 function callWithErrorPrefix<T>(errorPrefix: string, call: () => T): T {

@@ -67,7 +67,7 @@ async function replayTo<T>(
       throw firstDamageError ?? createNotInBackupError(backup, `after index ${index}`);
     let currentFile: object = chain.snapshot;
     try {
-      const replay = new BackupReplay(await readBackupSnapshot(chain.snapshot), machine);
+      const replay = await BackupReplay.load(await readBackupSnapshot(chain.snapshot), machine);
       for (const file of chain.entriesFiles) {
         if (replay.info.index === index) break;
         currentFile = file;

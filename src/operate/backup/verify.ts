@@ -131,7 +131,7 @@ class BackupVerifier {
     this.#clusterId ??= clusterId;
     if (clusterId !== this.#clusterId) throw createDamagedFileError(file, `belongs to another cluster, ${clusterId}`);
     this.#snapshotMachineName ??= getSnapshotMachineName(snapshot);
-    const snapshotState = new BackupReplay(snapshot, this.#machine);
+    const snapshotState = await BackupReplay.load(snapshot, this.#machine);
     const replayedState = this.#replay?.info.index === index ? this.#replay : undefined;
     const replayedHash = replayedState?.computeFullHash();
     if (replayedState !== undefined && replayedHash !== undefined) {

@@ -17,10 +17,17 @@ interface Slab {
 /** The open slab for each power of two, so that a digest does not keep the larger values of its command alive. */
 const slabsBySizeClass = new Map<number, Slab>();
 
-/** Decodes base64. A small value shares its memory only with values of a similar size from this function. */
+/** Decodes base64. A small value shares its memory only with values of a similar size from this module. */
 export function decodeKeptBuffer(base64: string): Buffer {
   const buffer = allocate(Buffer.byteLength(base64, 'base64'));
   return buffer.subarray(0, buffer.write(base64, 'base64'));
+}
+
+/** Copies bytes into such memory. The copy is a `Buffer` only if `bytes` is one. */
+export function copyKeptBytes(bytes: Uint8Array): Uint8Array {
+  const buffer = allocate(bytes.length);
+  buffer.set(bytes);
+  return Buffer.isBuffer(bytes) ? buffer : new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);
 }
 
 function allocate(size: number): Buffer {

@@ -32,7 +32,7 @@ export interface ClientReadsDeps {
   readonly self: LocalIdentity;
   readonly machine: SessionMachine;
   /** The machine that `machine` wraps. */
-  readonly queriedMachine: StateMachine;
+  readonly queriedMachine: Pick<StateMachine, 'query'>;
   readonly pending: PendingRequests;
   readonly clock: Clock;
   readonly machineService: Pick<MachineService, 'mayFollowersAnswer'>;

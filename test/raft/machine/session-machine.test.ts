@@ -253,5 +253,5 @@ describe('in any history of copies, new sessions and lack of room', () => {
 it('refuses a snapshot that a machine in JavaScript returns as text', () => {
   const machine = Object.assign(new EchoMachine(), { snapshot: () => '[1]', restore: () => {} });
 
-  expect(() => [...(new SessionMachine(machine).snapshot() ?? [])]).toThrow('text instead of bytes');
+  expect(() => [...(new SessionMachine(machine).snapshot() ?? [])]).toThrow('snapshot failed: it gave text');
 });
