@@ -87,7 +87,7 @@ class Leader {
   forget(): void {
     const sessions = { evictedThroughIndex: logIndex(this.#index), sessions: [] };
     const state = concatBytes([encodeSessions(sessions), stateOf(this.recorder)]);
-    this.machine.restore(state, logIndex(this.#index));
+    void this.machine.restore(state, logIndex(this.#index));
   }
 
   #apply(command: Uint8Array, { place }: CommandOptions): CommandResult {

@@ -73,11 +73,11 @@ function replayCommands(type: MachineType, { start, entries, ends }: CommandEvid
     for (const [name, { info, state }] of ends) {
       if (info.index !== index) continue;
       const nodeMachine = new SessionMachine(type.create());
-      nodeMachine.restore(state, info.index);
+      void nodeMachine.restore(state, info.index);
       if (nodeMachine.hashValues() === machine.hashValues()) differingNodes.delete(name);
     }
   };
-  machine.restore(start.state, start.info.index);
+  void machine.restore(start.state, start.info.index);
   compareNodes(start.info.index);
   for (const entry of entries) {
     const payload = decodePayload(entry.command);

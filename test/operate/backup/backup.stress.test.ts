@@ -84,7 +84,7 @@ async function restored(at: number | Date): Promise<string> {
       at instanceof Date ? await findBackupIndexAt(backup, +at) : at,
     );
     const kv = new KvMachine();
-    new SessionMachine(kv).restore(state, info.index);
+    void new SessionMachine(kv).restore(state, info.index);
     return String(kv.items.get('n')?.value);
   };
   return await restore().catch((error) => error.code);
@@ -400,7 +400,10 @@ describe('a restore', () => {
   it('of a cluster ends its locks and sessions, and lets leased keys expire', () => {
     apply(2, { op: 'lock', lock: 'job', owner: 'ann', ttlMs: 5_000 });
     apply(3, { op: 'txn', changes: [{ op: 'put', key: 'alive', value: '' }], lease: 2 });
-    machine.restore(buildRestoredState(concatBytes([...(machine.snapshot() ?? [])]), logIndex(100)), logIndex(100));
+    void machine.restore(
+      buildRestoredState(concatBytes([...(machine.snapshot() ?? [])]), logIndex(100)),
+      logIndex(100),
+    );
 
     expect(store.leaseTable.save()).toEqual([{ id: 99, ttlMs: 5_000, isForKeys: true, keys: ['alive'] }]);
     const place = {

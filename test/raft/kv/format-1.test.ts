@@ -106,7 +106,7 @@ describe('entries of format 1', () => {
     // The client repeats the log time at which it opened the session. By now, that could also be an index.
     log.index = 1_000;
     const restored = new Log();
-    restored.machine.restore(stateOf(log.machine), logIndex(log.index));
+    void restored.machine.restore(stateOf(log.machine), logIndex(log.index));
     restored.index = log.index;
     for (const each of [log, restored]) {
       expect(each.send(idle, 1, 900)).toBe('acknowledged');

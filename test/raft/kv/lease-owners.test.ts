@@ -12,7 +12,7 @@ const GRANT = { op: 'grant', ttlMs: 5_000 };
 
 function createStore(snapshot?: Uint8Array) {
   const machine = new SessionMachine(new KvMachine());
-  if (snapshot !== undefined) machine.restore(snapshot, logIndex(1_000));
+  if (snapshot !== undefined) void machine.restore(snapshot, logIndex(1_000));
   let index = snapshot === undefined ? 0 : 1_000;
   const apply = (command: object, level = SCOPE_LEVEL) =>
     JSON.parse(decodeUtf8(machine.apply(logIndex(++index), encodeUtf8(JSON.stringify(command)), level)));

@@ -45,7 +45,7 @@ it('the session table answers, evicts and takes snapshots exactly as that of 0.4
       if (at < format1End) continue;
       const snapshot = stateOf(old);
       expect(Buffer.compare(stateOf(current), snapshot), `seed ${seed}, index ${at}`).toBe(0);
-      if (draw(1, 30) === 1) current.restore(snapshot, index);
+      if (draw(1, 30) === 1) void current.restore(snapshot, index);
     }
   }
   expect([...outcomes]).toEqual(expect.arrayContaining(['answered', 'no-session', 'answer-dropped', 'acknowledged']));

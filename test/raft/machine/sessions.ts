@@ -60,7 +60,7 @@ export class Replica {
   constructor(limits: SessionLimits = SMALL_LIMITS, restored?: Replica) {
     this.machine = new SessionMachine(this.recorder, limits);
     if (restored === undefined) return;
-    this.machine.restore(stateOf(restored.machine), logIndex(restored.#index));
+    void this.machine.restore(stateOf(restored.machine), logIndex(restored.#index));
     this.#index = restored.#index;
   }
 

@@ -59,7 +59,7 @@ function findMachineName(state: Uint8Array): string | null {
 function restoreKvItems(state: Uint8Array, index: Snapshot['info']['index']): KvMachine['items'] | undefined {
   const kv = new KvMachine();
   try {
-    new SessionMachine(kv).restore(state, index);
+    void new SessionMachine(kv).restore(state, index);
     return kv.items;
   } catch {
     return undefined;
