@@ -144,3 +144,19 @@ it('lets the backup tools wait for an async restore, even if no entry follows', 
   const create = () => ({ ...PLAIN, restore, hash: () => hash });
   expect((await BackupReplay.load(SNAPSHOT, { name: 'custom', create })).stateHash).toBe(7);
 });
+
+it.each([function* () {}, async function* () {}])(
+  'stops if restore is a generator, which restores nothing',
+  (restore) => {
+    expect(() => createGuard({ restore }).guard.restore(state, INDEX)).toThrow(
+      "The machine's restore failed: it is a generator",
+    );
+  },
+);
+
+it.each([Symbol('text'), Object.create(null)])('names the method of an error whose message is not text', (message) => {
+  const restore = () => {
+    throw Object.assign(new Error(), { message });
+  };
+  expect(() => createGuard({ restore }).guard.restore(state, INDEX)).toThrow("The machine's restore failed");
+});
