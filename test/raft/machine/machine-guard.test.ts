@@ -160,3 +160,14 @@ it.each([Symbol('text'), Object.create(null)])('names the method of an error who
   };
   expect(() => createGuard({ restore }).guard.restore(state, INDEX)).toThrow("The machine's restore failed");
 });
+
+it("does not pause for the store's own snapshot, if an override only passes it on", () => {
+  class Logged extends KvMachine {
+    override snapshot() {
+      return super.snapshot();
+    }
+  }
+  const machine = new SessionMachine(new Logged());
+  machine.snapshot();
+  expect(machine.isSnapshotBlocking).toBe(false);
+});
