@@ -94,3 +94,15 @@ it('a node that wins with a backlog hands over, and releases the commands that c
   expect(cluster.clock.nowMs() - startMs).toBeLessThan(3_000);
   expect(await nextLeader(cluster)).toBe(fit);
 });
+
+it('a target that only lacks entries is left to the transfer itself, which gives up sooner', async () => {
+  const { cluster, leader } = await calmCluster(3);
+  const [target] = cluster.nodes.filter((node) => node !== leader) as [SimNode];
+  await cluster.clock.run(cluster.clock.nowMs() + 500);
+  target.packetBytesMax = 500;
+  await outcomeOf(cluster, serverOf(leader).command(encodeUtf8(`put a ${'x'.repeat(1_000)}`)));
+  const startMs = cluster.clock.nowMs();
+
+  expect(await outcomeOf(cluster, serverOf(leader).transferLeadership(target.id))).toBe('unreachable');
+  expect(cluster.clock.nowMs() - startMs).toBeLessThan(2_000);
+});
