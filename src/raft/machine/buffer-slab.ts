@@ -2,7 +2,6 @@
 // 64 KiB since Node 26.3, mostly garbage. An ArrayBuffer for each value would double the memory of small ones.
 
 import { Buffer } from 'node:buffer';
-import { markAsUntransferable } from 'node:worker_threads';
 
 const SLAB_BYTES = 8 * 1024;
 
@@ -43,8 +42,8 @@ function reserveSlab(size: number): Slab {
   const open = slabsBySizeClass.get(sizeClass);
   if (open !== undefined && open.usedBytes + size <= SLAB_BYTES) return open;
   const slab = { memory: new ArrayBuffer(SLAB_BYTES), usedBytes: 0 };
-  // Transferring one value to a worker would empty its neighbours.
-  markAsUntransferable(slab.memory);
+  // Transferring one value to a worker would empty its neighbours. Most commands never get here, and so need not load this.
+  process.getBuiltinModule('node:worker_threads').markAsUntransferable(slab.memory);
   slabsBySizeClass.set(sizeClass, slab);
   return slab;
 }
