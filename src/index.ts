@@ -13,6 +13,7 @@ export { createClient } from './client/client.ts';
 export type * from './client/client-types.ts';
 export type { Commands } from './client/command-series.ts';
 export type * from './client/coordination/types.ts';
+export { followPrefix } from './client/follow-prefix.ts';
 export { listWithIndex } from './client/list-with-index.ts';
 export {
   connect,
@@ -24,6 +25,8 @@ export {
 export type { Json, NodeStatus, WatchEvent } from './client/protocol/schema.ts';
 export type { ServerReport } from './client/survey.ts';
 export type { WatchNotice, WatchOptions, WatchTarget } from './client/watch.ts';
+export { whileElected } from './client/while-elected.ts';
+export { withLock } from './client/with-lock.ts';
 export type { LeaderHint, RaftErrorOptions } from './lib/errors.ts';
 export { RaftError, type RaftErrorCode } from './lib/errors.ts';
 export type { Logger } from './lib/logger.ts';

@@ -1,0 +1,73 @@
+import { linkSignals } from '../lib/abort.ts';
+import { toRaftError } from '../lib/errors.ts';
+import { checkOptions } from '../lib/sys/known-options.ts';
+import { sleep } from '../lib/sys/sleep.ts';
+import type { RaftClient } from './client-types.ts';
+import { isTransientClusterError, OUTAGE_RETRY_MS } from './coordination/kv-connection.ts';
+import type { WatchEvent } from './protocol/schema.ts';
+
+/**
+ * Keeps one `Map` of the keys with a prefix current. Calls `onUpdate` with it after the first listing, and after each
+ * log entry that changes those keys. The map does not change until that call has settled. Waits for a cluster that is
+ * down, and lists again after `compacted` or a rollback. Resolves when `signal` aborts or the client is closed.
+ * It lists after the first notice of `watchBatches`, so a fake client must call `onNotice`.
+ *
+ * Errors: that of `onUpdate`, `not-permitted`, and `configuration` if another cluster answers.
+ */
+export async function followPrefix(
+  client: RaftClient,
+  prefix: string,
+  onUpdate: (values: Map<string, string>) => unknown,
+  options?: { readonly signal?: AbortSignal },
+): Promise<void> {
+  const signal = checkOptions('followPrefix', options, ['signal'])?.signal;
+  for await (const values of trackPrefix(client, prefix, signal)) await onUpdate(values);
+}
+
+/** Yields the same map after each update. The consumer's errors do not reach a generator, so they are never retried. */
+async function* trackPrefix(client: RaftClient, prefix: string, signal: AbortSignal | undefined) {
+  const values = new Map<string, string>();
+  for (;;) {
+    const stop = new AbortController();
+    const unlink = linkSignals(stop, signal);
+    let batches: AsyncIterator<readonly WatchEvent[]> | undefined;
+    let hasListed = false;
+    try {
+      let onNotice = (): void => {};
+      const started = new Promise<void>((resolve) => (onNotice = resolve));
+      batches = client.watchBatches({ prefix, signal: stop.signal, onNotice })[Symbol.asyncIterator]();
+      // A watch that ends without an error is the only sign that the client was closed.
+      const firstBatch = batches.next().then((next) => {
+        if (next.done) stop.abort();
+        return next;
+      });
+      // The watch starts before the listing, so that no write falls between them.
+      await Promise.race([started, firstBatch]);
+      stop.signal.throwIfAborted();
+      const listing = await client.list(prefix, { signal: stop.signal });
+      hasListed = true;
+      values.clear();
+      for (const [key, value] of listing) values.set(key, value);
+      yield values;
+      for (let next = await firstBatch; !next.done && !stop.signal.aborted; next = await batches.next()) {
+        for (const change of next.value) {
+          if (change.type === 'put') values.set(change.key, change.value);
+          else values.delete(change.key);
+        }
+        yield values;
+      }
+      return;
+    } catch (error) {
+      if (stop.signal.aborted) return;
+      const { code } = toRaftError(error);
+      // A rollback and another cluster have the same code, but another cluster also fails the next attempt.
+      const needsListing = code === 'compacted' || (code === 'configuration' && hasListed);
+      if (!needsListing && !isTransientClusterError(error)) throw error;
+    } finally {
+      stop.abort();
+      unlink();
+      void batches?.return?.();
+    }
+    await sleep(OUTAGE_RETRY_MS, signal);
+  }
+}
