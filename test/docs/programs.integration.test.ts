@@ -45,6 +45,33 @@ it('the client in docs/guides/key-value.md prints what its comments say', () => 
   expect(run()).toMatchObject({ status: 0, stdout: comments.join('').replace(', then ', '\n') });
 });
 
+it('the lock, election and registration in docs/guides/key-value.md leave nothing behind', () => {
+  const read = (name: string) => exampleIn(readDocument('docs/guides/key-value.md'), name);
+  const [imports, lockCall] = read('lock.mjs').split(/(?<=;)\n\n/);
+  const run = saveProgram(`
+    import { createClient, startNode } from 'raft-toolkit';
+    ${imports}
+    const node = await startNode({ dataDir: 'data', listen: '127.0.0.1:0' });
+    const connect = () => createClient({ servers: node.url, timeoutMs: 60_000 });
+    let client = connect();
+    const runLocked = async (deploy) => { ${lockCall} };
+    const breakLock = async () => {
+      const [{ holders }] = await client.locks();
+      await client.command(JSON.stringify({ op: 'release', lease: holders[0].lease }));
+    };
+    await runLocked(breakLock).catch((error) => console.log(error.message));
+    await runLocked(() => {});
+    const schedule = () => process.kill(process.pid, 'SIGTERM');
+    ${read('elect.mjs')}
+    client = connect();
+    const serve = async () => console.log((await client.list('services/')).size);
+    ${read('register.mjs')}
+    console.log(await node.client.list(), await node.client.locks());
+    await node.stop();`);
+  const stdout = "The lock was lost, so the version was not written.\n1\nMap(1) { 'version' => '1.4' } []\n";
+  expect(run()).toMatchObject({ status: 0, stdout, stderr: '' });
+});
+
 it('the program with createServer in docs/guides/library.md works as it is printed', () => {
   const guide = readDocument('docs/guides/library.md');
   const program = blocksOf(guide).find(({ text }) => text.includes('createServer('))?.text ?? '';
@@ -63,8 +90,7 @@ it('the cache in docs/guides/key-value.md misses no write between pages or durin
   const peers = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);
   const run = saveProgram(`
     import assert from 'node:assert/strict';
-    import { createClient, startNode } from 'raft-toolkit';
-    ${exampleIn(readDocument('docs/guides/key-value.md'), 'cache.mjs')}
+    import { createClient, listWithIndex, startNode } from 'raft-toolkit';
     const peers = ${JSON.stringify(peers)};
     const nodes = await Promise.all(peers.map((listen, i) => startNode({ dataDir: 'data' + i, listen, peers })));
     const writer = createClient({ servers: peers, timeoutMs: 60_000 });
@@ -81,7 +107,8 @@ it('the cache in docs/guides/key-value.md misses no write between pages or durin
     client.query = (...call) => (pageCount++, query(...call).finally(write));
     let onUpdate;
     const waitFor = (key) => new Promise((resolve) => (onUpdate = (values) => values.has(key) && resolve(values)));
-    const following = follow(client, 'k/', (values) => onUpdate(values));
+    const render = (values) => onUpdate(values);
+    ${exampleIn(readDocument('docs/guides/key-value.md'), 'cache.mjs').replace('await', 'const following =').replace('flags/', 'k/')}
     await waitFor(keys.at(-1));
     await Promise.all([waitFor('k/watching'), writer.put('k/watching', '')]);
     const stopping = leader.stop();
