@@ -32,12 +32,13 @@ export type Synchronous<Handlers> = {
     : unknown;
 };
 
-/** The type of the input of a command or query; undefined if it takes none. */
+/** The type of the input of a command or query; undefined if it takes none, and `any` if it has no annotation. */
 export type HandlerInput<Handler> = Handler extends (...parameters: infer Parameters) => unknown
   ? Parameters extends [unknown?]
     ? undefined
     : [Parameters[1]] extends [never]
-      ? undefined
+      ? // biome-ignore lint/suspicious/noExplicitAny: `unknown` would break programs that rely on it being `undefined`.
+        any
       : Parameters[1]
   : never;
 

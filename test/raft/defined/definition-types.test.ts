@@ -130,6 +130,31 @@ it('reuses the handlers that are typed on a part of the state when another part 
 });
 
 // `npm run types` checks this.
+it('takes any input, or none, for a handler whose input has no type', async () => {
+  const counter = defineMachine({
+    name: 'counter',
+    version: 1,
+    state: () => ({ total: 0 }),
+    commands: {
+      add: (state, n) => (state.total += n),
+      stamp: (_state, _, { index }) => index,
+      reset: (state) => (state.total = 0),
+    },
+    queries: { exceeds: (state, limit) => state.total > limit },
+    timers: { stamp: () => undefined },
+    samples: { add: () => 1, stamp: () => undefined },
+  });
+  const { commands, queries } = testMachine(counter);
+
+  expect(await commands.add(2)).toBe(2);
+  expect(await queries.exceeds(1)).toBe(true);
+  await commands.stamp();
+  expectTypeOf(commands.reset).parameter(0).toEqualTypeOf<undefined>();
+  // Earlier releases typed such an input as `undefined`, so a program's fake may do the same.
+  expectTypeOf<(input?: undefined) => Promise<number>>().toExtend<typeof commands.stamp>();
+});
+
+// `npm run types` checks this.
 it('accepts the calls that compiled with earlier releases', () => {
   type State = { count: number };
   type Commands = { add(state: State, by: number): number };
