@@ -87,7 +87,7 @@ async function copyNode(tree: string): Promise<void> {
 
 function copyProgram(tree: string): void {
   for (const name of ['bin/run.js', 'dist', 'oclif.manifest.json', 'package.json', 'LICENSE']) {
-    const isNeeded = (path: string) => !/\.d\.ts$|\.tsbuildinfo$/.test(path);
+    const isNeeded = (path: string) => !/\.d\.ts$|\.tsbuildinfo$|index\.cjs$/.test(path);
     cpSync(join(ROOT, name), join(tree, name), { recursive: true, filter: isNeeded });
   }
   cpSync(join(ROOT, 'scripts/single-file/single-file.js'), join(tree, 'bin/single-file.js'));

@@ -4,6 +4,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { blocksOf, readDocument } from '../docs/markdown.ts';
 import { patient } from '../e2e/commands/runner.ts';
@@ -73,6 +74,21 @@ it.each([
   writeFileSync(join(project, file), imports + PROGRAM);
 
   expect((await run(process.execPath, [file, `${file}-data`])).stdout).toBe('olleh');
+});
+
+it('runs a server from the CommonJS copy without requiring an ES module, as Jest must', async () => {
+  writeFileSync(join(project, 'copy.cjs'), `const ${NAMES} = require('raft-toolkit/commonjs');${PROGRAM}`);
+  const { stdout } = await run(process.execPath, ['--no-experimental-require-module', 'copy.cjs', 'copy-data']);
+
+  expect(stdout).toBe('olleh');
+});
+
+it("gives require and import the same RaftError, also in a loader that lacks Node's module-sync condition", async () => {
+  const program = `import('raft-toolkit').then(({ RaftError }) => console.log(RaftError === require('raft-toolkit').RaftError));`;
+  const stdin = { contents: program, resolveDir: project };
+  await build({ stdin, bundle: true, platform: 'node', conditions: [], outfile: join(project, 'both.cjs') });
+
+  expect((await run(process.execPath, ['both.cjs'])).stdout).toBe('true');
 });
 
 it('runs a server from strict TypeScript', async () => {

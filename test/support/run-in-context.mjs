@@ -8,7 +8,6 @@ import { createContext, runInContext, SourceTextModule, SyntheticModule } from '
 const context = createContext();
 const globals = runInContext('globalThis', context);
 for (const name of Object.getOwnPropertyNames(globalThis)) if (!(name in globals)) globals[name] = globalThis[name];
-for (const name of ['dispose', 'asyncDispose']) globals.Symbol[name] ??= Symbol[name];
 
 const modules = new Map();
 
