@@ -1,6 +1,7 @@
 import type { CallOptions } from '../client/client-types.ts';
+import { ADVICE } from '../client/option-names.ts';
 import { readTimeoutMs } from '../lib/number-option.ts';
-import { checkOptions } from '../lib/sys/known-options.ts';
+import { CALL_OPTIONS, checkCall } from '../lib/sys/known-options.ts';
 import type { HandlerInput, UntypedDefinition } from '../raft/defined/definition.ts';
 import { decodeResponse, encodeCall } from '../raft/defined/protocol.ts';
 import type { LocalCaller } from './local-caller.ts';
@@ -21,13 +22,20 @@ export function createMachineWatches(
   return Object.fromEntries(
     Object.keys(queries).map((name) => [
       name,
-      (input: unknown, options?: CallOptions) => watchQuery(caller, encodeCall(machine, name, input), options),
+      (input: unknown, options?: CallOptions, extra?: unknown) => {
+        checkCall(
+          `watch.${name}`,
+          [input, options, extra],
+          CALL_OPTIONS,
+          `${ADVICE.machine} Read it with "for await".`,
+        );
+        return watchQuery(caller, encodeCall(machine, name, input), options);
+      },
     ]),
   );
 }
 
 function watchQuery(caller: LocalCaller, query: Uint8Array, options?: CallOptions): AsyncGenerator<unknown, void> {
-  checkOptions('watch', options);
   const timeoutMs = readTimeoutMs('timeoutMs', options?.timeoutMs);
   const ended = new AbortController();
   const signals = options?.signal === undefined ? [ended.signal] : [ended.signal, options.signal];

@@ -7,9 +7,15 @@ export function listMisspelledKeys(object: object, knownKeys: readonly string[],
     .map((key) => describeUnknownKey(key, object, knownKeys, owner));
 }
 
-export function describeUnknownKey(key: string, object: object, knownKeys: readonly string[], owner: string): string {
+export function describeUnknownKey(
+  key: string,
+  object: object,
+  knownKeys: readonly string[],
+  owner: string,
+  advice = '',
+): string {
   const meant = findMeantKey(key, object, knownKeys);
-  return `${owner} ignores the key ${JSON.stringify(key)}.${meant === undefined ? '' : ` Did you mean "${meant}"?`}`;
+  return `${owner} ignores the key ${JSON.stringify(key)}. ${meant === undefined ? advice : `Did you mean "${meant}"?`}`.trimEnd();
 }
 
 function findMeantKey(key: string, object: object, knownKeys: readonly string[]): string | undefined {
