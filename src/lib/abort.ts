@@ -39,3 +39,19 @@ export function linkSignals(controller: AbortController, ...signals: (AbortSigna
     for (const unsubscribe of unsubscribes) unsubscribe();
   };
 }
+
+/**
+ * Makes `return` and `throw` abort the signal of a generator first. They queue behind a pending `next`, which may wait
+ * forever, and streams call them at just such a time.
+ */
+export function makeInterruptible<T>(start: (ended: AbortSignal) => AsyncGenerator<T, void>): AsyncGenerator<T, void> {
+  const ended = new AbortController();
+  const generator = start(ended.signal);
+  const endBefore =
+    <Value, Result>(method: (value: Value) => Result) =>
+    (value: Value) => {
+      ended.abort();
+      return method.call(generator, value);
+    };
+  return Object.assign(generator, { return: endBefore(generator.return), throw: endBefore(generator.throw) });
+}

@@ -1,5 +1,6 @@
 import type { CallOptions } from '../client/client-types.ts';
 import { ADVICE } from '../client/option-names.ts';
+import { makeInterruptible } from '../lib/abort.ts';
 import { readTimeoutMs } from '../lib/number-option.ts';
 import { CALL_OPTIONS, checkCall } from '../lib/sys/known-options.ts';
 import type { HandlerInput, UntypedDefinition } from '../raft/defined/definition.ts';
@@ -37,15 +38,6 @@ export function createMachineWatches(
 
 function watchQuery(caller: LocalCaller, query: Uint8Array, options?: CallOptions): AsyncGenerator<unknown, void> {
   const timeoutMs = readTimeoutMs('timeoutMs', options?.timeoutMs);
-  const ended = new AbortController();
-  const signals = options?.signal === undefined ? [ended.signal] : [ended.signal, options.signal];
-  const results = caller.watch(query, decodeResponse, signals, timeoutMs);
-  // A generator queues `return` and `throw` behind a pending `next`, which may wait forever. Streams call them so.
-  const endBefore =
-    <Value, Result>(method: (value: Value) => Result) =>
-    (value: Value) => {
-      ended.abort();
-      return method.call(results, value);
-    };
-  return Object.assign(results, { return: endBefore(results.return), throw: endBefore(results.throw) });
+  const signals = options?.signal === undefined ? [] : [options.signal];
+  return makeInterruptible((ended) => caller.watch(query, decodeResponse, [ended, ...signals], timeoutMs));
 }
