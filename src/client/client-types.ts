@@ -26,7 +26,7 @@ export interface ClientOptions {
   readonly credentials?: Credentials | undefined;
   /** The client uses only nodes with this cluster id. Default: the cluster that most of `servers` answer for. */
   readonly clusterId?: string | undefined;
-  /** Time limit of each call, in milliseconds. Default: `CLIENT_TIMEOUT_MS`. */
+  /** Time limit of each call, in milliseconds. Default: 5,000. */
   readonly timeoutMs?: number;
   /**
    * How long to wait for one server before trying another, in milliseconds. Default: 500 for a status request, 1,500

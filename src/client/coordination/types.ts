@@ -13,7 +13,10 @@ export interface Coordination {
   ): Promise<TransactionResult>;
   /** Creates a lease to which transactions can attach keys, and renews it until it is released or lost. */
   lease(options?: LeaseOptions): Promise<Lease>;
-  /** Writes a key that lives as long as this client. Rewrites the key if it is deleted or its lease is lost. */
+  /**
+   * Writes a key, and rewrites it if it is deleted or its lease is lost. `release` deletes it at once. After `close`
+   * alone, it stays until its TTL has passed.
+   */
   register(key: string, value: string, options?: RegisterOptions): Promise<Registration>;
   /**
    * Acquires a lock, first come first served, and holds it until it is released or lost. A cluster outage does not
