@@ -143,7 +143,7 @@ export function defineMachine<
     (MachineUpgrade<PreviousState, State> | { readonly version?: number; readonly previous?: undefined }) &
     NoInfer<{ readonly commands: Synchronous<Commands>; readonly queries?: Synchronous<Queries> | undefined }>,
 ): TimedMachineDefinition<State, Commands, Queries>;
-/** Defines a later version of a state machine. `node.finishUpgrade` puts it into effect. */
+/** Defines a state machine. If it has a `previous` version, `node.finishUpgrade` puts the new one into effect. */
 export function defineMachine<
   State,
   Commands extends CommandHandlers<State>,
