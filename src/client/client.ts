@@ -1,5 +1,6 @@
 // Kept apart from http-client.ts, so that commands can use a client without loading undici.
 
+import { createUsageError } from '../lib/errors.ts';
 import { parseBaseUrls } from '../lib/node-url.ts';
 import { checkOptions } from '../lib/sys/known-options.ts';
 import type { ClientOptions, RaftClient } from './client-types.ts';
@@ -21,6 +22,10 @@ import { UndiciConnections } from './transport/undici-connections.ts';
  */
 export function createClient(options: ClientOptions): RaftClient {
   checkOptions('The client', options, OPTION_NAMES.client);
+  if (options?.credentials != null && typeof options.credentials.agent !== 'function')
+    throw createUsageError(
+      `credentials must be new Credentials([file]), but has the type ${typeof options.credentials}.`,
+    );
   if (options?.credentials !== undefined) warnOfPlaintext(parseBaseUrls(options.servers, 'https'));
   return new HttpClient(options, (agents, credentials) => new UndiciConnections(agents, credentials));
 }

@@ -18,8 +18,8 @@ export function findKvErrorMessage(response: Uint8Array): string | undefined {
   return getField(json, 'ok') === false && typeof message === 'string' ? message : undefined;
 }
 
-export function createKvRefusalError(message: string): RaftError {
-  return new RaftError('machine-error', `The state machine refused the command: ${message}.`);
+export function createKvRefusalError(message: string, explanation = ''): RaftError {
+  return new RaftError('machine-error', `The state machine refused the command: ${message}. ${explanation}`.trimEnd());
 }
 
 export function createNotKvStoreError(): RaftError {

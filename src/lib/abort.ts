@@ -1,6 +1,8 @@
 // Many calls may share a long-lived signal. A listener for each call would make Node warn above ten, and on Node 20
 // `AbortSignal.any` leaves a reference in its sources forever.
 
+import { createUsageError } from './errors.ts';
+
 const subscriptions = new WeakMap<
   AbortSignal,
   { readonly callbacks: Set<() => void>; readonly listener: () => void }
@@ -12,6 +14,8 @@ const subscriptions = new WeakMap<
  */
 export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
   if (!signal) return () => {};
+  if (typeof signal.addEventListener !== 'function')
+    throw createUsageError('signal must be an AbortSignal, such as controller.signal or AbortSignal.timeout(ms).');
   const { callbacks, listener } = subscriptions.get(signal) ?? createSubscription(signal);
   if (callbacks.size === 0) signal.addEventListener('abort', listener);
   callbacks.add(callback);
