@@ -9,6 +9,7 @@ import {
   localPeer,
   RaftError,
   startNode,
+  testMachine,
 } from '../../src/index.ts';
 import { reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -70,6 +71,100 @@ it('a defined machine and a server warn of an unknown option', async () => {
   await server.ready(GUESS).catch(() => {});
 
   expect(getWarnings()).toEqual(['add', 'waiting', 'createServer', 'httpTransport', 'Server.ready'].map(toWarning));
+});
+
+it('an argument in the wrong place gets one warning with a cure, and changes nothing', async () => {
+  const getWarnings = recordWarnings();
+  await using node = await startNode({ dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
+  using typed = createClient({ servers: node.url, timeoutMs: 60_000 });
+  const client = Object(typed);
+  const [work, signal] = [vi.fn(), AbortSignal.abort()];
+  const slips: [RegExp, () => unknown][] = [
+    [/^put .*"ttlMs".* transaction\(/, () => client.put('a', '1', { ttlMs: 1 })],
+    [/^put ignores the string .* transaction\(/, () => client.put('a', '2', 'secret', 60)],
+    [/^put ignores the Date /, () => client.put('a', '3', new Date())],
+    [/^get ignores the AbortSignal .*signal }/, () => client.get('a', signal)],
+    [/^delete ignores the Array /, () => client.delete('b', ['a'])],
+    [/^list ignores the function .* result/, () => client.list('', work)],
+    [/^query ignores the number .*{ signal }/, () => client.query('get a', 0)],
+    [/^lease ignores the number .*{ ttlMs }/, () => client.lease(60_000)],
+    [/^lock .*"timeoutMs".* waitMs/, async () => (await client.lock('a', { timeoutMs: 1 })).release()],
+    [/^lock .* options.* withLock\(client, name, work\)/, async () => (await client.lock('a', work)).release()],
+    [/^lock .* extra .* withLock/, async () => (await client.lock('a', {}, work)).release()],
+    [/^elect .* whileElected\(client, name, task\)/, async () => (await client.elect('a', work)).release()],
+    [/^locks ignores the object /, () => client.locks('', { signal })],
+    [/^statusAll ignores the object /, () => client.statusAll({ signal })],
+    [/^watch ignores the function .*for await/, () => client.watch({ key: 'a' }, work)],
+    [/^watchBatches ignores the object .*signal }/, () => client.watchBatches({ key: 'a' }, { signal })],
+    [/^whileLeader ignores the object /, () => Object(node).whileLeader(() => {}, { signal })],
+    [/^add ignores the number .* one object/, () => Object(testMachine(queue)).commands.add('mail', 5)],
+  ];
+
+  for (const [, slip] of slips) for (let i = 0; i < 2; i++) await slip();
+
+  expect(getWarnings()).toEqual(slips.map(([pattern]) => expect.stringMatching(pattern)));
+  expect(String(getWarnings())).not.toContain('secret');
+  expect(work).not.toHaveBeenCalled();
+  expect(await typed.get('a')).toBe('3');
+});
+
+it('a call may be the callback of map or forEach, but a second input warns', async () => {
+  const getWarnings = recordWarnings();
+  await using node = await startNode({ machine: queue, dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
+  await node.ready({ timeoutMs: 60_000 });
+  await using store = await startNode({ dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
+  using client = createClient({ servers: store.url, timeoutMs: 60_000 });
+  const { get, list, delete: remove, locks } = Object(client);
+  const [names, calls] = [['a', 'b'], [] as unknown[]];
+  for (const call of [get, list, remove, locks, node.commands.add, testMachine(queue).commands.add])
+    for (const items of [names, new Set(names), new Map(names.entries())])
+      items.forEach((...args: unknown[]) => void calls.push(call.apply(client, args)));
+  await Promise.all([...calls, get.call(client, 'a', false, null)]);
+  expect(getWarnings()).toEqual([]);
+
+  await Object(node).commands.add('mail', 'urgent');
+  await Object(node).queries.waiting('mail', 0, ['other']);
+  await Object(node)
+    .watch.waiting(undefined, () => {})
+    .return();
+  expect(getWarnings().map((text) => text.split(' ')[0])).toEqual(['add', 'waiting', 'watch.waiting']);
+});
+
+it('an error names the wrong value and the cure, and keeps its code', async () => {
+  await using node = await startNode({ dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
+  using typed = createClient({ servers: node.url, timeoutMs: 60_000 });
+  const client = Object(typed);
+  const changes = [{ op: 'delete', key: 'b' }];
+  const check = (condition: object) =>
+    client.transaction({ conditions: [{ key: 'c', exists: false }, condition], changes });
+  const slips: [string, RegExp, () => unknown][] = [
+    ['machine-error', /"a" .* not undefined.* exists: false/, () => check({ key: 'a', value: undefined })],
+    ['machine-error', /"a" must be a string, not 1\. .*stringify\(\)\.$/, () => check({ key: 'a', value: 1 })],
+    ['machine-error', /name of a lock .* not 7/, () => check({ lock: 7, token: 1 })],
+    ['machine-error', /changed twice\.$/, () => client.transaction({ changes: [...changes, ...changes] })],
+    ['machine-error', /Write { conditions/, () => client.transaction({ changes: changes[0] })],
+    ['machine-error', /"port" must be a string, not 8080/, () => client.register('port', 8080)],
+    ['machine-error', /name must be a string, not 42/, () => client.lock(42)],
+    ['usage', /JSON\.stringify/, () => client.put('a', {})],
+    ['usage', /controller\.signal/, () => client.get('a', { signal: new AbortController() })],
+    ['usage', /controller\.signal/, () => client.lock('a', { signal: new AbortController() })],
+    ['usage', /new Credentials/, async () => createClient({ servers: node.url, credentials: Object('app.pem') })],
+  ];
+  for (const [code, pattern, slip] of slips)
+    await expect(slip()).rejects.toMatchObject({ code, message: expect.stringMatching(pattern) });
+});
+
+it('return() ends a watch that waits for a change', async () => {
+  await using node = await startNode({ dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
+  using client = createClient({ servers: node.url, timeoutMs: 60_000 });
+  for (const method of ['watch', 'watchBatches'] as const) {
+    const onNotice = vi.fn();
+    const changes = client[method]({ key: 'quiet', onNotice })[Symbol.asyncIterator]();
+    const next = changes.next();
+    await vi.waitFor(() => expect(onNotice).toHaveBeenCalled(), 60_000);
+    await changes.return?.();
+    expect(await next).toEqual({ done: true, value: undefined });
+  }
 });
 
 it('the stack of each failed call shows its own caller', async () => {

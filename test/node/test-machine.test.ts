@@ -318,3 +318,32 @@ it('warns of a field that a forgotten migrate would have added', () => {
   testMachine(Object.assign({ ...seatsV2 }, { migrate: undefined }));
   expect(emitWarning).toHaveBeenCalledWith(expect.stringContaining('lacks "credit" of state()'), 'RaftWarning');
 });
+
+it.each<[string, number, object, (state: never, n: number) => unknown]>([
+  ['returns the next state', 1, { total: 0 }, (state: { total: number }, n) => ({ total: state.total + n + 1 })],
+  ['returns a longer array', 1, [], (state: number[], n) => [...state, n]],
+  ['returns a larger Map', 1, new Map(), (state: Map<number, number>, n) => new Map(state).set(n, n)],
+  ['returns a selection', 0, [1, 2], (state: number[], n) => state.filter((each) => each > n)],
+  [
+    'returns a copy',
+    0,
+    { total: 0 },
+    (state: { total: number }, n) => ({ ...Object.assign(state, { total: state.total + n }) }),
+  ],
+  ['returns other keys', 0, { total: 0 }, () => ({ ok: false })],
+  [
+    'returns what it added',
+    0,
+    { total: 0 },
+    (state: { total: number }, n) => Object.assign(state, { total: state.total + n }) && { total: n },
+  ],
+])('a command that %s gets %i warnings', async (_, count, initial, add) => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const { commands } = Object(
+    testMachine(Object({ name: 'm', state: () => structuredClone(initial), commands: { add } })),
+  );
+  for (const n of [1, 0, 0]) await commands.add(n);
+  const warning = [expect.stringMatching(/add returned a new state/), 'RaftWarning'];
+  expect(warn.mock.calls).toEqual(Array(count).fill(warning));
+});
