@@ -14,6 +14,6 @@ export function rejectAlteredBytes(): void {
   if (argument === undefined && variable === undefined) return;
   const subject = `${argument === undefined ? 'variable' : 'argument'} ${JSON.stringify(argument ?? variable)}`;
   throw createUsageError(`The ${subject} is not UTF-8, so it cannot be passed on unchanged. Nothing was run.`, [
-    'Remove it, or set it in a script that raft lock runs.',
+    'Remove it, or set it in a script that raft runs.',
   ]);
 }

@@ -6,18 +6,18 @@ import { isRunning, sendSignal } from './processes.ts';
 const POLL_MS = 20;
 
 /**
- * The command that `raft lock` runs, and all its descendant processes. Descendants are found by parent pid and by the
+ * The command that raft runs for the user, and all its descendant processes. Descendants are found by parent pid and by the
  * job id, which they inherit in an environment variable. A process opts out if that variable is `NO_JOB`, as it is for
  * the nodes of a local cluster. A process group is not an option: Node creates one only together with a new session, in
  * which `sudo` and `ssh` could not prompt for a password.
  */
 export class Job {
-  readonly #jobId: string;
+  readonly id: string;
   /** Kept between scans, because a process without the job id cannot be found again after its parent has exited. */
   readonly #pids = new Set<number>();
 
   constructor(jobId: string) {
-    this.#jobId = jobId;
+    this.id = jobId;
   }
 
   addPid(pid: number): void {
@@ -41,9 +41,9 @@ export class Job {
   }
 
   /** Resolves when all processes of the job have exited, or `signal` is aborted. */
-  async waitForExit(signal: AbortSignal): Promise<void> {
+  async waitForExit(signal?: AbortSignal): Promise<void> {
     // A scan reads every process, so it is repeated only when the known processes are gone.
-    while (!signal.aborted && (this.pruneExitedPids().length > 0 || this.scanPids().length > 0)) await sleep(POLL_MS);
+    while (!signal?.aborted && (this.pruneExitedPids().length > 0 || this.scanPids().length > 0)) await sleep(POLL_MS);
   }
 
   /** Scans for the job's running processes. If the system cannot list processes, only the command itself is found. */
@@ -51,8 +51,7 @@ export class Job {
     const pids = this.#pids;
     this.pruneExitedPids();
     const running = getProcessSource().list();
-    for (const { pid, environment } of running)
-      if (environment.some((text) => text.includes(this.#jobId))) pids.add(pid);
+    for (const { pid, environment } of running) if (environment.some((text) => text.includes(this.id))) pids.add(pid);
     for (const knownPid of pids) for (const { pid, parent } of running) if (parent === knownPid) pids.add(pid);
     // Between fork and exec, a process that opts out still has its parent's environment, so an earlier scan may have
     // added it.
