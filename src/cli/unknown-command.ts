@@ -203,6 +203,7 @@ export function addUsageSuggestions(
     unknownFlag !== undefined && Object.keys(command.args).some((arg) => FREE_TEXT_ARGUMENTS.includes(arg));
   const suggestions = [
     ...suggestFirstRun(command.id.replaceAll(':', ' '), tokens, String(getField(error, 'args'))),
+    ...(command.id === 'kv:get' ? suggestList(tokens) : []),
     suggestedFlag === undefined
       ? `Usage: ${name}${formatUsageParameters(command)}`
       : `Did you mean --${suggestedFlag}?`,
@@ -210,6 +211,13 @@ export function addUsageSuggestions(
     `${name} --help   # explains its arguments and flags`,
   ];
   return { ...failure, suggestions };
+}
+
+/** etcdctl and Consul read several keys with a flag of `get`. */
+function suggestList(tokens: readonly Token[]): readonly string[] {
+  const guess = tokens.find(({ flag = '' }) => /^--?(prefix|recurse|recursive|r|all|keys|keys-only)$/i.test(flag));
+  const prefix = tokens.find(({ flag }) => flag === undefined)?.value ?? guess?.value ?? 'PREFIX';
+  return guess === undefined ? [] : [`To read all keys with a prefix: ${suggest('kv list', [prefix])}`];
 }
 
 /** Suggests a working line for `raft node run` alone, and for `raft cluster up 5`. */

@@ -22,3 +22,8 @@ it('config set tells a setting from an unknown member', async () => {
 it.each(['kv put k -param', 'kv cas k -test b', 'command --x'])('%s gets the hint --', async (line) => {
   expect(await raft(line.split(' '))).toMatchObject({ code: 2, stderr: expect.stringContaining('put -- before it') });
 });
+
+it.each(['app/ --prefix', '--prefix=app/', '-recurse app/'])('kv get %s names kv list', async (line) => {
+  const ended = await raft(['kv', 'get', ...line.split(' ')]);
+  expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining('raft kv list app/\n') });
+});
