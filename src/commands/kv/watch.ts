@@ -1,10 +1,12 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { withReader } from '../../cli/cluster/find-cluster.ts';
+import { buildClusterEnvironment, withReader } from '../../cli/cluster/find-cluster.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { countFlag, integerFlag, requestFlags } from '../../cli/flags/flags.ts';
+import { hasFlag, type Token } from '../../cli/flags/words.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { createLineBreakWarner } from '../../cli/kv/line-breaks.ts';
+import type { RaftClient } from '../../client/client-types.ts';
 import type { WatchEvent } from '../../client/protocol/schema.ts';
 import type { WatchNotice, WatchTarget } from '../../client/watch.ts';
 import { assertNever } from '../../lib/assert.ts';
@@ -13,17 +15,23 @@ import { INDEX_MAX } from '../../lib/limits.ts';
 import { formatJsonLine } from '../../lib/text/json-line.ts';
 
 export class KvWatch extends BaseCommand {
-  static override summary = 'Print changes to keys as they happen.';
+  static override summary = 'Print changes to keys as they happen, or run a command.';
 
   static override description =
     prose`Prints each change exactly once and in log order, even if nodes fail. Each line shows the log index, put or
 delete, the key and the value. Changes from one transaction share an index. Runs until you press Ctrl-C; --timeout
-limits only how long the watch may take to start. The exit code is 3 if the history no longer goes back to --from.`;
+limits only how long the watch may take to start. The exit code is 3 if the history no longer goes back to --from.
+
+With -- COMMAND after KEY or --prefix, runs the command once the watch has begun, and again after changes. Runs never
+overlap: changes during a run cause one more. A failed run is repeated after a pause that grows to 30s, or at the next
+change. The command reads the keys itself, and gets RAFT_SERVER, RAFT_TLS and signals as with raft lock. The exit code
+is 126 or 127 if the first run cannot start.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> greeting',
     '<%= config.bin %> <%= command.id %> --prefix user/ --json',
     '<%= config.bin %> <%= command.id %> greeting --from 7 --count 1',
+    '<%= config.bin %> <%= command.id %> --prefix app/ -- ./reload.sh',
   ];
 
   static override args = { key: optionalArgument('The key. Default: all keys.') };
@@ -41,13 +49,25 @@ limits only how long the watch may take to start. The exit code is 3 if the hist
   };
 
   async run(): Promise<void> {
-    const { args, flags } = await this.parse(KvWatch);
+    const [ownArgv, argv] = splitOffCommand(this.tokens) ?? [this.argv, []];
+    const { args, flags } = await this.parse(KvWatch, ownArgv);
     const { key } = args;
     const { prefix = '', from, count: changeLimit } = flags;
     if (key !== undefined && flags.prefix !== undefined) throw createUsageError('Give a KEY or --prefix, not both.');
     const target = key === undefined ? { prefix } : { key };
+    const onNotice = (notice: WatchNotice): void => this.#printNotice(notice, target);
+    if (argv.length > 0) {
+      const outputFlag = ['--count', '--from', '--json'].find((flag) => hasFlag(this.tokens, flag));
+      if (outputFlag !== undefined) throw createUsageError(`${outputFlag} cannot be used with a command.`);
+      const { runOnChanges } = await import('../../cli/kv/run-on-changes.ts');
+      const command = { argv, extraEnv: await buildClusterEnvironment(flags), note: this.noteText };
+      const run = (client: RaftClient) => {
+        this.setSignalHandler(() => {});
+        return runOnChanges(client, { ...target, onNotice }, command);
+      };
+      this.exit(await withReader(flags, run));
+    }
     await withReader(flags, async (client) => {
-      const onNotice = (notice: WatchNotice): void => this.#printNotice(notice, target);
       const batches = client.watchBatches({ ...target, onNotice, ...(from === undefined ? {} : { from }) });
       const warnOfLineBreak = createLineBreakWarner(this.jsonEnabled(), 'For one line per change, use --json.');
       let printedCount = 0;
@@ -81,4 +101,13 @@ limits only how long the watch may take to start. The exit code is 3 if the hist
         assertNever(notice, 'notice');
     }
   }
+}
+
+/** The command follows the first `--` after the key or prefix. An earlier `--` only ends the flags, as in `-- -key`. */
+function splitOffCommand(tokens: readonly Token[]): [ownArgv: string[], argv: string[]] | undefined {
+  const targetIndex = tokens.findIndex(({ flag }) => flag === undefined || flag === '--prefix');
+  const dashesIndex = tokens.findIndex(({ words }, i) => i > targetIndex && words[0] === '--');
+  if (targetIndex === -1 || dashesIndex === -1) return undefined;
+  const toWords = (part: readonly Token[]) => part.flatMap(({ words }) => words);
+  return [toWords(tokens.slice(0, dashesIndex)), toWords(tokens.slice(dashesIndex + 1))];
 }
