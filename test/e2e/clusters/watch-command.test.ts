@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { HISTORY_BYTES_MAX } from '../../../src/lib/limits.ts';
 import { eventually } from '../../support/eventually.ts';
 import { RealCluster, shareCluster, THIS_PROGRAM } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -82,6 +83,30 @@ describe('with one node', () => {
     const { code, stderr } = await watch.ended;
     expect(code).toBe(143);
     expect(stderr.match(/^The command failed.*/gm)).toEqual(['The command failed (127). It runs again within 1s.']);
+  });
+
+  it('runs again after the history was compacted, and is not stopped by SIGUSR2', async () => {
+    const cluster = getCluster();
+    const watch = startWatch(cluster, 'key', '--', 'sh', '-c', 'echo run >> runs; echo "run $(grep -c . runs)"');
+    await watch.line(/^run 1$/);
+    const reconnecting = watch.line(/^Reconnecting: Changes since index \d+ are no longer available/);
+    watch.child.kill('SIGSTOP');
+    try {
+      const node = await cluster.leader();
+      await cluster.kill(node);
+      cluster.restart(node);
+      await cluster.leader();
+      const value = 'x'.repeat(500_000);
+      for (let bytes = 0; bytes < 1.1 * HISTORY_BYTES_MAX; bytes += value.length)
+        await cluster.client.put('key', value);
+    } finally {
+      watch.child.kill('SIGCONT');
+    }
+    const secondRun = watch.line(/^run 2$/);
+    await reconnecting;
+    watch.child.kill('SIGUSR2');
+    await secondRun;
+    await Promise.all([watch.line(/^run 3$/), cluster.client.put('key', 'new')]);
   });
 
   it.each([
