@@ -72,7 +72,7 @@ describe('with one node', () => {
 
   it('reports and repeats a failed run, passes a stop signal on, and waits', async () => {
     const script = `[ -e failed ] || { touch failed; exit 127; }
-      trap 'sleep 0.2; touch cleaned; exit' TERM; echo "ready $*"; while :; do sleep 0.02; done`;
+      trap 'sleep 0.2; touch cleaned; exit 1' TERM; echo "ready $*"; while :; do sleep 0.02; done`;
     const watch = startWatch(getCluster(), '--', '-key', '--', 'sh', '-c', script, 'sh', '--json', '--', '--help');
     expect(await watch.line(/^ready/)).toBe('ready --json -- --help');
     const wasCleanedAtExit = new Promise((resolve) =>
