@@ -1,5 +1,5 @@
 import { createUsageError } from '../lib/errors.ts';
-import { checkOptions } from '../lib/sys/known-options.ts';
+import { checkCall } from '../lib/sys/known-options.ts';
 import type { CallOptions, RaftClient } from './client-types.ts';
 import type { HttpClient } from './http-client.ts';
 
@@ -18,7 +18,7 @@ export async function listWithIndex(
   prefix = '',
   options?: CallOptions,
 ): Promise<{ readonly values: Map<string, string>; readonly index: number }> {
-  const limits = checkOptions('listWithIndex', options);
+  const limits = checkCall('listWithIndex', [prefix, options]);
   // The response to a query has no index. But a linearizable read reflects whatever any node has applied before it.
   const index = await (client as Partial<HttpClient>).fetchAppliedIndex?.(limits);
   if (index === undefined)

@@ -86,7 +86,7 @@ it('an argument in the wrong place gets one warning with a cure, and changes not
     [/^get ignores the AbortSignal .*signal }/, () => client.get('a', signal)],
     [/^delete ignores the Array /, () => client.delete('b', ['a'])],
     [/^list ignores the function .* result/, () => client.list('', work)],
-    [/^query ignores the number .*{ signal }/, () => client.query('get a', 0)],
+    [/^query ignores the number .*{ signal }/, () => client.query('get a', 5_000)],
     [/^lease ignores the number .*{ ttlMs }/, () => client.lease(60_000)],
     [/^lock .*"timeoutMs".* waitMs/, async () => (await client.lock('a', { timeoutMs: 1 })).release()],
     [/^lock .* options.* withLock\(client, name, work\)/, async () => (await client.lock('a', work)).release()],
@@ -188,4 +188,18 @@ it('an error from another copy of the library is recognized by its name', async 
   const error = await copy.startNode({}).catch((reason: unknown) => reason);
   expect(error).not.toBeInstanceOf(RaftError);
   expect(error).toMatchObject({ name: 'RaftError', code: 'usage' });
+});
+
+it('a call as the callback of Array.from or map gets no warning, but another number does', async () => {
+  const getWarnings = recordWarnings();
+  await using node = await startNode({ dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
+  using typed = createClient({ servers: node.url, timeoutMs: 60_000 });
+  const client = Object(typed);
+  await Promise.all(Array.from(new Set(['a', 'b', 'c']), client.list, client));
+  const leases = await Promise.all([{ ttlMs: 5_000 }].map(client.lease, client));
+  await Object(leases[0]).release();
+  expect(getWarnings()).toEqual([]);
+
+  await client.list('a', 2);
+  expect(getWarnings()).toEqual([expect.stringMatching(/^list ignores the number/)]);
 });
