@@ -1,9 +1,10 @@
 import { linkSignals } from '../lib/abort.ts';
-import { toRaftError } from '../lib/errors.ts';
-import { checkOptions } from '../lib/sys/known-options.ts';
+import { createUsageError, toRaftError } from '../lib/errors.ts';
+import { checkCall } from '../lib/sys/known-options.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import type { RaftClient } from './client-types.ts';
-import { isTransientClusterError, OUTAGE_RETRY_MS } from './coordination/kv-connection.ts';
+import { isCausedByAbort, isTransientClusterError, OUTAGE_RETRY_MS } from './coordination/kv-connection.ts';
+import { ADVICE } from './option-names.ts';
 import type { WatchEvent } from './protocol/schema.ts';
 
 /**
@@ -19,9 +20,16 @@ export async function followPrefix(
   prefix: string,
   onUpdate: (values: Map<string, string>) => unknown,
   options?: { readonly signal?: AbortSignal },
+  ...extra: never[]
 ): Promise<void> {
-  const signal = checkOptions('followPrefix', options, ['signal'])?.signal;
-  for await (const values of trackPrefix(client, prefix, signal)) await onUpdate(values);
+  if (typeof prefix !== 'string' || typeof onUpdate !== 'function')
+    throw createUsageError(`followPrefix needs a string and a function. ${ADVICE.followPrefix}`);
+  const signal = checkCall('followPrefix', [onUpdate, options, ...extra], ['signal'], ADVICE.followPrefix)?.signal;
+  try {
+    for await (const values of trackPrefix(client, prefix, signal)) await onUpdate(values);
+  } catch (error) {
+    if (signal === undefined || !isCausedByAbort(error, signal)) throw error;
+  }
 }
 
 /** Yields the same map after each update. The consumer's errors do not reach a generator, so they are never retried. */

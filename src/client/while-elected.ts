@@ -1,10 +1,12 @@
 import { once } from 'node:events';
 import { linkSignals } from '../lib/abort.ts';
-import { createUsageError, getErrorMessage, isError, toRaftError } from '../lib/errors.ts';
-import { checkOptions } from '../lib/sys/known-options.ts';
+import { createUsageError, getErrorMessage, toRaftError } from '../lib/errors.ts';
+import { checkCall } from '../lib/sys/known-options.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import type { RaftClient } from './client-types.ts';
+import { isCausedByAbort } from './coordination/kv-connection.ts';
 import type { ElectOptions, Lock } from './coordination/types.ts';
+import { ADVICE } from './option-names.ts';
 
 /** Keeps a task that always fails from flooding the log with elections. */
 const CAMPAIGN_PAUSE_MS = 1_000;
@@ -20,9 +22,11 @@ export async function whileElected(
   name: string,
   task: (signal: AbortSignal, lock: Lock) => unknown,
   options?: ElectOptions,
+  ...extra: never[]
 ): Promise<void> {
-  if (typeof task !== 'function') throw createUsageError('The third argument of whileElected must be a function.');
-  const electOptions = checkOptions('whileElected', options, ['ttlMs', 'owner', 'signal', 'onWait']);
+  if (typeof task !== 'function') throw createUsageError(`whileElected got no function to run. ${ADVICE.whileElected}`);
+  const known = ['ttlMs', 'owner', 'signal', 'onWait'];
+  const electOptions = checkCall('whileElected', [task, options, ...extra], known, ADVICE.whileElected);
   const signal = electOptions?.signal;
   while (!signal?.aborted) {
     const lock = await client.elect(name, electOptions).catch((error: unknown) => {
@@ -44,10 +48,4 @@ export async function whileElected(
     await lock.release();
     await sleep(CAMPAIGN_PAUSE_MS, signal);
   }
-}
-
-/** An aborted call rejects with the signal's reason, with Node's `AbortError`, or with the client's `stopping`. */
-function isCausedByAbort(error: unknown, signal: AbortSignal): boolean {
-  const isAbortError = isError(error) && error.name === 'AbortError';
-  return signal.aborted && (error === signal.reason || isAbortError || toRaftError(error).code === 'stopping');
 }

@@ -1,10 +1,10 @@
 import { linkSignals } from '../lib/abort.ts';
 import { createUsageError, RaftError } from '../lib/errors.ts';
 import { readNumber } from '../lib/number-option.ts';
-import { checkOptions } from '../lib/sys/known-options.ts';
+import { checkCall } from '../lib/sys/known-options.ts';
 import type { RaftClient } from './client-types.ts';
 import type { Lock, LockOptions } from './coordination/types.ts';
-import { OPTION_NAMES } from './option-names.ts';
+import { ADVICE, OPTION_NAMES } from './option-names.ts';
 
 /**
  * Runs `work` under one lock or several, releases them once it has settled, and resolves with its result. The locks
@@ -19,9 +19,11 @@ export async function withLock<Result>(
   names: string | readonly string[],
   work: (signal: AbortSignal, locks: readonly [Lock, ...Lock[]]) => Result,
   options?: LockOptions,
+  ...extra: never[]
 ): Promise<Awaited<Result>> {
-  const lockOptions = checkOptions('withLock', options, OPTION_NAMES.lock);
-  const sortedNames = typeof names === 'string' ? [names] : [...new Set(names)].sort();
+  if (typeof work !== 'function') throw createUsageError(`withLock got no function to run. ${ADVICE.withLock}`);
+  const lockOptions = checkCall('withLock', [work, options, ...extra], OPTION_NAMES.lock, ADVICE.withLock);
+  const sortedNames = typeof names === 'object' ? [...new Set(names)].sort() : [names];
   if (sortedNames.length === 0) throw createUsageError('withLock needs the name of at least one lock.');
   const waitMs = readNumber('waitMs', lockOptions?.waitMs);
   const startMs = performance.now();

@@ -254,3 +254,32 @@ describe('with one node', () => {
     await expect(whileElected(client, 'j', mustNotRun, { ttlMs: -1 })).rejects.toMatchObject({ code: 'usage' });
   });
 });
+
+describe('a mistaken call', () => {
+  const noClient = {} as RaftClient;
+
+  it.each([withLock, whileElected, followPrefix])(
+    'of %o without its function fails before it does anything',
+    async (recipe) => {
+      await expect(Object(recipe)(noClient, 'a', {}, mustNotRun)).rejects.toMatchObject({
+        code: 'usage',
+        message: expect.stringContaining(`Write await ${recipe.name}(client,`),
+      });
+    },
+  );
+
+  it.each([withLock, whileElected, followPrefix])('of %o warns of a signal after its options', async (recipe) => {
+    const warnings = collectWarnings();
+    await Object(recipe)(noClient, 'a', mustNotRun, {}, AbortSignal.abort()).catch(() => {});
+    await eventually('it has warned', () =>
+      warnings.some((text) => text.startsWith(`${recipe.name} ignores the AbortSignal`)),
+    );
+  });
+});
+
+it('followPrefix resolves if its signal cancels the callback', async () => {
+  const client = connect(await RealCluster.start(1));
+  const stop = new AbortController();
+  const onUpdate = () => Promise.all([delay(60_000, 0, { signal: stop.signal }), stop.abort()]);
+  await expect(followPrefix(client, 'a/', onUpdate, { signal: stop.signal })).resolves.toBeUndefined();
+});

@@ -1,4 +1,4 @@
-import { RaftError, type RaftErrorCode } from '../../lib/errors.ts';
+import { isError, RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import type { KvRequest, KvResponse } from '../../raft/kv/protocol.ts';
 import type { Clock } from '../../raft/ports.ts';
 import type { RequestCallOptions } from '../client-types.ts';
@@ -54,3 +54,9 @@ export function isTransientClusterError(error: unknown): error is RaftError {
 }
 
 export const OUTAGE_RETRY_MS = 200;
+
+/** An aborted call rejects with the signal's reason, with Node's `AbortError`, or with the client's `stopping`. */
+export function isCausedByAbort(error: unknown, signal: AbortSignal): boolean {
+  const isAbortError = isError(error) && error.name === 'AbortError';
+  return signal.aborted && (error === signal.reason || isAbortError || toRaftError(error).code === 'stopping');
+}
