@@ -12,7 +12,8 @@ type NodeOutput = Pick<ClusterNode, 'name' | 'outputPath'>;
 /** Earlier releases recognize a clean shutdown by a last line that ends with `has stopped`. */
 const ENDINGS = { stopped: 'has stopped', killed: 'was killed by SIGKILL' } as const;
 const RECORD_PATTERN = new RegExp(`^\\S+ info (raft [a-z ]+): \\S+ (${ENDINGS.stopped}|${ENDINGS.killed})$`);
-const REMOVAL_PATTERN = new RegExp(`^\\S+ info ${READD_ADVICE} `);
+/** `raft top` shows the time as a local date and time, with a space between them. */
+const REMOVAL_PATTERN = new RegExp(`^\\S+(?: [\\d:.]+)? info ${READD_ADVICE} `);
 
 /** Call this once the process has exited, so that the record is the last line until the node starts again. */
 export async function recordStop(node: NodeOutput, outcome: keyof typeof ENDINGS, command: string): Promise<void> {

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { withLocalTime } from '../../../src/cli/node/output-line.ts';
 import { renderClusterEvents, renderWriteStatus } from '../../../src/cli/tui/top/health-lines.ts';
 import { renderNodeDetail } from '../../../src/cli/tui/top/node-detail.ts';
 import { filterAndSortNodes } from '../../../src/cli/tui/top/node-order.ts';
@@ -72,7 +73,7 @@ it('does not explain the exit of a removed node by the signal that ended its ear
     node,
     HEALTHY,
     80,
-    output.map((text) => `12:00 info ${text}`),
+    output.map((text) => withLocalTime(`2026-05-12T14:03:00.000Z info ${text}`)),
   );
   expect(reason?.[0]?.text).toBe('It exited because it was removed from the cluster.');
 });
