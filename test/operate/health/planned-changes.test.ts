@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
-import { buildObservation, type ProbeResult } from '../../../src/operate/health/observation.ts';
+import { buildObservation, type ProbeFailure, type ProbeResult } from '../../../src/operate/health/observation.ts';
 import { ClusterEventHistory } from '../../../src/operate/monitor/event-history.ts';
+import type { Role } from '../../../src/raft/core/effects.ts';
 import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
+import type { ServiceEvent } from '../../../src/raft/stats.ts';
 import { statusOf } from '../../cli/statuses.ts';
 import { statsWith, threeNodes } from './reports.ts';
 
@@ -92,4 +94,49 @@ it.each([
   const events = history.update(poll(threeNodes({ 1: winner })));
 
   expect(events.find((event) => event.term === 2)?.isHandOver).toBe(isHandOver);
+});
+
+const STARTED = { atMs: 0, type: 'started' } as const;
+const changeRole = (atMs: number, number: number, previous: Role, role: Role) =>
+  ({ atMs, type: 'role', term: term(number), previous, role, reason: 'why' }) as const;
+const LED = [STARTED, changeRole(1, 1, 'candidate', 'leader'), elect('2', 1)];
+const STEPPED_DOWN = changeRole(1.5, 1, 'leader', 'follower');
+
+/** Polls after node1 has succeeded node2. `oldLeader` is the events of node2, or why it gives no report. */
+function pollSuccession(
+  oldLeader: readonly ServiceEvent[] | ProbeFailure,
+  previous: Role = 'follower',
+  lengthMs = 200,
+) {
+  const electionsWon = [{ term: term(2), votes: [], gap: { lengthMs, toMs: 2 } }];
+  const events = [elect('2', 1), changeRole(2, 2, previous, 'candidate'), elect('1', 2)];
+  const results = threeNodes({
+    1: { stats: { electionTimeoutMs: 1_000, electionsWon, events } },
+    2: 'type' in oldLeader ? null : { stats: { events: oldLeader } },
+  });
+  return poll(results.map((each, i) => (i === 1 && 'type' in oldLeader ? { ...each, response: oldLeader } : each)));
+}
+
+const EXITED = { type: 'refused', reason: 'nothing listens' } as const;
+const SILENT = { type: 'silent', reason: 'no answer' } as const;
+
+it.each([
+  ['has exited', [pollSuccession(EXITED)], true],
+  ['has restarted', [pollSuccession([STARTED, elect('1', 2)])], true],
+  ['has restarted, and led again', [pollSuccession([STARTED, changeRole(3, 3, 'candidate', 'leader')])], true],
+  ['was silent before its exit', [pollSuccession(LED), pollSuccession(SILENT), pollSuccession(EXITED)], true],
+  ['has exited a timeout before', [pollSuccession(EXITED, 'follower', 1_000)], undefined],
+  ['has crashed', [pollSuccession(EXITED, 'pre-candidate')], undefined],
+  ['is silent', [pollSuccession(SILENT)], undefined],
+  ['was sick', [pollSuccession([...LED, STEPPED_DOWN])], undefined],
+  ['was sick, and has dropped its oldest events', [pollSuccession([elect('1', 2)])], undefined],
+  ['was sick, and exited later', [pollSuccession([...LED, STEPPED_DOWN]), pollSuccession(EXITED)], undefined],
+])('judges the gap after a leader that %s', (_, overviews, isHandOver) => {
+  const history = new ClusterEventHistory();
+
+  const events = overviews.map((overview) => history.update(overview)).at(-1);
+
+  const election = events?.find((event) => event.term === 2);
+  expect(election?.gap).toBeDefined();
+  expect(election?.isHandOver).toBe(isHandOver);
 });
