@@ -1,14 +1,15 @@
 // Renders the effect of an entry on its key for the detail pane: a summary, a diff and the neighbouring changes.
 
-import { formatTextPreview, renderValueLines } from '../../../inspect/log/entry/preview.ts';
+import { formatTextPreview } from '../../../inspect/log/entry/preview.ts';
 import type { IndexName } from '../../../inspect/log/locate.ts';
 import type { KeyChange } from '../../../inspect/log/replay/log-replay.ts';
 import type { KeyChangeContext } from '../../../inspect/tools/history/key-history-loader.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
-import { computeLineDiff, type DiffLine } from '../../../lib/text/line-diff.ts';
+import type { DiffLine } from '../../../lib/text/line-diff.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
-import { EMPTY_LINE, type Line, line, type Style } from '../screen/line.ts';
+import { EMPTY_LINE, type Line } from '../screen/line.ts';
+import { computeValueDiff, renderDiffHunks } from '../value-diff.ts';
 import { FIELD_CHARACTERS_MAX, renderField, wrapField } from './describe-entry.ts';
 import type { EntryEffect, KeyOperation } from './history-loader.ts';
 
@@ -21,8 +22,6 @@ const SEE_DIFF_TEXT = 'changed';
 const SUMMARY_LINES_MAX = 3;
 
 const LEASE_KEY_LINES_MAX = 2;
-
-const DIFF_CONTEXT_LINES = 2;
 
 export function renderEntryEffect(
   entryEffect: EntryEffect | undefined,
@@ -134,37 +133,11 @@ function describeChange(operation: KeyOperation, change: KeyChange) {
   const cached = descriptions.get(operation);
   // Until the replay notices a truncation, it reports the change of the entry that was replaced.
   if (cached?.term === change.term) return cached;
-  const diff = computeValueDiff(change);
+  const diff = change.op === 'unknown' ? [] : computeValueDiff(change.before, change.after);
   // Two values of several lines each are easier to compare in the diff alone.
   const isLeftToDiff = diff.length > 2 && change.change === undefined && change.after !== null;
   const summary = isLeftToDiff ? SEE_DIFF_TEXT : formatTextPreview(describeEffect(change), FIELD_CHARACTERS_MAX);
   const description = { term: change.term, summary, diff };
   descriptions.set(operation, description);
   return description;
-}
-
-function computeValueDiff({ op, before, after }: KeyChange): readonly DiffLine[] {
-  if (op === 'unknown' || before === null || before === after) return [];
-  return computeLineDiff(renderValueLines(before), after === null ? [] : renderValueLines(after));
-}
-
-const DIFF_APPEARANCE: Readonly<Record<DiffLine['kind'], readonly [sign: string, style: Style]>> = {
-  same: [' ', 'dim'],
-  removed: ['-', 'removed'],
-  added: ['+', 'added'],
-};
-
-/** Renders the changed lines with their context, and an ellipsis for each skipped range. */
-function renderDiffHunks(lines: readonly DiffLine[]): readonly Line[] {
-  const shown: Line[] = [];
-  let isSkipping = false;
-  lines.forEach(({ kind, text }, i) => {
-    const nearbyLines = lines.slice(Math.max(0, i - DIFF_CONTEXT_LINES), i + DIFF_CONTEXT_LINES + 1);
-    const isNearChange = nearbyLines.some((each) => each.kind !== 'same');
-    const [sign, style] = DIFF_APPEARANCE[kind];
-    if (isNearChange) shown.push(line(`${sign} ${text}`, style));
-    else if (!isSkipping) shown.push(line('  …', 'dim'));
-    isSkipping = !isNearChange;
-  });
-  return shown;
 }
