@@ -7,6 +7,8 @@ import type { ForeignKeyChange } from '../../inspect/log/foreign/key-history.ts'
 import type { KeyChange } from '../../inspect/log/replay/log-replay.ts';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
+import { measureText } from '../tui/screen/text-width.ts';
+import { fitChange, formatValues, renderBelow } from './fit-change.ts';
 import { formatEntryTime } from './log-lines.ts';
 
 const ARROW = ' -> ';
@@ -14,10 +16,7 @@ const ARROW = ' -> ';
 /** Further lines of a change begin below its time. */
 const DETAILS_INDENT = 20;
 
-/** The width available for the old and new value if the output is not a terminal. */
-const DEFAULT_VALUES_WIDTH = 2 * PREVIEW_CHARACTERS_MAX + ARROW.length;
-
-/** Renders the changes of a key, one line each, with a heading before the first. */
+/** Renders the changes of a key, with a heading before the first. A pipe gets one line for each. */
 export class KeyChangeRenderer {
   readonly #width: number | undefined;
   #hasRenderedHeading = false;
@@ -33,7 +32,9 @@ export class KeyChangeRenderer {
       ? formatForeignColumns('index', 'revision', 'time', 'by')
       : formatNativeColumns('index', 'term', 'time', 'op');
     const line = isForeign ? formatForeignChange(change, sender, this.#width) : formatNativeChange(change, this.#width);
-    const lines = this.#hasRenderedHeading ? [line] : [`${heading}change`, line];
+    const fullHeading = `${heading}change`;
+    const shownHeading = fullHeading.length > (this.#width ?? Infinity) ? heading.trimEnd() : fullHeading;
+    const lines = this.#hasRenderedHeading ? [line] : [shownHeading, line];
     this.#hasRenderedHeading = true;
     return `${lines.join('\n')}\n`;
   }
@@ -46,9 +47,13 @@ export function isForeignChange(change: KeyChange): change is ForeignKeyChange {
 function formatNativeChange({ index, term, time, op, caller, before, after, lock }: KeyChange, width?: number): string {
   const columns = formatNativeColumns(index, term, time === null ? '' : formatLocalTime(Date.parse(time)), op);
   const suffix = `${lock === undefined ? '' : describeLockChange(lock)}${caller === null ? '' : ` by ${escapeControlCharacters(caller)}`}`;
-  const valuesWidth = width === undefined ? DEFAULT_VALUES_WIDTH : width - columns.length - suffix.length;
-  const oldValue = formatTextPreview(formatKvValue(before), Math.max(1, Math.floor((valuesWidth - ARROW.length) / 2)));
-  return `${columns}${oldValue}${ARROW}${formatTextPreview(formatKvValue(after), Math.max(1, valuesWidth - ARROW.length - oldValue.length))}${suffix}`;
+  if (width !== undefined) {
+    const row = `${columns}${formatKvValue(before)}${ARROW}${formatKvValue(after)}${suffix}`;
+    if (measureText(row) <= width) return escapeControlCharacters(row);
+    return `${fitChange(columns, suffix.trim(), width).trimEnd()}${renderBelow(formatValues({ before, after }), width, { before, after })}`;
+  }
+  const oldValue = formatTextPreview(formatKvValue(before), PREVIEW_CHARACTERS_MAX);
+  return `${columns}${oldValue}${ARROW}${formatTextPreview(formatKvValue(after), 2 * PREVIEW_CHARACTERS_MAX - oldValue.length)}${suffix}`;
 }
 
 function describeLockChange({ slot, token }: NonNullable<KeyChange['lock']>): string {
@@ -60,19 +65,18 @@ function formatForeignChange(change: ForeignKeyChange, sender: AuditUser | undef
   const timeText = time === null ? '' : formatEntryTime(time, timeAccuracy ?? undefined);
   const via = member === null ? '' : `via ${member}`;
   const author = [describeAuthor(change, sender), via].filter((part) => part !== '').join(', ');
-  const columns = formatForeignColumns(
-    change.term === '0' ? '' : index,
-    revision ?? '',
-    timeText,
-    escapeControlCharacters(author),
-  );
-  const description = escapeControlCharacters(
-    `${change.namespace === undefined ? '' : `[${change.namespace}] `}${change.change}`,
-  );
+  const position = [change.term === '0' ? '' : index, revision ?? '', timeText] as const;
+  const columns = formatForeignColumns(...position, escapeControlCharacters(author));
+  const description = `${change.namespace === undefined ? '' : `[${change.namespace}] `}${change.change}`;
   const details = (change.details ?? []).map(
     (line) => `\n${' '.repeat(DETAILS_INDENT)}${escapeControlCharacters(line)}`,
   );
-  return `${columns}${width === undefined ? description : formatTextPreview(description, Math.max(1, width - columns.length))}${details.join('')}`;
+  if (width === undefined) return `${columns}${escapeControlCharacters(description)}${details.join('')}`;
+  const row =
+    measureText(columns.trimEnd()) <= width
+      ? fitChange(columns, description, width, change)
+      : `${formatForeignColumns(...position, '').trimEnd()}${renderBelow(`by ${author}`, width)}${renderBelow(description, width, change)}`;
+  return `${row}${details.join('')}`;
 }
 
 function describeAuthor(change: ForeignKeyChange, sender: AuditUser | undefined): string {

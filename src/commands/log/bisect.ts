@@ -6,12 +6,14 @@ import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import { formatKvValue } from '../../cli/log/change-lines.ts';
 import { logArgument } from '../../cli/log/find-log.ts';
+import { fitChange, formatValues, renderBelow } from '../../cli/log/fit-change.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
-import { formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
+import { formatEntryTime, formatInspectHeading, formatInspectRow } from '../../cli/log/log-lines.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { loadReplayMachine, replayMachineFlag, throwIfForeignLog } from '../../cli/log/replay-machine.ts';
 import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
+import { measureText } from '../../cli/tui/screen/text-width.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import type { InspectRow } from '../../inspect/log/entry/output-rows.ts';
 import { getIndexName, type IndexName, type LogLocation } from '../../inspect/log/locate.ts';
@@ -86,25 +88,32 @@ defineMachine.`;
     for (const gapNote of result.gaps) this.note(gapNote);
     if (result.type === 'none') throw damage ?? createNoMatchError(result, getIndexName(location));
     const { row, revision, changes, keys } = result;
+    const width = process.stdout.columns || Infinity;
     this.printResult({ ...row, revision: revision?.toString(), change: changes[0] ?? null, changes, keys }, () =>
-      [...formatMatch(row, revision), ...changes.map(formatKeyChange)].join('\n'),
+      [...formatMatch(row, revision, width), ...changes.map((change) => formatKeyChange(change, width))].join('\n'),
     );
     this.warnIfSecretsShown(flags, masker);
   }
 }
 
-function formatMatch(row: InspectRow, revision: number | undefined): readonly string[] {
+function formatMatch(row: InspectRow, revision: number | undefined, width: number): readonly string[] {
   // A change that only a database or backup of etcd has comes without an index and a term.
-  return row.type === 'entry' && row.term === '0' && revision !== undefined
+  const isRevision = row.type === 'entry' && row.term === '0' && revision !== undefined;
+  const table = isRevision
     ? [formatInspectHeading('revision'), formatInspectRow({ ...row, index: String(revision) }, 'revision')]
     : [formatInspectHeading(), formatInspectRow(row)];
+  if (row.type !== 'entry' || table.every((line) => measureText(line) <= width)) return table;
+  const position = isRevision ? `revision ${revision}` : `index ${row.index} (term ${row.term})`;
+  const time = row.time === undefined ? '' : `, ${formatEntryTime(row.time, row.timeIs)}`;
+  return [`${position}${time}${renderBelow(row.preview, width)}`];
 }
 
-function formatKeyChange(change: BisectChange): string {
+function formatKeyChange(change: BisectChange, width: number): string {
   const { before, after, words: description } = change;
-  return escapeLineIfTty(
-    `${JSON.stringify(qualifyKey(change))}: ${description ?? `${formatKvValue(before)} -> ${formatKvValue(after)}`}`,
-  );
+  const label = `${JSON.stringify(qualifyKey(change))}: `;
+  const line = `${label}${description ?? `${formatKvValue(before)} -> ${formatKvValue(after)}`}`;
+  if (measureText(line) <= width) return escapeLineIfTty(line);
+  return fitChange(label, description ?? formatValues(change), width, change);
 }
 
 function createNoMatchError(

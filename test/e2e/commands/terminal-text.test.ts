@@ -97,6 +97,18 @@ describe('on a terminal', () => {
     for (const character of '\u0007\u009b\u007f') expect(shown).not.toContain(character);
   });
 
+  it('log bisect fits, and shows the part of a value that differs', async () => {
+    const log = join(directory, 'documents.log');
+    const put = (port: number) => [1, `put db {"host":"db.internal.example.com","port":${port}}`] as const;
+    writeFileSync(log, encodeFrames(entriesOf([put(1), put(2)])));
+    const terminal = new PtyTerminal(['log', 'bisect', log, '--when', 'index == 2'], { columns: 60, rows: 24 });
+    onTestFinished(() => terminal.close());
+
+    const { text } = await terminal.left();
+    expect(text).toMatch(/index 2 \(term 1\).*- +"port": 1\s+\+ +"port": 2/s);
+    expect(text.slice(0, text.indexOf('ended with'))).not.toMatch(/.{61}/);
+  });
+
   it('JSON keeps its exact values', async () => {
     const command = `${VALUE}\u200c`;
 
