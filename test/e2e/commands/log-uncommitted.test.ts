@@ -1,4 +1,4 @@
-import { appendFile } from 'node:fs/promises';
+import { appendFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
@@ -41,4 +41,15 @@ it('raft log inspect --follow does not mark entries that arrive after the start'
   expect(await text.ended).toMatchObject({ code: 0, stdout: expect.stringContaining('ghost'), stderr: '' });
   const rows = jsonLines((await json.ended).stdout) as readonly { knownCommitted?: boolean }[];
   expect(rows.map((row) => row.knownCommitted)).toEqual([true, undefined]);
+});
+
+it('raft log inspect --follow notes that a snapshot may have replaced what it printed', async () => {
+  const node = await writeNode({ path: temporaryDirectory() }, 'a', WRITES, { committed: 1 });
+  const follow = startInTest(['log', 'inspect', node, '--follow', '--to', '9']);
+  await follow.line(/ghost/);
+  await writeFile(join(node, segmentName(9)), '');
+  await rm(join(node, segmentName(1)));
+  await appendFile(join(node, segmentName(9)), encodeFrames(entriesOf([[2, 'put color green']], 9)));
+
+  expect((await follow.ended).stderr).toMatch(/entries 3 to 8 .* may have replaced uncommitted entries above/);
 });
