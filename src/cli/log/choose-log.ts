@@ -1,6 +1,7 @@
 // Chooses the logs for a `raft log` command whose LOG argument is missing or names a cluster directory.
 
 import { fstatSync } from 'node:fs';
+import { basename, sep } from 'node:path';
 import type { InstalledServer } from '../../inspect/open/installed-servers.ts';
 import { locateAnyLog } from '../../inspect/open/locate-any.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
@@ -41,6 +42,16 @@ export async function chooseLogs(name: string | undefined, request: LogRequest):
   if (name === undefined) warnIfInputIsIgnored(request);
   const logs = await listLogs(name, request.flags.dir);
   return logs.length > 0 ? logs : await findInstalledLogs(request);
+}
+
+/** Returns a function that calls the files of local nodes by the node's name. A pipe keeps the paths. */
+export async function loadPathNamer(dir: string | undefined): Promise<(path: string) => string> {
+  const cluster = process.stdout.isTTY ? await findLocalCluster(dir).catch(() => undefined) : undefined;
+  return (path) => {
+    const node = cluster?.nodes.find(({ dataDir }) => `${path}${sep}`.startsWith(`${dataDir}${sep}`));
+    if (node === undefined) return path;
+    return path === node.dataDir ? node.name : `${node.name} (${basename(path)})`;
+  };
 }
 
 /** Returns whether all logs pass `check`. Errors are combined and thrown last, so that every log is checked. */

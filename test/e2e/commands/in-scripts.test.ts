@@ -67,6 +67,14 @@ it('an error in a subdirectory names the cluster above, and leaves it running', 
   expect((await raft(['log', 'verify', 'node9'], { cwd: join(project, 'src') })).stderr).not.toContain(cluster.dir);
 });
 
+it.each([
+  ['verify', /^node1 \(\d+\.log\): ok/m],
+  ['repair', /^node1: nothing to repair/m],
+])('log %s names a local node on a terminal, and its path in a pipe', async (command, expected) => {
+  await openTerminal(['log', command, 'node1']).shows(expected);
+  expect((await raft(['log', command, 'node1'], { cwd: project })).stdout).toContain(join(cluster.dir, 'node1'));
+});
+
 it('a piped listing warns once of values with several lines, and --keys leaves them out', async () => {
   await cluster.put({ 'tmp/a': 'first\nprod/db', 'tmp/b': 'x\ny' });
   const [all, keys] = await Promise.all([
