@@ -54,7 +54,7 @@ describe.each([60, 80])('on a terminal of %i columns', (width) => {
   });
 
   it('a lock shows its holder, token and caller', () => {
-    const text = render({ ...CHANGE, caller: 'admin', before: null, after: 'host:1', lock: { slot: 1, token: '7' } });
+    const text = render({ ...CHANGE, caller: 'admin', before: null, after: 'host:1', lock: { slot: 1, token: 7 } });
     expect(text).toMatch(/\(lock, token 7\) by admin\n +\(none\) -> "host:1"/);
   });
 
