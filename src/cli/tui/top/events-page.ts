@@ -3,6 +3,7 @@
 import { formatRecentTime } from '../../../lib/sys/format-time.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
+import { isKind } from '../../../operate/health/event-kind.ts';
 import type { ClusterEvent, ClusterOverview } from '../../../operate/health/overview.ts';
 import { formatPreciseDuration } from '../../../operate/recording/describe-failure.ts';
 import { type Outage, OutageLog } from '../../../operate/recording/outage-log.ts';
@@ -133,13 +134,17 @@ function describeOutage(outage: Outage, nowMs: number): readonly Span[] {
   const hasStart = accuracy === 'reported' || accuracy === 'estimate';
   const start = hasStart ? `, from ${formatRecentTime(fromMs, nowMs)}` : '';
   const before = eventBefore ? describeEvent(eventBefore) : 'none seen';
+  // An old leader that has exited leaves only its silence, or nothing, and neither explains a hand-over.
+  const showsPlan = isKind(eventBefore, 'transferred', 'configuration') || eventBefore?.state === 'stopped';
+  const cause =
+    isHandOver(outage) && !showsPlan ? 'the old leader asked a successor to take over' : `event before: ${before}`;
   const leader = election ? `${election.node}, in term ${election.term}` : isOngoing ? 'none yet' : 'no election seen';
   const length = describeLength(outage) + start;
   return [
     isOngoing
       ? span(`Outage, ongoing: ${length}`, 'alarm')
       : span(`${isHandOver(outage) ? 'Hand-over' : 'Outage'}: ${length} (${formatAge(outage, nowMs)})`, 'bold'),
-    span(`├ event before: ${before}`),
+    span(`├ ${cause}`),
     span(`╰ new leader: ${leader}`),
   ];
 }

@@ -111,6 +111,21 @@ describe('a gap that the new leader reports', () => {
       expect(showAfterwards(elect(5_000, lengthMs), lateLoss, kill, restart)).toContain('event before: none seen');
   });
 
+  it.each([
+    [{ type: 'started', message: 'started' }, 'the old leader asked a successor to take over'],
+    [
+      { type: 'answers', message: 'stopped responding', state: 'silent' },
+      'the old leader asked a successor to take over',
+    ],
+    [{ type: 'answers', message: 'was stopped', state: 'stopped' }, 'event before: node2 was stopped'],
+    [{ message: 'transferred', isTransfer: true }, 'event before: node2 transferred'],
+    [{ type: 'configuration', message: 'was removed' }, 'event before: node2 was removed'],
+  ] as const)('explains a hand-over after %j', (before, cause) => {
+    const events = [{ ...elect(5_000, 200), isHandOver: true as const }, buildEvent(5_210, 'node2', before)];
+    const { lines } = buildEventsPage({ ...STATE, filter: 'hand-over' }, { ...HEALTHY, events });
+    expect(toPlainText(lines[1] ?? []).trim()).toBe(`├ ${cause}`);
+  });
+
   it('hides neither writes that stopped long before it, nor what the polls saw of an unknown one', () => {
     expect(showLive(20_000, elect(5_000, 20))).toMatch(/^Outage: no writes for about 15 s\n.*\n.*term 3$/);
     expect(showLive(20_000, elect(5_000, null))).toMatch(/^Outage: no writes for about 15 s\n.*\n.*term 3$/);
