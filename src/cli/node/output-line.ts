@@ -1,6 +1,7 @@
 import { styleText } from 'node:util';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
+import { getSurface } from '../io/output.ts';
 
 const COLOURS = ['cyan', 'yellow', 'green', 'magenta', 'blue'] as const;
 
@@ -11,7 +12,9 @@ export function formatOutputLine(nodeName: string, text: string, nameWidth = nod
   if (!stdout.isTTY) return `${paddedName} | ${text}`;
   const nodeNumber = Number(/\d+$/.exec(nodeName)?.[0] ?? 0);
   const colour = COLOURS[nodeNumber % COLOURS.length] ?? 'cyan';
-  const styledName = stdout.hasColors() ? styleText(colour, paddedName, { validateStream: false }) : paddedName;
+  const styledName = getSurface(stdout).hasColors
+    ? styleText(colour, paddedName, { validateStream: false })
+    : paddedName;
   return `${styledName} | ${escapeControlCharacters(withLocalTime(text))}`;
 }
 

@@ -286,6 +286,8 @@ describe('a stream', () => {
     [{ isTTY: true, columns: 12 }, { NO_COLOR: '1' }, { isWrapped: true, isStyled: false }],
     [{ isTTY: true, columns: 12 }, { TERM: 'dumb' }, { isWrapped: true, isStyled: false }],
     [{ isTTY: true, columns: 12 }, { FORCE_COLOR: '0' }, { isWrapped: true, isStyled: false }],
+    [{ isTTY: true, columns: 12 }, { FORCE_COLOR: 'false' }, { isWrapped: true, isStyled: false }],
+    [{ isTTY: true, columns: 12 }, { NODE_DISABLE_COLORS: '1' }, { isWrapped: true, isStyled: false }],
     [{ isTTY: true, columns: 0 }, {}, { isWrapped: false, isStyled: true }],
     [{ isTTY: false, columns: 12 }, { FORCE_COLOR: '1' }, { isWrapped: false, isStyled: false }],
   ])('%j with %j gets %j', (stream, variables, expected) => {

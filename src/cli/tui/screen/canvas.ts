@@ -2,6 +2,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { renderToString } from 'ink';
 import type { ReactElement } from 'react';
 import { hasSignals } from '../../../lib/sys/platform/signals.ts';
+import { getSurface } from '../../io/output.ts';
 import { FullScreen, getTerminalSize } from './full-screen.ts';
 
 /** Lays out an element with Ink, a terminal UI library, and returns the rows of the screen. */
@@ -13,7 +14,7 @@ export function renderRows(element: ReactElement, columns: number, { hasColor = 
 /** Draws a full-screen view. Each frame is laid out from scratch, so components keep no state. */
 export class Canvas {
   readonly #screen = new FullScreen();
-  readonly #hasColor = process.stdout.hasColors();
+  readonly #hasColor = getSurface(process.stdout).hasColors;
   #redraw = (): void => {};
 
   /** Until the process is in the foreground, nothing is drawn. If it gets there later, calls `redraw`. */

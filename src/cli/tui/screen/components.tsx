@@ -3,7 +3,7 @@
 import { Box, type BoxProps, type DOMElement, measureElement, Transform } from 'ink';
 import { createContext, type ReactNode, useContext, useRef } from 'react';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
-import { BORDER_COLOURS, toAnsiText } from './ansi-styles.ts';
+import { BORDERS, toAnsiText } from './ansi-styles.ts';
 import {
   isTooSmall,
   type Line,
@@ -55,7 +55,7 @@ interface PanelProps extends BoxProps {
   readonly footer?: Line | undefined;
   /** A rule that replaces the bottom border below the content, such as a time axis. */
   readonly axis?: string;
-  readonly tone?: keyof typeof BORDER_COLOURS | undefined;
+  readonly tone?: keyof typeof BORDERS | undefined;
   readonly children: Content;
 }
 
@@ -80,7 +80,7 @@ export function Panel({ title, titleRight, footer, axis, tone = 'dim', children,
     ];
   };
   return (
-    <Box borderStyle="round" borderColor={BORDER_COLOURS[tone]} {...share} {...box}>
+    <Box borderStyle={BORDERS[tone]} {...share} {...box}>
       <Rows flexGrow={1} marginY={-1}>
         {renderInside}
       </Rows>

@@ -54,11 +54,7 @@ async function openInspector() {
     await closed.opened;
     return 'quit';
   });
-  const { hasColors } = process.stdout;
-  // Only a terminal has this method.
-  process.stdout.hasColors = () => false;
   const exit = runInspector({ location, name: 'consul', isFollowing: false, areSecretsMasked: true });
-  process.stdout.hasColors = hasColors;
   const close = async () => {
     closed.open();
     await exit;

@@ -15,11 +15,7 @@ const NEWER: ClusterOverview = {
 
 function mockTerminal() {
   vi.useFakeTimers();
-  const { hasColors } = process.stdout;
-  // Only a terminal has this method.
-  process.stdout.hasColors = () => false;
   onTestFinished(() => {
-    process.stdout.hasColors = hasColors;
     vi.useRealTimers().restoreAllMocks();
   });
   const draw = vi.spyOn(Canvas.prototype, 'draw').mockReturnValue();
