@@ -87,6 +87,8 @@ export class ReadmeStory {
     await top.shows(new RegExp(`> +\\d+ +${term} .*noop \\(new leader\\)`));
     top.type('q');
     await top.shows(new RegExp(`> \\S+ +Outage.*\\n.*\\n.*in term ${term}\\b`));
+    top.type('q');
+    await top.shows(/q quit/);
   }
 
   async #waitForWrites(): Promise<void> {

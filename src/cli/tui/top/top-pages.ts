@@ -98,7 +98,7 @@ const GENERAL_KEY_HELP: readonly KeyHelp[] = [
   ['s', 'sort by name, lag, disk, rtt, event loop, cpu or memory'],
   ['+ -', 'zoom the timeline in or out'],
   ['p Space', 'freeze or unfreeze the screen; the nodes keep running'],
-  ['q', 'quit'],
+  ['q', 'go back, or quit from the first page'],
 ];
 
 /** The keys that change the cluster. Each asks for confirmation. */

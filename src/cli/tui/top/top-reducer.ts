@@ -5,7 +5,7 @@ import { getNodeLabel } from '../../../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import { getKeyName, type Key } from '../screen/keys.ts';
-import { PANEL_FRAME } from '../screen/line.ts';
+import { isTooSmall, PANEL_FRAME } from '../screen/line.ts';
 import { getPageScrollMax, scrollPage } from '../screen/page-view.ts';
 import { type EventSubject, moveEventSelection } from './event-selection.ts';
 import { buildEventsPage } from './events-page.ts';
@@ -72,7 +72,9 @@ function handleKey(state: TopState, key: Key, overview: ClusterOverview): TopSta
   }
   if (state.isTypingFilter) return clampPageScroll(handleFilterKey(state, key), overview);
   const { page } = state;
-  if (page === undefined) return handleGeneralKey(state, key, overview);
+  // A screen that is too small shows no page, only the advice to press q.
+  const isQuitting = isTooSmall(state.size) && getKeyName(key) === 'q';
+  if (page === undefined || isQuitting) return handleGeneralKey(state, key, overview);
   switch (page.type) {
     case 'node':
       return handleNodePageKey(state, key, overview);
@@ -90,8 +92,8 @@ function handleKey(state: TopState, key: Key, overview: ClusterOverview): TopSta
   }
 }
 
-function isBackKey({ type }: Key): boolean {
-  return type === 'escape' || type === 'enter' || type === 'backspace';
+function isBackKey(key: Key): boolean {
+  return ['q', 'escape', 'enter', 'backspace'].includes(getKeyName(key));
 }
 
 function handleFilterKey(state: TopState, key: Key): TopState {
@@ -127,7 +129,7 @@ function handleEventsPageKey(state: TopState, key: Key, overview: ClusterOvervie
   if (name === 'enter') return openEventInLog(state, overview);
   if (isBackKey(key) || name === 'e') return { ...state, page: undefined, filter: '' };
   if (name === '?') return handleGeneralKey({ ...state, filter: '' }, key, overview);
-  if (['/', 'p', 'q'].includes(name)) return handleGeneralKey(state, key, overview);
+  if (name === '/' || name === 'p') return handleGeneralKey(state, key, overview);
   const page = buildEventsPage(state, overview);
   const scrolledTop = scrollPage(page, state.size, page.viewport.top, key);
   if (scrolledTop === undefined) return state;
