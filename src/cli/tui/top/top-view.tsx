@@ -156,7 +156,7 @@ function Nodes({ overview, nodes, selectedUrl, state, layout, latestOutage }: Vi
   const reads = formatCount(overview.traffic?.readsPerSecond ?? null);
   const rates = span(`reads/s ${reads}  writes/s ${formatCount(overview.history.writesPerSecond.at(-1) ?? null)}  `);
   const hasRoom = measureLine([...title, rates, ...order]) + 4 <= state.size.columns - PANEL_FRAME.columns;
-  const storeSize = overview.store ? line(describeStoreSize(overview.store, 'compact')) : [];
+  const storeSize = overview.store ? line(describeStoreSize(overview.store)) : [];
   // The outage is in the frame of the health, unless the screen is too low for one.
   const usualFooter = isFramed || latestOutage.length === 0 ? storeSize : latestOutage;
   return (

@@ -67,8 +67,8 @@ it('shows how to clear a filter beside other notices, and only where Esc does so
 
 it('shows how full the store is, and the election timeout and last snapshot of a node', () => {
   const nodes = HEALTHY.nodes.map((node, i) => (i < 2 ? { ...node, electionTimeoutMs: 250, snapshotIndex: i } : node));
-  const screen = new Screen({ ...HEALTHY, nodes, store: { machine: 'kv', bytes: 999, bytesMax: 1_000 } });
-  expect(screen.text).toMatch(/Store: 999 B of .*, 99% full/);
+  const screen = new Screen({ ...HEALTHY, nodes, store: { machine: 'kv', bytes: 1_023, bytesMax: 1_024 } });
+  expect(screen.text).toMatch(/Store: 1023 B of 1\.0 KiB, 99% full/);
   screen.tell({ type: 'key', key: { type: 'enter' } });
   expect(screen.text).toMatch(/last snapshot +none yet.*election timeout +250 ms/s);
   screen.press('j');
@@ -413,6 +413,24 @@ it('freezes and goes on with p or Space', () => {
   expect(screen.lastLine).toBe('Frozen at 14:03:12: p resumes');
   screen.press(' ');
   expect(screen.state.isPaused).toBe(false);
+});
+
+it.each(['<enter>', 'e', 'e/x<enter>', 'l', 'l/x<enter>', 'c', '!', '?'])('returns with q from the page %s', (keys) => {
+  const screen = new Screen(HEALTHY);
+  screen.press(keys);
+  expect(screen.state.page).toBeDefined();
+  screen.press('q');
+  expect([screen.state.page, screen.state.exitReason, screen.state.filter]).toEqual([undefined, undefined, '']);
+});
+
+it('ends with q if the screen is too small to show the open page', () => {
+  const screen = new Screen(HEALTHY);
+  screen.press('e');
+  screen.tell({ type: 'resized', size: { columns: 20, rows: 5 } });
+  screen.press('j');
+  expect(screen.state.page?.type).toBe('events');
+  screen.press('q');
+  expect(screen.state.exitReason).toBe('quit');
 });
 
 it('ends with q, and with Ctrl-C wherever one is', () => {
