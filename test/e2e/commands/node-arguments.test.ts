@@ -43,9 +43,9 @@ const ROWS: readonly (readonly [line: string, output: RegExp, restore?: string])
   ['cluster restart leader', /fewer than 3 voters/],
   ['cluster start leader', /node1 .*running/],
   ['cluster resume leader', /node1 .*running/],
-  ['cluster pause leader', /node1 .*paused/, 'cluster resume node1'],
+  ['cluster pause leader', /node1 .*paused.*\nPaused node1, the leader\./s, 'cluster resume node1'],
   ['cluster stop leader', /node1 .*stopped/, 'cluster start'],
-  ['cluster kill leader', /node1 .*stopped/, 'cluster start'],
+  ['cluster kill leader', /node1 .*stopped.*\nKilled node1, the leader\./s, 'cluster start'],
 ];
 
 let cluster: TestCluster;
