@@ -85,8 +85,10 @@ bench/1 and so on stay in the store. With --rate, latency includes the wait for 
     this.note(leaderLossWarning);
     // A short second run measures the best throughput of one connection (`optimum` in JSON).
     const singleConnectionProgress = new BenchmarkProgress(LIMIT_MEASUREMENT_MS);
+    // Beside a chosen rate, a maximum would only confuse a reader.
+    const wantsLimit = flags.rate === undefined || this.jsonEnabled();
     const singleConnectionLimit =
-      leaderLossWarning === undefined && !isDetour && tracker.status.role === 'leader'
+      wantsLimit && leaderLossWarning === undefined && !isDetour && tracker.status.role === 'leader'
         ? await this.#runWithProgress('Measuring one connection', singleConnectionProgress, mainProgress, () =>
             measureSingleConnectionLimit({ ...options, url: tracker.url }, singleConnectionProgress.recordResponse),
           )

@@ -29,6 +29,7 @@ it('raft bench reads and writes as many keys as asked for, and accounts for ever
 it('raft bench sends no more than the rate that was asked for', async () => {
   const ended = await cluster.run('bench', '--duration', '1', '--rate', '40', '--json');
   expect(JSON.parse(ended.stdout).writes).toBeLessThanOrEqual(40);
+  expect(JSON.parse(ended.stdout).optimum).not.toBeNull();
   expect((await cluster.run('bench', '--duration', '2')).stdout).toMatch(
     /writes\/s.*\nlatency: p50 .*\n.*Maximum for one connection/s,
   );
