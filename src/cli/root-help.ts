@@ -1,4 +1,8 @@
+import { wrapExample } from './help/wrap-example.ts';
+import { getSurface, type Output, renderOutput } from './io/output.ts';
+import { hanging, paragraph } from './io/paragraph.ts';
 import { getProgramName } from './render-suggestions.ts';
+import { span } from './tui/screen/line.ts';
 
 const RAFT = getProgramName();
 
@@ -67,9 +71,29 @@ Shell completion: ${RAFT} autocomplete. Version: ${RAFT} --version.`;
 const COMMON_COMMAND_LINE =
   /^ {2}(cluster up\||node run|config|kv|command|status {2}|top|log (inspect|undelete)|backup DIR).*/gm;
 
-/** The short form, for `raft -h`, fits one screen. */
-export function getRootHelp(isShort: boolean): string {
-  if (!isShort) return ROOT_HELP;
-  const common = ['COMMON COMMANDS', ...(ROOT_HELP.match(COMMON_COMMAND_LINE) ?? [])].join('\n');
-  return [...ROOT_HELP.split('\n\n', 2), common, `All commands: ${RAFT} --help`].join('\n\n');
+/** Leaves one line of 24 for the prompt. */
+export const SHORT_LINES_MAX = 23;
+const DESCRIPTION_COLUMN = 30;
+
+/** The short form fits one screen: a narrow terminal gets fewer commands. */
+export function renderRootHelp(isShort: boolean, surface = getSurface(process.stdout)): string {
+  const render = (text: string) =>
+    renderOutput(
+      text.split('\n').map((row) => layOutRow(row, surface.columns)),
+      surface,
+    );
+  if (!isShort) return render(ROOT_HELP);
+  for (const common = ['COMMON COMMANDS', ...(ROOT_HELP.match(COMMON_COMMAND_LINE) ?? [])]; ; common.pop()) {
+    const list = common.length > 1 ? [common.join('\n')] : [];
+    const page = render([...ROOT_HELP.split('\n\n', 2), ...list, `All commands: ${RAFT} --help`].join('\n\n'));
+    if (list.length === 0 || page.split('\n').length <= SHORT_LINES_MAX) return page;
+  }
+}
+
+function layOutRow(row: string, columns: number): Output {
+  if (row.startsWith(`  ${RAFT} `)) return `  ${wrapExample(row, columns)}`;
+  const [heading = ''] = /^[A-Z]{2}[A-Z ]*\b(?<! )/.exec(row) ?? [];
+  if (!row.startsWith(' ')) return paragraph(span(heading, 'bold'), row.slice(heading.length));
+  if (columns >= 2 * DESCRIPTION_COLUMN) return hanging(DESCRIPTION_COLUMN, row);
+  return [row.slice(0, DESCRIPTION_COLUMN).trimEnd(), paragraph(`      ${row.slice(DESCRIPTION_COLUMN)}`)];
 }

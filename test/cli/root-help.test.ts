@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { expandAlias } from '../../src/cli/aliases.ts';
-import { ROOT_HELP } from '../../src/cli/root-help.ts';
+import { ROOT_HELP, renderRootHelp } from '../../src/cli/root-help.ts';
 import { commands, problemOf } from '../support/calls.ts';
 
 const LINES = ROOT_HELP.split('\n');
@@ -14,6 +14,20 @@ const LISTED = LINES.flatMap((line) => /^ {2}(?!raft )([a-z]\S*(?: [a-z]\S*)?)/.
 it('fits a tall screen of 80 columns', () => {
   expect(LINES.filter((line) => line.length >= 80)).toEqual([]);
   expect(LINES.length).toBeLessThanOrEqual(60);
+});
+
+it.each([40, 59, 60, 70, 80])('fits a terminal of %i columns, and the short form one screen', (columns) => {
+  const surface = { isTTY: true, columns, hasColors: false, phrases: [] };
+  const [short = '', long = ''] = [true, false].map((isShort) => renderRootHelp(isShort, surface));
+  const listWords = (text: string) => text.match(/[^\s\\]+/g);
+
+  expect(`${short}\n${long}`.split('\n').filter((line) => line.length > columns)).toEqual([]);
+  expect(listWords(long)).toEqual(listWords(ROOT_HELP));
+  expect(short.split('\n').length).toBeLessThanOrEqual(23);
+  expect(short).toMatch(/START HERE.*\nAll commands/s);
+  if (columns >= 60) expect(short).toMatch(/COMMON COMMANDS\n {2}cluster up\S+ +Start/);
+  if (columns < 70) expect(long).toMatch(/ \\\n +--listen 127/);
+  if (columns === 80) expect([long, short]).toEqual([ROOT_HELP, expect.stringContaining('backup DIR')]);
 });
 
 it('lists only commands that exist', () => {

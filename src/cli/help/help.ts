@@ -2,21 +2,18 @@ import type { Interfaces } from '@oclif/core';
 import type { Command } from '@oclif/core/command';
 import { CommandHelp, Help } from '@oclif/core/help';
 import { hasCommonSwitch } from '../flags/words.ts';
+import { getSurface } from '../io/output.ts';
 import { getProgramName } from '../render-suggestions.ts';
-import { getRootHelp } from '../root-help.ts';
+import { renderRootHelp, SHORT_LINES_MAX } from '../root-help.ts';
 import { formatUsageParameters } from '../unknown-command.ts';
 import { listGroupedFlags, sortCommonFirst } from './flag-groups.ts';
+import { wrapExample } from './wrap-example.ts';
 
-/** Leaves one line of 24 for the prompt. */
-const SHORT_LINES_MAX = 23;
 const SHORT_COLUMNS_MAX = 80;
 const SHORT_EXAMPLES_MAX = 3;
 /** The short help shows fewer examples rather than fewer flags than this. */
 const SHORT_FLAGS_MIN = 3;
 const SHORT_FLAGS_MAX = 8;
-
-/** A shell word, or a flag with a short value. */
-const UNBREAKABLE_WORDS = /(?:--[\w-]+ (?!-|\S{50}))?(?:'[^']*'|"[^"]*"|\S)+/g;
 
 /** Prints everything for `--help`, and one screen for `-h`. `npm run readme` uses it for the command reference. */
 export class RaftHelp extends Help {
@@ -25,11 +22,12 @@ export class RaftHelp extends Help {
   override async showHelp(argv: string[]): Promise<void> {
     this.#isShort = hasCommonSwitch(argv, '-h') && !hasCommonSwitch(argv, '--help');
     if (this.#isShort) this.opts.maxWidth = Math.min(this.opts.maxWidth, SHORT_COLUMNS_MAX);
+    if (process.stdout.isTTY) this.opts.stripAnsi = !getSurface(process.stdout).hasColors;
     await super.showHelp(argv);
   }
 
   protected override async showRootHelp(): Promise<void> {
-    this.log(getRootHelp(this.#isShort));
+    this.log(renderRootHelp(this.#isShort));
   }
 
   protected override async showTopicHelp(topic: Interfaces.Topic): Promise<void> {
@@ -95,14 +93,7 @@ class CommandPage extends CommandHelp {
     return lines?.join('\n');
   }
 
-  /** Breaks lines only outside quotes, so that the example can be pasted. */
   #wrapExample(example: string): string {
-    const lines = ['$'];
-    for (const word of this.render(example).match(UNBREAKABLE_WORDS) ?? []) {
-      const fits = `  ${lines.at(-1)} ${word} \\`.length <= this.opts.maxWidth;
-      const indent = `      ${word}`.length <= this.opts.maxWidth ? '    ' : '';
-      lines.push(fits ? `${lines.pop()} ${word}` : indent + word);
-    }
-    return lines.join(' \\\n');
+    return wrapExample(`$ ${this.render(example)}`, this.opts.maxWidth);
   }
 }

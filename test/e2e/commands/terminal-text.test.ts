@@ -181,3 +181,39 @@ describe('raft status', () => {
     expect(stdout).not.toContain('\u001b[3');
   });
 });
+
+describe('the kind of terminal', () => {
+  function open(args: readonly string[], env: Readonly<Record<string, string>>): PtyTerminal {
+    const terminal = new PtyTerminal(args, { columns: 80, rows: 24, env: { COLORTERM: '', ...env } });
+    onTestFinished(() => terminal.close());
+    return terminal;
+  }
+
+  it('gets the short help from plain raft, with bold headings', async () => {
+    const terminal = open([], {});
+    expect((await terminal.left()).text).toContain('All commands: raft --help');
+    expect(terminal.raw).toContain('\u001b[1mSTART HERE\u001b[22m (q');
+  });
+
+  it('gets no style in the help of a command with NODE_DISABLE_COLORS', async () => {
+    const terminal = open(['top', '-h'], { NODE_DISABLE_COLORS: '1' });
+    await terminal.left();
+    expect(terminal.raw).toMatch(/^USAGE\r$/m);
+  });
+
+  it.each([
+    [{ TERM: 'alacritty' }, true],
+    [{ NODE_DISABLE_COLORS: '1' }, false],
+  ])('%j decides whether a view and its frames have colour', async (env, hasColour) => {
+    const terminal = open(['log', 'inspect', kv.dataDir], env);
+    await terminal.shows(/noop.*q quit/s);
+    expect([/\[38;/.test(terminal.raw), /\[38;5;\d+m╭/.test(terminal.raw)]).toEqual([hasColour, hasColour]);
+  });
+
+  it('gets no progress bar if it is dumb, and no maximum from a benchmark with --rate', async () => {
+    const terminal = open(['bench', '--rate', '20', '--duration', '1', '--server', kv.url], { TERM: 'dumb' });
+    expect((await terminal.left()).text).toContain('writes/s');
+    expect(terminal.raw).not.toContain('\u001b');
+    expect(terminal.raw).not.toContain('Maximum');
+  });
+});
