@@ -10,10 +10,12 @@ import type { Obstacle } from './join/decide-step.ts';
 import { loadNodeTls } from './node-tls.ts';
 import { type Life, type NodeOptions, openNode, type RunNodeOptions, type RunningNode } from './open-node.ts';
 import { type Start, waitToRejoin } from './recovery/wait-to-rejoin.ts';
+import { requireReady } from './routes/routes.ts';
 import { WaitReason } from './wait-reason.ts';
 import { serveWhileWaiting, stayOut } from './waiting-node.ts';
 
 const OUTDATED_POLL_MS = 1_000;
+const READY_POLL_MS = 250;
 
 /**
  * Runs a node until it stops for good. Returns the error that stopped it (see `openNode`, and `already-running` if the
@@ -103,6 +105,15 @@ async function waitForObstacle({ server, join, joined, stopped }: RunningNode): 
     if (server.status().isOutdated) obstacle = await join?.run();
   }
   return obstacle;
+}
+
+/** Resolves with true once the check of `/readyz` passes, or with false if the node stops first. */
+export async function waitUntilServing({ server, waitReason }: RunningNode, signal: AbortSignal): Promise<boolean> {
+  for (; server.isRunning && !signal.aborted; await sleep(READY_POLL_MS)) {
+    const error = await requireReady(server, () => waitReason.text, { signal }).catch(toRaftError);
+    if (error === undefined) return !signal.aborted;
+  }
+  return false;
 }
 
 function createStalledWriteError(dataDir: string, cause: RaftError | null): RaftError {

@@ -63,7 +63,7 @@ export async function runForegroundNode(flags: RunFlags, host: Host): Promise<vo
   });
   const options = { ...settings, logger, createMachine: machine?.create };
   const isLocal = flags['output-file'] !== undefined;
-  const { runNode } = await import('../../node/run-node.ts');
+  const { runNode, waitUntilServing } = await import('../../node/run-node.ts');
   const stopError = await runNode(options, {
     ...policy,
     signal: stopController.signal,
@@ -74,9 +74,11 @@ export async function runForegroundNode(flags: RunFlags, host: Host): Promise<vo
       const record = isLocal ? await formatDamageRecord(dataDir, message).catch(() => undefined) : undefined;
       if (record !== undefined) logger.info(record);
     },
-    onStarted: ({ url }) => {
-      logger.info(`${settings.name} (${settings.id}) listens on ${url}, its data is in ${dataDir}`);
+    onStarted: async (node) => {
+      logger.info(`${settings.name} (${settings.id}) listens on ${node.url}, its data is in ${dataDir}`);
       notifySystemdReady(logger);
+      if (await waitUntilServing(node, stopController.signal))
+        logger.info(`${settings.name} is ready to serve requests`);
     },
   });
   if (stopError instanceof LostDirectoryError && !isLocal)

@@ -2,7 +2,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { jsonLines, raft, startNode, type TestNode, unusedUrl } from './runner.ts';
+import { jsonLines, raft, startInTest, startNode, type TestNode, unusedUrl } from './runner.ts';
 
 const directory = temporaryDirectory(afterAll);
 let node: TestNode;
@@ -97,3 +97,18 @@ it.each(['--listen', '--advertise'])(
     expect(result.stderr).toContain(`${flag} ${value} --join URL-OF-A-MEMBER`);
   },
 );
+
+it('a node says that it serves only once it has a quorum', async () => {
+  const urls = [await unusedUrl(), await unusedUrl()];
+  const peers = urls.map((url, i) => `${i + 1}=${url}`).join();
+  const start = (id: string) =>
+    startInTest(['node', 'run', '--id', id, '--data-dir', join(directory, `peer${id}`), '--peers', peers]);
+  const first = start('1');
+  await first.line(/ listens on /);
+  expect((await fetch(`${urls[0]}/readyz`)).status).toBe(503);
+  await Promise.all([first, start('2')].map(({ line }) => line(/ is ready to serve/)));
+  first.child.kill('SIGTERM');
+  const [before, ...after] = (await first.ended).stdout.split('is ready to serve');
+  expect(before).toContain('is the leader');
+  expect(after).toHaveLength(1);
+});
