@@ -30,6 +30,11 @@ it.each([40, 59, 60, 70, 80])('fits a terminal of %i columns, and the short form
   if (columns === 80) expect([long, short]).toEqual([ROOT_HELP, expect.stringContaining('backup DIR')]);
 });
 
+it('keeps the start in the short form, even if it cannot fit', () => {
+  const page = renderRootHelp(true, { isTTY: true, columns: 16, hasColors: false, phrases: [] });
+  expect(page).toMatch(/^(?!.*COMMON).*START HERE/s);
+});
+
 it('lists only commands that exist', () => {
   expect(LISTED.length).toBeGreaterThan(50);
   expect(LISTED.flatMap((name) => problemOf(name, 'mentioned') ?? [])).toEqual([]);

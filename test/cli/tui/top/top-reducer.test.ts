@@ -427,7 +427,7 @@ it('ends with q if the screen is too small to show the open page', () => {
   const screen = new Screen(HEALTHY);
   screen.press('e');
   screen.tell({ type: 'resized', size: { columns: 20, rows: 5 } });
-  screen.press('j');
+  screen.press('c');
   expect(screen.state.page?.type).toBe('events');
   screen.press('q');
   expect(screen.state.exitReason).toBe('quit');
