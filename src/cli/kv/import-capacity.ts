@@ -62,7 +62,8 @@ export async function fitIntoStore(
     if (oldBytes > newBytes) shrinking.push(put);
   }
   if (growth <= freeBytes) return new Set([...shrinking, ...puts.values()]);
-  const sizes = `it adds ${formatBytes(growth)}, and the store has ${formatBytes(freeBytes)} free of ${formatBytes(bytesMax)}`;
+  const [added, free, limit] = [growth, freeBytes, bytesMax].map((bytes) => formatBytes(bytes, 'binary'));
+  const sizes = `it adds ${added}, and the store has ${free} free of ${limit}`;
   throw addSuggestions(createStateFullError(bytesMax), [], `The import does not fit: ${sizes}. Nothing was imported.`);
 }
 
