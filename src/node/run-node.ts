@@ -109,7 +109,7 @@ async function waitForObstacle({ server, join, joined, stopped }: RunningNode): 
 
 /** Resolves with true once the check of `/readyz` passes, or with false if the node stops first. */
 export async function waitUntilServing({ server, waitReason }: RunningNode, signal: AbortSignal): Promise<boolean> {
-  for (; server.isRunning && !signal.aborted; await sleep(READY_POLL_MS)) {
+  for (; server.isRunning && !signal.aborted; await sleep(READY_POLL_MS, signal)) {
     const error = await requireReady(server, () => waitReason.text, { signal }).catch(toRaftError);
     if (error === undefined) return !signal.aborted;
   }
