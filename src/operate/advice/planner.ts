@@ -109,6 +109,8 @@ function planQuorum(nodes: readonly NodeFacts[], situation: Situation): readonly
   }
   // If no member answers, only a host that could not be examined gives reason to fear for data.
   const suspects = members === undefined ? [...remote, ...select(nodes, 'unreachable')] : absent;
+  // The only address given is more likely mistyped than a node that fails to start.
+  const isLoneAddress = nodes.length === 1 && nodes[0]?.id === null;
   return [
     ...reconnect,
     ...planStep(ready, { action: 'start', stake }),
@@ -116,7 +118,7 @@ function planQuorum(nodes: readonly NodeFacts[], situation: Situation): readonly
     ...planStep(full, { action: 'start', stake }),
     ...planCheck(remote, { check: 'before-start' }),
     ...planStep(remote, { action: 'start', stake, isRemote: true }),
-    ...checkOutput(remote),
+    ...checkOutput(isLoneAddress ? [] : remote),
     ...(suspects.length > 0 ? examine(true) : []),
   ];
 }

@@ -225,7 +225,7 @@ function wordCheck(step: PlannedStep & Check, isInRecoveryPlan: boolean): Wordin
       return wordDirectoryCheck(list, step.directory);
     case 'before-start':
       return {
-        text: 'First check that each disk is mounted, and that this cluster was not recovered or restored elsewhere. Do not start a node without its data, on an older copy of it, or in a cluster that was given up.',
+        text: 'Before a start, check that each disk is mounted, and that this cluster was not recovered or restored elsewhere. Do not start a node without its data, on an older copy of it, or in a cluster that was given up.',
         isOnHost: true,
       };
     case 'missing-data':
