@@ -20,3 +20,10 @@ it('advises a recovery only once the nodes are down, and an undo after a deletio
   expect(stdout).toMatch(/No node answers.*\n {2}Check the address.*\n.*disk is mounted[\s\S]*recover plan/);
   expect(stdout).not.toContain('journalctl');
 });
+
+it('advises a recovery if the logs that agree are those of a minority', async () => {
+  await using cluster = await TestCluster.up(4, STEADY_LEADER);
+  await cluster.run('kv', 'put', 'a', 'x');
+  await cluster.run('cluster', 'kill', 'node3', 'node4');
+  expect((await cluster.run('log', 'diff', 'node1', 'node2')).stdout).toContain('If quorum is permanently lost');
+});
