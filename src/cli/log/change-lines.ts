@@ -7,7 +7,7 @@ import type { ForeignKeyChange } from '../../inspect/log/foreign/key-history.ts'
 import type { KeyChange } from '../../inspect/log/replay/log-replay.ts';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
-import { measureText } from '../tui/screen/text-width.ts';
+import { fitsWidth } from '../tui/screen/text-width.ts';
 import { fitChange, formatValues, renderBelow } from './fit-change.ts';
 import { formatEntryTime } from './log-lines.ts';
 
@@ -49,7 +49,7 @@ function formatNativeChange({ index, term, time, op, caller, before, after, lock
   const suffix = `${lock === undefined ? '' : describeLockChange(lock)}${caller === null ? '' : ` by ${escapeControlCharacters(caller)}`}`;
   if (width !== undefined) {
     const row = `${columns}${formatKvValue(before)}${ARROW}${formatKvValue(after)}${suffix}`;
-    if (measureText(row) <= width) return escapeControlCharacters(row);
+    if (fitsWidth(row, width)) return escapeControlCharacters(row);
     return `${fitChange(columns, suffix.trim(), width).trimEnd()}${renderBelow(formatValues({ before, after }), width, { before, after })}`;
   }
   const oldValue = formatTextPreview(formatKvValue(before), PREVIEW_CHARACTERS_MAX);
@@ -72,10 +72,9 @@ function formatForeignChange(change: ForeignKeyChange, sender: AuditUser | undef
     (line) => `\n${' '.repeat(DETAILS_INDENT)}${escapeControlCharacters(line)}`,
   );
   if (width === undefined) return `${columns}${escapeControlCharacters(description)}${details.join('')}`;
-  const row =
-    measureText(columns.trimEnd()) <= width
-      ? fitChange(columns, description, width, change)
-      : `${formatForeignColumns(...position, '').trimEnd()}${renderBelow(`by ${author}`, width)}${renderBelow(description, width, change)}`;
+  const row = fitsWidth(columns.trimEnd(), width)
+    ? fitChange(columns, description, width, change)
+    : `${formatForeignColumns(...position, '').trimEnd()}${renderBelow(`by ${author}`, width)}${renderBelow(description, width, change)}`;
   return `${row}${details.join('')}`;
 }
 

@@ -5,7 +5,7 @@ import type { KeyChange } from '../../inspect/log/replay/log-replay.ts';
 import { quoteValue } from '../../lib/text/quote.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { toPlainText } from '../tui/screen/line.ts';
-import { measureText, truncateToWidth, wrapParagraph } from '../tui/screen/text-width.ts';
+import { fitsWidth, truncateToWidth, wrapParagraph } from '../tui/screen/text-width.ts';
 import { computeValueDiff, renderDiffHunks } from '../tui/value-diff.ts';
 
 const INDENT = ' '.repeat(10);
@@ -20,14 +20,14 @@ type Values = Pick<KeyChange, 'before' | 'after'>;
 
 /** Appends `text` to `row` if it fits, and otherwise puts it below. */
 export function fitChange(row: string, text: string, width: number, values?: Values): string {
-  if (measureText(row + text) <= width) return escapeControlCharacters(row + text);
+  if (fitsWidth(row + text, width)) return escapeControlCharacters(row + text);
   return `${escapeControlCharacters(row.trimEnd())}${renderBelow(text, width, values)}`;
 }
 
 /** Returns indented lines, each after a line break. If `text` quotes two long `values`, their diff replaces them. */
 export function renderBelow(text: string, width: number, values?: Values): string {
   const room = Math.max(2 * CONTEXT_CHARACTERS, width - INDENT.length);
-  const lines = measureText(text) <= room ? [text] : renderLongChange(text, room, values);
+  const lines = fitsWidth(text, room) ? [text] : renderLongChange(text, room, values);
   return lines.map((each) => `\n${INDENT}${escapeControlCharacters(each)}`).join('');
 }
 
@@ -60,7 +60,7 @@ function renderDiff(before: string, after: string, room: number): readonly strin
     omittedCount > 1 ? lines.toSpliced(DIFF_END_LINES, omittedCount, `  … ${omittedCount} more lines`) : lines;
   return shown.map((each) => {
     const part = dropCommonStart(each, shown, room);
-    return measureText(part) <= room ? part : `${truncateToWidth(part, room - 1)}…`;
+    return fitsWidth(part, room) ? part : `${truncateToWidth(part, room - 1)}…`;
   });
 }
 
@@ -71,6 +71,6 @@ function dropCommonStart(text: string, lines: readonly string[], room: number): 
   for (const other of others)
     if (other.startsWith(text.slice(1, end), 1)) while (end < text.length && text[end] === other[end]) end++;
   const [label = ''] = /^. (?: *"[^"]{1,20}": )?/.exec(text) ?? [];
-  const isVisible = end <= label.length + CONTEXT_CHARACTERS || measureText(text) <= room;
+  const isVisible = end <= label.length + CONTEXT_CHARACTERS || fitsWidth(text, room);
   return isVisible ? text : `${label}…${text.slice(end - CONTEXT_CHARACTERS)}`;
 }

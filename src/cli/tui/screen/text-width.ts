@@ -16,6 +16,11 @@ export function measureText(text: string): number {
   return width;
 }
 
+/** Unlike `measureText`, it reads only as much of a long text as could fit. */
+export function fitsWidth(text: string, columns: number): boolean {
+  return truncateToWidth(text, columns).length === text.length;
+}
+
 export function truncateToWidth(text: string, columns: number): string {
   const head = text.slice(0, Math.max(0, columns));
   if (SINGLE_WIDTH_TEXT.test(head)) return head;
