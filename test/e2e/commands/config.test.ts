@@ -19,7 +19,7 @@ describe('the members of a cluster', () => {
 
     expect([before.code, add.code, after.code]).toEqual([0, 0, 0]);
     expect(before.stdout).toMatch(/^node1 +voter +yes +\d+ +0 +http:\/\/127\.0\.0\.1:\d+$/m);
-    expect(before.stdout).toContain('Configuration 0, stable. It is committed, and no change is in progress.\n');
+    expect(before.stdout).toContain('Configuration 0, stable.\n');
     expect(JSON.parse(add.stdout).nodes).toMatchObject([{ name: 'reader', state: 'running' }]);
     expect(JSON.parse(after.stdout)).toMatchObject({
       index: expect.any(Number),
