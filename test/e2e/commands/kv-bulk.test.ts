@@ -24,7 +24,7 @@ it('checks a whole file first, and deletes ten pages of keys in one entry', asyn
   expect(imported).toEqual({ keys: 10_001, skipped: 0, duplicates: 0, dryRun: false, index: expect.any(Number) });
   const { stdout, stderr } = await kv('delete', '--prefix', 'app/', '--json');
   const deleted = JSON.parse(stdout);
-  expect(stderr).toContain(`the state at index ${imported.index}:`);
+  expect(stderr).toContain(`raft log state --at ${imported.index} --prefix app/ `);
   expect(deleted).toEqual({ prefix: 'app/', keys: 10_000, skipped: 0, dryRun: false, index: imported.index + 1 });
   expect((await kv('list')).stdout).toBe('apple\tv\n');
 });
