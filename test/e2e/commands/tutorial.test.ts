@@ -5,6 +5,7 @@ import { execa } from 'execa';
 import { expect, it, vi } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { blocksOf, ROOT, readDocument } from '../../docs/markdown.ts';
+import { expectShown } from '../../docs/shown-output.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { raft } from './runner.ts';
@@ -27,18 +28,6 @@ function stepsOf(markdown: string): readonly Step[] {
     const output = next?.language === 'text' ? next.text : undefined;
     return lines.map((line, i) => ({ line, output: i === lines.length - 1 ? output : undefined }));
   });
-}
-
-/** The lines of an output without what differs from run to run: numbers, sizes, the leader, and column widths. */
-function linesOf(output: string): readonly string[] {
-  return output
-    .replace(/^Store: [\d.]+ \w+ of [\d.]+ \w+/m, 'Store: size of limit')
-    .replaceAll(/\d+/g, '0')
-    .replaceAll(/\b(leader|follower)\b/g, 'role')
-    .replaceAll(/ +/g, ' ')
-    .trimEnd()
-    .split('\n')
-    .map((line) => line.trim());
 }
 
 const listDownNodes = (status: string) => status.match(/^node\d(?= +down )/gm) ?? [];
@@ -68,9 +57,7 @@ async function checkStep({ line, output }: Step, cwd: string, env: Readonly<Reco
   const subject = line.includes('ghost') ? '`ghost`' : `\`${line}\` then`;
   const [, documented = '0'] = TUTORIAL.split(`${subject} exits with code `);
   expect(exitCode, `${line}\n${all}`).toBe(Number.parseInt(documented, 10));
-  if (output === undefined) return;
-  // A busy machine may have more to report.
-  expect(linesOf(all.replaceAll(`${cwd}/`, './')), line).toEqual(expect.arrayContaining([...linesOf(output)]));
+  if (output !== undefined) expectShown(all.replaceAll(`${cwd}/`, './'), { command: line, shown: output });
 }
 
 /** Opens a full-screen command on a terminal, and quits it. */
