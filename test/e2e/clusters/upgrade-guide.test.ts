@@ -1,0 +1,48 @@
+import { beforeEach, expect, it, vi } from 'vitest';
+import { readDocument } from '../../docs/markdown.ts';
+import { type ConsoleExample, expectShown, findConsoleExamples } from '../../docs/shown-output.ts';
+import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
+import { RealCluster, type RealNode, STEADY_LEADER } from '../../support/real-cluster.ts';
+import { raft } from '../commands/runner.ts';
+
+beforeEach(requireReleaseHistory);
+
+/** The guide's nodes are called `node-1`, and the test's `node1`. */
+const GUIDE = readDocument('docs/guides/upgrade.md').replaceAll(/node-(?=\d)/g, 'node');
+const [mayStop, mixedStatus, unfinishedStatus, finish, ...others] = findConsoleExamples(GUIDE);
+
+async function runExample(cluster: RealCluster, example: ConsoleExample | undefined): Promise<void> {
+  expect.assert(example !== undefined);
+  const env = { RAFT_SERVER: cluster.nodes.map(({ url }) => url).join(',') };
+  const { code, stdout, stderr } = await raft(example.command.split(' ').slice(1), { env });
+  expectShown(stdout + stderr, example);
+  expect(code).toBe(0);
+}
+
+/** Asks again, as a reader would: on a busy machine, a healthy node may be too slow for one check. */
+function repeatExample(cluster: RealCluster, example: ConsoleExample | undefined): Promise<void> {
+  return vi.waitFor(() => runExample(cluster, example), { timeout: 60_000 });
+}
+
+async function upgradeNode(cluster: RealCluster, node: RealNode | undefined): Promise<void> {
+  expect.assert(node !== undefined);
+  await cluster.stop(node);
+  cluster.restart(node);
+}
+
+it('a rolling upgrade prints what the guide shows', async () => {
+  const { program } = await loadRelease('0.12.0');
+  const cluster = await RealCluster.start(3, undefined, { ...STEADY_LEADER, program });
+  await repeatExample(cluster, mayStop);
+  await upgradeNode(cluster, cluster.nodes[0]);
+  await repeatExample(cluster, mixedStatus);
+});
+
+it('an upgrade to a higher level ends as the guide shows', async () => {
+  const { program } = await loadRelease('0.6.0');
+  const cluster = await RealCluster.start(1, undefined, { program });
+  await upgradeNode(cluster, cluster.nodes[0]);
+  await repeatExample(cluster, unfinishedStatus);
+  await runExample(cluster, finish);
+  expect(others).toEqual([]);
+});
