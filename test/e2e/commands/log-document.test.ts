@@ -2,13 +2,17 @@ import { readFileSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { encodeCommitHint, encodeHardState } from '../../../src/logfmt/records.ts';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import { logIndex, term } from '../../../src/raft/model/brands.ts';
+import { encodePayload } from '../../../src/raft/model/entry.ts';
 import { exampleIn, ROOT, readDocument } from '../../docs/markdown.ts';
-import { type Content, entriesOf, NOOP } from '../../inspect/entries.ts';
+import { type ConsoleExample, expectShown, findConsoleExamples } from '../../docs/shown-output.ts';
+import { type Content, entriesOf, NOOP, sessionOf, TIME_MS } from '../../inspect/entries.ts';
 import { segmentName } from '../../inspect/temp-dir.ts';
+import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { raft } from './in-process.ts';
 
@@ -53,17 +57,30 @@ const PARTED = {
   ],
 };
 
+const formatDatabase = (pool: number) => JSON.stringify({ host: 'db-1', port: 5432, pool });
+
+const WRITES = [
+  ['ann', { op: 'put', key: 'config/limit', value: '100' }],
+  ['ann', { op: 'put', key: 'config/db', value: formatDatabase(10) }],
+  ['ann', { op: 'put', key: 'config/limit', value: '250' }],
+  ['deploy-bot', { op: 'put', key: 'config/db', value: formatDatabase(50) }],
+  ['deploy-bot', { op: 'delete', key: 'config/limit' }],
+] as const;
+
+/** The log of a cluster with TLS, which had one write a minute. */
 const WHOLE = entriesOf([
   [1, NOOP],
-  ...['hello', 'good day', 'again', 'once more'].map(
-    (value, at) => [1, inSession(at + 1, `put greeting ${value}`)] as const,
-  ),
+  ...WRITES.map(([caller, write], at) => {
+    const place = { session: sessionOf(at + 1), sequence: 1, acknowledgedBelow: 1, openedAt: 0 };
+    const command = encodeUtf8(JSON.stringify(write));
+    return [1, encodePayload({ kind: 'session', place, timeMs: TIME_MS + at * 60_000, command }, caller)] as const;
+  }),
 ]);
 
-/** The same as bytes, with a bit flipped in the command of index 3. */
-function damaged(): Uint8Array {
+/** The same as bytes, with a bit flipped in the command at `index`. */
+function damaged(index: number): Uint8Array {
   const bytes = encodeFrames(WHOLE);
-  const last = encodeFrames(WHOLE.slice(0, 3)).length - 1;
+  const last = encodeFrames(WHOLE.slice(0, index)).length - 1;
   bytes[last] = (bytes[last] ?? 0) ^ 1;
   return bytes;
 }
@@ -96,14 +113,21 @@ const writeParted = (dir: string) =>
     node2: 3,
   });
 
-const writeDamaged = (dir: string) => writeCluster(dir, { node1: encodeFrames(WHOLE), node2: damaged() }, { node1: 5 });
+const writeDamaged = (dir: string) =>
+  writeCluster(
+    dir,
+    { node1: encodeFrames(WHOLE), node2: damaged(3), node3: encodeFrames(WHOLE) },
+    { node1: 6, node2: 6, node3: 6 },
+  );
+
+const writeDamagedPastCommit = (dir: string) => writeCluster(dir, { node2: damaged(5) }, { node2: 4 });
 
 /** The words of a command as a shell takes them apart. */
 function wordsOf(call: string): readonly string[] {
   return (call.match(/'[^']*'|\S+/g) ?? []).map((word) => word.replaceAll("'", ''));
 }
 
-/** What a terminal shows where the commands of an example are typed in a directory. */
+/** What the commands of an example write to a pipe, if they are typed in a directory. */
 async function typed(example: string, cwd: string): Promise<string> {
   let shown = '';
   for (const [line, call = ''] of example.matchAll(/^\$ raft (.*)$/gm)) {
@@ -113,17 +137,48 @@ async function typed(example: string, cwd: string): Promise<string> {
   return shown.replaceAll(`${cwd}/`, './');
 }
 
+/** What a command shows on a terminal, where it names nodes and fits changes to the width. */
+async function runOnTerminal({ command }: ConsoleExample, cwd: string, columns: number): Promise<string> {
+  const terminal = new PtyTerminal(wordsOf(command).slice(1), { columns, rows: 100, cwd, env: { TZ: 'UTC' } });
+  try {
+    const screen = await terminal.shows(/^ended with/m);
+    return screen.slice(0, screen.search(/^ended with/m)).replaceAll(`${cwd}/`, './');
+  } finally {
+    terminal.close();
+  }
+}
+
+/** So wide that no line is wrapped, whatever the length of the temporary directory's path. */
+const WIDE = 500;
+
+const EXAMPLES = [
+  ['blame', writeDamaged, WIDE],
+  ['blame-json', writeDamaged, 80],
+  ['state', writeDamaged, WIDE],
+  ['bisect', writeDamaged, WIDE],
+  ['verify', writeDamaged, WIDE],
+  ['repair', writeDamaged, WIDE],
+  ['repair-apply', writeDamaged, WIDE],
+  ['truncate', writeDamagedPastCommit, WIDE],
+  ['diff', writeParted, WIDE],
+  ['stats', writeDamaged, WIDE],
+] as const;
+
+const findExamples = (name: string) => findConsoleExamples(`\`\`\`console\n${exampleIn(DOCUMENT, name)}\`\`\``);
+
 describe('docs/guides/logs.md', () => {
-  it.each([
-    ['diff', writeParted],
-    ['repair', writeDamaged],
-    ['state', writeFileLog],
-    ['blame', writeFileLog],
-  ])('shows what the commands of example %s print', async (name, write) => {
+  it.each(EXAMPLES)('shows what the commands of example %s print', async (name, write, columns) => {
     const directory = temporaryDirectory();
     await write(directory);
-    const example = exampleIn(DOCUMENT, name);
-    expect(await typed(example, directory)).toBe(example);
+    for (const example of findExamples(name)) {
+      const printed = await runOnTerminal(example, directory, columns);
+      if (/^\.\.\.$/m.test(example.shown)) expectShown(printed, example);
+      else expect(printed).toBe(example.shown);
+    }
+  });
+
+  it('has no other examples with output', () => {
+    expect(findConsoleExamples(DOCUMENT)).toEqual(EXAMPLES.flatMap(([name]) => findExamples(name)));
   });
 
   it('shows the state as the inspector does', () => {
