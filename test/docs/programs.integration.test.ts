@@ -46,7 +46,8 @@ it('the client in docs/guides/key-value.md prints what its comments say', () => 
 });
 
 it('the lock, election and registration in docs/guides/key-value.md leave nothing behind', () => {
-  const read = (name: string) => exampleIn(readDocument('docs/guides/key-value.md'), name);
+  const guides = readDocument('docs/guides/locks.md') + readDocument('docs/guides/key-value.md');
+  const read = (name: string) => exampleIn(guides, name);
   const [imports, lockCall] = read('lock.mjs').split(/(?<=;)\n\n/);
   const run = saveProgram(`
     import { createClient, startNode } from 'raft-toolkit';
