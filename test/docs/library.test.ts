@@ -30,6 +30,7 @@ it("the queue's timer finds the earliest of a million deadlines, of which one is
 });
 
 it('the program with createServer says what a machine without snapshots costs', () => {
-  const program = blocksOf(LIBRARY).find(({ text }) => text.includes('createServer('))?.text;
+  const guide = readDocument('docs/guides/plain-machines.md');
+  const program = blocksOf(guide).find(({ text }) => text.includes('createServer('))?.text;
   expect(program).toMatch(/Without `snapshot` .* keeps its entire log/);
 });

@@ -6,6 +6,7 @@ import { LIST_ITEMS_MAX } from '../../src/lib/limits.ts';
 import { reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { blocksOf, exampleIn, ROOT, readDocument } from './markdown.ts';
+import { findConsoleExamples } from './shown-output.ts';
 
 /** Saves a program in a project that depends on this package. Returns a function that runs it. */
 function saveProgram(source: string) {
@@ -22,16 +23,18 @@ it("the README's counter continues after a restart", () => {
   expect(run()).toMatchObject({ status: 0, stdout: '2\n' });
 });
 
-it('the plain machine in docs/guides/library.md continues after a restart, and restores its snapshot', async () => {
+it('the counter in docs/guides/plain-machines.md continues after a restart, and restores its snapshot', async () => {
   const [port] = await reservePorts(1);
-  const example = exampleIn(readDocument('docs/guides/library.md'), 'plain.mjs').replace('7700', String(port));
+  const guide = readDocument('docs/guides/plain-machines.md');
+  const example = exampleIn(guide, 'plain.mjs').replace('7700', String(port));
   const run = saveProgram(`${example}
     const [original, copy] = [new Counter(), new Counter()];
     for (const command of ['7', 'seven']) original.apply(1, Buffer.from(command));
     copy.restore(original.snapshot());
     console.log(copy.total);`);
-  expect(run()).toMatchObject({ status: 0, stdout: '{"total":5}\n7\n' });
-  expect(run()).toMatchObject({ status: 0, stdout: '{"total":10}\n7\n' });
+  const runs = findConsoleExamples(guide);
+  expect(runs.map(({ command }) => command)).toEqual(['node plain.mjs', 'node plain.mjs']);
+  for (const { shown } of runs) expect(run()).toMatchObject({ status: 0, stdout: `${shown}7\n` });
 });
 
 it('the client in docs/guides/key-value.md prints what its comments say', () => {
@@ -45,7 +48,7 @@ it('the client in docs/guides/key-value.md prints what its comments say', () => 
   expect(run()).toMatchObject({ status: 0, stdout: comments.join('').replace(', then ', '\n') });
 });
 
-it('the lock, election and registration in docs/guides/key-value.md leave nothing behind', () => {
+it('the lock, election and registration in the guides leave nothing behind', () => {
   const guides = readDocument('docs/guides/locks.md') + readDocument('docs/guides/key-value.md');
   const read = (name: string) => exampleIn(guides, name);
   const [imports, lockCall] = read('lock.mjs').split(/(?<=;)\n\n/);
@@ -73,8 +76,8 @@ it('the lock, election and registration in docs/guides/key-value.md leave nothin
   expect(run()).toMatchObject({ status: 0, stdout, stderr: '' });
 });
 
-it('the program with createServer in docs/guides/library.md works as it is printed', () => {
-  const guide = readDocument('docs/guides/library.md');
+it('the program with createServer in docs/guides/plain-machines.md works as it is printed', () => {
+  const guide = readDocument('docs/guides/plain-machines.md');
   const program = blocksOf(guide).find(({ text }) => text.includes('createServer('))?.text ?? '';
   const port = '7700 + Number(server.id)';
   expect(program).toContain(port);
