@@ -1,14 +1,15 @@
 // Runs the console examples of the guides to the key-value store and the library, in the order of each page.
 
-import { symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { execa } from 'execa';
-import { expect, it, onTestFinished } from 'vitest';
-import { ROOT, readDocument } from '../../docs/markdown.ts';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { requirePresent } from '../../../src/lib/assert.ts';
+import { exampleIn, ROOT, readDocument } from '../../docs/markdown.ts';
 import { type ConsoleExample, expectShown, findConsoleExamples } from '../../docs/shown-output.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
-import { reserveBasePort } from '../../support/reserve-ports.ts';
+import { reserveBasePort, reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { createEnvironment, raft, startRaft } from './runner.ts';
 
@@ -79,5 +80,51 @@ it('docs/guides/locks.md shows what its commands print', async () => {
     const example = { command: command.replace(/(?<="lease":)\d+/, `${lease}`), shown };
     if (shown.startsWith('Skipped')) await checkSkippedRun(example, cwd);
     else lease = /^deploy .* (\d+) +\d+$/m.exec(await checkExample(example, cwd))?.[1] ?? lease;
+  }
+});
+
+it('the queue of docs/guides/library.md runs and is upgraded as the guides show', async () => {
+  const cwd = createWorkspace();
+  mkdirSync(join(cwd, 'node_modules'));
+  symlinkSync(ROOT, join(cwd, 'node_modules/raft-toolkit'));
+  symlinkSync(join(ROOT, 'node_modules/tsx'), join(cwd, 'node_modules/tsx'));
+  writeFileSync(join(cwd, 'package.json'), '{"type":"module"}');
+  const save = (file: string, guide: string, name = file) =>
+    writeFileSync(join(cwd, file), exampleIn(readGuide(guide), name));
+  const addresses = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const PEERS = addresses.join();
+  const startServer = (LISTEN: string) => {
+    const env = { DATA: `data/${addresses.indexOf(LISTEN)}`, LISTEN, PEERS };
+    const server = execa(process.execPath, ['--import', 'tsx', 'server.ts'], { cwd, env, reject: false });
+    onTestFinished(async () => {
+      server.kill('SIGKILL');
+      await server;
+    });
+    return server;
+  };
+  // Ask for the status again, as a reader would, until the nodes have started.
+  const check = async (example: ConsoleExample) => {
+    const attempt = () => checkExample(example, cwd, { RAFT_SERVER: PEERS });
+    await (example.command === 'raft status' ? vi.waitFor(attempt, { timeout: 60_000, interval: 500 }) : attempt());
+  };
+
+  save('queue.ts', 'library');
+  save('server.ts', 'library');
+  const servers = addresses.map(startServer);
+  for (const example of [...findExamples('library'), ...findConsoleExamples(readGuide('library-production'))])
+    await check(example);
+
+  save('queue-v1.ts', 'library', 'queue.ts');
+  save('queue.ts', 'machine-versions');
+  // The page shows the status after the first restart, and after the last.
+  const restartsBefore = [[0], [1, 2]];
+  for (const [step, example] of findExamples('machine-versions').entries()) {
+    for (const position of restartsBefore[step] ?? []) {
+      const server = requirePresent(servers[position], 'a server');
+      server.kill('SIGTERM');
+      await server;
+      void startServer(requirePresent(addresses[position], 'its address'));
+    }
+    await check(example);
   }
 });
