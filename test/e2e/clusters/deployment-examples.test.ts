@@ -1,19 +1,26 @@
-// Runs the console examples of the backup guide, and compares their output.
+// Runs the console examples of the guides to backups and deployment, and compares their output.
 
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { requirePresent } from '../../../src/lib/assert.ts';
 import { getLastBackupIndex, listBackup } from '../../../src/operate/backup/directory.ts';
 import { readDocument } from '../../docs/markdown.ts';
 import { type ConsoleExample, expectShown, findConsoleExamples } from '../../docs/shown-output.ts';
 import { eventually } from '../../support/eventually.ts';
 import { withElectionTimeout } from '../../support/real-cluster.ts';
-import { reserveBasePort } from '../../support/reserve-ports.ts';
+import { reserveBasePort, reservePorts } from '../../support/reserve-ports.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { TestCluster } from '../commands/cluster-runner.ts';
 import { type Ended, patient, raft, startRaft } from '../commands/runner.ts';
 
 const BACKUP = readDocument('docs/guides/backup.md');
+const DEPLOY = readDocument('docs/guides/deploy.md');
 /** That of the systemd unit. A removal waits for a multiple of it. */
 const TIMING = withElectionTimeout(1_000).env;
+
+function extract(text: string, pattern: RegExp): string {
+  return requirePresent(pattern.exec(text)?.[1], String(pattern));
+}
 
 /** Runs a page's commands in one directory. `adapt` replaces the page's hosts, ports and times. */
 function createShell(cwd: string, env: Readonly<Record<string, string>>, adapt = (text: string) => text) {
@@ -75,4 +82,41 @@ it('the backup guide shows what its commands print', async () => {
     await raft(['cluster', 'down', '--dir', 'restored'], { cwd });
   }
   expect(await client.get('config/mode')).toBe('safe');
+});
+
+it('a cluster can be deployed as the guide shows', async () => {
+  const cwd = temporaryDirectory();
+  const ports = await reservePorts(4);
+  const toLoopback = (text: string) => text.replaceAll(/10\.0\.0\.(\d):7600/g, (_, id) => `127.0.0.1:${ports[id - 1]}`);
+  const env = {
+    RAFT_SERVER: toLoopback(extract(DEPLOY, /^export RAFT_SERVER=(.*)/m)),
+    RAFT_TLS: extract(DEPLOY, /^export RAFT_TLS=(.*)/m).replace('$PWD', cwd),
+  };
+  const shell = createShell(cwd, { ...TIMING, ...env }, toLoopback);
+  /** Takes the certificate and the peers from `steps`, and the flags from the deployment guide. */
+  async function startHost(id: string, steps: string) {
+    await shell.run(extract(steps, /^(raft tls issue --node .*)/m).replaceAll(/\b1\b/g, id));
+    const flags = extract(DEPLOY, /"RAFT_FLAGS=(.*?)"/)
+      .replace('$peers', extract(steps, /^peers=(.*)/m))
+      .replaceAll('$id', id);
+    return shell.start(`raft node run --data-dir data-${id} --tls tls/node-${id}.pem ${flags}`);
+  }
+  async function check(example: ConsoleExample): Promise<void> {
+    if (example.command !== 'raft status') return await shell.check(example);
+    // A node may still be joining, or answer too late on a busy host.
+    const status = await eventually('all voters answer', async () => {
+      const ended = await shell.start(example.command).ended;
+      return ended.stdout.match(/ (leader|follower) +voter /g)?.length === 3 && /1 of 3/.test(ended.stdout) && ended;
+    });
+    shell.compare(status, example);
+  }
+
+  for (const command of extract(DEPLOY, /^(raft tls init\n.*)/m).split('\n')) await shell.run(command);
+  await startHost('1', DEPLOY);
+  await startHost('2', DEPLOY);
+  const third = await startHost('3', DEPLOY);
+  await third.line(/is ready to serve/);
+  const examples = findConsoleExamples(DEPLOY);
+  expect(examples).not.toEqual([]);
+  for (const example of examples) await check(example);
 });
