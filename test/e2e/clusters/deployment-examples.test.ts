@@ -1,4 +1,4 @@
-// Runs the console examples of the guides to backups and deployment, and compares their output.
+// Runs the console examples of the guides to members, backups and deployment, and compares their output.
 
 import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -15,6 +15,9 @@ import { type Ended, patient, raft, startRaft } from '../commands/runner.ts';
 
 const BACKUP = readDocument('docs/guides/backup.md');
 const DEPLOY = readDocument('docs/guides/deploy.md');
+const MEMBERS = readDocument('docs/guides/members.md');
+/** The only section of the members guide whose examples need a deployed cluster. */
+const DEAD_HOST = extract(MEMBERS, /^(## Replace a dead host\n.*?)^## /ms);
 /** That of the systemd unit. A removal waits for a multiple of it. */
 const TIMING = withElectionTimeout(1_000).env;
 
@@ -44,6 +47,16 @@ async function startLocalCluster(size: number): Promise<TestCluster> {
   await cluster.do(`cluster up -n ${size} --base-port ${cluster.basePort} --detach`);
   return cluster;
 }
+
+it('the members guide shows what its commands print in a local cluster', async () => {
+  const cluster = await startLocalCluster(5);
+  // Removing the leader would cause an election.
+  await cluster.do('leader transfer node1');
+  const shell = createShell(dirname(cluster.dir), TIMING);
+  const examples = findConsoleExamples(MEMBERS.replace(DEAD_HOST, ''));
+  expect(examples).not.toEqual([]);
+  for (const example of examples) await shell.check(example);
+});
 
 it('the backup guide shows what its commands print', async () => {
   const cluster = await startLocalCluster(1);
@@ -84,7 +97,7 @@ it('the backup guide shows what its commands print', async () => {
   expect(await client.get('config/mode')).toBe('safe');
 });
 
-it('a cluster can be deployed as the guide shows', async () => {
+it('a cluster can be deployed, and a dead host replaced, as the guides show', async () => {
   const cwd = temporaryDirectory();
   const ports = await reservePorts(4);
   const toLoopback = (text: string) => text.replaceAll(/10\.0\.0\.(\d):7600/g, (_, id) => `127.0.0.1:${ports[id - 1]}`);
@@ -119,4 +132,15 @@ it('a cluster can be deployed as the guide shows', async () => {
   const examples = findConsoleExamples(DEPLOY);
   expect(examples).not.toEqual([]);
   for (const example of examples) await check(example);
+
+  // An election could interrupt the removal, so the node that dies must not be the leader.
+  await shell.run('raft leader transfer node-1');
+  third.child.kill('SIGKILL');
+  await eventually('the leader has lost contact with node 3', async () =>
+    /node-3 +voter +no /.test((await shell.start('raft config get').ended).stdout),
+  );
+  const [removal, ...others] = findConsoleExamples(DEAD_HOST);
+  await check(requirePresent(removal, 'the removal'));
+  await (await startHost(extract(DEAD_HOST, /^id=(.*)/m), DEAD_HOST)).line(/is ready to serve/);
+  for (const example of others) await check(example);
 });

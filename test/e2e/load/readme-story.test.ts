@@ -7,10 +7,12 @@ import { ReadmeStory } from '../../support/readme-story.ts';
 import { TestCluster } from '../commands/cluster-runner.ts';
 import { raft, startInTest, unusedUrl } from '../commands/runner.ts';
 
-/** Returns the arguments of the two commands at the top of the members guide, for local addresses without TLS. */
+/** Returns the arguments of the two commands that replace a host in the members guide, for local addresses without TLS. */
 function readRecipe(replacements: Readonly<Record<string, string>>): readonly string[][] {
-  const [block] = blocksOf(readDocument('docs/guides/members.md'));
-  const lines = (block?.text ?? '')
+  const sections = readDocument('docs/guides/members.md').split('\n## ');
+  const lines = blocksOf(sections.find((text) => text.startsWith('Replace a host\n')) ?? '')
+    .map(({ text }) => text)
+    .join('')
     .replaceAll('\\\n', '')
     .replace(/--tls \S+/, '')
     .trim()
