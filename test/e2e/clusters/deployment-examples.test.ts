@@ -18,6 +18,7 @@ const DEPLOY = readDocument('docs/guides/deploy.md');
 const MEMBERS = readDocument('docs/guides/members.md');
 /** The only section of the members guide whose examples need a deployed cluster. */
 const DEAD_HOST = extract(MEMBERS, /^(## Replace a dead host\n.*?)^## /ms);
+const NEW_NODE = extract(MEMBERS, /^(## Start a new node with systemd\n.*?)^## /ms);
 /** That of the systemd unit. A removal waits for a multiple of it. */
 const TIMING = withElectionTimeout(1_000).env;
 
@@ -141,6 +142,6 @@ it('a cluster can be deployed, and a dead host replaced, as the guides show', as
   );
   const [removal, ...others] = findConsoleExamples(DEAD_HOST);
   await check(requirePresent(removal, 'the removal'));
-  await (await startHost(extract(DEAD_HOST, /^id=(.*)/m), DEAD_HOST)).line(/is ready to serve/);
+  await (await startHost(extract(NEW_NODE, /^id=(.*)/m), NEW_NODE)).line(/is ready to serve/);
   for (const example of others) await check(example);
 });
