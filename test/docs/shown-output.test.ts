@@ -24,3 +24,11 @@ it.each([
 ])('rejects %s', (_, printed) => {
   expect(() => expectShown(printed, EXAMPLE)).toThrow('raft status');
 });
+
+it.each([
+  ['1 of 3 nodes can fail.', '2 of 3 nodes can fail.'],
+  ['1 of 3 nodes can fail.', '1 of 5 nodes can fail.'],
+  ['Imported 2 keys.', 'Imported 3 keys.'],
+])('rejects another count than in "%s"', (shown, printed) => {
+  expect(() => expectShown(printed, { command: 'raft', shown })).toThrow();
+});

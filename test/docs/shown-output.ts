@@ -24,12 +24,15 @@ export function expectShown(printed: string, { command, shown }: ConsoleExample)
   expect(normalizeLines(printed), `${command}\n${printed}`).toEqual(expect.arrayContaining(expected));
 }
 
-/** Removes what differs from run to run: IDs, sizes, other numbers, the leader, and column widths. */
+/** A count of keys or nodes is the same in every run, and is often the point of its line. */
+const COUNT_OR_NUMBER = /(\b\d+ (?:of \d+|(?:key|node|voter)s?(?![\w-])))|\d+/g;
+
+/** Removes what differs from run to run: IDs, sizes, numbers other than counts, the leader, and column widths. */
 function normalizeLines(output: string): readonly string[] {
   return output
     .replaceAll(/\b[\da-f]{8}(-?[\da-f]{4})*\b/g, '0')
     .replaceAll(/\b[\d.]+ (B|[kMG]B|[KMG]iB)\b/g, 'size')
-    .replaceAll(/\d+/g, '0')
+    .replaceAll(COUNT_OR_NUMBER, (_, count = '0') => count)
     .replaceAll(/\b(leader|follower)\b/g, 'role')
     .split('\n')
     .map((line) => line.replaceAll(/\s+/g, ' ').trim())
