@@ -26,6 +26,12 @@ export function readDocument(path: string): string {
   return readFileSync(join(ROOT, path), 'utf8');
 }
 
+/** Reads a document from a second-level heading up to the next one. */
+export function readSection(path: string, heading: string): string {
+  const [section = ''] = behind(readDocument(path), `\n## ${heading}\n`).split('\n## ');
+  return section;
+}
+
 /** The fenced blocks of a document, in order. */
 export function blocksOf(markdown: string): readonly Block[] {
   const matches = markdown.matchAll(/^```([\w-]*)\n(.*?)^```$/gms);

@@ -1,18 +1,16 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { LIST_ITEMS_MAX } from '../../src/lib/limits.ts';
 import { reservePorts } from '../support/reserve-ports.ts';
-import { temporaryDirectory } from '../support/temporary-directory.ts';
-import { blocksOf, exampleIn, ROOT, readDocument } from './markdown.ts';
+import { blocksOf, exampleIn, readDocument } from './markdown.ts';
 import { findConsoleExamples } from './shown-output.ts';
+import { createWorkspace } from './workspace.ts';
 
 /** Saves a program in a project that depends on this package. Returns a function that runs it. */
 function saveProgram(source: string) {
-  const cwd = temporaryDirectory();
-  mkdirSync(join(cwd, 'node_modules'));
-  symlinkSync(ROOT, join(cwd, 'node_modules/raft-toolkit'));
+  const cwd = createWorkspace();
   writeFileSync(join(cwd, 'example.mjs'), source);
   return () => spawnSync(process.execPath, ['example.mjs'], { cwd, encoding: 'utf8', timeout: 100_000 });
 }

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { getLastBackupIndex, listBackup } from '../../../src/operate/backup/directory.ts';
-import { readDocument } from '../../docs/markdown.ts';
+import { readDocument, readSection } from '../../docs/markdown.ts';
 import { type ConsoleExample, expectShown, findConsoleExamples } from '../../docs/shown-output.ts';
 import { eventually } from '../../support/eventually.ts';
 import { withElectionTimeout } from '../../support/real-cluster.ts';
@@ -17,8 +17,8 @@ const BACKUP = readDocument('docs/guides/backup.md');
 const DEPLOY = readDocument('docs/guides/deploy.md');
 const MEMBERS = readDocument('docs/guides/members.md');
 /** The only section of the members guide whose examples need a deployed cluster. */
-const DEAD_HOST = extract(MEMBERS, /^(## Replace a dead host\n.*?)^## /ms);
-const NEW_NODE = extract(MEMBERS, /^(## Start a new node with systemd\n.*?)^## /ms);
+const DEAD_HOST = readSection('docs/guides/members.md', 'Replace a dead host');
+const NEW_NODE = readSection('docs/guides/members.md', 'Start a new node with systemd');
 /** That of the systemd unit. A removal waits for a multiple of it. */
 const TIMING = withElectionTimeout(1_000).env;
 

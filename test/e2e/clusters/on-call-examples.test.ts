@@ -1,18 +1,18 @@
 // Runs the on-call pages' commands in a shell, through one address, against nodes set up as in the deployment guide.
 
-import { readFileSync, symlinkSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { execa } from 'execa';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Credentials, createClient } from '../../../src/index.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { blocksOf, codeIn, proseOf, readDocument } from '../../docs/markdown.ts';
+import { blocksOf, codeIn, proseOf, readDocument, readSection } from '../../docs/markdown.ts';
 import { expectShown, findConsoleExamples } from '../../docs/shown-output.ts';
+import { createWorkspace } from '../../docs/workspace.ts';
 import { eventually } from '../../support/eventually.ts';
 import { openOneAddress } from '../../support/one-address.ts';
-import { type RealCluster, STEADY_LEADER, THIS_PROGRAM } from '../../support/real-cluster.ts';
+import { type RealCluster, STEADY_LEADER } from '../../support/real-cluster.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
-import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 /** These run until they are interrupted. */
 const ENDLESS = /--follow|--record/;
@@ -39,11 +39,6 @@ function findExamples(markdown: string): readonly Example[] {
   const inline = codeIn(proseOf(markdown)).filter((code) => /^raft (?!cluster).*(node-?\d|--server )/.test(code));
   const commands = [...typed, ...inline].filter((command) => command.startsWith('raft '));
   return [...findConsoleExamples(markdown), ...commands.map((command) => ({ command }))];
-}
-
-function readSection(page: string, heading: string): string {
-  const sections = readDocument(page).split('\n## ');
-  return sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
 }
 
 /** The other examples of these pages work on a node's files, or in a local cluster (`local-incidents.test.ts`). */
@@ -107,8 +102,7 @@ async function connectWriter(cwd: string, servers: readonly string[], name: stri
 
 it('the on-call examples run through one address of a deployed cluster', async () => {
   const examples = findOnCallExamples();
-  const cwd = temporaryDirectory();
-  symlinkSync(THIS_PROGRAM, join(cwd, 'raft'));
+  const cwd = createWorkspace();
   const { servers, shells } = await deployNodes(cwd);
   using ann = await connectWriter(cwd, servers, 'ann');
   using job = await connectWriter(cwd, servers, 'batch-job');

@@ -1,6 +1,6 @@
 // Runs the console examples of the guides to the key-value store and the library, in the order of each page.
 
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { symlinkSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { execa } from 'execa';
@@ -8,9 +8,9 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { exampleIn, ROOT, readDocument } from '../../docs/markdown.ts';
 import { type ConsoleExample, expectShown, findConsoleExamples } from '../../docs/shown-output.ts';
+import { createWorkspace } from '../../docs/workspace.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { reserveBasePort, reservePorts } from '../../support/reserve-ports.ts';
-import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { createEnvironment, raft, startRaft } from './runner.ts';
 
 const readGuide = (name: string) => readDocument(`docs/guides/${name}.md`);
@@ -19,13 +19,6 @@ function findExamples(guide: string): readonly ConsoleExample[] {
   const examples = findConsoleExamples(readGuide(guide));
   expect(examples, guide).not.toEqual([]);
   return examples;
-}
-
-/** Creates a directory in which a shell finds `raft`. */
-function createWorkspace(): string {
-  const cwd = temporaryDirectory();
-  symlinkSync(join(ROOT, 'bin/run.js'), join(cwd, 'raft'));
-  return cwd;
 }
 
 /** Starts a local cluster. One node prints the same as three, and has no elections. */
@@ -85,8 +78,6 @@ it('docs/guides/locks.md shows what its commands print', async () => {
 
 it('the queue of docs/guides/library.md runs and is upgraded as the guides show', async () => {
   const cwd = createWorkspace();
-  mkdirSync(join(cwd, 'node_modules'));
-  symlinkSync(ROOT, join(cwd, 'node_modules/raft-toolkit'));
   symlinkSync(join(ROOT, 'node_modules/tsx'), join(cwd, 'node_modules/tsx'));
   writeFileSync(join(cwd, 'package.json'), '{"type":"module"}');
   const save = (file: string, guide: string, name = file) =>

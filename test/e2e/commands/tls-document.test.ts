@@ -1,16 +1,15 @@
 // Runs the examples of the TLS guide in a shell, in order. One node on a loopback port stands in for the guide's host.
 
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { execa } from 'execa';
 import { expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { exampleIn, ROOT, readDocument } from '../../docs/markdown.ts';
+import { exampleIn, readDocument } from '../../docs/markdown.ts';
 import { expectShown, findConsoleExamples } from '../../docs/shown-output.ts';
+import { createWorkspace } from '../../docs/workspace.ts';
 import { requireProgram } from '../../support/programs.ts';
-import { THIS_PROGRAM } from '../../support/real-cluster.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
-import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { type RunningCommand, startInTest } from './runner.ts';
 
 const GUIDE = readDocument('docs/guides/tls.md');
@@ -31,10 +30,7 @@ async function startTlsNode(cwd: string, host: string): Promise<RunningCommand> 
 
 it('docs/guides/tls.md shows what its commands print', async (context) => {
   requireProgram('curl', context);
-  const cwd = temporaryDirectory();
-  symlinkSync(THIS_PROGRAM, join(cwd, 'raft'));
-  mkdirSync(join(cwd, 'node_modules'));
-  symlinkSync(ROOT, join(cwd, 'node_modules/raft-toolkit'));
+  const cwd = createWorkspace();
   const host = `127.0.0.1:${(await reservePorts(1))[0]}`;
   const localize = (text: string) => text.replaceAll(/[\w.-]+:7600/g, host);
   const env = { PATH: `${cwd}${delimiter}${process.env.PATH}` };

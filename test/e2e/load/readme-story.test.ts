@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { blocksOf, readDocument } from '../../docs/markdown.ts';
+import { blocksOf, readSection } from '../../docs/markdown.ts';
 import { waitUntilCalm } from '../../support/calm.ts';
 import { eventually } from '../../support/eventually.ts';
 import { ReadmeStory } from '../../support/readme-story.ts';
@@ -9,8 +9,7 @@ import { raft, startInTest, unusedUrl } from '../commands/runner.ts';
 
 /** Returns the arguments of the two commands that replace a host in the members guide, for local addresses without TLS. */
 function readRecipe(replacements: Readonly<Record<string, string>>): readonly string[][] {
-  const sections = readDocument('docs/guides/members.md').split('\n## ');
-  const lines = blocksOf(sections.find((text) => text.startsWith('Replace a host\n')) ?? '')
+  const lines = blocksOf(readSection('docs/guides/members.md', 'Replace a host'))
     .map(({ text }) => text)
     .join('')
     .replaceAll('\\\n', '')
