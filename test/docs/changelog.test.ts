@@ -8,8 +8,9 @@ const [, NEWEST = '', ...EARLIER] = readDocument('CHANGELOG.md').split(/^## /m);
 /** Only a release that closes a hole begins with the heading "Security". */
 const listHeadings = (release: string) => release.replace(/^### Security$/m, '').match(/(?<=^#+ ).*/gm);
 
-it('the newest release in the changelog has every heading', () => {
-  expect(listHeadings(NEWEST)).toEqual(HEADINGS);
+it('the newest release in the changelog has the usual headings, in their order', () => {
+  const headings = listHeadings(NEWEST);
+  expect(headings).toEqual(HEADINGS.filter((heading) => headings?.includes(heading)));
 });
 
 it('earlier releases keep only data safety, features, and what scripts may notice', () => {

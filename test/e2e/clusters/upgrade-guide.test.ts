@@ -31,7 +31,7 @@ async function upgradeNode(cluster: RealCluster, node: RealNode | undefined): Pr
 }
 
 it('a rolling upgrade prints what the guide shows', async () => {
-  const { program } = await loadRelease('0.12.0');
+  const { program } = await loadRelease('0.13.0');
   const cluster = await RealCluster.start(3, undefined, { ...STEADY_LEADER, program });
   await repeatExample(cluster, mayStop);
   await upgradeNode(cluster, cluster.nodes[0]);
