@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -56,9 +56,7 @@ interface Position {
 
 /** The names of all recorded data sets, such as `d840308-three`. */
 export function dataSets(): readonly string[] {
-  // There are surfaces, too.
-  const descriptions = readdirSync(RELEASES).flatMap((file) => /^([\w-]+)\.json$/.exec(file)?.[1] ?? []);
-  return descriptions.filter((name) => existsSync(join(RELEASES, `${name}.tar.gz`)));
+  return readdirSync(RELEASES).flatMap((file) => /^(.+)\.tar\.gz$/.exec(file)?.[1] ?? []);
 }
 
 export function expectedIn(name: string): StoredData {
