@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import { blocksOf, readDocument } from '../docs/markdown.ts';
 import { eventually } from '../support/eventually.ts';
-import { loadRelease, requireReleaseHistory } from '../support/old-release.ts';
+import { LAST_RELEASE, loadRelease, requireReleaseHistory } from '../support/old-release.ts';
 import { startEtcd } from './etcd.ts';
 import { runScript } from './etcd-shell.ts';
 import { startApiServer, startControlPlane } from './kube.ts';
@@ -21,7 +21,7 @@ const listDeletedPods = (output: string) => [...output.matchAll(/^pod "(.*)" del
 
 it('only the rollout script replaces pods: forward and back, and after failures', async (context) => {
   requireReleaseHistory(context);
-  const { program: oldProgram } = await loadRelease('0.5.0');
+  const { program: oldProgram } = await loadRelease(LAST_RELEASE);
   const shell = await startControlPlane(await startEtcd(context), context, '', ['statefulset']);
   const pods = await createLocalPods(shell, { latest: oldProgram, old: oldProgram, new: join(ROOT, 'bin/run.js') });
   using client = createClient({ servers: pods.urls, timeoutMs: WAIT_MS });

@@ -14,7 +14,7 @@ import { toDefinedType } from '../../src/raft/create-machine.ts';
 import { decodeDefinedSnapshot } from '../../src/raft/defined/defined-snapshot.ts';
 import { decodeSessionSnapshot } from '../../src/raft/machine/session-snapshot.ts';
 import { eventually } from '../support/eventually.ts';
-import { loadRelease, requireReleaseHistory } from '../support/old-release.ts';
+import { LAST_RELEASE, loadRelease, requireReleaseHistory } from '../support/old-release.ts';
 import { reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { createUserProject } from './user-project.ts';
@@ -27,7 +27,7 @@ interface Order {
   readonly isAccepted: boolean;
 }
 
-/** The code of a deployment. `v1` runs on release 0.3.0, and the others on the packed package. */
+/** The code of a deployment. `v1` runs on the last release, and the others on the packed package. */
 type Code = 'v1' | 'v2' | 'v3' | 'v3-only';
 
 /** Compiles the service with strict types, and installs it with each release. */
@@ -36,7 +36,7 @@ async function buildService() {
   await install();
   cpSync(SOURCES, project, { recursive: true });
   await compile(...readdirSync(SOURCES));
-  const { program } = await loadRelease('0.3.0');
+  const { program } = await loadRelease(LAST_RELEASE);
   cpSync(join(program, '../..'), join(project, 'old/node_modules/raft-toolkit'), { recursive: true });
   for (const file of ['service.mjs', 'v1.mjs']) cpSync(join(project, file), join(project, 'old', file));
   const raft = (line: string) => run(join(project, 'node_modules/.bin/raft'), line.split(' '), { reject: false });
@@ -74,7 +74,7 @@ function startProcess(project: string, code: Code, options: object, acknowledged
   return { child, stop, waitForOrders, ended: closed.then(() => stderr) };
 }
 
-it('takes a service from release 0.3.0 through two versions under writes', async (context) => {
+it('takes a service from the last release through two versions under writes', async (context) => {
   requireReleaseHistory(context);
   const { project, raft, mustRun } = await buildService();
   const addresses = (await reservePorts(5)).map((port) => `127.0.0.1:${port}`);

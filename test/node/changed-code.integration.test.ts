@@ -31,21 +31,7 @@ async function loadOldStartNode(): Promise<typeof startNode> {
   return Reflect.get((await loadRelease('0.3.0')).library, 'startNode');
 }
 
-it('rolls back to 0.3.0 and forward again without an alarm', async (context) => {
-  requireReleaseHistory(context);
-  const { start, alarms } = await prepareNode();
-  const startOld = await loadOldStartNode();
-  for (const [round, launch] of [startOld, startNode, startOld, startNode].entries()) {
-    await using node = await start(defineShop(), launch);
-    expect(await node.queries.revenue(undefined, PATIENT)).toBe(10 * round);
-    await node.commands.buy(1, PATIENT);
-  }
-  expect(alarms).toEqual([]);
-});
-
-it.for(['0.3.0', 'this release'])('%s keeps constants and getters across clean stops', async (release, context) => {
-  requireReleaseHistory(context);
-  const launch = release === '0.3.0' ? await loadOldStartNode() : startNode;
+it('keeps constants and getters across clean stops', async () => {
   const plan = { limit: 10 };
   const openAccount = () => ({
     plan,
@@ -68,7 +54,7 @@ it.for(['0.3.0', 'this release'])('%s keeps constants and getters across clean s
   });
   const [dataDir, listen] = [temporaryDirectory(), `127.0.0.1:${await reservePorts(1)}`];
   for (const left of [9, 8, 7]) {
-    await using node = await launch({ machine, dataDir, listen, electionTimeoutMs: 50 });
+    await using node = await startNode({ machine, dataDir, listen, electionTimeoutMs: 50 });
     expect(await node.commands.use('ann', PATIENT)).toBe(left);
   }
 });

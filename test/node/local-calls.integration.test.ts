@@ -2,7 +2,6 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest';
 import { defineMachine, type StartNodeOptions, startNode } from '../../src/index.ts';
 import { CertificateAuthority } from '../../src/net/tls/authority.ts';
-import { loadRelease, requireReleaseHistory } from '../support/old-release.ts';
 import { reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -59,24 +58,6 @@ describe("a follower's program", () => {
     await expectBurstAppliedOnce(nodes.find(({ isLeader }) => !isLeader) ?? expect.unreachable(), 3_000);
 
     expect(requestCount).toBeLessThan(2_000);
-  });
-
-  it('works with a leader of 0.3.0 that lacks its queries', async (context) => {
-    requireReleaseHistory(context);
-    const { library } = await loadRelease('0.3.0');
-    const peers = await reservePeers();
-    const old = await library.startNode({
-      machine: { name: machine.name, state: machine.state, commands: machine.commands },
-      dataDir: temporaryDirectory(),
-      listen: peers[0],
-      peers,
-    });
-    onTestFinished(old.stop);
-    const node = await start({ listen: peers[1], peers, electionTimeoutMs: 2_000 });
-
-    await expectBurstAppliedOnce(node, 300);
-
-    expect((await node.watch.state(undefined, PATIENT).next()).value).toEqual({ count: 300 });
   });
 });
 

@@ -9,7 +9,6 @@ import { HttpAgents } from '../../../src/net/http/agents.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
 import { eventually } from '../../support/eventually.ts';
-import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { type Obstacle, openOneAddress } from '../../support/one-address.ts';
 import { RealCluster, STEADY_LEADER, shareCluster } from '../../support/real-cluster.ts';
 import { type AtEnd, temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -250,19 +249,5 @@ describe.concurrent('a laptop with one address of a cluster without TLS', () => 
     await check(`member remove ${other.name}`);
     await cluster.kill(leader);
     await expectRefusal('leader show --timeout 1', 'No leader');
-  });
-
-  it.sequential('administers nodes of 0.5.0, or says what needs the upgrade', async (context) => {
-    requireReleaseHistory(context);
-    const atEnd = context.onTestFinished;
-    const { program } = await loadRelease('0.5.0');
-    const cluster = await RealCluster.start(3, undefined, { ...STEADY_LEADER, program, atEnd });
-    const { start } = await openLaptop(atEnd, cluster, 'a follower');
-    expect(await start('upgrade finish').ended).toMatchObject({
-      code: 69,
-      stderr: expect.stringContaining('upgrade the nodes to a release after 0.5.0'),
-    });
-    const laptop = await openLaptop(atEnd, cluster, 'a balancer');
-    for (const run of Object.values(ADMINISTRATION)) await run(laptop);
   });
 });

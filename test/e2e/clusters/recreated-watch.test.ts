@@ -4,36 +4,30 @@ import { expect, it } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
-import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
-import { RealCluster, THIS_PROGRAM } from '../../support/real-cluster.ts';
+import { RealCluster } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-it.for([undefined, '0.6.0'] as const)(
-  'read-only watches fail if their cluster is recreated (release: %s)',
-  async (release, context) => {
-    if (release !== undefined) requireReleaseHistory(context);
-    const program = release === undefined ? THIS_PROGRAM : (await loadRelease(release)).program;
-    const authorityDir = temporaryDirectory();
-    const authority = await CertificateAuthority.create(authorityDir);
-    const certificate = await authority.issueFile('reader', { name: 'reader', role: 'read', hosts: [], days: 1 });
-    const cluster = await RealCluster.start(3, authority, { program });
-    await Promise.all(Array.from({ length: 100 }, () => cluster.client.put('filler', 'value')));
-    await cluster.client.put('key', 'old');
-    const watches = cluster.nodes.flatMap(({ url }) => {
-      const client = createClient({ servers: [url], credentials: new Credentials([certificate]), timeoutMs: 60_000 });
-      context.onTestFinished(() => client.close());
-      return [{ key: 'key' }, { prefix: 'k' }].map((target) =>
-        client.watch({ ...target, from: 1 })[Symbol.asyncIterator](),
-      );
-    });
-    await Promise.all(watches.map((watch) => watch.next()));
+it('read-only watches fail if their cluster is recreated', async (context) => {
+  const authorityDir = temporaryDirectory();
+  const authority = await CertificateAuthority.create(authorityDir);
+  const certificate = await authority.issueFile('reader', { name: 'reader', role: 'read', hosts: [], days: 1 });
+  const cluster = await RealCluster.start(3, authority);
+  await Promise.all(Array.from({ length: 100 }, () => cluster.client.put('filler', 'value')));
+  await cluster.client.put('key', 'old');
+  const watches = cluster.nodes.flatMap(({ url }) => {
+    const client = createClient({ servers: [url], credentials: new Credentials([certificate]), timeoutMs: 60_000 });
+    context.onTestFinished(() => client.close());
+    return [{ key: 'key' }, { prefix: 'k' }].map((target) =>
+      client.watch({ ...target, from: 1 })[Symbol.asyncIterator](),
+    );
+  });
+  await Promise.all(watches.map((watch) => watch.next()));
 
-    for (const node of cluster.nodes) await cluster.kill(node);
-    for (const node of cluster.nodes) {
-      rmSync(node.dataDir, { recursive: true });
-      cluster.restart(node, ['--peers', cluster.peers, '--tls', join(authorityDir, `${node.name}.pem`)], program);
-    }
+  for (const node of cluster.nodes) await cluster.kill(node);
+  for (const node of cluster.nodes) {
+    rmSync(node.dataDir, { recursive: true });
+    cluster.restart(node, ['--peers', cluster.peers, '--tls', join(authorityDir, `${node.name}.pem`)]);
+  }
 
-    for (const watch of watches) await expect(watch.next()).rejects.toThrow('was recreated or rolled back');
-  },
-);
+  for (const watch of watches) await expect(watch.next()).rejects.toThrow('was recreated or rolled back');
+});

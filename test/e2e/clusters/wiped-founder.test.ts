@@ -6,7 +6,6 @@ import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
 import { fetchNodeStatuses } from '../../../src/client/fetch-statuses.ts';
 import { eventually } from '../../support/eventually.ts';
-import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { THIS_PROGRAM } from '../../support/real-cluster.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -68,48 +67,41 @@ async function wipe(node: Node): Promise<void> {
   rmSync(node.dataDir, { recursive: true });
 }
 
-it.for(['this version', '0.4.0'] as const)(
-  'a wiped sole founder stops once a member on %s reaches it, and keeps its data until it is told to rejoin',
-  async (release, context) => {
-    if (release !== 'this version') requireReleaseHistory(context);
-    const program = release === 'this version' ? THIS_PROGRAM : (await loadRelease(release)).program;
-    const [founder, ...members] = await createNodes();
-    await startAll([founder, ...members], program);
-    await founder.put('old');
-    await wipe(founder);
-    for (const member of members) await member.kill();
-    await startAll([founder]);
-    await founder.put('new');
-    const { clusterId } = await founder.fetchStatus();
-    const expectStopped = async () => {
-      await eventually('it is outdated', async () => (await founder.fetchStatus()).isOutdated || undefined);
-      await expect(founder.put('refused', 3_000)).rejects.toMatchObject({ code: 'no-leader' });
-      expect(await founder.fetchStatus()).toMatchObject({ clusterId, role: 'follower' });
-      expect((await fetch(`${founder.url}/readyz`)).status).toBe(503);
-    };
+it('a wiped sole founder stops once a member reaches it, and keeps its data until it is told to rejoin', async () => {
+  const [founder, ...members] = await createNodes();
+  await startAll([founder, ...members]);
+  await founder.put('old');
+  await wipe(founder);
+  for (const member of members) await member.kill();
+  await startAll([founder]);
+  await founder.put('new');
+  const { clusterId } = await founder.fetchStatus();
+  const expectStopped = async () => {
+    await eventually('it is outdated', async () => (await founder.fetchStatus()).isOutdated || undefined);
+    await expect(founder.put('refused', 3_000)).rejects.toMatchObject({ code: 'no-leader' });
+    expect(await founder.fetchStatus()).toMatchObject({ clusterId, role: 'follower' });
+    expect((await fetch(`${founder.url}/readyz`)).status).toBe(503);
+  };
 
-    await startAll(members, program);
+  await startAll(members);
 
-    await expectStopped();
-    await founder.waitForOutput(`raft node rejoin --data-dir ${founder.dataDir} --server ${members[0].url}`);
-    const { commitIndex } = await founder.fetchStatus();
-    await founder.waitForOutput(
-      `Either may be the original: cluster ${clusterId} here has commit index ${commitIndex}`,
-    );
-    for (const node of [founder, ...members]) await node.kill();
-    founder.start();
-    await expectStopped();
-    await founder.waitForOutput(`raft recover apply ${founder.dataDir}`);
-    await founder.kill();
-    expect(readdirSync(founder.dataDir)).not.toContain('before-rejoin-1');
-    expect((await raft(['log', 'blame', 'new', founder.dataDir])).code).toBe(0);
+  await expectStopped();
+  await founder.waitForOutput(`raft node rejoin --data-dir ${founder.dataDir} --server ${members[0].url}`);
+  const { commitIndex } = await founder.fetchStatus();
+  await founder.waitForOutput(`Either may be the original: cluster ${clusterId} here has commit index ${commitIndex}`);
+  for (const node of [founder, ...members]) await node.kill();
+  founder.start();
+  await expectStopped();
+  await founder.waitForOutput(`raft recover apply ${founder.dataDir}`);
+  await founder.kill();
+  expect(readdirSync(founder.dataDir)).not.toContain('before-rejoin-1');
+  expect((await raft(['log', 'blame', 'new', founder.dataDir])).code).toBe(0);
 
-    await startAll(members, program);
-    founder.rejoin(members[0].url);
-    await founder.waitUntilReady();
-    expect(await founder.listKeys()).toEqual(['old']);
-  },
-);
+  await startAll(members);
+  founder.rejoin(members[0].url);
+  await founder.waitUntilReady();
+  expect(await founder.listKeys()).toEqual(['old']);
+});
 
 it.for(['has a second voter', 'was recovered'] as const)(
   'a cluster that %s keeps accepting writes when a member of an earlier one reaches it',

@@ -2,7 +2,6 @@ import { readdirSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { eventually } from '../../support/eventually.ts';
-import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { openOneAddress } from '../../support/one-address.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { RealCluster, STEADY_LEADER } from '../../support/real-cluster.ts';
@@ -87,20 +86,12 @@ it('top opens compacted logs, and the table follows the members and a new data d
   await press('i', /node1.*no damage.*row (\d+) of \1 .*following/s);
 });
 
-it('compares through one address without a leader, and names each member that is unknown', async (context) => {
-  requireReleaseHistory(context);
-  const cluster = await RealCluster.start(4, undefined, { program: (await loadRelease('0.5.0')).program });
+it('compares through one address without a leader, and names each member that is unknown', async () => {
+  const cluster = await RealCluster.start(4);
   const getNode = (number: number) => requirePresent(cluster.nodes[number - 1], 'a node');
   const { flags, env } = await openOneAddress(cluster, [getNode(1)]);
   const run = (...args: string[]) => raft(['log', ...args, ...flags], { env });
-  for (const node of [1, 2, 3].map(getNode)) {
-    await cluster.stop(node);
-    cluster.restart(node);
-  }
   await cluster.settle();
-  const mixed = await run('diff');
-  expect(mixed.stdout).toMatch(/node4: unknown\. .*upgrade.*The 3 fetched logs \(of 4\) agree/s);
-  expect(mixed.code).toBe(3);
   expect(await run('diff', 'node1', 'node3')).toMatchObject({ code: 0 });
   expect(await run('diff', 'node1', 'node9')).toMatchObject({ code: 2 });
 

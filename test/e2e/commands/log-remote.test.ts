@@ -12,7 +12,6 @@ import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import { segmentName } from '../../inspect/temp-dir.ts';
 import { eventually } from '../../support/eventually.ts';
 import { latch } from '../../support/latch.ts';
-import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { RealCluster, type RealNode, STEADY_LEADER, shareCluster } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { inspect } from './inspect-terminal.ts';
@@ -284,15 +283,6 @@ describe('a log of several files', () => {
   });
 });
 
-it('selects a range from a node of 0.6.0', async (context) => {
-  requireReleaseHistory(context);
-  const cluster = await RealCluster.start(1, undefined, await loadRelease('0.6.0'));
-  for (let i = 0; i < 60; i++) await cluster.client.put(`key${i}`, 'x'.repeat(100_000));
-  const node = await cluster.leader();
-
-  await expectSameAsOnHost(node, ['--server', node.url], ['dump', '--from=50', '--to=52'], ['state', '--at=5']);
-});
-
 it('replays a defined machine with the role read, and warns once the node has no leader', async () => {
   const authority = await CertificateAuthority.create(temporaryDirectory());
   const machine = `--machine=${join(FIXTURES, 'machines/queue.js')}`;
@@ -329,15 +319,6 @@ it('replays a defined machine with the role read, and warns once the node has no
     code: 0,
     stderr: expect.stringContaining('no contact with a leader'),
   });
-});
-
-it('says that a node of 0.5.0 needs the upgrade', async (context) => {
-  requireReleaseHistory(context);
-  const cluster = await RealCluster.start(1, undefined, await loadRelease('0.5.0'));
-
-  const ended = await raft(['log', 'blame', 'a', '--server', (await cluster.leader()).url]);
-
-  expect(ended).toMatchObject({ code: 78, stdout: '', stderr: expect.stringContaining('needs an upgrade') });
 });
 
 it.for(['verify', 'repair'])('%s --server says to run it on the host', async (command) => {

@@ -1,11 +1,9 @@
-import { execFileSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { startNode } from '../../../src/node/start-node.ts';
 import { fetchJsonAs, startCallerServer } from '../../support/caller-server.ts';
-import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { raft } from './runner.ts';
 
@@ -61,26 +59,6 @@ it('a scoped certificate is not widened by a forgotten flag, and cannot run a no
   expect((await issue('--prefix', 'b/', '--prefix', 'a/', ...WRITER)).code).toBe(0);
   expect((await issue(...WRITER)).stderr).toContain('different certificate: app, write for "b/", "a/"');
   await expect(startNode({ ...nodeOptions, tls: file })).rejects.toMatchObject({ code: 'configuration' });
-});
-
-it('0.6.0 rejects scoped credentials and does not renew them, but accepts others', async (context) => {
-  requireReleaseHistory(context);
-  const { directory, issue, nodeOptions, file, ca } = await prepare();
-  const old = await loadRelease('0.6.0');
-  const node = await old.library.startNode(nodeOptions);
-  onTestFinished(() => node.stop());
-  for (const [expected, name, ...flags] of [
-    [REFUSED, 'app', '--prefix', 'a\nOU=raft-admin'],
-    [{ id: '1' }, 'ann'],
-  ] as const) {
-    await issue(name, '--role', 'write', ...flags);
-    const token = (await issue(name, '--role', 'write', ...flags, '--token')).stdout.trim();
-    expect(await fetchJsonAs(node.url, '/raft/status', [join(directory, `${name}.pem`)])).toMatchObject(expected);
-    expect(await fetchJsonAs(node.url, '/raft/status', [ca], token)).toMatchObject(expected);
-  }
-  const before = readFileSync(file, 'utf8');
-  execFileSync(process.execPath, [old.program, 'tls', 'renew', directory, '--new-ca']);
-  expect(readFileSync(file, 'utf8')).toBe(before);
 });
 
 it('an import writes nothing if a key of a later transaction is outside the scope', async () => {

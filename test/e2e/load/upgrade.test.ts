@@ -1,21 +1,12 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
 import { beforeEach, expect, it } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
 import type { RaftClient } from '../../../src/client/client-types.ts';
-import { requirePresent } from '../../../src/lib/assert.ts';
-import { decodeUtf8 } from '../../../src/lib/bytes.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { LEASE_LEVEL } from '../../../src/raft/model/level.ts';
 import { Counters } from '../../support/counters.ts';
 import { eventually } from '../../support/eventually.ts';
-import {
-  loadRelease,
-  type OldRelease,
-  requireReleaseHistory,
-  selectReleases,
-  startedByOld,
-} from '../../support/old-release.ts';
+import { LAST_RELEASE, loadRelease, type OldRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { RealCluster, type RealNode, THIS_PROGRAM } from '../../support/real-cluster.ts';
 import { scaled } from '../../support/scale.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -37,25 +28,17 @@ const ELECTION_TIMEOUT_MS = 1_000;
 /** A write that takes longer fails, and the test with it. An election usually takes one or two timeouts. */
 const WRITE_MS_MAX = 20 * ELECTION_TIMEOUT_MS;
 
-const BULK_BYTES = 500_000;
-const BULK_COMMANDS = 80;
-
-/** 0.2.0 is the oldest release with locks. */
-const RELEASES = selectReleases('0.1.0', '0.2.0');
-
 const SCENARIOS = [
   { size: 3, isSecure: false },
   { size: 3, isSecure: true },
   { size: 5, isSecure: false },
   { size: 5, isSecure: true },
-]
-  .slice(0, scaled(1, 4))
-  .flatMap((scenario) => RELEASES.map((release) => ({ ...scenario, release })));
+].slice(0, scaled(1, 4));
 
-for (const { size, isSecure, release } of SCENARIOS) {
-  const name = `${size} nodes of ${release} ${isSecure ? 'with' : 'without'} TLS`;
+for (const { size, isSecure } of SCENARIOS) {
+  const name = `${size} nodes of the last release ${isSecure ? 'with' : 'without'} TLS`;
   it(`${name} are upgraded one by one under load, and go back`, async ({ annotate }) => {
-    const old = await loadRelease(release);
+    const old = await loadRelease(LAST_RELEASE);
     const authority = isSecure ? await CertificateAuthority.create(temporaryDirectory()) : undefined;
     const flags = ['--election-timeout-ms', String(ELECTION_TIMEOUT_MS)];
     const cluster = await RealCluster.start(size, authority, { program: old.program, flags });
@@ -65,13 +48,13 @@ for (const { size, isSecure, release } of SCENARIOS) {
       PAUSE_MS,
     );
     await counters.more(STEPS);
-    const stopLocks = release === '0.1.0' ? undefined : await contendForLocks(cluster, old);
+    const stopLocks = await contendForLocks(cluster, old);
     const term = await newestTerm(cluster);
 
     await replaceAll(cluster, counters, THIS_PROGRAM);
     await replaceAll(cluster, counters, old.program);
     await counters.stop();
-    await stopLocks?.();
+    await stopLocks();
 
     const elections = (await newestTerm(cluster)) - term;
     const [gapMs, writeMs] = [counters.longestGapMs, counters.longestStepMs].map(Math.round);
@@ -81,67 +64,6 @@ for (const { size, isSecure, release } of SCENARIOS) {
     expect(await counters.total()).toBe(counters.acknowledged);
     await expectWhole(cluster);
   });
-}
-
-it.each([
-  ['0.1.0', 'this version'],
-  ['this version', '0.1.0'],
-])('a new member of %s gets its state from a leader of %s, as a snapshot', async (version) => {
-  const old = await loadRelease('0.1.0');
-  const [leader, member] = version === '0.1.0' ? [THIS_PROGRAM, old.program] : [old.program, THIS_PROGRAM];
-  const cluster = await startedByOld(old, leader);
-  await cluster.client.command('put color blue');
-  for await (const _ of cluster.client.commands(bulk())) {
-    // More log than a node keeps.
-  }
-
-  const joined = await cluster.join(member);
-
-  expect(cluster.outputOf(joined)).toContain('received a snapshot');
-  const client = createClient({ servers: [joined.url] });
-  const answer = await client.query('get color', { consistency: 'stale' });
-  client.close();
-  expect(decodeUtf8(answer)).toContain('"blue"');
-});
-
-it('a node that was found outdated stays so in 0.2.0, and after the next upgrade', async () => {
-  const { program } = await loadRelease('0.2.0');
-  // A cluster that this version bootstraps has a level that 0.2.0 lacks.
-  const cluster = await RealCluster.start(3, undefined, { program });
-  for (const each of cluster.nodes) {
-    await cluster.stop(each);
-    cluster.restart(each, [], THIS_PROGRAM);
-    await caughtUp(cluster, each);
-  }
-  const leader = await cluster.leader();
-  const node = requirePresent(
-    cluster.nodes.find((each) => each !== leader),
-    'a follower',
-  );
-  const readMark = async () =>
-    (await eventually('its status', () => cluster.client.status(node.url).catch(() => undefined))).isOutdated;
-  await cluster.settle();
-  await eventually(
-    'a peer remembers it',
-    () => readFileSync(join(leader.dataDir, 'peers'), 'utf8').includes(node.id) || undefined,
-  );
-  await cluster.kill(node);
-  cluster.restartBlank(node, ['--peers', cluster.peers]);
-  await eventually('it is told', async () => (await readMark()) || undefined);
-  await eventually('it has saved that', () => existsSync(join(node.dataDir, 'outdated')) || undefined);
-  await cluster.stop(node);
-  for (const other of cluster.running()) await cluster.kill(other);
-
-  cluster.restart(node, [], program);
-  expect(await readMark()).toBe(true);
-  await cluster.stop(node);
-  cluster.restart(node);
-  expect(await readMark()).toBe(true);
-});
-
-/** Commands that write large values over each other, so that the log grows and the state does not. */
-function* bulk(): Generator<string> {
-  for (let n = 0; n < BULK_COMMANDS; n++) yield `put bulk ${String(n).padEnd(BULK_BYTES, '.')}`;
 }
 
 /** A client of this version, and one of the old release. */

@@ -2,15 +2,15 @@ import { rmSync } from 'node:fs';
 import { it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { eventually } from '../../support/eventually.ts';
-import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
+import { LAST_RELEASE, loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { RealCluster, type RealNode, THIS_PROGRAM } from '../../support/real-cluster.ts';
 import { raft } from '../commands/runner.ts';
 
 it.for(['--peers', '--auto-join'])(
-  'with %s, 0.4.0 is upgraded and rolled back, and a volume is wiped each time while the versions are mixed',
+  'with %s, the last release is upgraded and rolled back, and a volume is wiped each time while the versions are mixed',
   async (mode, test) => {
     requireReleaseHistory(test);
-    const { program: old } = await loadRelease('0.4.0');
+    const { program: old } = await loadRelease(LAST_RELEASE);
     const isAuto = mode === '--auto-join';
     const flags = ['--election-timeout-ms', '1000', ...(isAuto ? [mode] : [])];
     const cluster = await RealCluster.start(3, undefined, { program: old, flags });
