@@ -8,14 +8,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { recordData } from '../test/e2e/releases/record-data.ts';
 import { dataSets, RELEASES } from '../test/e2e/releases/stored-data.ts';
-import { currentSurface, recordedSurfaces, surfaceFile } from '../test/e2e/releases/surface.ts';
+import { currentSurface, SURFACE_FILE } from '../test/e2e/releases/surface.ts';
 
 const { version } = JSON.parse(readFileSync(join(import.meta.dirname, '../package.json'), 'utf8'));
 const withData = dataSets().map((name) => name.slice(0, name.lastIndexOf('-')));
-if ([...withData, ...recordedSurfaces()].includes(version)) {
+if (withData.includes(version)) {
   console.error(`${version} is recorded already. Set the next version in package.json first.`);
   process.exit(1);
 }
 const names = await recordData(version);
-writeFileSync(surfaceFile(version), `${JSON.stringify(await currentSurface())}\n`);
+writeFileSync(SURFACE_FILE, `${JSON.stringify(await currentSurface())}\n`);
 console.log(`Recorded ${names.join(', ')} and the surface in ${RELEASES}.`);

@@ -1,13 +1,11 @@
 import { expect, it } from 'vitest';
-import { compareSurfaces, type Surface, surfaceOf } from './surface.ts';
-
-const RELEASE = 'd840308';
+import { compareSurfaces, readRecordedSurface, type Surface } from './surface.ts';
 
 type Place = readonly [part: keyof Surface, ...keys: string[]];
 
 it.for<readonly [Place, string]>([
   [['commands', 'kv:put'], 'raft kv put is missing'],
-  [['commands', 'command', 'args', '0'], 'raft command TEXT is missing'],
+  [['commands', 'command', 'args', '0'], 'raft command INPUT is missing'],
   [['commands', 'kv:put', 'flags', 'timeout'], 'raft kv put --timeout is missing'],
   [['errors', '0'], 'there is no error `usage` 400 2'],
   [['types', 'createClient'], 'createClient is missing'],
@@ -16,7 +14,7 @@ it.for<readonly [Place, string]>([
   [['http', 'GET /raft/status', 'json', 'members[].url'], 'GET /raft/status has no key members[].url'],
   [['http', 'GET /metrics', 'metrics', '0'], 'there is no metric raft_is_leader gauge'],
 ])('%j is missed if it is gone, and not if it is new', ([place, sentence]) => {
-  const whole = surfaceOf(RELEASE);
+  const whole = readRecordedSurface();
   expect(compareSurfaces(whole, without(place))).toEqual([sentence]);
   expect(compareSurfaces(without(place), whole)).toEqual([]);
 });
@@ -30,18 +28,18 @@ it.for<readonly [Place, unknown, string]>([
   [['usage', 'kv get b', 'json', 'index'], ['string'], 'raft kv get b --json has string at index, not number'],
   [['http', 'GET /livez', 'status'], 204, 'GET /livez has status 204, not 200'],
 ])('%j cannot become %j', ([place, value, sentence]) => {
-  expect(compareSurfaces(surfaceOf(RELEASE), changed(place, value))).toEqual([sentence]);
+  expect(compareSurfaces(readRecordedSurface(), changed(place, value))).toEqual([sentence]);
 });
 
 /** The recorded surface with another value at a place. */
 function changed(place: Place, value: unknown): Surface {
-  const surface = surfaceOf(RELEASE);
+  const surface = readRecordedSurface();
   Reflect.set(around(surface, place), place.at(-1) ?? '', value);
   return surface;
 }
 
 function without(place: Place): Surface {
-  const surface = surfaceOf(RELEASE);
+  const surface = readRecordedSurface();
   const list = around(surface, place);
   if (Array.isArray(list)) list.splice(Number(place.at(-1)), 1);
   else Reflect.deleteProperty(list, place.at(-1) ?? '');

@@ -1,10 +1,6 @@
 import { expect, it } from 'vitest';
-import { compareSurfaces, currentSurface, recordedSurfaces, surfaceOf } from './surface.ts';
+import { compareSurfaces, currentSurface, readRecordedSurface } from './surface.ts';
 
-it('everything that programs could rely on in earlier releases is still there', async () => {
-  const current = await currentSurface();
-  const missing = recordedSurfaces().flatMap((release) =>
-    compareSurfaces(surfaceOf(release), current).map((sentence) => `${release}: ${sentence}`),
-  );
-  expect(missing).toEqual([]);
+it('everything that programs could rely on in the last release is still there', async () => {
+  expect(compareSurfaces(readRecordedSurface(), await currentSurface())).toEqual([]);
 });

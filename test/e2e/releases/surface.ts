@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readDocument, tableIn } from '../../docs/markdown.ts';
 import { type CommandSurface, commandSurface, compareCommands } from './command-surface.ts';
@@ -8,7 +8,8 @@ import { RELEASES } from './stored-data.ts';
 import { type TypeSurface, typeSurface } from './type-surface.ts';
 import { compareUsage, type UsageSurface, usageSurface } from './usage-surface.ts';
 
-const ENDING = '.surface.json';
+/** The surface of the last release. Each release replaces it. */
+export const SURFACE_FILE = join(RELEASES, 'surface.json');
 
 /** All that programs and scripts rely on. */
 export interface Surface {
@@ -28,18 +29,8 @@ export async function currentSurface(): Promise<Surface> {
   return { commands: commandSurface(), errors, types: typeSurface(), ...(await usage) };
 }
 
-/** The names of the releases whose surface is recorded. */
-export function recordedSurfaces(): readonly string[] {
-  const files = readdirSync(RELEASES).filter((file) => file.endsWith(ENDING));
-  return files.map((file) => file.replace(ENDING, ''));
-}
-
-export function surfaceOf(release: string): Surface {
-  return JSON.parse(readFileSync(surfaceFile(release), 'utf8'));
-}
-
-export function surfaceFile(release: string): string {
-  return join(RELEASES, `${release}${ENDING}`);
+export function readRecordedSurface(): Surface {
+  return JSON.parse(readFileSync(SURFACE_FILE, 'utf8'));
 }
 
 /** What the second surface lacks of the first, a sentence each. Additions are fine. */
