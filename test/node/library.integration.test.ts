@@ -82,7 +82,7 @@ describe('the library', () => {
     expect(results).toEqual(Array(2 * IDS.length).fill(results[0]));
   });
 
-  it('answers programs of the first release (f11d6a8)', async () => {
+  it('tells its term and the end of its log', async () => {
     const server = makeServer(String(IDS[0]), temporaryDirectory());
     const url = await httpTransport(server, { port: 0 });
     server.setConfiguration([await httpPeer(url)]);
@@ -94,7 +94,6 @@ describe('the library', () => {
     onTestFinished(() => client.close());
     const { index, term } = await client.command(Buffer.from('put k 1'));
     expect([server.currentTerm(), server.lastLogPosition()]).toEqual([term, { term, index }]);
-    expect(server.status()).toMatchObject({ logTimeMs: index, members: [{ dialect: 'extended' }] });
   });
 
   it('says what is wrong with a configuration', async () => {

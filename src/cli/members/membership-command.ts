@@ -24,12 +24,10 @@ import type { KnownNode } from '../../lib/find-node.ts';
 import { INDEX_MAX, MEMBERSHIP_CHANGE_TIMEOUT_MS, STATUS_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { getField } from '../../net/http/json.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
 import { createLocalSubmitter } from '../../operate/local/returning-nodes.ts';
 import type { TargetCluster } from '../../operate/target-cluster.ts';
 import { getQuorumSize, type PeerAddress } from '../../raft/model/configuration.ts';
-import { changesVoters } from '../../raft/model/membership-changes.ts';
 import { BaseCommand } from '../base-command.ts';
 import { findCluster } from '../cluster/find-cluster.ts';
 import { integerFlag, secondsFlag, serverFlags } from '../flags/flags.ts';
@@ -38,7 +36,7 @@ import { markStrings } from '../io/output.ts';
 import { paragraph, printWarning } from '../io/paragraph.ts';
 import { canRedraw } from '../io/terminal.ts';
 import { fetchNewNodes } from './arguments.ts';
-import { formatNames, listChanges, renderChanges, toChangesJson } from './change-report.ts';
+import { formatNames, renderChanges, toChangesJson } from './change-report.ts';
 import { PHASE_DESCRIPTIONS } from './config-report.ts';
 import {
   compareFaultTolerance,
@@ -71,8 +69,6 @@ const LEADER_TIMEOUT_MS = 2_000;
 const SUCCESSOR_WAIT_MS = 30_000;
 
 export abstract class MembershipCommand extends BaseCommand {
-  #isDryRun = false;
-
   /** Shows the progress of a change on a terminal. A signal exits, with a note that the change continues. */
   protected readonly withProgress: ProgressRunner = async (client, view, runChange) => {
     const liveArea = new LiveArea(process.stderr);
@@ -96,12 +92,6 @@ export abstract class MembershipCommand extends BaseCommand {
     }
   };
 
-  /** With `--dry-run`, adds `refusal` for older scripts: why the leader would reject the change, or null. */
-  protected override printJson(value: unknown): void {
-    const refusal = getField(value, 'error') ?? null;
-    super.printJson(this.#isDryRun ? { ...Object(value), refusal } : value);
-  }
-
   /**
    * Changes the members, or with `--dry-run` only checks the change, and prints the result. `plan` computes the new
    * members. If `plan` builds on the current ones (`dependsOnCurrentMembers`), it reruns after a concurrent change.
@@ -111,8 +101,8 @@ export abstract class MembershipCommand extends BaseCommand {
     plan: MembershipPlanner,
     dependsOnCurrentMembers = true,
   ): Promise<void> {
-    this.#isDryRun = flags['dry-run'];
-    const targetCluster = await findCluster(flags, this.#isDryRun ? 'read' : 'change');
+    const isDryRun = flags['dry-run'];
+    const targetCluster = await findCluster(flags, isDryRun ? 'read' : 'change');
     let newNodes: Promise<readonly KnownNode[]> | undefined;
     const planAndAskNames: MembershipPlanner = async (view, leader) => {
       const members = await plan(view, leader);
@@ -125,29 +115,28 @@ export abstract class MembershipCommand extends BaseCommand {
       plan: this.#warnOfLoopback(planAndAskNames),
       submit: targetCluster.localCluster && createLocalSubmitter(targetCluster.localCluster, this.note),
       dependsOnCurrentMembers,
-      isDryRun: this.#isDryRun,
+      isDryRun,
       expect: flags.expect,
       isForced: flags.force,
       leaderWaitMs: flags.timeout,
       timeoutMs: flags.timeout ?? MEMBERSHIP_CHANGE_TIMEOUT_MS,
     };
     const change = await changeMembers(request, this.withProgress);
-    if (targetCluster.localCluster && !this.#isDryRun) await waitForSuccessor(targetCluster, change, request.timeoutMs);
+    if (targetCluster.localCluster && !isDryRun) await waitForSuccessor(targetCluster, change, request.timeoutMs);
     const { index, isChanged, members } = change;
     const namedView = { ...change.view, known: [...change.view.known, ...((await newNodes) ?? [])] };
     // A new node may have the name of a member that is down, so a remembered name would seem to be the new node's.
     const isNew = ({ id }: PeerAddress) => change.view.known.every((node) => node.id !== id);
     const view = members.voters.concat(members.learners).some(isNew) ? { ...namedView, remembered: [] } : namedView;
-    const lines = renderChanges(namedView, members, this.#isDryRun);
+    const lines = renderChanges(namedView, members, isDryRun);
     const changes = toChangesJson(namedView, members);
-    if (this.#isDryRun) {
+    if (isDryRun) {
       const needed = getQuorumSize(members.voters.length);
       const checkedView = await recheckMembers(view);
       const stopped = listStoppedNewVoters(change);
       // This includes the stopped nodes, which the change starts: scripts compare it with `needed`.
       const alive = members.voters.length - listUnresponsiveVoters(checkedView, members).length;
-      const phases = computeChangePhases(members, checkedView);
-      const json = { index, ...toMembersJson(members, view), needed, alive, stopped: stopped.length, phases, changes };
+      const json = { index, ...toMembersJson(members, view), needed, alive, stopped: stopped.length, changes };
       const report = [
         lines.length === 0 ? 'Nothing to change.' : lines,
         `New configuration: ${formatMembers(members, view)}.`,
@@ -251,37 +240,4 @@ async function showChangeProgress(
       .catch(() => ['No leader. The next leader will finish or roll back the change.']);
     if (!signal.aborted && canRedraw()) liveArea.show(lines);
   }
-}
-
-/**
- * Computes the majorities that each phase of a membership change needs (§6), and how many more failures it tolerates.
- * `--dry-run --json` prints this for compatibility with older scripts.
- */
-function computeChangePhases(members: Membership, view: ClusterView): readonly object[] {
-  const currentMembers = view.leader?.members ?? [];
-  const buildMajority = (
-    configurationName: string,
-    nodes: readonly { id: string; url?: string | null | undefined }[],
-  ) => {
-    const voterRows = nodes.map(({ id, url = null }) => ({
-      id,
-      name: findNodeName(view, id),
-      // New members count as alive, because the leader accepts them only if they respond.
-      alive: !currentMembers.some((member) => member.id === id && member.url === url && member.isHeard === false),
-    }));
-    const alive = voterRows.filter((voter) => voter.alive).length;
-    return { of: configurationName, voters: voterRows, needed: getQuorumSize(voterRows.length), alive };
-  };
-  const buildPhase = (name: string, ...majorities: readonly ReturnType<typeof buildMajority>[]) => {
-    const toleratedFailures = Math.min(...majorities.map(({ alive, needed }) => alive - needed));
-    return { phase: name, majorities, tolerates: toleratedFailures < 0 ? null : toleratedFailures };
-  };
-  const currentVoters = currentMembers.filter(({ part }) => part === 'voter');
-  const [oldMajority, newMajority] = [buildMajority('C_old', currentVoters), buildMajority('C_new', members.voters)];
-  const hasSameVoters = !listChanges(view, members).some(changesVoters);
-  return [
-    buildPhase('C_old', oldMajority),
-    ...(hasSameVoters ? [] : [buildPhase('C_old,new', oldMajority, newMajority)]),
-    buildPhase('C_new', newMajority),
-  ];
 }

@@ -3,7 +3,7 @@ import { BaseCommand } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { HELP_SUGGESTION } from '../../cli/failure.ts';
 import { optionalArgument, requiredArgument } from '../../cli/flags/arguments.ts';
-import { writeFlags } from '../../cli/flags/flags.ts';
+import { requestFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument, readValueArgument, requireStringField, sendKvCommand } from '../../cli/kv/kv.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
@@ -27,7 +27,7 @@ export class KvCas extends BaseCommand {
 
   static override flags = {
     absent: Flags.boolean({ description: 'Set the key only if it does not exist.' }),
-    ...writeFlags,
+    ...requestFlags,
   };
 
   async run(): Promise<void> {

@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { requiredArgument } from '../../cli/flags/arguments.ts';
-import { leaseTtlFlag, writeFlags } from '../../cli/flags/flags.ts';
+import { leaseTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { printWarning } from '../../cli/io/paragraph.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { applyTransaction, keyArgument, queryKv, readValueArgument, sendKvCommand } from '../../cli/kv/kv.ts';
@@ -33,7 +33,7 @@ expires, even if it had a TTL before.`;
     'keep-alive': Flags.boolean({
       description: `Keep running and renew the key. If this process dies, the key expires after --ttl (${LEASE_TTL_MS / 1_000}s if not set).`,
     }),
-    ...writeFlags,
+    ...requestFlags,
   };
 
   async run(): Promise<void> {

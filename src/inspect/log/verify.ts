@@ -37,8 +37,6 @@ export interface PositionJson {
 
 export interface VerifyProblem {
   readonly problem: ProblemKind;
-  /** A deprecated alias of `problem`, kept for existing scripts. */
-  readonly kind: ProblemKind;
   readonly offset: number;
   readonly length: number;
   readonly index: string | null;
@@ -126,6 +124,6 @@ export function toPositionJson(position: Position | undefined): PositionJson | n
 
 export function toProblemJson(problem: Problem): VerifyProblem {
   const { kind, offset, length, index, detail, fatal } = problem;
-  const json = { problem: kind, kind, offset, length, index: index?.toString() ?? null, detail, fatal };
+  const json = { problem: kind, offset, length, index: index?.toString() ?? null, detail, fatal };
   return problem.frame?.flippedBit ? { ...json, flippedBit: problem.frame.flippedBit } : json;
 }

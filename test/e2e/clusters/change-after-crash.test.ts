@@ -12,7 +12,7 @@ it('a node that has just crashed counts neither for a change of voters nor in it
   };
   await cluster.kill(dead);
 
-  expect(await set([leader, dead, other], '--dry-run')).toMatchObject({ needed: 2, alive: 2, refusal: null });
+  expect(await set([leader, dead, other], '--dry-run')).toMatchObject({ needed: 2, alive: 2 });
   expect(await set([leader, dead])).toMatchObject({ error: { code: 'quorum-at-risk' } });
   await cluster.client.put('still', 'writable');
 });

@@ -86,7 +86,7 @@ it('a dry run or a refused change does not start a removed node, which then coun
     .poll(async () => (await cluster.run('config', 'set', 'node3', 'node4', '--dry-run')).stderr, { timeout: 60_000 })
     .toContain('The 2 new voters would have no majority: the leader cannot reach node3.');
 
-  expect(JSON.parse(dryRun.stdout)).toMatchObject({ needed: 2, alive: 2, stopped: 2, refusal: null });
+  expect(JSON.parse(dryRun.stdout)).toMatchObject({ needed: 2, alive: 2, stopped: 2 });
   expect(stale.code).toBe(3);
   expect(await cluster.output('node4')).toBe(output);
   await change(cluster, `config set node1 node3 node4 --learner ${(await cluster.node('node5')).url}`);

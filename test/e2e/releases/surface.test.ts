@@ -1,6 +1,11 @@
 import { expect, it } from 'vitest';
 import { compareSurfaces, currentSurface, readRecordedSurface } from './surface.ts';
 
+/** The manual never showed these, or called them unused. The changelog lists them. */
+const REMOVED =
+  /\b(logTimeMs|dialect|mayBeOriginal|phases|refusal|areStrangers|partAt|committedAtMost)\b|^raft log (verify .*\.kind|diff .* key (unknown|logs\[\]\.(id|clusterId)))$/;
+
 it('everything that programs could rely on in the last release is still there', async () => {
-  expect(compareSurfaces(readRecordedSurface(), await currentSurface())).toEqual([]);
+  const missing = compareSurfaces(readRecordedSurface(), await currentSurface());
+  expect(missing.filter((sentence) => !REMOVED.test(sentence))).toEqual([]);
 });

@@ -93,7 +93,7 @@ async function askAllReaders(path: string) {
   for (let poll = 0; poll < 2 + location.segments.length; poll++) events.push(...(await collect(tailer.poll())));
   const reports = (await collect(source.verify())).filter((report) => 'problems' in report);
   const problems = reports.flatMap((report) => report.problems);
-  const fatal = problems.flatMap(({ fatal, kind, offset }) => (fatal ? `${kind} ${offset}` : []));
+  const fatal = problems.flatMap(({ fatal, problem, offset }) => (fatal ? `${problem} ${offset}` : []));
   const verified = {
     verdict: fatal.length > 0 ? 'fatal' : reports.some(({ suspectTail }) => suspectTail) ? 'suspect' : 'harmless',
     fatal,
