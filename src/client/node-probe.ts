@@ -3,7 +3,7 @@ import { HttpAgents } from '../net/http/agents.ts';
 import { parseDenial, parseErrorBody } from '../net/http/error-body.ts';
 import type { ExchangeRequest, ExchangeResult } from '../net/http/exchange.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
-import { HEADERS, PATHS } from '../net/http/paths.ts';
+import { PATHS } from '../net/http/paths.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { Validity } from '../net/tls/validity.ts';
 import type { ServiceStats } from '../raft/stats.ts';
@@ -40,9 +40,6 @@ export class NodeProbe {
     if (exchange.type === 'failed') return classifyProbeFailure(url, exchange);
     const report = exchange.status === 200 ? parseNodeReport(tryParseJsonBytes(exchange.body)) : undefined;
     if (report !== undefined) return { type: 'report', report };
-    // Only the first release (data format 1) sends this header. Its nodes cannot form a cluster with this version.
-    if (exchange.headers[HEADERS.firstRelease] !== undefined)
-      return { type: 'incompatible', reason: 'it runs the first release' };
     const error = parseErrorBody(exchange.body);
     if (error?.code === 'not-permitted') {
       const denial = parseDenial(getField(tryParseJsonBytes(exchange.body), 'error'));

@@ -12,7 +12,7 @@ import { type Span, type Style, span } from '../tui/screen/line.ts';
 const STATE_STYLES: readonly (readonly [Style, readonly string[]])[] = [
   ['key', ['leader']],
   ['dim', ['removed', 'unknown']],
-  ['caution', ['candidate', 'pre-vote', 'starting', 'old release']],
+  ['caution', ['candidate', 'pre-vote', 'starting']],
   ['fatal', ['down', 'stopped', 'paused', 'silent', 'no answer', 'no quorum', 'other cluster', 'split off']],
 ];
 

@@ -23,7 +23,6 @@ export interface NodeProbeFailure {
  * - `silent`: it accepted the connection, but did not respond.
  * - `paused`: its process is on this host, and was stopped by SIGSTOP.
  * - `forbidden`: one side rejects the other's certificate, or this client lacks permission.
- * - `incompatible`: it runs our first release (data format 1), which cannot work with this version.
  * - `starting`: it is still starting.
  * - `stranger`: another program listens at its address.
  */
@@ -34,7 +33,6 @@ export const PROBE_FAILURE_TYPES = [
   'silent',
   'paused',
   'forbidden',
-  'incompatible',
   'starting',
   'stranger',
 ] as const;

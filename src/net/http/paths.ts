@@ -86,6 +86,4 @@ export const HEADERS = {
   hello: 'raft-hello',
   /** Why a node rejects the sender's messages (`AdmissionProblem`). */
   refused: 'raft-refused',
-  /** Identifies an incompatible node of the first release (data format 1). No later release sends this header. */
-  firstRelease: 'raft-run',
 } as const;

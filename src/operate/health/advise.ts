@@ -108,7 +108,6 @@ function classify(node: ObservedNode, { membershipSource, predecessor }: Observa
     case 'starting':
       return { type: probeFailure.isRebuilding === true ? 'rebuilding' : 'starting' };
     case 'forbidden':
-    case 'incompatible':
       return { type: 'refusing' };
     case 'stranger':
     case 'foreign': {

@@ -74,7 +74,7 @@ function classifyWrites(observation: Observation): ClusterOverview['writes'] {
   const areAllDown = nodes.every((node) => hasProbeFailure(node, 'stopped', 'paused'));
   const isUnknown =
     unresponsiveLeader !== null ||
-    nodes.some(({ state, probeFailure }) => state === 'incompatible' || probeFailure?.isUnobserved) ||
+    nodes.some(({ probeFailure }) => probeFailure?.isUnobserved) ||
     (membershipSource === null && !areAllDown) ||
     listUnreachableMajority(observation).length > 0;
   return isUnknown ? 'unknown' : 'refused';

@@ -20,7 +20,6 @@ import { nameHeavyClient } from './traffic.ts';
 
 /** Order matters: causes come before effects, and many rules skip nodes that an earlier rule has reported. */
 const RULES: readonly HealthRule[] = [
-  availabilityRules.findIncompatibleNodes,
   addressRules.findOtherClusters,
   addressRules.findOtherPrograms,
   clockRules.findClocksRejectingCertificates,

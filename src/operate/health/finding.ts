@@ -99,8 +99,6 @@ export function describeProbeFailure(nodes: readonly ObservedNode[], { isInList 
     case 'starting':
       if (isSingular) return `is starting${detail}`;
       return isInList && reason !== '' ? `are starting (for each: ${reason})` : 'are starting';
-    case 'incompatible':
-      return `${isSingular ? 'runs' : 'run'} the first release`;
     case 'silent':
       return `${isSingular ? 'accepts' : 'accept'} connections, but ${doNot} answer`;
     case undefined:

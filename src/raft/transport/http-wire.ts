@@ -24,7 +24,6 @@ import type { NodeId } from '../model/brands.ts';
 import type { PeerAddress } from '../model/configuration.ts';
 import type { Hello } from '../ports.ts';
 import { ADMISSION_PROBLEMS } from './admission.ts';
-import type { Format1PeerGuard } from './format-1-peers.ts';
 import { encodeHello, parseHelloHeader } from './hello-header.ts';
 import {
   createEmptyResponse,
@@ -139,13 +138,8 @@ function parseReply(outcome: ExchangeResult, message: Request | null): WireReply
   return response === undefined ? { type: 'lost', hello } : { type: 'answered', hello, response };
 }
 
-/** Creates the routes that peers call. `rejectFormat1Peer` refuses peers on the first release (data format 1). */
-export function createPeerRoutes(
-  id: NodeId,
-  receive: WireMessageHandler,
-  timeoutMs: number,
-  rejectFormat1Peer: Format1PeerGuard = () => undefined,
-): readonly Route[] {
+/** Creates the routes that peers call. */
+export function createPeerRoutes(id: NodeId, receive: WireMessageHandler, timeoutMs: number): readonly Route[] {
   const createRpcRoute = (type: RequestType, bodyBytesMax: number): Route => ({
     method: 'POST',
     path: PATHS[type],
@@ -153,7 +147,7 @@ export function createPeerRoutes(
     cost: { kind: 'control' },
     isForPeers: true,
     bodyBytesMax,
-    handle: (request) => rejectFormat1Peer(request) ?? handleRpc(type, request, receive, timeoutMs),
+    handle: (request) => handleRpc(type, request, receive, timeoutMs),
   });
   return [
     createIdRoute(id),

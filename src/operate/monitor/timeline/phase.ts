@@ -27,7 +27,6 @@ export function classifyPhase(node: NodeOverview, { leader, nodes }: Pick<Cluste
     case 'silent':
       return node.state;
     case 'unreachable':
-    case 'incompatible':
       return 'silent';
     case 'running':
       if (leader === null) return 'no-contact';
