@@ -42,8 +42,6 @@ export class SimNode {
   hasLostData = false;
   /** If the node's disk is an old copy, the peers that saw its later data and can thus detect the rollback. */
   witnesses: readonly SimNode[] | undefined;
-  /** Whether the node handles data loss as release 0.2.0 does. Takes effect at its next start. */
-  hasOldDataLossRules = false;
   /** Whether incoming connections are refused. Outgoing connections still work. */
   refusesConnections = false;
   timing = DEFAULT_TIMING;

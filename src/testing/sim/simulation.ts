@@ -310,7 +310,6 @@ class Simulation implements LivenessContext {
     const avoidingShare = pickRandom(this.#derivePrng('preferences'), [0, 0, 0, 0, 0.3, 0.7, 1]);
     for (const [i, node] of this.cluster.nodes.entries()) {
       node.release = this.#oldMachine === undefined ? chooseRelease() : OLD_RELEASE;
-      node.hasOldDataLossRules = hasUpgrades && nextChance(this.#derivePrng(`rules of ${node.id}`), 0.5);
       node.timing = requirePresent(this.#config.timings[i], 'the timing of a node');
       node.avoidsLeading = nextChance(this.#derivePrng(`preference of ${node.id}`), avoidingShare);
       // Start far from zero, so that a clock that jumps back never goes before 1970.

@@ -6,7 +6,7 @@ import { HttpForwarder } from '../../../src/node/forward/forward.ts';
 import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { PeerRequests } from '../../../src/raft/runtime/peer-requests.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
-import { NEXT_RELEASE, OLD_RELEASE } from '../../../src/testing/sim/faults/releases.ts';
+import { NEXT_RELEASE } from '../../../src/testing/sim/faults/releases.ts';
 import type { SimNode } from '../../../src/testing/sim/node.ts';
 import { nextLeader, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
 
@@ -59,27 +59,6 @@ describe("a follower's request for a read index", () => {
     const { traceRead } = await start(size);
     expect(await traceRead()).toMatchObject({ http: 0, roundTrips });
     expect(await traceRead()).toEqual({ stream: 1, http: 0, roundTrips });
-  });
-
-  it('uses HTTP only while either side runs an earlier release', async () => {
-    const { cluster, leader, follower, settle, idle, traceRead } = await start(3, OLD_RELEASE);
-    const restart = async (node: SimNode, release: number) => {
-      cluster.kill(node);
-      node.release = release;
-      cluster.start(node);
-      await idle(2_000);
-      await settle(serverOf(leader).transferLeadership(leader.id));
-      await idle(500);
-    };
-
-    await restart(follower, NEXT_RELEASE);
-    expect(await traceRead()).toMatchObject({ stream: 1, http: 1 });
-    await idle(2_000);
-    expect(await traceRead()).toMatchObject({ stream: 0, http: 1 });
-    await restart(leader, NEXT_RELEASE);
-    expect(await traceRead()).toMatchObject({ stream: 1, http: 0 });
-    await restart(follower, OLD_RELEASE);
-    expect(await traceRead()).toMatchObject({ stream: 0, http: 1 });
   });
 
   it('goes to the next leader without waiting for a silent one', async () => {

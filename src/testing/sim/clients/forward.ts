@@ -1,6 +1,6 @@
 import { requirePresent } from '../../../lib/assert.ts';
 import { concatBytes, EMPTY_BYTES, toBytes } from '../../../lib/bytes.ts';
-import { RaftError, toRaftError } from '../../../lib/errors.ts';
+import { toRaftError } from '../../../lib/errors.ts';
 import type { ExchangeRequest, ExchangeResult } from '../../../net/http/exchange.ts';
 import { PATHS } from '../../../net/http/paths.ts';
 import {
@@ -17,7 +17,6 @@ import type { Timeouts } from '../../../raft/model/timing.ts';
 import type { Clock, Forwarder } from '../../../raft/ports.ts';
 import type { Server } from '../../../raft/server.ts';
 import type { Dial } from '../../../raft/transport/wire.ts';
-import { OLD_RELEASE } from '../faults/releases.ts';
 import type { SendPacket } from '../world/streams.ts';
 
 export interface SimForwardOptions {
@@ -89,10 +88,7 @@ export async function serveRequest(
     routes.find(({ path }) => path === request.path),
     request.path,
   );
-  const lacksRoute = route.path === PATHS.forwardedBatch && service.status().levelMax === OLD_RELEASE;
-  const response = lacksRoute
-    ? buildErrorResponse(new RaftError('not-found', 'Unknown path.'))
-    : await callRoute(route, request).catch((error: unknown) => buildErrorResponse(toRaftError(error)));
+  const response = await callRoute(route, request).catch((error: unknown) => buildErrorResponse(toRaftError(error)));
   const { status } = response;
   if ('body' in response)
     return { type: 'answered', status, headers: response.headers ?? {}, body: toBytes(response.body) };

@@ -53,11 +53,10 @@ export const DATA_FAULTS = {
 
 /** Data losses combined with the circumstances that make them hardest to detect. */
 export const DATA_SCENARIO_FAULTS = {
-  // Rolls a node back, and for a while keeps it from connecting to the witnesses. Skips a node that follows the
-  // data-loss rules of release 0.2.0.
+  // Rolls a node back, and for a while keeps it from connecting to the witnesses.
   'hidden-copy': {
     description: 'will be rolled back to its current disk, and cannot connect to the peers that would notice',
-    isPossible: (injector, node) => mayLoseData(injector, node) && !node.hasOldDataLossRules,
+    isPossible: mayLoseData,
     inject: (injector, node, { random }) => {
       const { cluster, operator } = injector;
       const { voters, learners } = operator.members;
@@ -117,10 +116,7 @@ function restoreOldCopyAfter(
   injector.after(delayMs, () => {
     const others = injector.operator.activeNodes.filter((each) => each !== node);
     const witnesses = others.filter((each) => readRememberedCommitIndex(each, node) > lastIndex);
-    // Under the rules of release 0.2.0, a node keeps voting after it learns of its rollback, so all peers must know.
-    const witnessesNeeded = node.hasOldDataLossRules ? others.length : 1;
-    if (witnesses.length < witnessesNeeded || !mayLoseData(injector, node) || node.diskWipeCount !== diskWipeCount)
-      return;
+    if (witnesses.length === 0 || !mayLoseData(injector, node) || node.diskWipeCount !== diskWipeCount) return;
     injector.damageAndRestart(node, () => {
       injector.cluster.replaceDisk(node, oldFiles);
       node.witnesses = witnesses;

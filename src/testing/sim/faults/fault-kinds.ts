@@ -251,16 +251,6 @@ export const SCENARIO_FAULTS = {
     description: 'refuses new connections',
     inject: (injector, node, { durationMs }) => injector.refuseConnectionsFor(durationMs, [node]),
   },
-  'other-rules': {
-    description: 'restarts with the data-loss rules of the other release',
-    // Toggles between the current data-loss rules and those of release 0.2.0. A node that has lost data is exempt,
-    // because only the current rules stop it from voting.
-    isPossible: (_, node) => !node.hasLostData,
-    inject: (injector, node, { durationMs }) => {
-      node.hasOldDataLossRules = !node.hasOldDataLossRules;
-      injector.restartWithRelease(node, node.release, durationMs);
-    },
-  },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
 /**
