@@ -1,5 +1,5 @@
 import { concatBytes } from '../lib/bytes.ts';
-import { createNotUpgradedError, RaftError, toRaftError } from '../lib/errors.ts';
+import { RaftError, toRaftError } from '../lib/errors.ts';
 import { decodeEntries } from '../logfmt/frame.ts';
 import type { HttpAgents } from '../net/http/agents.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
@@ -23,15 +23,14 @@ export interface LogRequest {
   readonly idleTimeoutMs: number;
 }
 
-/** Fetches committed entries from one node. Errors: `compacted`, `unreachable`, `unsupported` (an old release). */
+/** Fetches committed entries from one node. Errors: `compacted`, `unreachable`. */
 export async function fetchLog(agents: HttpAgents, { server, from, idleTimeoutMs }: LogRequest): Promise<FetchedLog> {
   const path = `${PATHS.log}?from=${from}`;
   try {
     const response = await openStream(agents, { server, path, headersTimeoutMs: idleTimeoutMs, idleTimeoutMs });
     return await readLogPage(response, from);
   } catch (error) {
-    if (!(error instanceof RaftError)) throw createUnreachableError(server, toRaftError(error).message);
-    throw error.code === 'not-found' ? createNotUpgradedError([server]) : error;
+    throw error instanceof RaftError ? error : createUnreachableError(server, toRaftError(error).message);
   }
 }
 

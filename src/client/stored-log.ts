@@ -1,6 +1,5 @@
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { tryParseJson } from '../lib/json.ts';
-import { suggest } from '../lib/text/suggestion.ts';
 import { decodeEntries } from '../logfmt/frame.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
 import { getField } from '../net/http/json.ts';
@@ -45,7 +44,7 @@ interface Link {
 
 /**
  * Reads what a member has on its disk, through whichever address leads there. Needs no leader. Errors: `unreachable`,
- * `not-permitted`, `unsupported` (an older release), `damaged`.
+ * `not-permitted`, `damaged`.
  */
 export class StoredLogClient {
   /** The members' advertised addresses, by ID. During a partition, they may be the only way to a member. */
@@ -168,14 +167,7 @@ export async function fetchStored(
     const view = response.headers[HEADERS.logView];
     return { body: await response.readBody(), headers: typeof view === 'string' ? { [HEADERS.logView]: view } : {} };
   } catch (error) {
-    if (!(error instanceof RaftError)) throw createUnreachableError(server, toRaftError(error).message);
-    if (error.code !== 'not-found') throw error;
-    throw new RaftError('unsupported', `The node at ${server} needs an upgrade to 0.6.0 or later to serve logs.`, {
-      suggestions: [
-        suggest('status', [], 'shows the version of each node'),
-        "Until then, run the command on a backup, or on the node's host.",
-      ],
-    });
+    throw error instanceof RaftError ? error : createUnreachableError(server, toRaftError(error).message);
   }
 }
 

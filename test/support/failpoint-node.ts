@@ -60,6 +60,7 @@ function failing(store: LogStore): LogStore {
     read: (from, bytesMax, entriesMax) => store.read(from, bytesMax, entriesMax),
     firstIndex: () => store.firstIndex(),
     logBytes: () => store.logBytes(),
+    locate: (from, to) => store.locate(from, to),
     isFindable: async () => (await store.isFindable?.()) ?? true,
     saveCommitHint: async (index) => {
       if (newIndex > 0 && index >= newIndex) dieAt('new-committed');

@@ -11,6 +11,7 @@ export const UNUSED_STORE: LogStore = {
   firstIndex: unused,
   saveCommitHint: unused,
   logBytes: unused,
+  locate: unused,
   isFindable: unused,
   close: unused,
 };

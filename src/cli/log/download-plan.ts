@@ -13,8 +13,8 @@ import type { LogUse } from './chosen-log.ts';
 interface DownloadPlan extends Pick<LogLocation, 'origin' | 'segmentCount'> {
   readonly from: number;
   readonly to: number;
-  /** Includes the snapshot of a replay. Undefined if the node does not tell. */
-  readonly bytes?: number;
+  /** Includes the snapshot of a replay. */
+  readonly bytes: number;
 }
 
 export function computeFirstNeededIndex(flags: LogUse['flags'], lastIndex: number): number {
@@ -26,16 +26,14 @@ export async function planDownload(client: StoredLogClient, node: NodeStatus, us
   const { flags, replay, describesMembers } = use;
   const options = { timeoutMs: FETCH_SILENCE_MS_MAX };
   const { firstIndex, lastIndex, commitIndex, snapshots, segmentCount } = await client.fetchView(node.id, options);
-  // Release 0.6.0 does not describe its files, so only the whole log gives the offsets and the number of files.
-  if (segmentCount === undefined && replay === 'none') return { from: firstIndex, to: Infinity };
   const to = Number((typeof flags.at === 'bigint' ? flags.at : flags.to) ?? Infinity);
-  if (segmentCount === undefined) return { from: firstIndex, to };
   const from = Math.max(firstIndex, Math.min(computeFirstNeededIndex(flags, lastIndex), commitIndex));
-  const { extents: [first] = [], remainingBytes = 0 } = await client.fetchPage(node.id, from, {
+  const { extents, remainingBytes } = await client.fetchPage(node.id, from, {
     ...options,
     to,
     bytes: 1,
   });
+  const [first] = extents;
   const snapshot = replay === 'none' || firstIndex === 1 ? undefined : snapshots.find(({ index }) => index <= to);
   const bytes = (first?.bytes ?? 0) + remainingBytes + (snapshot?.bytes ?? 0);
   if (first === undefined) return { from, to, bytes, segmentCount };

@@ -1,12 +1,7 @@
 /**
- * Recognizes messages by their wording when they come without an error code: responses from releases up to 0.2.0, and
- * the lines that a node logs. No other code may depend on the wording of a message.
- * test/lib/text/legacy-messages.integration.test.ts checks each matcher against the real sentence.
+ * Recognizes messages by their wording when they come without an error code: the store's responses, and the lines
+ * that a node logs. No other code may depend on the wording of a message.
  */
-import type { Denial } from '../denial.ts';
-
-/** Matches the UTC date in a rejection message: the day a certificate expired, or the minute it becomes valid. */
-const CERTIFICATE_DATE_PATTERN = /(expired on|not valid before) (\d{4}-\d\d-\d\d)(?: (\d\d:\d\d))?/;
 
 /**
  * Prefixes of the key-value store's error messages that have been reworded since data format 1. Sessions store
@@ -27,26 +22,9 @@ export function toFormat1Message(message: string): string {
   return format1Start + message.slice(currentStart.length);
 }
 
-/** Parses why TLS rejected a connection or a request, for an error response that lacks the structured `denial` field. */
-export function parseLegacyDenial(message: string): Denial | undefined {
-  if (message.includes('does not use TLS')) return { cause: 'server-without-tls' };
-  if (message.includes('requires TLS')) return { cause: 'client-without-tls' };
-  if (message.includes('is not from an authority')) return { cause: 'client-untrusted' };
-  if (message.includes('is from an authority')) return { cause: 'server-untrusted' };
-  const [, verb, day, time = '00:00'] = CERTIFICATE_DATE_PATTERN.exec(message) ?? [];
-  const limitMs = new Date(`${day}T${time}Z`).getTime();
-  if (Number.isNaN(limitMs)) return undefined;
-  return { cause: verb === 'expired on' ? 'client-expired' : 'client-not-yet-valid', limitMs };
-}
-
-/** Whether an error message says that the key-value store does not know an operation, as an older release would. */
+/** Whether an error message says that the key-value store does not know an operation, as below the operation's level. */
 export function isUnknownOperationMessage(message: string): boolean {
   return message.includes('expected "put KEY VALUE"');
-}
-
-/** Whether a node's error suggests a repair or a rejoin, which means that the node's data is damaged or gone. */
-export function hasRepairSuggestion(suggestions: readonly string[]): boolean {
-  return suggestions.some((text) => /\braft (log repair|node rejoin)\b/.test(text));
 }
 
 /** Parses why a node was asked to stop, from its last lines of output. Undefined if it did not shut down cleanly. */

@@ -13,7 +13,7 @@ import type { Clock } from '../../raft/ports.ts';
 import { Waiters, type WaitLimits } from '../../raft/runtime/waiting.ts';
 import type { ClientCommand, CommandResult } from '../../raft/service.ts';
 
-/** After a leader has refused batches, it gets none for this long. It may have been upgraded by then. */
+/** After a proxy has refused a batch, the leader behind it gets none for this long. */
 const REFUSAL_PAUSE_MS = 10_000;
 
 /** Commands and responses that may be larger together go over HTTP, where nothing has to wait behind them. */
@@ -23,10 +23,9 @@ type Outcomes = (CommandResult | RaftError)[];
 
 /** How commands reach one leader. The errors are those of `HttpForwarder.commands`. */
 export interface WriteLink {
-  /** Sends a command in a way that every release accepts. */
+  /** Sends a command on the routes for clients. */
   sendAlone(command: ClientCommand, limits: WaitLimits): Promise<CommandResult>;
-  /** Returns undefined if the leader has refused the route itself, which proves that it proposed nothing. */
-  sendBatch(commands: readonly ClientCommand[], timeoutMs?: number): Promise<Outcomes | undefined>;
+  sendBatch(commands: readonly ClientCommand[], timeoutMs?: number): Promise<Outcomes>;
   /** Returns undefined, with nothing sent, if the commands must go over HTTP. */
   trySendOnStream(commands: readonly ClientCommand[], timeoutMs: number): Promise<Outcomes> | undefined;
 }
@@ -110,16 +109,16 @@ export class ForwardedWrites {
       this.#batchSupport = 'unknown';
       return this.rejectUnsent(outcomes);
     }
-    if (!Array.isArray(outcomes)) return this.#fallBack([]);
+    if (!Array.isArray(outcomes)) return this.#fallBack();
     this.#batchSupport = 'confirmed';
     this.#flush();
   }
 
-  /** Sends the writes of a refused batch alone, and all that follow. */
-  #fallBack(refused: readonly Write[]): void {
+  /** Sends the waiting writes alone, and all that follow. */
+  #fallBack(): void {
     this.#batchSupport = 'unknown';
     this.#refusedUntilMs = this.#clock.nowMs() + REFUSAL_PAUSE_MS;
-    for (const write of [...refused, ...this.#unsent]) if (this.#results.has(write.id)) void this.#sendAlone(write);
+    for (const write of this.#unsent) if (this.#results.has(write.id)) void this.#sendAlone(write);
     this.#unsent.clear();
   }
 
@@ -160,7 +159,6 @@ export class ForwardedWrites {
       if (this.#batchSupport === 'confirmed') this.#batchSupport = 'unknown';
       return writes.map(() => toRaftError(error));
     });
-    if (outcomes === undefined) return this.#fallBack(writes);
     for (const [position, { id }] of writes.entries()) {
       const outcome = requirePresent(outcomes[position], 'an outcome for each command');
       if (outcome instanceof RaftError) this.#results.reject(id, outcome);

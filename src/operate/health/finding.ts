@@ -1,8 +1,6 @@
 // The types of a health rule and its result, and the phrases and suggestions that several rules share.
 
-import type { Denial } from '../../lib/denial.ts';
 import { stripScheme } from '../../lib/node-url.ts';
-import { parseLegacyDenial } from '../../lib/text/legacy-messages.ts';
 import { joinWithAnd } from '../../lib/text/pluralize.ts';
 import type { PlannedStep } from '../advice/steps.ts';
 import type { Observation, ObservedNode, ProbeFailure } from './observation.ts';
@@ -39,11 +37,6 @@ const DATA_RISKS: readonly ProblemCode[] = ['log-lost', 'log-conflict', 'states-
 /** Whether any node may hold the only copy of an acknowledged write, even while there is a leader. */
 export function hasDataAtRisk(problems: readonly Pick<Problem, 'code'>[]): boolean {
   return problems.some(({ code }) => DATA_RISKS.includes(code));
-}
-
-/** Returns why TLS, a certificate or a token was rejected. Releases up to 0.2.0 send the cause only as text. */
-export function findDenial(failure: ProbeFailure | undefined): Denial | undefined {
-  return failure && (failure.denial ?? parseLegacyDenial(failure.reason));
 }
 
 export function suggestNetworkChecks(nodes: readonly ObservedNode[]): readonly string[] {

@@ -43,7 +43,7 @@ export interface ProbeFailure {
   readonly type: NodeProbeFailure['type'] | 'stopped' | 'foreign';
   /** The cause, as a clause to embed in a sentence about the node. */
   readonly reason: string;
-  /** Why access was denied, if `type` is `forbidden`. Releases up to 0.2.0 omit it, so read it with `findDenial`. */
+  /** Why access was denied, if `type` is `forbidden`. */
   readonly denial?: Denial;
   /** The data directory of a local node that is `stopped`. */
   readonly directory?: DirectoryState;

@@ -5,9 +5,6 @@ import type { MemberStatus } from '../../client/protocol/schema.ts';
 import { isAcceptedBy } from './links.ts';
 import type { Observation, ObservedNode } from './observation.ts';
 
-/** A peer counts as cut off after this long without contact, which is several election timeouts. */
-const CUT_OFF_MS = 2_000;
-
 function canRequestVote(candidate: ObservedNode, voter: ObservedNode, observation: Observation): boolean {
   const acceptsCandidate = isAcceptedBy(candidate, voter);
   if (acceptsCandidate === undefined)
@@ -16,29 +13,10 @@ function canRequestVote(candidate: ObservedNode, voter: ObservedNode, observatio
   return acceptsCandidate && mayReach(candidate, voter, observation);
 }
 
-/**
- * Whether `from` can reach `to`; true if nothing shows otherwise. If `from` has probed `to` with a test request,
- * the result of that probe decides.
- *
- * Releases up to 0.1.0 do not report the state of their links (`stats.links`), so the last contact with `to` decides.
- * That time is meaningful only after a while without a leader, because a follower hears only from the leader.
- */
+/** Whether `from` can reach `to`. True unless it has probed `to` with a test request, and got no report. */
 function mayReach(from: ObservedNode, to: ObservedNode, { peerProbes }: Observation): boolean {
-  if (from === to) return true;
   const peerProbe = peerProbes.find((each) => each.from === from.id && each.to === to.id);
-  if (peerProbe !== undefined) return peerProbe.response.type === 'report';
-  if (from.report?.stats.links !== undefined || getLeaderlessDurationMs(from) < CUT_OFF_MS) return true;
-  const peerStats = from.report?.stats.peers.find(({ id }) => id === to.id);
-  return peerStats !== undefined && peerStats.lastContactMs < CUT_OFF_MS;
-}
-
-/** Returns the time since the node started or changed its role, or 0 if it has since learned of a leader. */
-function getLeaderlessDurationMs({ report }: ObservedNode): number {
-  if (report === null) return 0;
-  const lastRoleEvent = report.stats.events.findLast(
-    ({ type }) => type === 'role' || type === 'leader' || type === 'started',
-  );
-  return lastRoleEvent === undefined || lastRoleEvent.type === 'leader' ? 0 : report.stats.atMs - lastRoleEvent.atMs;
+  return from === to || peerProbe === undefined || peerProbe.response.type === 'report';
 }
 
 export function canVote(node: ObservedNode): boolean {

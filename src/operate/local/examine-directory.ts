@@ -6,14 +6,13 @@ import { join } from 'node:path';
 import { readPendingReplacement } from '../../inspect/log/pending-files.ts';
 import { getSystemErrorCode, isPermissionError } from '../../lib/fs-errors.ts';
 import { countFreeBytes } from '../../lib/sys/free-space.ts';
-import { hasRepairSuggestion } from '../../lib/text/legacy-messages.ts';
 import { decodeIdentity } from '../../logfmt/identity.ts';
 import { type Decoded, decodeHardState } from '../../logfmt/records.ts';
 import { LOG_DIRECTORY, NODE_FILE, STATE_FILE } from '../../raft/storage/layout.ts';
 import { findFate, INDEXED_DIRECTORIES } from '../../raft/storage/own-files.ts';
 import type { DirectoryState } from '../advice/situation.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
-import { readLastError, readRecentLines } from './output.ts';
+import { readRecentLines } from './output.ts';
 
 /** A start writes a few small files. */
 const START_BYTES_MIN = 64 * 1024;
@@ -77,14 +76,8 @@ export async function formatDamageRecord(dataDir: string, message: string): Prom
 async function findReportedDamage(node: ClusterNode): Promise<string | undefined> {
   const records = (await readRecentLines(node.outputPath)).map((line) => DAMAGE_RECORD.exec(line));
   const [, fingerprint, reason] = records.findLast((record) => record !== null) ?? [];
-  if (fingerprint !== undefined)
-    return fingerprint === computeFingerprint(await statDataFiles(node.dataDir)) ? reason : undefined;
-  // Up to 0.8.0, a node only printed its error.
-  const error = await readLastError(node);
-  if (error === undefined || !hasRepairSuggestion(error.suggestions)) return undefined;
-  const [{ mtimeMs: exitedAtMs }, files] = await Promise.all([stat(node.outputPath), statDataFiles(node.dataDir)]);
-  const named = files.find(({ path }) => error.reason.includes(path));
-  return named !== undefined && named.stats.ctimeMs <= exitedAtMs ? error.reason : undefined;
+  if (fingerprint === undefined) return undefined;
+  return fingerprint === computeFingerprint(await statDataFiles(node.dataDir)) ? reason : undefined;
 }
 
 async function statDataFiles(dataDir: string) {

@@ -105,8 +105,8 @@ interface ResponseFields {
   readonly lock: { readonly lease?: number; readonly holder?: LockHolder | undefined; readonly taken?: LockState };
   readonly release: { readonly found: boolean };
   readonly expire: { readonly found: boolean };
-  /** `ended` lists the leases that no longer exist. `times` is in request order; release 0.2.0 omits it. */
-  readonly renew: { readonly ended: readonly number[]; readonly times?: readonly LeaseTimes[] };
+  /** `ended` lists the leases that no longer exist. `times` is in request order. */
+  readonly renew: { readonly ended: readonly number[]; readonly times: readonly LeaseTimes[] };
   readonly lease: {
     readonly found: boolean;
     readonly holder?: LockHolder | undefined;

@@ -5,6 +5,9 @@
 /** The highest feature level that this version supports. docs/guides/upgrade.md lists the level of each release. */
 export const LEVEL_MAX = 4;
 
+/** Peers that do not support this level, as those before 0.7.0, are refused. The cluster itself may be at any level. */
+export const PEER_LEVEL_MIN = 4;
+
 /** The lowest feature level at which the key-value store supports `replace`. */
 export const REPLACE_LEVEL = 1;
 

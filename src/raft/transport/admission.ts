@@ -33,6 +33,8 @@ export interface AdmissionContext {
   readonly selfHello: Hello;
   /** The version of the rules by which the cluster applies entries. The sender must support it. */
   readonly clusterLevel: number;
+  /** The level that any sender must support. */
+  readonly levelMin?: number | undefined;
   /** The member that has the sender's id in the current configuration; undefined if there is none. */
   readonly member: Member | undefined;
   /** What this node has recorded from the sender's earlier hellos. */
@@ -51,7 +53,7 @@ export interface AdmissionContext {
 
 /** Each reason is a clause without a full stop. */
 export function decideAdmission(hello: Hello, context: AdmissionContext): Admission {
-  const { selfHello, clusterLevel, member, remembered, processAtAddress } = context;
+  const { selfHello, clusterLevel, levelMin = 0, member, remembered, processAtAddress } = context;
   const senderLabel = `node ${hello.id}`;
   if (hello.clusterId !== selfHello.clusterId)
     return refuse(
@@ -60,6 +62,8 @@ export function decideAdmission(hello: Hello, context: AdmissionContext): Admiss
     );
   if (hello.format !== selfHello.format)
     return refuse('foreign', `${senderLabel} uses data format ${hello.format}, not ${selfHello.format}`);
+  if ((hello.levelMax ?? 0) < levelMin)
+    return refuse('foreign', `${senderLabel} runs a release that is too old: upgrade all nodes to 0.13.0 first`);
   if ((hello.levelMax ?? 0) < clusterLevel)
     return refuse('foreign', `${senderLabel} runs a version of raft that is too old for this cluster`);
   if (!canMachinesMix(hello.machine ?? UNNAMED_MACHINE, selfHello.machine ?? UNNAMED_MACHINE))

@@ -6,12 +6,10 @@ import {
   encodeForwardedBatch,
 } from '../../../src/client/protocol/forwarded-batch.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { EMPTY_BYTES, encodeUtf8, toBytes } from '../../../src/lib/bytes.ts';
-import { RaftError } from '../../../src/lib/errors.ts';
+import { EMPTY_BYTES, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { CALLER_NAME_BYTES_MAX, FORWARD_CONNECTIONS_MAX, FORWARD_RESPONSE_BYTES_MAX } from '../../../src/lib/limits.ts';
 import type { ExchangeResult } from '../../../src/net/http/exchange.ts';
 import { PATHS } from '../../../src/net/http/paths.ts';
-import { buildErrorResponse } from '../../../src/net/http/route.ts';
 import { HttpForwarder } from '../../../src/node/forward/forward.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { encodePayload } from '../../../src/raft/model/entry.ts';
@@ -21,7 +19,6 @@ import { sessionId } from '../../raft/machine/sessions.ts';
 import { calmCluster, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
 
 const NOT_FOUND = { type: 'answered', status: 404, headers: {} } as const;
-const OLD_NODE = { ...NOT_FOUND, body: toBytes(buildErrorResponse(new RaftError('not-found', 'Unknown path.')).body) };
 const PROXY = { ...NOT_FOUND, body: encodeUtf8('<html>') };
 const BROKEN = { type: 'failed', sent: true, cause: 'connection', reason: 'reset' } as const;
 
@@ -100,12 +97,9 @@ it.each([undefined, BROKEN])('holds commands back until large responses have arr
   expect(await outcomes[4]).toBe('done');
 });
 
-it.each([
-  ['an older leader', OLD_NODE],
-  ['a proxy', PROXY],
-])('sends commands alone while %s refuses batches', async (_, refusal) => {
+it('sends commands alone while a proxy refuses batches', async () => {
   const { leader, idle, sendTogether } = connect();
-  leader.answerToBatches = refusal;
+  leader.answerToBatches = PROXY;
   expect(await sendTogether(1, 1)).toEqual({ outcomes: ['done'], requests: [0, 'alone', 'alone'] });
   expect(await sendTogether(1, 1)).toEqual({ outcomes: ['done'], requests: ['alone', 'alone'] });
 
@@ -115,7 +109,6 @@ it.each([
 });
 
 it.each([
-  ['a leader that was rolled back', OLD_NODE, 'done', [2, 'alone', 'alone']],
   ['a proxy', PROXY, 'outcome-unknown', [2]],
   ['a broken connection', BROKEN, 'outcome-unknown', [2]],
 ])('resends a batch only if the answer proves that it was not proposed: %s', async (_, answer, outcome, requests) => {

@@ -129,7 +129,6 @@ describe('deny lists', () => {
   it.each([
     ['differs', deny('b'), 'node1 has another list of 1 name', 'Give'],
     ['is missing', serve(), 'node1 has no list', 'Give'],
-    ['is unsupported', {}, 'node1 has no list', 'Upgrade node1'],
   ])('are a problem if one %s', (_, first, text, advice) => {
     const { problems } = observe(first, deny('a'), deny('a'));
     expect(problems).toMatchObject([

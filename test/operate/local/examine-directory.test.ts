@@ -34,14 +34,6 @@ it('reported damage holds until a file changes', async () => {
   expect(await examine()).toBe('usable');
 });
 
-it("an earlier release's error counts only if it names a damaged file", async () => {
-  const { node, segment, examine } = await createStoppedNode();
-  writeFileSync(node.outputPath, `Error: ${segment} is damaged at byte 0.\n  raft log repair ${node.dataDir}\n`);
-  expect(await examine()).toBe('damaged');
-  writeFileSync(node.outputPath, `Error: ${node.dataDir} is empty.\n  raft node rejoin --data-dir ${node.dataDir}\n`);
-  expect(await examine()).toBe('usable');
-});
-
 it('tells whose data a directory has, and what it lacks', async () => {
   const { cluster, node, examine } = await createStoppedNode();
   expect(await examine({ ...node, id: '7' })).toBe('misplaced');

@@ -35,6 +35,9 @@ function readPage({ terms, commitIndex, incarnation = 'a' }: MemberLog, from: nu
     entries,
     snapshots: [],
     snapshotIndex: 0,
+    extents: [],
+    remainingBytes: 0,
+    segmentCount: 2,
   };
 }
 

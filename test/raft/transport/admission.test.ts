@@ -32,6 +32,11 @@ it('a program that does not know the level of the cluster is refused, and one th
   expect(verdict({}, { clusterLevel: 1 })).toBe('foreign');
 });
 
+it('a release that is too old is refused, even in a cluster at its level', () => {
+  expect(verdict({ levelMax: 3 }, { clusterLevel: 3, levelMin: 4 })).toBe('foreign');
+  expect(verdict({ levelMax: 4 }, { clusterLevel: 3, levelMin: 4 })).toBe('admitted');
+});
+
 it('a process that was started on newer data is admitted, unless another one answers at its address', () => {
   const restarted = { startCount: 2, run: 'new' };
   expect(verdict(restarted)).toBe('unclear');

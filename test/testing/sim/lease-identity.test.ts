@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { KvCallOptions } from '../../../src/client/coordination/kv-connection.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { SimCoordinator } from '../../../src/testing/sim/clients/coordinator.ts';
@@ -68,20 +67,9 @@ beforeEach(async () => {
   await start();
 });
 
-/** Sees the responses of a leader of 0.2.0. */
-class ClientOfOldLeader extends SimCoordinator {
-  override async query(query: Uint8Array, options?: KvCallOptions): Promise<Uint8Array> {
-    const answer = JSON.parse(decodeUtf8(await super.query(query, options)));
-    return encodeUtf8(JSON.stringify({ ...answer, times: undefined, beganMs: undefined }));
-  }
-}
-
-describe.each([
-  ['this version', SimCoordinator],
-  ['0.2.0', ClientOfOldLeader],
-])('a lock of a cluster of %s that was set up again', (_, Client) => {
+describe('a lock of a cluster that was set up again', () => {
   async function lockTwice() {
-    const old = await result(new Client(cluster, () => (isConnected ? node : undefined)).lock('job', OPTIONS));
+    const old = await result(new SimCoordinator(cluster, () => (isConnected ? node : undefined)).lock('job', OPTIONS));
     const next = await replaceData(() => result(bob.lock('job', OPTIONS)));
     expect(next).toMatchObject({ id: old.id, token: old.token });
     return { old, next };
@@ -102,7 +90,7 @@ describe.each([
 
   it('is not given to a waiter whose id its new holder has', async () => {
     await result(bob.lock('job', OPTIONS));
-    const isHeld = await queue(new Client(cluster, () => (isConnected ? node : undefined)));
+    const isHeld = await queue(new SimCoordinator(cluster, () => (isConnected ? node : undefined)));
     const next = await replaceData(async () => {
       await result(bob.command(encodeUtf8('put k v')));
       return await result(bob.lock('job', OPTIONS));

@@ -16,7 +16,7 @@ import {
   RENEW_AUTHORITY_SUGGESTION,
 } from '../../../net/tls/validity.ts';
 import { isUserMachine } from '../../../raft/machine/machine-name.ts';
-import { type Finding, findDenial, formatNodeNames, PLANNED_STEPS, type Suggestion } from '../finding.ts';
+import { type Finding, formatNodeNames, PLANNED_STEPS, type Suggestion } from '../finding.ts';
 import { isTunnelled, mayBeLinkFailure } from '../indirect-nodes.ts';
 import {
   findForeignReport,
@@ -203,7 +203,7 @@ export function findRejectedCertificates(
         code: 'certificate-refused',
         nodes: [node],
         message: `${name} is running, but ${rejectedBy} cannot connect to it: ${reason}.`,
-        suggestions: [suggestCertificateFix(node, findDenial(failure)?.cause, isConfirmed ? undefined : rejectedBy)],
+        suggestions: [suggestCertificateFix(node, failure?.denial?.cause, isConfirmed ? undefined : rejectedBy)],
       };
     });
 }
@@ -274,8 +274,7 @@ function describeExpiry(remainingMs: readonly number[]): string {
 
 /** A denied client can still use any node whose list lacks its name. */
 export function findDifferentDenyLists({ nodes }: Observation): readonly Finding[] {
-  // An earlier release drops the list from a report that it relays.
-  const running = nodes.filter(isRunning).filter((node) => !node.probeFailure || node.report.traffic !== undefined);
+  const running = nodes.filter(isRunning);
   const groups = [...new Set(running.map(({ report }) => report.denyList?.digest))]
     .map((digest) => running.filter(({ report }) => report.denyList?.digest === digest))
     .map((group) => ({ group, count: group[0]?.report.denyList?.count }))
@@ -285,12 +284,7 @@ export function findDifferentDenyLists({ nodes }: Observation): readonly Finding
     const list = count === undefined ? 'no list' : `${i === 0 ? 'a' : 'another'} list of ${pluralize(count, 'name')}`;
     return `${formatNodeNames(group)} ${group.length === 1 ? 'has' : 'have'} ${list}`;
   });
-  // The deny list and the table of clients came with the same release.
-  const outdated = running.filter(({ report }) => report.denyList === undefined && report.traffic === undefined);
-  const suggestions = [
-    ...(outdated.length === 0 ? [] : [`Upgrade ${formatNodeNames(outdated)}: releases up to 0.5.0 have no deny list.`]),
-    'Give every node the same names in its --deny-file.',
-  ];
+  const suggestions = ['Give every node the same names in its --deny-file.'];
   const message = `The deny lists differ, so a denied client may still have access: ${parts.join('; ')}.`;
   return [{ code: 'deny-lists-differ', nodes: groups.slice(1).flatMap(({ group }) => group), message, suggestions }];
 }

@@ -4,7 +4,7 @@ import { suggestFinishUpgrade } from '../../../lib/text/upgrade-advice.ts';
 import { DAY_MS, MINUTE_MS } from '../../../lib/time.ts';
 import { formatNowReset } from '../../../raft/defined/protocol.ts';
 import { MACHINE_VERSION_LEVEL } from '../../../raft/model/level.ts';
-import { type Finding, findDenial, formatNodeNames, type Suggestion } from '../finding.ts';
+import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import type { Observation, ObservedNode } from '../observation.ts';
 import { type ClockOffset, computeMinClockSkewMs, isRunning, listMemberNodes } from '../observation.ts';
 
@@ -33,13 +33,11 @@ export function findClockSkew({ nodes }: Pick<Observation, 'nodes'>): readonly F
 export function findClocksRejectingCertificates({ atMs, nodes }: Observation): readonly Finding[] {
   return nodes.flatMap((node): readonly Finding[] => {
     // `limitMs` is the end of the validity period if the certificate was rejected as expired, otherwise its start.
-    const { cause, limitMs } = findDenial(node.probeFailure) ?? {};
+    const { cause, limitMs } = node.probeFailure?.denial ?? {};
     const isClockAhead = cause === 'client-expired';
     if (limitMs === undefined || (!isClockAhead && cause !== 'client-not-yet-valid')) return [];
-    // Round down, because older releases report an expiry only to the day, and a start only to the minute.
-    const roundedLimitMs = limitMs - (limitMs % (isClockAhead ? DAY_MS : MINUTE_MS));
     // Do not blame the node's clock if, by this host's clock, the certificate is invalid too or expires within a day.
-    if (isClockAhead ? atMs > roundedLimitMs - DAY_MS : atMs < roundedLimitMs) return [];
+    if (isClockAhead ? atMs > limitMs - DAY_MS : atMs < limitMs) return [];
     const day = new Date(limitMs).toISOString().slice(0, 10);
     const [direction, preposition] = isClockAhead ? ['ahead', 'until'] : ['behind', 'from'];
     const message = `The clock of ${node.name} is far ${direction}: it refuses a certificate that is valid ${preposition} ${day}.`;

@@ -106,7 +106,7 @@ export function findLostEntries(observation: Observation, diagnosed: ReadonlySet
     .filter((node) => !diagnosed.has(node));
   const leader = healthy.find(({ report }) => report === observation.leader);
   if (leader === undefined) return [];
-  const { status, stats } = leader.report;
+  const { status } = leader.report;
   const followers = healthy.filter((node) => node !== leader && !isStalling(node) && canReach(leader, node) !== false);
   const deprived = followers.filter((node) => isDeprivedOfEntries(node, leader.report));
   const served = healthy.filter((node) => !deprived.includes(node));
@@ -116,16 +116,10 @@ export function findLostEntries(observation: Observation, diagnosed: ReadonlySet
   const finding = { code: 'partition', nodes: [leader], message } as const;
   const checks = [suggestMtuCheck(leader, deprived[0]), suggestReconnection([leader], deprived)];
   if (!isMajority(followers, status.members)) return [{ ...finding, suggestions: checks }];
-  // Releases up to 0.9.0 report no round trips, and their transfer waits for the lost entries.
-  const canStepDown = stats.links?.some(({ roundTripsMs }) => roundTripsMs !== undefined);
-  const stop = { restart: `Stop ${leader.name} until the others have elected a leader.` };
   // If the leadership has moved before, all links may have the fault, and another move would start a circle.
   const suggestions: readonly Suggestion[] = followers.some(hasLedRecently)
-    ? [
-        ...checks,
-        canStepDown ? `If the links between the others pass these tests: ${suggest('leader transfer')}` : stop,
-      ]
-    : [canStepDown ? { action: 'transfer', nodes: [leader] } : stop, ...checks];
+    ? [...checks, `If the links between the others pass these tests: ${suggest('leader transfer')}`]
+    : [{ action: 'transfer', nodes: [leader] }, ...checks];
   return [{ ...finding, suggestions }];
 }
 

@@ -1,6 +1,5 @@
 import { Coordinator } from '../../../client/coordination/coordinator.ts';
 import type { KvCallOptions } from '../../../client/coordination/kv-connection.ts';
-import { createNotUpgradedError, type RaftError } from '../../../lib/errors.ts';
 import type { Server } from '../../../raft/server.ts';
 import type { CommandResult } from '../../../raft/service.ts';
 import type { StoreModel } from '../checks/store-model.ts';
@@ -37,10 +36,6 @@ export class SimCoordinator extends Coordinator {
     const response = await this.#send((server) => server.query(query, 'linearizable'), TIMEOUT_MS + delayMs);
     this.#model?.recordAnswer(query, response, sentAtMs);
     return response;
-  }
-
-  protected async createUpgradeNeededError(): Promise<RaftError> {
-    return createNotUpgradedError(['the leader']);
   }
 
   #send<T>(request: (server: Server) => Promise<T>, timeoutMs: number): Promise<T> {

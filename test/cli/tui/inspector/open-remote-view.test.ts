@@ -16,6 +16,7 @@ import { createPrng, nextUint32 } from '../../../../src/lib/prng.ts';
 import { LogMirror } from '../../../../src/operate/staging/log-mirror.ts';
 import { MirroredMember } from '../../../../src/operate/staging/mirrored-member.ts';
 import { StagedLog } from '../../../../src/operate/staging/staged-log.ts';
+import type { PageLimits } from '../../../../src/raft/service.ts';
 import { entriesOf } from '../../../inspect/entries.ts';
 
 const PAGE_ENTRIES = 4;
@@ -32,7 +33,7 @@ class ScriptedNode {
     const staged = new StagedLog({ name: id });
     onTestFinished(() => rmSync(join(staged.dir, '../..'), { recursive: true }));
     const client = {
-      fetchPage: (_: string, from: number) => this.#answer(from),
+      fetchPage: (_: string, from: number, { to }: PageLimits) => this.#answer(from, to),
       fetchView: () => this.#answer(9_999),
       openSnapshot: async () => undefined,
     };
@@ -49,7 +50,7 @@ class ScriptedNode {
     await setImmediate();
   }
 
-  async #answer(from: number) {
+  async #answer(from: number, to = Infinity) {
     const { terms, ...log } = this.log;
     this.history.set(Date.now(), this.log);
     await new Promise<void>((resolve) => (this.#deliver = resolve));
@@ -57,10 +58,18 @@ class ScriptedNode {
     if (this.isCut) throw new RaftError('unreachable', 'Cut.');
     const start = Math.max(from, log.firstIndex);
     const entries = entriesOf(
-      terms.slice(start - 1, start - 1 + PAGE_ENTRIES).map((term) => [term, 'x']),
+      terms.slice(start - 1, Math.min(to, start - 1 + PAGE_ENTRIES)).map((term) => [term, 'x']),
       start,
     );
-    const fixed = { incarnation: 'a', term: 99, snapshots: [], snapshotIndex: 0 };
+    const fixed = {
+      incarnation: 'a',
+      term: 99,
+      snapshots: [],
+      snapshotIndex: 0,
+      extents: [],
+      remainingBytes: 0,
+      segmentCount: 2,
+    };
     return { ...fixed, ...log, lastIndex: terms.length, previousTerm: terms[start - 2], entries };
   }
 }

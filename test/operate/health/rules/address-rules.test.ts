@@ -83,6 +83,7 @@ describe('a node that this machine does not reach', () => {
     const refusal: ProbeFailure = {
       type: 'forbidden',
       reason: 'its certificate is from an authority that is not trusted here',
+      denial: { cause: 'server-untrusted' },
     };
     const alone = { status: { role: 'candidate', leaderId: null } } as const;
     const answers = threeNodes({ 1: alone, 2: null, 3: null }).with(2, {
@@ -420,10 +421,10 @@ describe('two processes with one id', () => {
 });
 
 it.each([
-  ['it does not use TLS: use http://', 'Restart node3 with --tls FILE.'],
-  ['This node requires TLS: use https://.', 'Restart node3 with --accept-plain, until all nodes and clients use TLS.'],
-])('a node that alone has or lacks TLS needs a flag, not a new certificate', (reason, suggestion) => {
-  const answer: ProbeFailure = { type: 'forbidden', reason };
+  ['server-without-tls', 'Restart node3 with --tls FILE.'],
+  ['client-without-tls', 'Restart node3 with --accept-plain, until all nodes and clients use TLS.'],
+] as const)('a node that alone has or lacks TLS needs a flag, not a new certificate', (cause, suggestion) => {
+  const answer: ProbeFailure = { type: 'forbidden', reason: '', denial: { cause } };
   const [problem] = findProblems(buildObservation(answersWith({ 3: answer }), { knownNodes: KNOWN }, 0), {
     isLocal: false,
   });
@@ -431,13 +432,4 @@ it.each([
     code: 'certificate-refused',
     suggestions: [suggestion],
   });
-});
-
-it('the code of a rejection decides the suggestion, whatever the message says', () => {
-  const denial = { cause: 'server-without-tls' } as const;
-  const answer: ProbeFailure = { type: 'forbidden', reason: 'it requires TLS', denial };
-  const [problem] = findProblems(buildObservation(answersWith({ 3: answer }), { knownNodes: KNOWN }, 0), {
-    isLocal: false,
-  });
-  expect(problem?.suggestions).toEqual(['Restart node3 with --tls FILE.']);
 });

@@ -58,8 +58,9 @@ describe('clocks without a majority', () => {
 it('a clock that is years ahead is named, not the certificate that it takes for expired', () => {
   const problemsAt = (atMs: number) => {
     const reason = 'The certificate of node1 expired on 2036-12-21, and GET /raft/stats needs the role read.';
+    const denial = { cause: 'client-expired', limitMs: Date.UTC(2036, 11, 21) } as const;
     const answers = threeNodes().map((each, i) =>
-      i === 1 ? { url: each.url, response: { type: 'forbidden', reason } as const } : each,
+      i === 1 ? { url: each.url, response: { type: 'forbidden', reason, denial } as const } : each,
     );
     const known = ['1', '2', '3'].map((id) => ({ id, name: `node${id}`, url: `http://node-${id}` }));
     return findProblems(buildObservation(answers, { knownNodes: known }, atMs), { isLocal: false });
@@ -80,7 +81,8 @@ it('a clock that is years behind is named, not the certificate that it takes for
   const problemsAt = (atMs: number) => {
     const reason =
       'The certificate of 3 is not valid before 2026-12-24 12:01 UTC, and GET /raft/stats needs the role read';
-    const answers = threeNodes().with(1, { url: 'http://node-2', response: { type: 'forbidden', reason } });
+    const denial = { cause: 'client-not-yet-valid', limitMs: issuedMs } as const;
+    const answers = threeNodes().with(1, { url: 'http://node-2', response: { type: 'forbidden', reason, denial } });
     return findProblems(buildObservation(answers, { knownNodes: [] }, atMs), { isLocal: false }).map(
       ({ message }) => message,
     );
@@ -90,19 +92,6 @@ it('a clock that is years behind is named, not the certificate that it takes for
   ]);
   // The clock of the authority may have been ahead.
   expect(problemsAt(issuedMs - 60_000).join()).toContain('is not valid before');
-});
-
-it('a clock that is far off is found by the code of the rejection, without its message', () => {
-  const denial = { cause: 'client-expired', limitMs: Date.UTC(2036, 11, 21, 15, 30) } as const;
-  const answer = { type: 'forbidden', reason: 'it says no', denial } as const;
-  const answers = threeNodes().with(1, { url: 'http://node-2', response: answer });
-  const diagnoseAt = (atMs: number) =>
-    findProblems(buildObservation(answers, { knownNodes: [] }, atMs), { isLocal: false });
-
-  expect(diagnoseAt(Date.UTC(2036, 11, 20))).toMatchObject([
-    { message: 'The clock of node-2 is far ahead: it refuses a certificate that is valid until 2036-12-21.' },
-  ]);
-  expect(diagnoseAt(Date.UTC(2036, 11, 20, 1))).toMatchObject([{ code: 'certificate-refused' }]);
 });
 
 describe('a now that is ahead', () => {

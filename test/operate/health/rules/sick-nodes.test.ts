@@ -118,7 +118,6 @@ describe.each([3, 5])('%i nodes', (size) => {
     const sickness = { lacksEntries: (id: string) => id !== '1', stats: only('1', STALLED) };
 
     expect(summarize(sickness)).toEqual(['partition node1', TRANSFER]);
-    expect(summarize({ ...sickness, isOldRelease: true })).toEqual(['partition node1']);
     expect(summarize({ ...sickness, hasRotated: true })).toEqual(['partition node1']);
   });
 
