@@ -61,7 +61,11 @@ function failing(store: LogStore): LogStore {
     firstIndex: () => store.firstIndex(),
     logBytes: () => store.logBytes(),
     locate: (from, to) => store.locate(from, to),
-    isFindable: async () => (await store.isFindable?.()) ?? true,
+    isFindable: () => store.isFindable(),
+    verify: (...range) => store.verify(...range),
+    writeAgain: () => store.writeAgain(),
+    restoreFiles: (saveSnapshot) => store.restoreFiles(saveSnapshot),
+    closeSegment: () => store.closeSegment(),
     saveCommitHint: async (index) => {
       if (newIndex > 0 && index >= newIndex) dieAt('new-committed');
       await store.saveCommitHint(index);

@@ -13,6 +13,10 @@ export const UNUSED_STORE: LogStore = {
   logBytes: unused,
   locate: unused,
   isFindable: unused,
+  verify: unused,
+  writeAgain: unused,
+  restoreFiles: unused,
+  closeSegment: unused,
   close: unused,
 };
 
@@ -23,4 +27,7 @@ export const UNUSED_SNAPSHOTS: SnapshotStore = {
   receive: unused,
   received: unused,
   scrub: unused,
+  newestRegular: unused,
+  exists: unused,
+  list: unused,
 };

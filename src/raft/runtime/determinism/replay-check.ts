@@ -24,9 +24,9 @@ export async function openStoredHashes({ hashes, recovered }: OpenedStore, logge
   const warn = (error: unknown) => void logger.warn(describeFileError(error));
   const log = createLog(recovered.lastIndex, recovered.termRuns);
   const isInLog = ({ through, term }: HashRecord) => getTermAt(log, through) === term;
-  const { mismatch, state, windows = [] } = (await hashes?.read().catch(warn)) ?? {};
+  const { mismatch, state, windows = [] } = (await hashes.read().catch(warn)) ?? {};
   const stored = { mismatch, state: state && isInLog(state) ? state : undefined, windows: windows.filter(isInLog) };
-  await hashes?.open(stored).catch(warn);
+  await hashes.open(stored).catch(warn);
   return stored;
 }
 

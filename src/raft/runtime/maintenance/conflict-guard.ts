@@ -60,7 +60,7 @@ export class ConflictGuard {
 
   async #check(): Promise<void> {
     const { storage, clock, logger } = this.#deps;
-    if (this.#isRecorded && (await storage.conflicts?.isRecorded().catch(() => true)) === false) {
+    if (this.#isRecorded && !(await storage.conflicts.isRecorded().catch(() => true))) {
       this.#conflict = undefined;
       this.#isRecorded = false;
       return logger.info('the record of the log conflict was deleted');
@@ -72,7 +72,6 @@ export class ConflictGuard {
   async #copyData({ copyFailure, ...conflict }: LogConflictStats): Promise<void> {
     const { storage, logger, saveCommitHint, measureSpareBytes } = this.#deps;
     try {
-      if (storage.conflicts === undefined) throw new Error('This storage cannot make copies.');
       if (!this.#isRecorded) await storage.conflicts.record(conflict);
       this.#isRecorded = true;
       // The hint tells the log tools which of the copied entries are committed.

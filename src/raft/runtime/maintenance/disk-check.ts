@@ -52,7 +52,7 @@ export class DiskCheck {
 
   async #runTestWrite(): Promise<void> {
     try {
-      await this.#store.writeAgain?.();
+      await this.#store.writeAgain();
       this.#failure = undefined;
     } catch (error) {
       this.#failure = toRaftError(error).message.replace(/\.$/, '');
