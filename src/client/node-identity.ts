@@ -6,17 +6,16 @@ import { parseErrorBody } from '../net/http/error-body.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import { type NodeId, parseNodeId } from '../raft/model/brands.ts';
+import type { PeerRelease } from '../raft/model/peer-release.ts';
 import { sendHttpRequest } from './transport/http-request.ts';
 import { createTlsConnectError, describeProxyStatus } from './transport/response-outcome.ts';
 
 /** The identity that a node reports over HTTP. A node that is still starting reports only its id. */
-export interface RemoteNodeIdentity {
+export interface RemoteNodeIdentity extends PeerRelease {
   readonly id: NodeId;
   readonly clusterId: string | null;
   /** The random id of the node's data directory. It changes if the node loses its data. */
   readonly incarnation: string | null;
-  /** The highest cluster feature level that the node's release supports: see `LEVEL_MAX`. */
-  readonly levelMax: number;
 }
 
 /** Errors: `unreachable` if nothing responds at `url`, `configuration` if the server is not a Raft node. */
@@ -55,6 +54,7 @@ export async function fetchNodeIdentity(
     clusterId: getHeader(HEADERS.clusterId),
     incarnation: getHeader(HEADERS.incarnation),
     levelMax: Number(getHeader(HEADERS.levelMax) ?? 0),
+    version: getHeader(HEADERS.version) ?? undefined,
   };
 }
 

@@ -9,6 +9,7 @@ import type { Server } from '../raft/server.ts';
 import { SENDER } from '../raft/service.ts';
 import { LocalNetwork } from '../raft/transport/local-wire.ts';
 import { PeerTransport } from '../raft/transport/peer-transport.ts';
+import { VERSION } from './version.ts';
 
 /**
  * Connects the servers of one process without sockets, for tests and for embedding.
@@ -32,11 +33,12 @@ export class LocalHub {
     this.#servers.set(id, server);
     server.connect({
       open: async (node) => {
-        this.#identities.set(id, { ...node.self, levelMax: node.levelMax });
+        this.#identities.set(id, { ...node.self, levelMax: node.levelMax, version: VERSION });
         const transport = new PeerTransport({
           ...node,
           clock: systemClock,
           wire: this.#network.createWire(id, node.timeouts.peerResponseMs),
+          version: VERSION,
           format: IDENTITY_FORMAT_VERSION,
           // A custom state machine has no name. `run` is a random id for this start of the server.
           machine: null,

@@ -82,6 +82,8 @@ export const HEADERS = {
   bootstrapOffer: 'raft-bootstrap-offer',
   /** The highest cluster feature level (set of enabled features) that the node's release supports. */
   levelMax: 'raft-level-max',
+  /** The version of raft that the node runs. */
+  version: 'raft-version',
   /** The handshake header between nodes: the sender's identity and the state of its data (`Hello` as JSON). */
   hello: 'raft-hello',
   /** Why a node rejects the sender's messages (`AdmissionProblem`). */

@@ -34,6 +34,7 @@ import { encodeHello } from '../../raft/transport/hello-header.ts';
 import { chooseRejoinSuffrage, type JoinOptions, type JoinSuffrage } from '../join/decide-step.ts';
 import { chooseOwnUrl } from '../own-address.ts';
 import { readStartupSettings, type StartupSettings } from '../startup-settings.ts';
+import { VERSION } from '../version.ts';
 import { checkLinkedData } from './linked-data.ts';
 import { findMissingWrites, type MissingWrites } from './missing-writes.ts';
 import { moveDataAside } from './move-data-aside.ts';
@@ -219,6 +220,7 @@ async function requireLeaderWouldAdmit(
     incarnation: randomUUID(),
     run: randomUUID(),
     format: IDENTITY_FORMAT_VERSION,
+    version: VERSION,
     levelMax: LEVEL_MAX,
     machine,
     startCount: 1,

@@ -2,11 +2,8 @@
 // encoded, and how each entry is applied. A release that changes these rules supports a higher level. A log entry
 // raises the level of a cluster for all later entries.
 
-/** The highest feature level that this version supports. docs/guides/upgrade.md lists the level of each release. */
+/** The highest feature level that this version supports. CHANGELOG.md lists the level of each release. */
 export const LEVEL_MAX = 4;
-
-/** Peers that do not support this level, as those before 0.7.0, are refused. The cluster itself may be at any level. */
-export const PEER_LEVEL_MIN = 4;
 
 /** The lowest feature level at which the key-value store supports `replace`. */
 export const REPLACE_LEVEL = 1;

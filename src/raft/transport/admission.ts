@@ -3,6 +3,7 @@
 
 import { canMachinesMix, UNNAMED_MACHINE } from '../machine/machine-name.ts';
 import type { Member } from '../model/configuration.ts';
+import { isReleaseTooOld, PEER_VERSION_MIN } from '../model/peer-release.ts';
 import type { Hello, RememberedPeer } from '../ports.ts';
 
 export type Admission =
@@ -33,8 +34,6 @@ export interface AdmissionContext {
   readonly selfHello: Hello;
   /** The version of the rules by which the cluster applies entries. The sender must support it. */
   readonly clusterLevel: number;
-  /** The level that any sender must support. */
-  readonly levelMin?: number | undefined;
   /** The member that has the sender's id in the current configuration; undefined if there is none. */
   readonly member: Member | undefined;
   /** What this node has recorded from the sender's earlier hellos. */
@@ -53,7 +52,7 @@ export interface AdmissionContext {
 
 /** Each reason is a clause without a full stop. */
 export function decideAdmission(hello: Hello, context: AdmissionContext): Admission {
-  const { selfHello, clusterLevel, levelMin = 0, member, remembered, processAtAddress } = context;
+  const { selfHello, clusterLevel, member, remembered, processAtAddress } = context;
   const senderLabel = `node ${hello.id}`;
   if (hello.clusterId !== selfHello.clusterId)
     return refuse(
@@ -62,8 +61,11 @@ export function decideAdmission(hello: Hello, context: AdmissionContext): Admiss
     );
   if (hello.format !== selfHello.format)
     return refuse('foreign', `${senderLabel} uses data format ${hello.format}, not ${selfHello.format}`);
-  if ((hello.levelMax ?? 0) < levelMin)
-    return refuse('foreign', `${senderLabel} runs a release that is too old: upgrade all nodes to 0.13.0 first`);
+  if (isReleaseTooOld(hello))
+    return refuse(
+      'foreign',
+      `${senderLabel} runs a release that is too old: upgrade all nodes to ${PEER_VERSION_MIN} first`,
+    );
   if ((hello.levelMax ?? 0) < clusterLevel)
     return refuse('foreign', `${senderLabel} runs a version of raft that is too old for this cluster`);
   if (!canMachinesMix(hello.machine ?? UNNAMED_MACHINE, selfHello.machine ?? UNNAMED_MACHINE))

@@ -42,8 +42,8 @@ export function parseHello(text: string): Hello | undefined {
 /** Whether all fields have valid types and ranges. See `Hello` for their meanings. */
 function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
   const { id, url, clusterId, incarnation, machine, run, format, startCount, levelMax = 0, name = '', atStart } = value;
-  const { valueHashes = [], responseHashes = [] } = value;
-  const stringFields = [clusterId, incarnation, run, name];
+  const { version = '', valueHashes = [], responseHashes = [] } = value;
+  const stringFields = [clusterId, incarnation, run, name, version];
   const isIntegerUpTo = (count: unknown, max: number) =>
     Number.isInteger(count) && Number(count) >= 0 && Number(count) <= max;
   return (

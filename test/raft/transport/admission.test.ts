@@ -32,9 +32,17 @@ it('a program that does not know the level of the cluster is refused, and one th
   expect(verdict({}, { clusterLevel: 1 })).toBe('foreign');
 });
 
-it('a release that is too old is refused, even in a cluster at its level', () => {
-  expect(verdict({ levelMax: 3 }, { clusterLevel: 3, levelMin: 4 })).toBe('foreign');
-  expect(verdict({ levelMax: 4 }, { clusterLevel: 3, levelMin: 4 })).toBe('admitted');
+it.each([
+  [undefined, undefined, 'foreign'],
+  [undefined, 3, 'foreign'],
+  [undefined, 4, 'admitted'],
+  ['0.9.0', 4, 'foreign'],
+  ['0.12.9', 4, 'foreign'],
+  ['0.13.0', 4, 'admitted'],
+  ['0.100.0-rc.1', 4, 'admitted'],
+  ['1.0.0', 5, 'admitted'],
+])('version %s with level %s is %s, as a request and as a response', (version, levelMax, expected) => {
+  for (const isResponse of [false, true]) expect(verdict({ version, levelMax }, { isResponse })).toBe(expected);
 });
 
 it('a process that was started on newer data is admitted, unless another one answers at its address', () => {
