@@ -3,6 +3,7 @@ import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { requireTlsServerSupport } from '../../net/tls/server-support.ts';
+import { isReleaseTooOld, PEER_VERSION_MIN } from '../../raft/model/peer-release.ts';
 import { releaseStopPermit, requestStopPermit, type StopPermit, type StopPermitOptions } from '../stop-permit.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import type { Cluster, ClusterNode } from './cluster-format.ts';
@@ -25,8 +26,8 @@ const OWNER_PREFIX = 'restart:';
  * Restarts members one at a time with this program's version, and yields each once it has caught up. After `signal`
  * aborts, no further node is stopped, but one that is already stopped is started again.
  *
- * Throws `quorum-at-risk` if a member cannot be stopped safely within `timeoutMs`, and `unreachable` if one does not
- * catch up.
+ * Throws `quorum-at-risk` if a member cannot be stopped safely within `timeoutMs`, `unreachable` if one does not
+ * catch up, and `unsupported` if one runs a release that is too old.
  */
 export async function* runRollingRestart(
   cluster: Cluster,
@@ -36,6 +37,13 @@ export async function* runRollingRestart(
 ): AsyncGenerator<ClusterNode, void> {
   if (nodes.some(isTlsNode)) requireTlsServerSupport();
   const clusterView = await fetchClusterView(toTargetCluster(cluster), computeLeaderWaitMs(cluster));
+  const old = clusterView.answers.find(({ status }) => status && isReleaseTooOld(status))?.status;
+  if (old)
+    throw new RaftError('unsupported', `${old.name} runs ${old.version}, which is too old for a rolling upgrade.`, {
+      suggestions: [
+        `Upgrade to ${PEER_VERSION_MIN} first, or stop all nodes: ${suggest('cluster down')} && ${suggest('cluster up', [{ detach: true }])}`,
+      ],
+    });
   const { id: leaderId, members } = requireLeader(clusterView);
   // `part` is a member's voting rights.
   const voters = members.filter(({ part }) => part !== 'learner');
