@@ -14,12 +14,14 @@ import * as latencyRules from './rules/latency-rules.ts';
 import * as machineRules from './rules/machine-rules.ts';
 import * as networkRules from './rules/network-rules.ts';
 import * as performanceRules from './rules/performance-rules.ts';
+import * as releaseRules from './rules/release-rules.ts';
 import * as restartRules from './rules/restart-rules.ts';
 import { listSteps, runRules, toProblem } from './rules/run-rules.ts';
 import { nameHeavyClient } from './traffic.ts';
 
 /** Order matters: causes come before effects, and many rules skip nodes that an earlier rule has reported. */
 const RULES: readonly HealthRule[] = [
+  releaseRules.findTooOldReleases,
   addressRules.findOtherClusters,
   addressRules.findOtherPrograms,
   clockRules.findClocksRejectingCertificates,
@@ -82,7 +84,11 @@ export function diagnose(
   observation: Observation,
   context: Surroundings,
 ): { readonly problems: readonly Problem[]; readonly steps: readonly Step[] } {
-  const found = runRules(RULES, (rule, diagnosed) => rule(observation, diagnosed));
+  const all = runRules(RULES, (rule, diagnosed) => rule(observation, diagnosed));
+  // Nodes that refuse a release look as if they were cut off from it.
+  const found = all.some(({ code }) => code === 'release-too-old')
+    ? all.filter(({ code }) => code !== 'partition')
+    : all;
   const isDataAtRisk = hasDataAtRisk(found);
   const pods = context.isInPod && !context.isLocal ? findPods(observation, isDataAtRisk) : undefined;
   const surroundings = { ...context, pods, isDataAtRisk };
