@@ -107,7 +107,7 @@ it('compares through one address without a leader, and names each member that is
   ] as const)
     expect(await run(...args), args.join(' ')).toMatchObject({ code, stderr: expect.stringContaining(text) });
   expect(JSON.parse((await run('diff', '--json')).stdout)).toMatchObject({
-    logs: [1, 2].map((number) => ({ log: `node${number}` })),
+    logs: [1, 2].map((number) => ({ log: `node${number}`, id: getNode(number).id })),
     unknownLogs: [3, 4].map((number) => ({ id: getNode(number).id, code: 'unreachable' })),
     continueWith: null,
   });

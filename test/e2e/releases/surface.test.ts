@@ -3,7 +3,7 @@ import { compareSurfaces, currentSurface, readRecordedSurface } from './surface.
 
 /** The manual never showed these, or called them unused. The changelog lists them. */
 const REMOVED =
-  /\b(logTimeMs|dialect|mayBeOriginal|phases|refusal|areStrangers|partAt|committedAtMost)\b|^raft log (verify .*\.kind|diff .* key (unknown|logs\[\]\.(id|clusterId)))$/;
+  /\b(logTimeMs|dialect|mayBeOriginal|phases|refusal|areStrangers|partAt|committedAtMost)\b|^raft log (verify .*\.kind|diff .* key unknown)$/;
 
 it('everything that programs could rely on in the last release is still there', async () => {
   const missing = compareSurfaces(readRecordedSurface(), await currentSurface());
