@@ -4,8 +4,10 @@ import { compareSurfaces, currentSurface, readRecordedSurface } from './surface.
 /** The manual never showed these, or called them unused. The changelog lists them. */
 const REMOVED =
   /\b(logTimeMs|dialect|mayBeOriginal|phases|refusal|areStrangers|partAt|committedAtMost)\b|^raft log (verify .*\.kind|diff .* key unknown)$/;
+/** Members of the ports, which only the library implements. */
+const REQUIRED = /\.(openStore|open)\(\)<0>\.[\w.]+ is now required$/;
 
 it('everything that programs could rely on in the last release is still there', async () => {
   const missing = compareSurfaces(readRecordedSurface(), await currentSurface());
-  expect(missing.filter((sentence) => !REMOVED.test(sentence))).toEqual([]);
+  expect(missing.filter((sentence) => !REMOVED.test(sentence) && !REQUIRED.test(sentence))).toEqual([]);
 });
