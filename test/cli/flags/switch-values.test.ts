@@ -13,8 +13,7 @@ const FLAGS = {
   value: { type: 'option', char: 'v', aliases: ['text'] },
 };
 
-const resolve = (line: string, warnings: string[] = []) =>
-  resolveSwitchValues(line.split(' '), FLAGS, (message) => warnings.push(message)).join(' ');
+const resolve = (line: string) => resolveSwitchValues(line.split(' '), FLAGS).join(' ');
 
 it.each([
   ['a --json=true b', 'a --json b'],
@@ -23,6 +22,8 @@ it.each([
   ['--force=true --json=0', '--force'],
   ['--absent=1 --try=off k', '--absent k'],
   ['-f=true', '--force'],
+  ['--force=1 2 3', '--force 2 3'],
+  ['--force=no', ''],
   ['--avoid-leading=false', '--no-avoid-leading'],
   ['-f a --force=false', 'a'],
   ['--force=false --force', '--force'],
@@ -41,29 +42,20 @@ it.each([
   '--value=--json=true',
   '--value=false json=true',
   '--unknown=true',
-  '--learner=http://host:7600',
-  '--learner=1',
-  '--force=1 2 3',
-  '-f=1 2 3',
-  '--force=no',
-  '--force=true-copy',
 ])('%s is left as it is', (line) => {
   expect(resolve(line)).toBe(line);
 });
 
-it.each(['--json=pretty', '--json=', '--force=', '--try=', '--once=t', '--secrets=hide', '--absent=-x'])(
-  '%s is refused',
-  (line) => {
-    expect(() => resolve(line)).toThrow(/^--\w+: Expected true, false or no value/);
-  },
-);
-
-it.each(['--absent=key value', '--absent=n 1', '--try=name -- true'])(
-  '%s has an argument, if the command takes any',
-  (line) => {
-    const warnings: string[] = [];
-    expect(resolve(line, warnings)).toBe(line);
-    expect(warnings).toEqual([expect.stringContaining('is read as an argument')]);
-    expect(() => resolveSwitchValues(line.split(' '), FLAGS)).toThrow('Expected true, false or no value');
-  },
-);
+it.each([
+  '--json=pretty',
+  '--json=',
+  '--force=',
+  '--try=',
+  '--once=t',
+  '--secrets=hide',
+  '--absent=key',
+  '--learner=http://host:7600',
+  '--force=true-copy',
+])('%s is refused', (line) => {
+  expect(() => resolve(line)).toThrow(/^--\w+: Expected true, false or no value/);
+});
