@@ -33,13 +33,10 @@ const POSSIBLE_ADDRESS = /^[a-z][\w.-]+:[a-z]/i;
 /** A command may parse the same path several times. */
 const reportedPaths = new Set<string>();
 
-/**
- * Like `checkPath`, for a file or directory that the command creates. Throws `usage` for an address, unless its local
- * directory exists: earlier releases created that, and a backup that runs there must not stop.
- */
+/** Like `checkPath`, for a file or directory that the command creates. Throws `usage` for an address. */
 export function checkDestination(path: string, alternatives: readonly string[] = []): string {
   const [start, scheme] = matchAddress(path);
-  if (start === undefined || existsSync(start)) return checkPath(path);
+  if (start === undefined) return checkPath(path);
   throw createUsageError(`raft writes only to local paths, not to ${scheme} addresses.`, [
     'Give a local path, then copy the result with another tool.',
     ...alternatives,

@@ -23,17 +23,15 @@ it.each([
 
 const LOG = fixturePath('seed-log/mixed.log');
 
-it('writes to the directory that an earlier release made for an address, with a warning', async () => {
+it('refuses an address as a destination, even if a local directory has its name', async () => {
   const cwd = temporaryDirectory();
   mkdirSync(join(cwd, 's3:/bucket'), { recursive: true });
-  const { code, stderr } = await raft(['log', 'export', LOG, '--output', 's3://bucket/log.csv'], { cwd });
+  const exportTo = (output: string) => raft(['log', 'export', LOG, '--output', output], { cwd });
 
-  const path = join(cwd, 's3:/bucket/log.csv');
-  expect(stderr).toContain(`Warning: raft uses only local paths, so s3://bucket/log.csv is on this host, at ${path}.`);
-  expect([code, existsSync(path)]).toEqual([0, true]);
-
-  const refused = await raft(['log', 'export', LOG, '--output', 's3://other/log.csv'], { cwd });
+  const refused = await exportTo('s3://bucket/log.csv');
   expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('not to s3:// addresses') });
+  expect(existsSync(join(cwd, 's3:/bucket/log.csv'))).toBe(false);
+  expect(await exportTo('./s3:/bucket/log.csv')).toMatchObject({ code: 0 });
 });
 
 function runInDeletedDirectory(...args: readonly string[]) {
