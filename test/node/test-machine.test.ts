@@ -218,11 +218,9 @@ describe('timers', () => {
     expect(pool.state).toEqual({ tokens: 1, waiting: 0 });
   });
 
-  it("are not confused with a definition's own settings", async () => {
+  it('cannot be settings', () => {
     const machine = { ...seatsV1, timers: { ttlMs: 5 } };
-    const seats = testMachine(machine);
-    seats.advance(10);
-    expect(await seats.commands.buy(1)).toBe(1);
+    expect(() => testMachine(machine)).toThrow('it has a timer for ttlMs, which is not a command');
   });
 
   it('repeat a command that does part of the work', async () => {

@@ -2,13 +2,13 @@
 
 import { listMisspelledKeys } from '../../lib/text/misspelled-keys.ts';
 import { describeMachine } from '../machine/machine-name.ts';
-import { getTimers, getVersion, listVersions, type UntypedDefinition } from './definition.ts';
+import { getVersion, listVersions, type UntypedDefinition } from './definition.ts';
 
 const KEYS = 'name version previous migrate state commands queries timers schemas samples querySamples'.split(' ');
 
 const COMMAND_PARTS = [
   { part: 'schema', read: ({ schemas }: UntypedDefinition) => schemas ?? {}, noOp: 'a schema that accepts any input' },
-  { part: 'timer', read: getTimers, noOp: '() => undefined' },
+  { part: 'timer', read: ({ timers }: UntypedDefinition) => timers ?? {}, noOp: '() => undefined' },
 ];
 
 export function listDefinitionWarnings(newest: UntypedDefinition): string[] {

@@ -113,8 +113,6 @@ export type MachineUpgrade<PreviousState, State> = {
   readonly migrate?: NoInfer<(old: PreviousState) => State> | undefined;
 } & NoInfer<[PreviousState] extends [State] ? unknown : { readonly migrate: unknown }>;
 
-type Timer = (state: unknown) => unknown;
-
 /** A definition as the runtime sees it, without the user's types. */
 export interface UntypedDefinition {
   readonly name: string;
@@ -124,8 +122,7 @@ export interface UntypedDefinition {
   readonly state: () => unknown;
   readonly commands: Readonly<Record<string, (state: unknown, input: unknown, context: CommandContext) => unknown>>;
   readonly queries?: Readonly<Record<string, (state: unknown, input: unknown) => unknown>>;
-  /** Read it with `getTimers`. */
-  readonly timers?: unknown;
+  readonly timers?: Readonly<Record<string, (state: unknown) => unknown>>;
   readonly schemas?: Readonly<Record<string, InputSchema>>;
   readonly samples?: Readonly<Record<string, (random: () => number) => unknown>>;
   readonly querySamples?: UntypedDefinition['samples'];
@@ -199,15 +196,9 @@ export function defineMachine(definition: unknown): unknown {
   return definition;
 }
 
-/** Release 0.3.0 ignored `version`, so its definitions may have a label there, such as "1.2.0". */
+/** A definition without a numeric `version`, such as one with the label "1.2.0", is at version 1. */
 export function getVersion({ version }: { readonly version?: unknown }): number {
   return typeof version === 'number' ? version : 1;
-}
-
-/** Release 0.4.0 ignored `timers`, so its definitions may have settings there, such as `{ ttlMs: 5 }`. */
-export function getTimers({ timers }: { readonly timers?: unknown }): Readonly<Record<string, Timer>> {
-  const hasFunction = isRecord(timers) && Object.values(timers).some((timer) => typeof timer === 'function');
-  return hasFunction ? (timers as Record<string, Timer>) : {};
 }
 
 /** Lists a definition and all its `previous` ones, oldest first. */
@@ -245,7 +236,7 @@ function findProblem(definition: unknown): string | undefined {
     if (!Object.hasOwn(commands, key)) return `it has a schema or sample for ${key}, which is not a command`;
   for (const [key, schema] of Object.entries(Object(schemas)))
     if (typeof Object(schema)['~standard']?.validate !== 'function') return `schemas.${key} is not a Standard Schema`;
-  return findTimerProblem(commands, getTimers(definition)) ?? findVersionProblem(definition);
+  return findTimerProblem(commands, Object(definition.timers)) ?? findVersionProblem(definition);
 }
 
 function findTimerProblem(commands: object, timers: object): string | undefined {

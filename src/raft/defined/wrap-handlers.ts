@@ -1,4 +1,4 @@
-import { getTimers, getVersion, type UntypedDefinition } from './definition.ts';
+import { getVersion, type UntypedDefinition } from './definition.ts';
 
 /** One of the user's functions in a definition. */
 export interface Handler {
@@ -27,7 +27,7 @@ export function wrapHandlers(definition: UntypedDefinition, wrap: HandlerWrapper
     state: wrap({ kind: 'state', label: `state() of ${name}`, run: state }).bind(definition),
     commands: wrapAll('command', commands),
     queries: wrapAll('query', queries),
-    timers: wrapAll('timer', getTimers(definition)),
+    timers: wrapAll('timer', definition.timers ?? {}),
     ...(migrate && { migrate: wrap({ kind: 'migrate', label: migrationLabel, run: migrate }) }),
     ...(previous && { previous: wrapHandlers(previous, wrap) }),
   };
