@@ -16,14 +16,3 @@ export function minBigInt(a: bigint, b: bigint): bigint {
 export function compareBigInts(a: bigint, b: bigint): number {
   return a === b ? 0 : a < b ? -1 : 1;
 }
-
-/** Counts the first items that pass a test, by binary search. No later item may pass it. */
-export function countWhile<T>(items: readonly T[], passes: (item: T) => boolean): number {
-  let [low, high] = [0, items.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (passes(items[middle] as T)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}

@@ -1,7 +1,8 @@
 // Finds which entry of etcd's log made which revision of a database. Neither file says so, but both have the keys and
 // values. One such pair is enough: from there, a replay knows the exact state.
 
-import { countWhile, maxBigInt } from '../../../lib/math.ts';
+import { findFirstPosition } from '../../../lib/binary-search.ts';
+import { maxBigInt } from '../../../lib/math.ts';
 import { changesAlarms, changesUsers, type OtherRequest } from '../format/request.ts';
 import { type Anchor, canCause, type LogRun, type PossibleWrites } from './log-run.ts';
 import type { DatabaseSurvey, RevisionTrace } from './survey.ts';
@@ -33,7 +34,7 @@ export function* pairChanges(
     if (trace.type === 'put' ? run.listPuts(trace.keyHash).some(isApplied) : ++searchedDeletes > SEARCHED_DELETES_MAX)
       continue;
     const causes = trace.type === 'put' ? run.listPuts(trace.hash) : writes.filter((each) => canCause(each, trace));
-    const causeCount = countWhile(causes, isApplied);
+    const causeCount = findFirstPosition(causes, (cause) => !isApplied(cause));
     const isUnambiguous = causeCount === 1 || (trace.type === 'put' && !doubtfulHashes.has(trace.hash));
     const entry = isUnambiguous ? causes[causeCount - countFromEnd] : undefined;
     if (entry !== undefined) yield { entry, trace, isRepeated: counts.get(getClass(trace)) !== 1 };

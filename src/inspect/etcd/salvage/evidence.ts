@@ -5,7 +5,8 @@
 // record that one leaf spans but lacks has been compacted away.
 // What a freed leaf cannot show is whether its keys were deleted later.
 
-import { compareBigInts, countWhile } from '../../../lib/math.ts';
+import { findFirstPosition } from '../../../lib/binary-search.ts';
+import { compareBigInts } from '../../../lib/math.ts';
 import type { BinaryKey } from '../format/request.ts';
 import { findGaps, getRevision, hasGap, type Position, type Span, toPosition } from './positions.ts';
 
@@ -90,7 +91,7 @@ export function judgeKeys(allEvidence: readonly Evidence[], revision: number): V
   const keys = new Map<BinaryKey, KeyVerdict>();
   const copies = mergeCopies(evidence);
   const keysWithUnreadableChange = new Set<BinaryKey>();
-  for (let end = countWhile(copies, ({ position }) => getRevision(position) <= revision); end > 0; ) {
+  for (let end = findFirstPosition(copies, ({ position }) => getRevision(position) > revision); end > 0; ) {
     let start = end - 1;
     while (copies[start - 1]?.position === copies[start]?.position) start--;
     const group = copies.slice(start, end);
@@ -120,7 +121,7 @@ export function mergeCopies(evidence: readonly Pick<Evidence, 'copies'>[]): read
 }
 
 export function listCopiesAt(copies: readonly RecordCopy[], position: Position): readonly RecordCopy[] {
-  const start = countWhile(copies, (copy) => copy.position < position);
+  const start = findFirstPosition(copies, (copy) => copy.position >= position);
   let end = start;
   while (copies[end]?.position === position) end++;
   return copies.slice(start, end);
@@ -199,6 +200,9 @@ class Judge {
   }
 
   #countStretchesAt(position: Position): number {
-    return countWhile(this.#starts, (start) => start <= position) - countWhile(this.#ends, (end) => end <= position);
+    return (
+      findFirstPosition(this.#starts, (start) => start > position) -
+      findFirstPosition(this.#ends, (end) => end > position)
+    );
   }
 }

@@ -1,6 +1,7 @@
 // The pages of the bucket `key` that a scan has found, and the trees that they form.
 
-import { compareBigInts, countWhile, maxBigInt } from '../../../lib/math.ts';
+import { findFirstPosition } from '../../../lib/binary-search.ts';
+import { compareBigInts, maxBigInt } from '../../../lib/math.ts';
 import type { FoundPage } from '../../../logfmt/containers/bbolt-scan.ts';
 import { listCopiesAt, mergeCopies, type RecordCopy } from './evidence.ts';
 import type { KeyLeaf } from './leaves.ts';
@@ -187,7 +188,7 @@ export class KeyPages {
   #hasOrphan(start: Position, end: Position, countsMissing: boolean): boolean {
     this.#orphans ??= listOrphans(this.leaves, [...this.#pages.values()].flatMap(listChildren));
     const lists = [this.#orphans.lastPuts, countsMissing ? this.#orphans.missing : []];
-    return lists.some((list) => (list[countWhile(list, (position) => position < start)] ?? end) < end);
+    return lists.some((list) => (list[findFirstPosition(list, (position) => position >= start)] ?? end) < end);
   }
 
   /** Records in the stretches of a tree that it reaches them. Returns the last revision that it reaches. */

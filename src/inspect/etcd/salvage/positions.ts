@@ -1,6 +1,7 @@
 // Positions in etcd's history, and sets of spans between them.
 
-import { compareBigInts, countWhile, maxBigInt } from '../../../lib/math.ts';
+import { findFirstPosition } from '../../../lib/binary-search.ts';
+import { compareBigInts, maxBigInt } from '../../../lib/math.ts';
 import { decodeUint64BE, isTombstone, REVISION_KEY_BYTES } from '../format/revisions.ts';
 
 /** A change's revision and its number within that revision, as one integer that sorts as etcd's records do. */
@@ -60,6 +61,6 @@ export function findGaps(spans: readonly Span[], end: Position): readonly Span[]
 
 /** Whether one of the ordered `gaps` overlaps the span from `start` to `end`. */
 export function hasGap(gaps: readonly Span[], start: Position, end?: Position): boolean {
-  const gap = gaps[countWhile(gaps, (each) => each.end <= start)];
+  const gap = gaps[findFirstPosition(gaps, (each) => each.end > start)];
   return gap !== undefined && (end === undefined || (start < end && gap.start < end));
 }

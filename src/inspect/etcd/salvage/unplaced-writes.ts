@@ -1,8 +1,8 @@
 // Uses entries that cannot be replayed exactly. Their revisions are unknown, and a transaction among them may have
 // failed. So they never make a key certain. Only a request that cannot have failed replaces or deletes a stored value.
 
+import { findFirstPosition } from '../../../lib/binary-search.ts';
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
-import { countWhile } from '../../../lib/math.ts';
 import { crc32 } from '../../../logfmt/crc.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
 import { type BinaryKey, decodeEtcdRequest, type EtcdRequest, listSteps } from '../format/request.ts';
@@ -180,8 +180,8 @@ export class UnplacedWrites {
 
   /** Whether an entry can have made a revision that is lost, and that follows what is known about its key. */
   #mayBeLost(index: bigint, known: KeyVerdict | undefined): boolean {
-    const earlier = this.#anchors[countWhile(this.#anchors, (anchor) => anchor.index <= index) - 1];
-    const later = this.#anchors[countWhile(this.#anchors, (anchor) => anchor.index < index)];
+    const earlier = this.#anchors[findFirstPosition(this.#anchors, (anchor) => anchor.index > index) - 1];
+    const later = this.#anchors[findFirstPosition(this.#anchors, (anchor) => anchor.index >= index)];
     if (later === undefined) return this.#isLogNewest || known === undefined;
     const start = toPosition(Math.max(earlier?.revision ?? 0, getRevision(known?.exposedFrom ?? 0n)));
     return hasGap(this.#verdicts.holes, start, toPosition(later.revision + 1));
