@@ -16,7 +16,7 @@ const DURATION_STYLES = {
 /**
  * Formats a duration in one of these styles:
  * - `sentence`: rounded, in the largest unit that fits at least twice: `90 s`, `2 minutes`, `36 hours`, `2 days`.
- * - `precise`: like `sentence`, but short durations are precise enough to compare: `740 ms`, `1.4 s`, `14 s`.
+ * - `precise`: like `sentence`, but short durations are precise enough to compare: `0.7 s`, `1.4 s`, `14 s`.
  * - `exact`: spelled out without rounding: `1 hour 30 minutes`.
  * - `compact`: at most six characters, for tables: `0.8 ms`, `340 ms`, `1.2 s`, `4 min`.
  */
@@ -67,7 +67,6 @@ function formatSentenceDuration(ms: number): string {
 }
 
 function formatPreciseDuration(ms: number): string {
-  if (ms < SECOND_MS) return `${Math.round(ms)} ms`;
   return ms < 9_950 ? `${(ms / SECOND_MS).toFixed(1)} s` : formatSentenceDuration(ms);
 }
 

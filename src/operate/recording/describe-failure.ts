@@ -79,10 +79,10 @@ function didSuccessorFail({ names, durationsMs, fromMs }: NodeFailure, { nextLea
 /** A period has no length if only one poll saw it, and no report shows when it began. */
 function describeDurations({ durationsMs, reason }: NodeFailure): string {
   const [shortestMs, longestMs] = [Math.min(...durationsMs), Math.max(...durationsMs)];
-  const [shortest, longest] = [formatPreciseDuration(shortestMs), formatPreciseDuration(longestMs)];
+  const [shortest, longest] = [formatDuration(shortestMs, 'precise'), formatDuration(longestMs, 'precise')];
   if (reason === 'restarted' && shortestMs === 0) return 'after an unknown downtime';
   if (reason === 'restarted')
-    return `after at most ${formatPreciseDuration(Math.max(longestMs, NOTICEABLE_GAP_MS))} of downtime`;
+    return `after at most ${formatDuration(Math.max(longestMs, NOTICEABLE_GAP_MS), 'precise')} of downtime`;
   if (longestMs < NOTICEABLE_GAP_MS) return 'briefly';
   if (shortestMs < NOTICEABLE_GAP_MS) return `for up to ${longest}`;
   return shortest === longest ? `for ${longest}` : `for ${shortest} to ${longest}`;
@@ -118,18 +118,13 @@ function describeGapOutcome(
   const isPartlyUnknown = unknownSpans.some((each) => overlaps(each, gap));
   const refusal = `Writes were unavailable for${isStartUnknown || isPartlyUnknown ? ' at least' : ''}`;
   if (previousLeader === undefined && nextLeader === undefined)
-    return `${refusal} ${formatPreciseDuration(toMs - fromMs)}.`;
+    return `${refusal} ${formatDuration(toMs - fromMs, 'precise')}.`;
   if (nextLeader === undefined)
     return refusedMs === 0 ? 'There has been no leader since then.' : 'Writes have been unavailable since then.';
   const { name } = nextLeader;
   const verb =
     previousLeader === undefined ? 'was elected' : previousLeader.name === name ? 'was re-elected' : 'took over';
-  if (refusedMs > 0) return `${refusal} ${formatPreciseDuration(refusedMs)}, until ${name} ${verb}.`;
+  if (refusedMs > 0) return `${refusal} ${formatDuration(refusedMs, 'precise')}, until ${name} ${verb}.`;
   if (isPartlyUnknown || isStartUnknown) return `${name} ${verb}.`;
-  return `${name} ${verb} ${toMs - fromMs < NOTICEABLE_GAP_MS ? 'immediately' : `after ${formatPreciseDuration(toMs - fromMs)}`}.`;
-}
-
-/** Formats a duration for a sentence, with one decimal below ten seconds. */
-export function formatPreciseDuration(ms: number): string {
-  return ms < 9_950 ? `${(ms / 1_000).toFixed(1)} s` : formatDuration(ms);
+  return `${name} ${verb} ${toMs - fromMs < NOTICEABLE_GAP_MS ? 'immediately' : `after ${formatDuration(toMs - fromMs, 'precise')}`}.`;
 }

@@ -12,12 +12,7 @@ import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview, Problem, ProblemCode } from '../health/overview.ts';
 import { classifyPhase } from '../monitor/timeline/phase.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
-import {
-  describeNodeFailure,
-  describeUnexplainedGap,
-  formatPreciseDuration,
-  type ServiceGap,
-} from './describe-failure.ts';
+import { describeNodeFailure, describeUnexplainedGap, type ServiceGap } from './describe-failure.ts';
 import {
   findNodeFailures,
   isOutagePhase,
@@ -188,14 +183,14 @@ function describeOutages(overview: ClusterOverview): readonly string[] {
 function describeUnknownSpan({ fromMs, toMs }: TimeSpan): NarrativeEvent {
   return {
     atMs: fromMs,
-    text: `For ${formatPreciseDuration(toMs - fromMs)}, it is unknown whether writes were possible.`,
+    text: `For ${formatDuration(toMs - fromMs, 'precise')}, it is unknown whether writes were possible.`,
   };
 }
 
 function describeUnobservedSpan({ fromMs, toMs, isReported, isContactLost }: UnobservedSpan): NarrativeEvent {
   const cause = isContactLost ? 'The recording host lost contact with the cluster' : 'Nothing was recorded';
   const sourceText = isReported ? ' The page shows what the nodes later reported about this time.' : '';
-  return { atMs: fromMs, text: `${cause} for ${formatPreciseDuration(toMs - fromMs)}.${sourceText}` };
+  return { atMs: fromMs, text: `${cause} for ${formatDuration(toMs - fromMs, 'precise')}.${sourceText}` };
 }
 
 /** `events` are newest first. */
@@ -277,12 +272,13 @@ export function buildHeadline(lanes: readonly Lane[], overviews: readonly Cluste
   const sentences = [describeRefusals(refusedSpans.map(getDurationMs), unknownSpans.length > 0, isLowerBound)];
   if (unknownSpans.length > 0)
     sentences.push(
-      `For ${formatPreciseDuration(sum(unknownSpans.map(getDurationMs)))}, write availability is unknown.`,
+      `For ${formatDuration(sum(unknownSpans.map(getDurationMs)), 'precise')}, write availability is unknown.`,
     );
   if (overviews.at(-1)?.writes === 'refused') sentences.push('At the end, writes were unavailable.');
   sentences.push(`${describeLeaderChanges(findLeadershipPeriods(lanes).length)} in ${formatDuration(recordedMs)}.`);
   const unobservedMs = sum(findUnobservedSpans(overviews).map(getDurationMs));
-  if (unobservedMs > 0) sentences.push(`Nothing was recorded for ${formatPreciseDuration(unobservedMs)} of that time.`);
+  if (unobservedMs > 0)
+    sentences.push(`Nothing was recorded for ${formatDuration(unobservedMs, 'precise')} of that time.`);
   return sentences.join(' ');
 }
 
@@ -294,8 +290,8 @@ function hasUnknownLeaderDowntime(periods: readonly RecordedPeriod[]): boolean {
 function describeRefusals(durationsMs: readonly number[], hasUnknownSpans: boolean, isLowerBound: boolean): string {
   if (durationsMs.length === 0)
     return `${hasUnknownSpans || isLowerBound ? 'As far as is known, writes' : 'Writes'} were always possible.`;
-  const total = `${isLowerBound ? 'at least ' : ''}${formatPreciseDuration(sum(durationsMs))}`;
-  const longestNote = isLowerBound ? '' : `, at most ${formatPreciseDuration(Math.max(...durationsMs))} at a time`;
+  const total = `${isLowerBound ? 'at least ' : ''}${formatDuration(sum(durationsMs), 'precise')}`;
+  const longestNote = isLowerBound ? '' : `, at most ${formatDuration(Math.max(...durationsMs), 'precise')} at a time`;
   return `Writes were unavailable for ${total}${durationsMs.length > 1 ? ` in total${longestNote}` : ''}.`;
 }
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { formatBytes, formatDuration, groupDigits } from '../../../src/lib/text/format.ts';
 
 it.each([
-  [740, '1 s', '740 ms', '740 milliseconds'],
+  [740, '1 s', '0.7 s', '740 milliseconds'],
   [1_400, '1 s', '1.4 s', '1 second 400 milliseconds'],
   [90_000, '90 s', '90 s', '1 minute 30 seconds'],
   [5_400_000, '90 minutes', '90 minutes', '1 hour 30 minutes'],

@@ -5,7 +5,6 @@ import { formatDuration } from '../../../lib/text/format.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { isKind } from '../../../operate/health/event-kind.ts';
 import type { ClusterEvent, ClusterOverview } from '../../../operate/health/overview.ts';
-import { formatPreciseDuration } from '../../../operate/recording/describe-failure.ts';
 import { type Outage, OutageLog } from '../../../operate/recording/outage-log.ts';
 import { type Line, line, type Span, span } from '../screen/line.ts';
 import { getPageScrollMax, measurePage, type PageText } from '../screen/page-view.ts';
@@ -70,7 +69,7 @@ function renderEventsPage(state: TopState, overview: ClusterOverview): EventsPag
       atMs: toMs,
       rows: [
         span(
-          `Write availability unknown for about ${formatPreciseDuration(toMs - fromMs)}`,
+          `Write availability unknown for about ${formatDuration(toMs - fromMs, 'precise')}`,
           toMs === overview.atMs ? 'note' : 'plain',
         ),
       ],
@@ -150,7 +149,7 @@ function describeOutage(outage: Outage, nowMs: number): readonly Span[] {
 }
 
 function describeLength({ fromMs, toMs, accuracy, election }: Outage): string {
-  const length = formatPreciseDuration(toMs - fromMs);
+  const length = formatDuration(toMs - fromMs, 'precise');
   switch (accuracy) {
     case 'reported':
       return `no leader for ${length}`;
