@@ -8,8 +8,13 @@ import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
 import { findDescriptorPath, isPartlyRead, isPipe } from '../../lib/sys/platform/descriptors.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { convertToUtf8, detectEncoding, ENCODING_PROBE_BYTES } from '../../lib/text/text-encoding.ts';
-import { SAVE_AS_UTF8_SUGGESTION } from '../../raft/kv/normalize-command.ts';
+import {
+  convertToUtf8,
+  ENCODING_PROBE_BYTES,
+  getEncoding,
+  NOT_TEXT,
+  SAVE_AS_UTF8_SUGGESTION,
+} from '../../lib/text/text-encoding.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
 
 const CARRIAGE_RETURN = 0x0d;
@@ -58,7 +63,7 @@ export function peekAtInput(): string {
     if (!fstatSync(0).isFile() || isPartlyRead(0)) return '';
     const buffer = new Uint8Array(COMMAND_BYTES_MAX);
     const head = buffer.subarray(0, readSync(0, buffer, { position: 0 }));
-    return new TextDecoder(detectEncoding(head)).decode(head);
+    return new TextDecoder(getEncoding(head)).decode(head);
   } catch {
     // Standard input is open for writing only, as under `nohup`.
     return '';
@@ -76,8 +81,8 @@ export interface InputLines {
 
 /**
  * Yields the lines of standard input as bytes, without LF or CRLF, in groups that arrive together. A file is one
- * group, unless it is very long. Strips a byte-order mark, and converts UTF-16 to UTF-8. Errors: `usage` for invalid
- * UTF-16, `too-large` for a line that does not fit in a command.
+ * group, unless it is very long. Strips a byte-order mark, and converts UTF-16 to UTF-8. Errors: `usage` for other
+ * encodings, `too-large` for a line that does not fit in a command.
  */
 export async function* readStandardInputLines(): AsyncGenerator<InputLines> {
   const limit = {
@@ -86,7 +91,7 @@ export async function* readStandardInputLines(): AsyncGenerator<InputLines> {
   };
   let readAheadBytesLeft = isFileStream(process.stdin) ? READ_AHEAD_BYTES : 0;
   let buffered: Uint8Array[] = [];
-  for await (const lines of readLineBatches(convertToUtf8(streamStandardInput(), createInvalidUtf16Error), limit)) {
+  for await (const lines of readLineBatches(convertToUtf8(streamStandardInput(), createNotTextError), limit)) {
     for (const line of lines) {
       buffered.push(stripCarriageReturn(line));
       readAheadBytesLeft -= line.length;
@@ -103,7 +108,7 @@ export function suggestTailCommand(firstLine: number): string {
   try {
     const link = isFileStream(process.stdin) ? findDescriptorPath(0) : undefined;
     const path = link && readlinkSync(link);
-    const encoding = path === undefined ? 'utf-8' : detectEncoding(readFileHead(path));
+    const encoding = path === undefined ? 'utf-8' : getEncoding(readFileHead(path));
     const file = path === undefined ? 'FILE' : quoteShellArg(path);
     if (encoding !== 'utf-8') return `iconv -f ${encoding.toUpperCase()} -t UTF-8 ${file} | tail -n +${firstLine}`;
     return `tail -n +${firstLine} ${file}`;
@@ -132,8 +137,8 @@ function stripCarriageReturn(line: Uint8Array): Uint8Array {
   return line.at(-1) === CARRIAGE_RETURN ? line.subarray(0, -1) : line;
 }
 
-function createInvalidUtf16Error(): RaftError {
-  return createUsageError('Standard input looks like UTF-16, but is not valid UTF-16.', [SAVE_AS_UTF8_SUGGESTION]);
+function createNotTextError(): RaftError {
+  return createUsageError(`Could not read standard input: ${NOT_TEXT}.`, [SAVE_AS_UTF8_SUGGESTION]);
 }
 
 function createTooLargeError(sourceName: string): RaftError {

@@ -4,9 +4,8 @@ import { createNotKvStoreError, parseKvResponse } from '../../client/kv-response
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { findNonUtf8Line } from '../../lib/text/error-place.ts';
-import { detectEncoding } from '../../lib/text/text-encoding.ts';
+import { getEncoding, SAVE_AS_UTF8_SUGGESTION } from '../../lib/text/text-encoding.ts';
 import { getField } from '../../net/http/json.ts';
-import { SAVE_AS_UTF8_SUGGESTION } from '../../raft/kv/normalize-command.ts';
 import { encodeKvRequest, type KvRequest, type KvResponse } from '../../raft/kv/protocol.ts';
 import { describeCondition, type Transaction } from '../../raft/model/transaction.ts';
 import type { Consistency } from '../../raft/service.ts';
@@ -60,7 +59,7 @@ export async function readValueArgument(argument: string): Promise<string> {
   const bytes = await readStandardInput();
   const text = tryDecodeUtf8(bytes);
   if (text !== undefined) return text;
-  if (detectEncoding(bytes) !== 'utf-8') throw createUsageError('Standard input is UTF-16.', [SAVE_AS_UTF8_SUGGESTION]);
+  if (getEncoding(bytes) !== 'utf-8') throw createUsageError('Standard input is UTF-16.', [SAVE_AS_UTF8_SUGGESTION]);
   throw createUsageError(
     `Standard input is not UTF-8 at line ${findNonUtf8Line(bytes)}. The key-value store holds text only.`,
     ['Convert the text (iconv -f LATIN1 -t UTF-8), or encode binary data (base64).'],

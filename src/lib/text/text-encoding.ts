@@ -1,51 +1,38 @@
-import { concatBytes, EMPTY_BYTES, encodeUtf8, startsWith, tryDecodeUtf8 } from '../bytes.ts';
+// Text is UTF-16 if its byte-order mark says so, and otherwise UTF-8.
 
-export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
+import { concatBytes, EMPTY_BYTES, encodeUtf8, startsWith } from '../bytes.ts';
 
-/** Without a byte-order mark, a file counts as UTF-16 if a sample from its start is ASCII text in that encoding. */
-const SAMPLE_BYTES = 1_024;
-const SAMPLE_BYTES_MIN = 4;
+/** A clause for input that cannot be decoded. */
+export const NOT_TEXT = 'it is neither UTF-8 nor UTF-16 with a byte-order mark';
 
-/** Decodes a UTF-8 or UTF-16 file, dropping any byte-order mark. Returns undefined for other encodings. */
+export const SAVE_AS_UTF8_SUGGESTION =
+  'Save it as UTF-8, or convert it from its encoding, such as LATIN1 or UTF-16LE: iconv -f ENCODING -t UTF-8 FILE';
+
+export function getEncoding(leadingBytes: Uint8Array): string {
+  return getBOMEncoding(leadingBytes) ?? 'utf-8';
+}
+
+/** Decodes a file, dropping any byte-order mark. Returns undefined if it is not text in its encoding. */
 export function decodeTextFile(bytes: Uint8Array): string | undefined {
-  const encoding = detectEncoding(bytes);
-  if (encoding === 'utf-8') return tryDecodeUtf8(bytes)?.replace(/^\uFEFF/, '');
   try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    const text = new TextDecoder(getEncoding(bytes), { fatal: true }).decode(bytes);
+    return isMisread(text) ? undefined : text;
   } catch {
     return undefined;
   }
 }
 
-/** Detects the encoding from the first bytes of a file. Anything that is not clearly UTF-16 counts as UTF-8. */
-export function detectEncoding(leadingBytes: Uint8Array): Encoding {
-  const [first, second, third = 0, fourth = 0] = leadingBytes;
-  // A byte-order mark counts only if an ASCII character follows it.
-  if (first === 0xff && second === 0xfe && isAsciiText(third) && fourth === 0) return 'utf-16le';
-  if (first === 0xfe && second === 0xff && third === 0 && isAsciiText(fourth)) return 'utf-16be';
-  if (isAsciiAsUtf16(leadingBytes, 0)) return 'utf-16le';
-  return isAsciiAsUtf16(leadingBytes, 1) ? 'utf-16be' : 'utf-8';
-}
-
-/** Whether each byte pair in the sample has an ASCII character at `asciiOffset`, and zero as the other byte. */
-function isAsciiAsUtf16(leadingBytes: Uint8Array, asciiOffset: 0 | 1): boolean {
-  const end = Math.min(leadingBytes.length - (leadingBytes.length % 2), SAMPLE_BYTES);
-  if (end < SAMPLE_BYTES_MIN) return false;
-  for (let offset = 0; offset < end; offset += 2)
-    if (!isAsciiText(leadingBytes[offset + asciiOffset] ?? 0) || leadingBytes[offset + 1 - asciiOffset] !== 0)
-      return false;
-  return true;
-}
-
-function isAsciiText(byte: number): boolean {
-  return (byte >= 0x20 && byte < 0x7f) || (byte >= 0x09 && byte <= 0x0d);
+/** UTF-32, and UTF-16 without a mark, decode without an error, but have a NUL beside each ASCII character. */
+function isMisread(text: string): boolean {
+  return text.slice(0, 2).includes('\0');
 }
 
 export const ENCODING_PROBE_BYTES = 4;
 const LINE_FEED = 0x0a;
 const UTF8_BOM = Uint8Array.of(0xef, 0xbb, 0xbf);
 
-/** Converts a stream to UTF-8 without a byte-order mark. Binary data passes through unchanged. */
+/** Converts a stream to UTF-8 without a byte-order mark. UTF-8 is checked only at its start. */
 export async function* convertToUtf8(
   chunks: AsyncGenerator<Uint8Array>,
   createInvalidError: () => Error,
@@ -57,7 +44,8 @@ export async function* convertToUtf8(
     if (done === true) break;
     head = concatBytes([head, value]);
   }
-  const encoding = detectEncoding(head);
+  const encoding = getEncoding(head);
+  if (isMisread(new TextDecoder(encoding).decode(head))) throw createInvalidError();
   if (encoding === 'utf-8') {
     yield startsWith(head, UTF8_BOM) ? head.subarray(UTF8_BOM.length) : head;
     yield* chunks;

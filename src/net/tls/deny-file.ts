@@ -2,7 +2,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { DENY_FILE_BYTES_MAX } from '../../lib/limits.ts';
-import { detectEncoding } from '../../lib/text/text-encoding.ts';
+import { decodeTextFile, NOT_TEXT, SAVE_AS_UTF8_SUGGESTION } from '../../lib/text/text-encoding.ts';
 
 /** Errors: those of `createReadError`, and `configuration` unless it is a text file within the size limit. */
 export async function readDenyFile(file: string): Promise<string> {
@@ -14,13 +14,11 @@ export async function readDenyFile(file: string): Promise<string> {
   if (!stats.isFile()) throw new RaftError('configuration', `${label} is not a regular file.`);
   if (stats.size > DENY_FILE_BYTES_MAX)
     throw new RaftError('configuration', `${label} is larger than ${DENY_FILE_BYTES_MAX} bytes.`);
-  const bytes = await readFile(file).catch(fail);
-  // `detectEncoding` wants ASCII after a byte-order mark, but a list may be empty or start with any letter.
-  const mark = bytes.toString('hex', 0, 2);
-  const encoding = mark === 'fffe' ? 'utf-16le' : mark === 'feff' ? 'utf-16be' : detectEncoding(bytes);
-  const text = new TextDecoder(encoding).decode(bytes);
-  if (!text.includes('\0') && !text.includes('\uFFFD')) return text;
-  throw new RaftError('configuration', `${label} is not UTF-8 or UTF-16 text.`, { suggestions: ['Save it as UTF-8.'] });
+  const text = decodeTextFile(await readFile(file).catch(fail));
+  if (text !== undefined && !text.includes('\0')) return text;
+  throw new RaftError('configuration', `${label} cannot be read: ${NOT_TEXT}.`, {
+    suggestions: [SAVE_AS_UTF8_SUGGESTION],
+  });
 }
 
 export function parseDeniedNames(text: string): ReadonlySet<string> {

@@ -4,6 +4,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { NOT_TEXT, SAVE_AS_UTF8_SUGGESTION } from '../../lib/text/text-encoding.ts';
 import type { PemFile } from './pem.ts';
 
 const ISSUE_SUGGESTION = suggest('tls issue', [{ help: true }], 'creates a certificate');
@@ -51,7 +52,9 @@ export function findPemMistake({ path, bytes, text }: PemFile): RaftError | unde
   for (const [pattern, problem, suggestFix] of TEXT_MISTAKES)
     if (pattern.test(text)) return createMistakeError(path, problem, suggestFix(path));
   // DER and PKCS#12 files both begin with an ASN.1 SEQUENCE tag.
-  return bytes[0] === 0x30 ? findBinaryMistake(path, bytes) : undefined;
+  const binaryMistake = bytes[0] === 0x30 ? findBinaryMistake(path, bytes) : undefined;
+  if (binaryMistake !== undefined || text !== '') return binaryMistake;
+  return createMistakeError(path, `is not a PEM file: ${NOT_TEXT}`, SAVE_AS_UTF8_SUGGESTION);
 }
 
 function findBinaryMistake(file: string, bytes: Uint8Array): RaftError | undefined {

@@ -4,7 +4,7 @@ import { createReadError } from '../../lib/fs-errors.ts';
 import { getLocalZone } from '../../lib/sys/time-zone.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { convertToUtf8 } from '../../lib/text/text-encoding.ts';
+import { convertToUtf8, NOT_TEXT } from '../../lib/text/text-encoding.ts';
 import { tryParseJsonBytes } from '../../net/http/json.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { OverviewDecoder, parseRecordingHeader, type RecordingHeader } from './format.ts';
@@ -35,9 +35,9 @@ export async function readRecording(path: string): Promise<Recording> {
   let lastLineNumber = 0;
   let damagedLineNumber: number | undefined;
   const lineLimit = { bytesMax: LINE_BYTES_MAX, createTooLongError: () => createNotRecordingError(path) };
-  const invalidUtf16Error = createNotRecordingError(path);
+  const notTextError = new RaftError('damaged', `${path} is not a recording: ${NOT_TEXT}.`);
   try {
-    const chunks = convertToUtf8(readChunks(path), () => invalidUtf16Error);
+    const chunks = convertToUtf8(readChunks(path), () => notTextError);
     for await (const lines of readLineBatches(chunks, lineLimit))
       for (const line of lines) {
         lineNumber++;
@@ -54,7 +54,8 @@ export async function readRecording(path: string): Promise<Recording> {
         else overviews.push(overview);
       }
   } catch (error) {
-    if (error !== invalidUtf16Error) throw error instanceof RaftError ? error : createReadError(path, error);
+    if (error !== notTextError || lastLineNumber === 0)
+      throw error instanceof RaftError ? error : createReadError(path, error);
     // The file was cut in the middle of a character.
     lastLineNumber = lineNumber + 1;
     damagedLineNumber ??= lastLineNumber;

@@ -1,7 +1,7 @@
 // Normalizes key-value commands that were typed by hand or exported from other tools, before they enter the log.
 
 import { areBytesEqual, encodeUtf8 } from '../../lib/bytes.ts';
-import { decodeTextFile } from '../../lib/text/text-encoding.ts';
+import { decodeTextFile, SAVE_AS_UTF8_SUGGESTION } from '../../lib/text/text-encoding.ts';
 import { parseKvCommand } from './kv-command.ts';
 
 /** The result of leniently parsing a key-value command from a user or another program. */
@@ -64,7 +64,7 @@ function needsNoCorrection(bytes: Uint8Array): boolean {
  */
 export function parseCommandInput(bytes: Uint8Array): CommandInput {
   const text = decodeTextFile(bytes);
-  if (text === undefined) return toInputProblem('it is not UTF-8', ['Convert it: iconv -f LATIN1 -t UTF-8 FILE']);
+  if (text === undefined) return toInputProblem('it is not UTF-8', [SAVE_AS_UTF8_SUGGESTION]);
   const normalized = normalizeWhitespace(text);
   if (normalized === '') return { type: 'blank' };
   if (QUOTED_KEY_PATTERN.test(normalized))
@@ -85,8 +85,6 @@ export function parseCommandInput(bytes: Uint8Array): CommandInput {
         : undefined;
   return { type: 'command', bytes: command, ...(warning === undefined ? {} : { warning }) };
 }
-
-export const SAVE_AS_UTF8_SUGGESTION = 'Save it as UTF-8, or convert it: iconv -f UTF-16 -t UTF-8 FILE';
 
 function normalizeWhitespace(text: string): string {
   // `trimStart` also removes a byte-order mark, which JavaScript treats as whitespace.

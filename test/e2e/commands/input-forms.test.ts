@@ -115,7 +115,7 @@ describe('commands from standard input', () => {
     }
     await echo.stop('SIGKILL');
     const cut = await send(bytes.subarray(0, -1));
-    expect(cut).toMatchObject({ code: 2, stderr: expect.stringContaining('is not valid UTF-16') });
+    expect(cut).toMatchObject({ code: 2, stderr: expect.stringContaining('neither UTF-8 nor UTF-16') });
   });
 
   it('are all refused, with the line and the cause, if one would be misread', async () => {

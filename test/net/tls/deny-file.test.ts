@@ -30,8 +30,8 @@ it('reads an empty list, up to the size limit', async () => {
 });
 
 it('refuses a file that it could misread', async () => {
-  await expect(readNames(Buffer.from('Éva', 'latin1'))).rejects.toThrow('not UTF-8');
-  await expect(readNames(Buffer.concat([Buffer.from('ann\n'), toUtf16('bob\n')]))).rejects.toThrow('not UTF-8');
+  await expect(readNames(Buffer.from('Éva', 'latin1'))).rejects.toThrow('neither UTF-8');
+  await expect(readNames(Buffer.concat([Buffer.from('ann\n'), toUtf16('bob\n')]))).rejects.toThrow('neither UTF-8');
   await expect(readNames(' '.repeat(DENY_FILE_BYTES_MAX + 1))).rejects.toThrow('larger than');
   await expect(readDenyFile(temporaryDirectory())).rejects.toThrow('not a regular file');
 });

@@ -55,7 +55,6 @@ describe('a certificate file is read', () => {
     ['with CR alone', (pem) => pem.replaceAll('\n', '\r')],
     ['with a byte-order mark', (pem) => `\uFEFF${pem}`],
     ['in UTF-16', (pem) => utf16(`\uFEFF${pem}`)],
-    ['in UTF-16 without a mark', (pem) => utf16(pem)],
     ['in UTF-16 BE', (pem) => utf16(`\uFEFF${pem}`).swap16()],
     ['with text before each block', (pem) => pem.replaceAll('-----BEGIN', 'Bag Attributes\n-----BEGIN')],
     ['with the indentation of YAML', (pem) => pem.replaceAll(/^/gm, '    ')],

@@ -106,7 +106,7 @@ describe('a recording', () => {
   it.each<[string, (text: string) => Buffer]>([
     ['a byte-order mark', (text) => Buffer.from(`\uFEFF${text}`)],
     ['UTF-16 and CR LF', (text) => Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le')],
-    ['big-endian UTF-16', (text) => Buffer.from(text, 'utf16le').swap16()],
+    ['big-endian UTF-16', (text) => Buffer.from(`\uFEFF${text}`, 'utf16le').swap16()],
     ['blank lines', (text) => Buffer.from(`\n${text.replaceAll('\n', '\r\n \t\r\n\n')}`)],
   ])('is the same with %s', async (_, encode) => {
     const path = record(SECONDS);
@@ -125,7 +125,7 @@ describe('a recording', () => {
 
   it('loses only the last line if it ends in half a UTF-16 character', async () => {
     const path = record(SECONDS);
-    writeFileSync(path, Buffer.from(readFileSync(path, 'utf8'), 'utf16le').subarray(0, -9));
+    writeFileSync(path, Buffer.from(`\uFEFF${readFileSync(path, 'utf8')}`, 'utf16le').subarray(0, -9));
 
     const { overviews, damageWarning } = await readRecording(path);
 

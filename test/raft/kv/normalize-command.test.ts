@@ -30,7 +30,6 @@ describe('a typed command', () => {
     ['put a 1\r', 'put a 1'],
     ['put a one\ntwo\r\r', 'put a one\ntwo'],
     ['delete a ', 'delete a'],
-    ['g\0e\0t\0 \0a\0', 'get a'],
   ])('is corrected: %j', (text, right) => {
     const typed = parseCommandInput(encodeUtf8(text));
     expect(typed.type === 'command' && decodeUtf8(typed.bytes)).toBe(right);

@@ -7,7 +7,7 @@ import { createUsageError, RaftError } from '../../../lib/errors.ts';
 import { createReadError } from '../../../lib/fs-errors.ts';
 import { tryParseJson } from '../../../lib/json.ts';
 import { readLineBatches } from '../../../lib/text/lines.ts';
-import { convertToUtf8 } from '../../../lib/text/text-encoding.ts';
+import { convertToUtf8, NOT_TEXT } from '../../../lib/text/text-encoding.ts';
 import { isAuditEvent, type KeyAudit } from '../kubernetes/key-audit.ts';
 
 /** The API server rotates its audit log at 100 MB by default, and writes no event that is larger than a file. */
@@ -15,14 +15,15 @@ const LINE_BYTES_MAX = 128 * 2 ** 20;
 
 /** Streams a Kubernetes audit log, which may be gzipped, into `audit`. Returns the number of unreadable lines. */
 export async function readAuditLog(path: string, audit: KeyAudit): Promise<number> {
-  const createError = () =>
-    createUsageError(`${path} is not a Kubernetes audit log: it has no audit events in JSON, one per line.`, [
+  const createError = (problem = 'it has no audit events in JSON, one per line') =>
+    createUsageError(`${path} is not a Kubernetes audit log: ${problem}.`, [
       'Use the file that kube-apiserver writes with --audit-log-path.',
     ]);
   let [eventCount, skippedCount] = [0, 0];
   try {
-    const limit = { bytesMax: LINE_BYTES_MAX, createTooLongError: createError };
-    for await (const lines of readLineBatches(convertToUtf8(readDecompressed(path), createError), limit))
+    const limit = { bytesMax: LINE_BYTES_MAX, createTooLongError: () => createError() };
+    const chunks = convertToUtf8(readDecompressed(path), () => createError(NOT_TEXT));
+    for await (const lines of readLineBatches(chunks, limit))
       for (const line of lines) {
         const json = tryParseJson(decodeUtf8(line));
         if (isAuditEvent(json)) {
