@@ -1,6 +1,7 @@
 /**
  * The local time zone as the C library, and therefore `date`, sees it. Node interprets TZ differently: it ignores
  * daylight saving time if TZ names a file, treats a POSIX rule as UTC, and uses its own copy of the zone database.
+ * Without TZ, it goes by the name of the link /etc/localtime, so it misses a zone that is mounted into a container.
  */
 
 import { readFileSync } from 'node:fs';
