@@ -2,8 +2,7 @@ import { expect, it } from 'vitest';
 import { documents, proseOf, readDocument, tableUnder } from './markdown.ts';
 
 const GUIDE = 'docs/guides/upgrade.md';
-const EARLIER_GUIDE = 'docs/guides/earlier-releases.md';
-const HISTORY = /^CHANGELOG|\/(upgrade|earlier-releases|format|performance)\.md$|\/decisions\//;
+const HISTORY = /^CHANGELOG|\/(upgrade|format|performance)\.md$|\/decisions\//;
 const PAGES = [...documents(), 'bench/README.md'];
 const RELEASES = tableUnder(readDocument(GUIDE), '## Releases').slice(1);
 const VERSIONS = RELEASES.map(([version]) => version);
@@ -14,7 +13,7 @@ function findCommits(markdown: string): readonly string[] {
   return words.filter((word) => /\d/.test(word) && /[a-f]/.test(word));
 }
 
-it('only the upgrade guides, the changelog, the format, the decisions and measurements name a release', () => {
+it('only the upgrade guide, the changelog, the format, the decisions and measurements name a release', () => {
   expect(VERSIONS).toContain('0.1.0');
   const named = PAGES.filter((page) => !HISTORY.test(page)).flatMap((page) => {
     const versions = readDocument(page).match(/\d+(\.\d+)+/g) ?? [];
@@ -28,7 +27,6 @@ it('only the table of releases names a commit', () => {
   expect(named).toEqual(RELEASES.map(([, commit]) => `${GUIDE}: ${commit}`));
 });
 
-it('the upgrade guide has the steps from the last release, and a second page the others, newest first', () => {
-  const listSections = (page: string) => readDocument(page).match(/(?<=^## From ).*/gm);
-  expect([GUIDE, EARLIER_GUIDE].map(listSections)).toEqual([VERSIONS.slice(0, 1), VERSIONS.slice(1)]);
+it('the upgrade guide has the steps from the last release, and one section for all earlier ones', () => {
+  expect(readDocument(GUIDE).match(/(?<=^## From ).*/gm)).toEqual([VERSIONS[0], 'an earlier release']);
 });
