@@ -4,7 +4,7 @@ import { requireReleaseHistory } from '../support/old-release.ts';
 import { checkCitation, findCitations } from './links.ts';
 import { ROOT, readDocument, tableUnder } from './markdown.ts';
 
-const [, [, COMMIT = ''] = []] = tableUnder(readDocument('docs/guides/upgrade.md'), '## Releases');
+const [, [, COMMIT = ''] = []] = tableUnder(readDocument('CHANGELOG.md'), '## Releases');
 
 /** Reads what a commit's programs and deployment files cite. Its manual is left out: each package ships its own. */
 function readCitations(commit: string): readonly string[] {

@@ -2,9 +2,10 @@ import { expect, it } from 'vitest';
 import { documents, proseOf, readDocument, tableUnder } from './markdown.ts';
 
 const GUIDE = 'docs/guides/upgrade.md';
+const CHANGELOG = 'CHANGELOG.md';
 const HISTORY = /^CHANGELOG|\/(upgrade|format|performance)\.md$|\/decisions\//;
 const PAGES = [...documents(), 'bench/README.md'];
-const RELEASES = tableUnder(readDocument(GUIDE), '## Releases').slice(1);
+const RELEASES = tableUnder(readDocument(CHANGELOG), '## Releases').slice(1);
 const VERSIONS = RELEASES.map(([version]) => version);
 
 /** Skips fenced blocks, UUIDs and 16-digit IDs, because sample output has hexadecimal numbers too. */
@@ -24,7 +25,7 @@ it('only the upgrade guide, the changelog, the format, the decisions and measure
 
 it('only the table of releases names a commit', () => {
   const named = PAGES.flatMap((page) => findCommits(readDocument(page)).map((commit) => `${page}: ${commit}`));
-  expect(named).toEqual(RELEASES.map(([, commit]) => `${GUIDE}: ${commit}`));
+  expect(named).toEqual(RELEASES.map(([, commit]) => `${CHANGELOG}: ${commit}`));
 });
 
 it('the upgrade guide has the steps from the last release, and one section for all earlier ones', () => {
