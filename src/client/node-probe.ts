@@ -59,7 +59,7 @@ export class NodeProbe {
 
   /**
    * Asks the node at `url` to probe the member `id`, and returns the result of that probe. Returns undefined if the
-   * node gives no result: releases up to 0.1.0 do not support this. Never rejects.
+   * node gives no result. Never rejects.
    */
   async fetchReportVia(url: string, id: string, options: ProbeOptions): Promise<NodeProbeResult | undefined> {
     const exchange = await this.#httpGet(url, `${PATHS.peer}?id=${id}`, options);

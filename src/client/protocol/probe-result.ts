@@ -9,7 +9,7 @@ export interface NodeProbeFailure {
   readonly type: (typeof PROBE_FAILURE_TYPES)[number];
   /** A clause that explains the failure, such as "nothing listens at HOST:PORT". */
   readonly reason: string;
-  /** For the type `forbidden`: the machine-readable cause, if known. Releases up to 0.2.0 send none. */
+  /** For the type `forbidden`: the machine-readable cause, if known. */
   readonly denial?: Denial;
   /** The underlying error, for the type `forbidden`. A node that relays the result leaves it out. */
   readonly error?: RaftError;
