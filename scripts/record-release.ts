@@ -4,15 +4,14 @@
  *
  *     npm run release:record
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { recordData } from '../test/e2e/releases/record-data.ts';
-import { dataSets, RELEASES } from '../test/e2e/releases/stored-data.ts';
+import { RELEASES } from '../test/e2e/releases/stored-data.ts';
 import { currentSurface, SURFACE_FILE } from '../test/e2e/releases/surface.ts';
 
 const { version } = JSON.parse(readFileSync(join(import.meta.dirname, '../package.json'), 'utf8'));
-const withData = dataSets().map((name) => name.slice(0, name.lastIndexOf('-')));
-if (withData.includes(version)) {
+if (existsSync(join(RELEASES, `${version}-single.json`))) {
   console.error(`${version} is recorded already. Set the next version in package.json first.`);
   process.exit(1);
 }

@@ -1,17 +1,16 @@
-import { execFile } from 'node:child_process';
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { promisify } from 'node:util';
+import { create } from 'tar';
 import { createClient } from '../../../src/client/client.ts';
 import { eventually } from '../../support/eventually.ts';
 import { TestCluster } from '../commands/cluster-runner.ts';
 import {
   answerTo,
-  dataSets,
+  DATA_SETS,
   expectedIn,
-  itemsOf,
+  fetchItems,
+  fetchMembers,
   logsIn,
-  membersOf,
   RELEASES,
   type SessionRequest,
 } from './stored-data.ts';
@@ -69,8 +68,8 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
 
 /** Adds a data set for each scenario to the fixtures, and returns their names. */
 export function recordData(release: string): Promise<readonly string[]> {
-  const ports = dataSets().flatMap((name) => expectedIn(name).members.map(({ url }) => Number(new URL(url).port)));
-  // Each data set has ports of its own, so that all can be open at the same time.
+  const ports = DATA_SETS.flatMap(({ name }) => expectedIn(name).members.map(({ url }) => Number(new URL(url).port)));
+  // With ports of its own, a data set does not have to wait for the tests of others.
   const free = Math.max(...ports) + 1;
   return Promise.all(
     Object.entries(SCENARIOS).map(([kind, scenario], i) => record(`${release}-${kind}`, scenario, free + 10 * i)),
@@ -80,15 +79,16 @@ export function recordData(release: string): Promise<readonly string[]> {
 async function record(name: string, scenario: Scenario, port: number): Promise<string> {
   await using cluster = await TestCluster.create(name);
   const request = await scenario(cluster, ['cluster', 'up', '--detach', '--base-port', String(port)]);
-  const [items, members] = await Promise.all([itemsOf(cluster), membersOf(cluster)]);
+  using client = await cluster.connect();
+  const [items, members] = await Promise.all([fetchItems(client), fetchMembers(cluster)]);
   await cluster.do('cluster down');
   const nodes = (await cluster.read()).nodes.map((node) => node.name);
   const logs = await logsIn(cluster, nodes);
   const outputs = (await readdir(cluster.dir)).filter((file) => file.endsWith('.out'));
   await Promise.all(outputs.map((file) => rm(join(cluster.dir, file))));
   await writeFile(join(RELEASES, `${name}.json`), `${JSON.stringify({ members, logs, items, request })}\n`);
-  const archive = join(RELEASES, `${name}.tar.gz`);
-  await promisify(execFile)('tar', ['-czf', archive, '-C', dirname(cluster.dir), basename(cluster.dir)]);
+  const file = join(RELEASES, `${name}.tar.gz`);
+  await create({ file, cwd: dirname(cluster.dir), gzip: true, portable: true }, [basename(cluster.dir)]);
   return name;
 }
 

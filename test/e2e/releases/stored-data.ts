@@ -1,14 +1,42 @@
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import type { RaftClient } from '../../../src/client/client-types.ts';
+import { decodeUtf8 } from '../../../src/lib/bytes.ts';
 import { eventually } from '../../support/eventually.ts';
+import { reserveFixedPorts } from '../../support/reserve-ports.ts';
 import { TestCluster } from '../commands/cluster-runner.ts';
-import { type Ended, jsonLines } from '../commands/runner.ts';
+import { type Ended, jsonLines, raft } from '../commands/runner.ts';
 
 export const RELEASES = join(import.meta.dirname, '../../fixtures/releases');
+
+/** The feature level of each recorded release, oldest first. The first two had no version of their own. */
+export const RELEASE_LEVELS: Readonly<Record<string, number>> = {
+  f11d6a8: 0,
+  d840308: 0,
+  '0.2.0': 2,
+  '0.3.0': 2,
+  '0.4.0': 3,
+  '0.5.0': 3,
+  '0.6.0': 3,
+  '0.7.0': 4,
+  '0.8.0': 4,
+  '0.9.0': 4,
+  '0.10.0': 4,
+  '0.11.0': 4,
+  '0.12.0': 4,
+  '0.13.0': 4,
+};
+
+/** The data sets that must exist, so that a missing one fails its test. The first release had no snapshots. */
+export const DATA_SETS = Object.entries(RELEASE_LEVELS)
+  .flatMap(([release, level]) =>
+    ['single', 'snapshots', 'three'].map((kind) => ({ name: `${release}-${kind}`, kind, level })),
+  )
+  .filter(({ name }) => name !== 'f11d6a8-snapshots');
 
 /** Longer values are recorded by their hash. */
 const VALUE_LENGTH_MAX = 200;
@@ -32,15 +60,16 @@ export interface SessionRequest {
 
 interface Member {
   readonly id: string;
-  readonly name: string;
+  readonly name: string | undefined;
   readonly url: string;
   readonly part: string;
 }
 
-interface Item {
+export interface Item {
   readonly key: string;
   readonly value: string;
   readonly index: number;
+  readonly lease?: number | undefined;
 }
 
 interface LogRange {
@@ -54,11 +83,6 @@ interface Position {
   readonly term: string;
 }
 
-/** The names of all recorded data sets, such as `d840308-three`. */
-export function dataSets(): readonly string[] {
-  return readdirSync(RELEASES).flatMap((file) => /^(.+)\.tar\.gz$/.exec(file)?.[1] ?? []);
-}
-
 export function expectedIn(name: string): StoredData {
   return JSON.parse(readFileSync(join(RELEASES, `${name}.json`), 'utf8'));
 }
@@ -68,17 +92,24 @@ export async function unpack(name: string): Promise<TestCluster> {
   const cluster = await TestCluster.create('raft-data');
   await mkdir(cluster.dir);
   const archive = join(RELEASES, `${name}.tar.gz`);
+  // The package `tar` would skip the sparse files in the oldest archives.
   await promisify(execFile)('tar', ['-xzf', archive, '-C', cluster.dir, '--strip-components=1']);
   return cluster;
+}
+
+/** Reserves the ports that are in a data set. Many sets have the same ones. Dispose of it after the nodes. */
+export function reservePortsOf(name: string): Promise<Disposable> {
+  return reserveFixedPorts(expectedIn(name).members.map(({ url }) => Number(new URL(url).port)));
 }
 
 /** The entries of each node's log, by `raft log verify`. */
 export async function logsIn(
   cluster: TestCluster,
   nodes: readonly string[],
+  run = raft,
 ): Promise<Readonly<Record<string, LogRange>>> {
   const ranges = nodes.map(async (node) => {
-    const verified = await cluster.run('log', 'verify', node, '--json');
+    const verified = await run(['log', 'verify', node, '--json', '--dir', cluster.dir]);
     const segments = (jsonLines(successful(verified)) as LogRange[]).filter(({ entries }) => entries > 0);
     const entries = segments.reduce((sum, segment) => sum + segment.entries, 0);
     return [node, { entries, first: segments[0]?.first, last: segments.at(-1)?.last }] as const;
@@ -86,22 +117,31 @@ export async function logsIn(
   return Object.fromEntries(await Promise.all(ranges));
 }
 
-/** The state that a node's log and snapshot lead to, by `raft log state`. */
-export async function itemsInLog(cluster: TestCluster, node: string): Promise<readonly Item[]> {
-  const [, ...items] = jsonLines(successful(await cluster.run('log', 'state', node, '--json')));
+/** The keys that the entries and snapshots at `path` lead to, by `raft log state`. */
+export async function itemsInLog(path: string, run = raft): Promise<readonly Item[]> {
+  const [, ...items] = jsonLines(successful(await run(['log', 'state', path, '--json'])));
   return shortened(items as Item[]);
 }
 
-/** All keys with their values and indexes, by a running cluster. */
-export async function itemsOf(cluster: TestCluster): Promise<readonly Item[]> {
-  return shortened(jsonLines(successful(await cluster.run('kv', 'list', '--json'))) as Item[]);
+/** All keys of a running cluster, with their values, indexes and leases. */
+export async function fetchItems(client: RaftClient): Promise<readonly Item[]> {
+  const items: Item[] = [];
+  for (let more = true; more; ) {
+    const page = JSON.parse(decodeUtf8(await client.query(JSON.stringify({ op: 'list', after: items.at(-1)?.key }))));
+    items.push(...page.items);
+    more = page.more;
+  }
+  return shortened(items);
 }
 
-export async function membersOf(cluster: TestCluster): Promise<readonly Member[]> {
-  const { members }: { members: readonly Member[] } = JSON.parse(
-    successful(await cluster.run('config', 'get', '--json')),
-  );
-  return members.map(({ id, name, url, part }) => ({ id, name, url, part })).sort((a, b) => (a.id < b.id ? -1 : 1));
+/** The leader's members, with the names that the cluster directory has for them. */
+export async function fetchMembers(cluster: TestCluster): Promise<readonly Member[]> {
+  using client = await cluster.connect();
+  const { nodes } = await cluster.read();
+  const { members } = await client.status((await client.leader()).url);
+  return members
+    .map(({ id, url, part }) => ({ id, name: nodes.find((node) => node.id === id)?.name, url: String(url), part }))
+    .sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
 /** Sends a command in a session to the first node, again while its cluster has no leader. */
@@ -120,14 +160,15 @@ export async function answerTo(
 }
 
 function shortened(items: readonly Item[]): readonly Item[] {
-  return items.map(({ key, value, index }) => ({
+  return items.map(({ key, value, index, lease }) => ({
     key,
     value: value.length > VALUE_LENGTH_MAX ? `sha256:${createHash('sha256').update(value).digest('hex')}` : value,
     index,
+    lease,
   }));
 }
 
-function successful({ code, stdout, stderr }: Ended): string {
+export function successful({ code, stdout, stderr }: Ended): string {
   if (code !== 0) throw new Error(`A command ended with ${code}: ${stdout}${stderr}`);
   return stdout;
 }
