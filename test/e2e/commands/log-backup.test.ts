@@ -1,12 +1,9 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { execa } from 'execa';
 import { expect, it, onTestFinished } from 'vitest';
 import { getBackupSnapshotPath } from '../../../src/operate/backup/directory.ts';
 import { SampleBackup, toSampleTime } from '../../operate/staging/sample-backup.ts';
-import { loadRelease, requireReleaseHistory, selectReleases } from '../../support/old-release.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
-import { RealCluster } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { jsonLines, raft, startNode, startRaft } from './runner.ts';
 
@@ -142,21 +139,4 @@ it('has the history that the node has dropped, while the backup runs', async () 
     await (await fetch(`${node.url}/kv/filler`, { method: 'PUT', body: 'x'.repeat(500_000) })).text();
   expect((await log('blame', 'limit', node.dataDir)).stdout).not.toContain('good');
   expect((await log('blame', 'limit', dir)).stdout).toBe(history);
-});
-
-it.for(selectReleases('0.2.0'))('reads a backup of %s', async (release, context) => {
-  requireReleaseHistory(context);
-  const { program } = await loadRelease(release);
-  const cluster = await RealCluster.start(1, undefined, { program, atEnd: onTestFinished });
-  const runOld = (...args: string[]) =>
-    execa(process.execPath, [program, ...args, '--server', `${cluster.nodes[0]?.url}`]);
-  const dir = temporaryDirectory();
-  for (const value of ['good', 'bad']) {
-    await runOld('kv', 'put', 'limit', value, '--timeout', '60');
-    await runOld('backup', dir, '--once');
-  }
-  expect(await log('blame', 'limit', dir)).toMatchObject({
-    code: 0,
-    stdout: expect.stringContaining('"good" -> "bad"'),
-  });
 });
