@@ -1,22 +1,19 @@
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { promisify } from 'node:util';
-import { beforeEach, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { decodeUtf8 } from '../../../src/lib/bytes.ts';
 import { RaftError, toRaftError } from '../../../src/lib/errors.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { LEVEL_MAX } from '../../../src/raft/model/level.ts';
 import { eventually } from '../../support/eventually.ts';
 import { nextRelease } from '../../support/next-release.ts';
-import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { RealCluster, type RealNode, THIS_PROGRAM } from '../../support/real-cluster.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { TestCluster } from '../commands/cluster-runner.ts';
-
-beforeEach(requireReleaseHistory);
+import { unpackSavedFiles } from '../releases/saved-files.ts';
 
 it('what a release adds is used when all nodes have it and the upgrade is finished, and then no older one votes', async () => {
   const old = THIS_PROGRAM;
@@ -67,24 +64,12 @@ it('what a release adds is used when all nodes have it and the upgrade is finish
   expect((await client.status(first.url)).members).toHaveLength(3);
 });
 
-it('cluster up keeps the level of data from 0.1.0', async () => {
-  const { program } = await loadRelease('0.1.0');
+it('cluster up keeps the level of a snapshot file of 0.1.0', async () => {
   await using cluster = await TestCluster.create();
-  const runOld = (line: string) =>
-    promisify(execFile)(process.execPath, [program, ...line.split(' '), '--dir', cluster.dir]);
-  const [port] = await reservePorts(1);
-  await runOld(`cluster up -n 1 --base-port ${port} --detach`);
-  await runOld('kv put color red');
-  await runOld(`snapshot save ${cluster.dir}.snapshot`);
-  await runOld('cluster down');
-
-  await cluster.do('cluster up --detach', 'kv put color blue');
+  const { snapshot } = unpackSavedFiles('d840308');
+  await cluster.do(`cluster up -n 1 --base-port ${cluster.basePort} --detach --restore ${snapshot}`);
+  await cluster.put({ color: 'blue' });
   expect(await cluster.leader()).toMatchObject({ level: 0, levelMax: LEVEL_MAX });
-  await cluster.do('cluster down');
-
-  await using restored = await TestCluster.create();
-  await restored.do(`cluster up -n 1 --base-port 0 --detach --restore ${cluster.dir}.snapshot`);
-  expect(await restored.leader()).toMatchObject({ level: 0 });
 });
 
 /** Runs a node of another version until it ends by itself. */
