@@ -8,30 +8,38 @@ import { verifyBackup } from '../../src/operate/backup/verify.ts';
 import { readSurvivor } from '../../src/operate/recovery/read-survivor.ts';
 import { recoverNode } from '../../src/operate/recovery/recover-node.ts';
 import { toDefinedType } from '../../src/raft/create-machine.ts';
-import { loadRelease, requireReleaseHistory } from '../support/old-release.ts';
-import { reservePorts } from '../support/reserve-ports.ts';
+import { reserveFixedPorts, reservePorts } from '../support/reserve-ports.ts';
 import { defineShop } from '../support/shop-machine.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { unpackFixture } from '../support/unpack-fixture.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
+const RECORDED_PORTS = { shop: 27_480, quota: 27_481 };
 
-async function prepareNode() {
-  const [dataDir, listen] = [temporaryDirectory(), `127.0.0.1:${await reservePorts(1)}`];
+async function prepareNode(dataDir = temporaryDirectory(), port?: number) {
+  const listen = `127.0.0.1:${port ?? (await reservePorts(1))}`;
   const alarms: string[] = [];
   const logger = { info() {}, warn: (text: string) => void (/differ/.test(text) && alarms.push(text)) };
-  const start = async (machine = defineShop(), launch = startNode) => {
-    const node = await launch({ machine, dataDir, listen, electionTimeoutMs: 50, logger });
+  const start = async (machine = defineShop()) => {
+    const node = await startNode({ machine, dataDir, listen, electionTimeoutMs: 50, logger });
     onTestFinished(node.stop);
     return node;
   };
   return { dataDir, alarms, start };
 }
 
-async function loadOldStartNode(): Promise<typeof startNode> {
-  return Reflect.get((await loadRelease('0.3.0')).library, 'startNode');
+/** Unpacks what 0.3.0 stored with `defineShop` and `defineQuota`. */
+function unpackOldMachines(): string {
+  const directory = temporaryDirectory();
+  unpackFixture('releases/0.3.0-machines.tar.br', directory);
+  return directory;
 }
 
-it('keeps constants and getters across clean stops', async () => {
+async function listBackupProblems(dir: string, machine = defineShop()): Promise<string> {
+  return (await verifyBackup(await listBackup(dir), undefined, toDefinedType(machine))).problems.join();
+}
+
+function defineQuota() {
   const plan = { limit: 10 };
   const openAccount = () => ({
     plan,
@@ -40,7 +48,7 @@ it('keeps constants and getters across clean stops', async () => {
       return this.plan.limit - this.used;
     },
   });
-  const machine = defineMachine({
+  return defineMachine({
     name: 'quota',
     state: () => new Map<string, ReturnType<typeof openAccount>>(),
     commands: {
@@ -52,11 +60,36 @@ it('keeps constants and getters across clean stops', async () => {
       },
     },
   });
+}
+
+it('keeps constants and getters across clean stops', async () => {
+  const machine = defineQuota();
   const [dataDir, listen] = [temporaryDirectory(), `127.0.0.1:${await reservePorts(1)}`];
   for (const left of [9, 8, 7]) {
     await using node = await startNode({ machine, dataDir, listen, electionTimeoutMs: 50 });
     expect(await node.commands.use('ann', PATIENT)).toBe(left);
   }
+});
+
+it('keeps the constants and getters in the data of 0.3.0', async () => {
+  const dataDir = join(unpackOldMachines(), 'quota');
+  using _port = await reserveFixedPorts([RECORDED_PORTS.quota]);
+  for (const left of [7, 6]) {
+    await using node = await startNode({ machine: defineQuota(), dataDir });
+    expect(await node.commands.use('ann', PATIENT)).toBe(left);
+  }
+});
+
+it('opens the data of a machine of 0.3.0 without an alarm', async () => {
+  using _port = await reserveFixedPorts([RECORDED_PORTS.shop]);
+  const { start, alarms } = await prepareNode(join(unpackOldMachines(), 'shop'), RECORDED_PORTS.shop);
+  for (const revenue of [10, 20]) {
+    await using node = await start();
+    expect(await node.queries.revenue(undefined, PATIENT)).toBe(revenue);
+    expect(await node.queries.standard(undefined, PATIENT)).toEqual(['a', 'b']);
+    await node.commands.buy(1, PATIENT);
+  }
+  expect(alarms).toEqual([]);
 });
 
 it('names a field that a version adds without a migration', async () => {
@@ -75,28 +108,28 @@ it('names a field that a version adds without a migration', async () => {
   expect(listWarnings()).toHaveLength(1);
 });
 
-it.for(['0.3.0', 'this release'])(
-  'a backup of %s survives a constant, but not changed code',
-  async (release, context) => {
-    requireReleaseHistory(context);
-    const node = await (await prepareNode()).start(
-      defineShop(),
-      release === '0.3.0' ? await loadOldStartNode() : startNode,
-    );
-    const dir = temporaryDirectory();
-    const backUpAndVerify = async (machine = defineShop()) => {
-      const target = { servers: [node.url], localCluster: undefined, credentials: undefined };
-      await runBackup(target, { dir, isOnce: true, stopSignal: context.signal, report: () => {} });
-      return (await verifyBackup(await listBackup(dir), undefined, toDefinedType(machine))).problems.join();
-    };
-    await node.commands.open('a', PATIENT);
-    await backUpAndVerify();
-    await node.commands.buy(1, PATIENT);
-    expect(await backUpAndVerify(defineShop({ price: 11 }))).toContain('does not reproduce');
-    await node.commands.open('b', PATIENT);
-    expect(await backUpAndVerify()).toBe('');
-  },
-);
+it('a backup survives a constant, but not changed code', async ({ signal }) => {
+  const node = await (await prepareNode()).start();
+  const dir = temporaryDirectory();
+  const backUpAndVerify = async (machine = defineShop()) => {
+    const target = { servers: [node.url], localCluster: undefined, credentials: undefined };
+    await runBackup(target, { dir, isOnce: true, stopSignal: signal, report: () => {} });
+    return listBackupProblems(dir, machine);
+  };
+  await node.commands.open('a', PATIENT);
+  await backUpAndVerify();
+  await node.commands.buy(1, PATIENT);
+  expect(await backUpAndVerify(defineShop({ price: 11 }))).toContain('does not reproduce');
+  await node.commands.open('b', PATIENT);
+  expect(await backUpAndVerify()).toBe('');
+});
+
+it('a backup of 0.3.0 survives a constant, but not changed code', async () => {
+  const directory = unpackOldMachines();
+  const changed = defineShop({ price: 11 });
+  expect(await listBackupProblems(join(directory, 'backup-after-buy'), changed)).toContain('does not reproduce');
+  expect(await listBackupProblems(join(directory, 'backup'))).toBe('');
+});
 
 it.each([
   { hasSnapshot: true, revenue: 50, alarmCount: 0 },

@@ -1,16 +1,17 @@
-import { cpSync, readdirSync, readFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { assert, expect, it, onTestFinished } from 'vitest';
 import { createClient, defineMachine, type RaftNode, startNode } from '../../src/index.ts';
 import { decodeSnapshot } from '../../src/logfmt/snapshot.ts';
 import { openDataDirectory, openDataDisk } from '../../src/node/data-directory.ts';
 import { logIndex, nodeId } from '../../src/raft/model/brands.ts';
 import { eventually } from '../support/eventually.ts';
-import { loadRelease, requireReleaseHistory } from '../support/old-release.ts';
-import { reservePorts } from '../support/reserve-ports.ts';
+import { reserveFixedPorts, reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { unpackFixture } from '../support/unpack-fixture.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
+const RECORDED_PORT = 27_482;
 const PLAN = { limit: 10 };
 
 const openAccount = () => ({
@@ -23,6 +24,7 @@ const openAccount = () => ({
 });
 type Accounts = Map<string, ReturnType<typeof openAccount>>;
 
+/** 0.4.0-migration.tar.br was recorded with this machine. */
 const v1 = defineMachine({
   name: 'quota',
   version: 1,
@@ -50,41 +52,27 @@ async function stopWhenCaughtUp(nodes: readonly Pick<RaftNode, 'status' | 'stop'
   await Promise.all(nodes.map((node) => node.stop()));
 }
 
-it.for([{ migrate: undefined }, { migrate: (old: Accounts) => old.set('new', openAccount()) }])(
-  'replays an upgrade of 0.4.0 with $migrate to the same state',
-  async ({ migrate }, context) => {
-    requireReleaseHistory(context);
-    const { library } = await loadRelease('0.4.0');
-    const listen = `127.0.0.1:${(await reservePorts(1))[0]}`;
-    const [original, copy] = [temporaryDirectory(), temporaryDirectory()];
-    const start = async (launch: typeof startNode, machine: typeof v1, dataDir: string) => {
-      const node = await launch({ machine, dataDir, listen, electionTimeoutMs: 1_000 });
-      onTestFinished(node.stop);
-      return node;
-    };
-    const v2 = defineMachine({ ...v1, version: 2, previous: v1, migrate });
-    const first = await start(library.startNode, v1, original);
-    await first.commands.open('before', PATIENT);
-    await first.stop();
-    // The copy gets no snapshot from after the upgrade, so that its node must migrate too.
-    cpSync(original, copy, { recursive: true });
-    const old = await start(library.startNode, v2, original);
-    await old.commands.open('ann', PATIENT);
-    expect(await old.finishUpgrade()).toMatchObject({ machineVersion: 2 });
-    expect(await old.commands.use('ann', PATIENT)).toEqual([false, 10]);
-    const { lastApplied } = old.status();
-    await old.stop();
-    cpSync(original, copy, { recursive: true, filter: (path) => basename(path) !== 'snapshots' });
+it.for([
+  { name: 'without-migrate', migrate: undefined },
+  { name: 'with-migrate', migrate: (old: Accounts) => old.set('new', openAccount()) },
+])('replays an upgrade of 0.4.0 to the same state: $name', async ({ name, migrate }) => {
+  const directory = temporaryDirectory();
+  unpackFixture('releases/0.4.0-migration.tar.br', directory);
+  const dataDir = join(directory, name, 'after');
+  const oldState = readNewestState(dataDir);
+  // The node gets no snapshot from after the upgrade, so that it must migrate too.
+  rmSync(join(dataDir, 'snapshots'), { recursive: true });
+  renameSync(join(directory, name, 'snapshots-before'), join(dataDir, 'snapshots'));
 
-    const node = await start(startNode, v2, copy);
-    await eventually('it has replayed the log', () => node.status().lastApplied >= lastApplied || undefined);
-    await node.stop();
+  using _port = await reserveFixedPorts([RECORDED_PORT]);
+  await using node = await startNode({ machine: defineMachine({ ...v1, version: 2, previous: v1, migrate }), dataDir });
+  await node.ready(PATIENT);
+  await node.stop();
 
-    const [oldState, newState] = [original, copy].map(readNewestState);
-    expect(Buffer.from(newState ?? '').toString()).toContain('"used",1');
-    expect(newState).toEqual(oldState);
-  },
-);
+  const newState = readNewestState(dataDir);
+  expect(Buffer.from(newState ?? '').toString()).toContain('"used",1');
+  expect(newState).toEqual(oldState);
+});
 
 it('a leader finishes an upgrade at an index that its log had at the start, before a truncation', async () => {
   const peers = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);
