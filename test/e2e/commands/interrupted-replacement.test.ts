@@ -2,20 +2,22 @@
 
 import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { readNodeIdentity } from '../../../src/node/data-directory.ts';
 import { startNode } from '../../../src/node/start-node.ts';
 import { findUnfinishedRecovery } from '../../../src/operate/local/unfinished-recovery.ts';
 import { finishRecovery } from '../../../src/operate/recovery/recover-node.ts';
-import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { RealCluster, shareCluster } from '../../support/real-cluster.ts';
+import { reserveFixedPorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { unpackFixture } from '../../support/unpack-fixture.ts';
 import { TestCluster } from './cluster-runner.ts';
 import { raft, startInTest, unusedUrl } from './runner.ts';
 
 const PRELOAD = new URL('../../support/kill-after-rename.mjs', import.meta.url);
 const PATIENT = { timeoutMs: 60_000 };
+const RECORDED_PORT = 27_483;
 const PENDING = { code: 78, stderr: expect.stringContaining('is pending') };
 const UNFINISHED = { code: 78, stderr: expect.stringContaining('has not finished') };
 
@@ -105,24 +107,21 @@ it('a node that started empty beside its old data is recovered only with --force
   expect(await raft(['recover', 'apply', dataDir, '--force'])).toMatchObject({ code: 0 });
 });
 
-it.for(['prepared.json', 'before-rejoin-1/log', 'data/node.json'])(
-  'what 0.7.0 stores after a kill at %s survives the next upgrade',
-  async (path, context) => {
-    requireReleaseHistory(context);
-    const { library } = await loadRelease('0.7.0');
-    const { id, url } = getSourceNode();
-    const dataDir = copySource();
-    await killAfterRenameTo(path, ['recover', 'apply', dataDir, '--force']);
-    {
-      await using _ = await library.startNode({ dataDir, peers: `${id}=${url}` });
-      using client = library.createClient({ servers: [url], ...PATIENT });
-      await client.put('key', 'newer');
-    }
-
-    expect(await readKey(dataDir)).toBe('newer');
+// 0.13.0 was killed in three phases of a recovery. 0.7.0 ignores the marker, and then stored a newer value.
+describe.for([
+  { fixture: '0.13.0-interrupted.tar.br', value: 'saved' },
+  { fixture: '0.7.0-interrupted.tar.br', value: 'newer' },
+])('$fixture', ({ fixture, value }) => {
+  it.for(['marked', 'emptied', 'installed'])('a node keeps the newest data of the phase "%s"', async (phase) => {
+    const directory = temporaryDirectory();
+    unpackFixture(`releases/${fixture}`, directory);
+    const dataDir = join(directory, phase);
+    using _port = await reserveFixedPorts([RECORDED_PORT]);
+    await using node = await startNode({ dataDir });
+    expect(await node.client.get('key', PATIENT)).toBe(value);
     expect(listLeftovers(dataDir)).toEqual(['before-rejoin-1']);
-  },
-);
+  });
+});
 
 it('a local cluster is restored and then recovered, although each attempt is killed', async () => {
   await using cluster = await TestCluster.create();
