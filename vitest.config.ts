@@ -62,7 +62,7 @@ export default defineConfig({
       // Some screens and lines show local times.
       TZ: 'UTC',
       // With this variable, each Node process parses all root certificates at startup, which takes 0.2 s of CPU time.
-      // Only the `npm ci` of an earlier release needs it, to reach the registry.
+      // Only the tests that install packages need it, to reach the registry.
       NODE_EXTRA_CA_CERTS: '',
       REGISTRY_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS ?? '',
     },

@@ -46,7 +46,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The upgrade tests build earlier releases.
+          # The upgrade tests build the last release.
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
         with:
@@ -58,12 +58,6 @@ jobs:
         with:
           path: .programs
           key: programs-${{ hashFiles('.ci/install-programs') }}
-      - if: env.NEEDS_PROGRAMS == 'true'
-        uses: actions/cache@v4
-        with:
-          path: .releases
-          # Each stage builds only the releases that it uses, and a saved cache cannot grow.
-          key: releases-${{ matrix.stage }}-${{ hashFiles('test/support/old-release.ts') }}
       - run: .ci/run ${{ matrix.stage }}
 
   # This stage uses the runner's Docker, so it cannot run in the container of the others.

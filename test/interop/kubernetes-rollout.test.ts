@@ -7,23 +7,26 @@ import { expect, it } from 'vitest';
 import { createClient } from '../../src/client/client.ts';
 import { blocksOf, readDocument } from '../docs/markdown.ts';
 import { eventually } from '../support/eventually.ts';
-import { LAST_RELEASE, loadRelease, requireReleaseHistory } from '../support/old-release.ts';
+import { LAST_RELEASE, LAST_RELEASE_COMMIT, loadLastRelease, requireReleaseHistory } from '../support/old-release.ts';
 import { startEtcd } from './etcd.ts';
 import { runScript } from './etcd-shell.ts';
 import { startApiServer, startControlPlane } from './kube.ts';
 import { createLocalPods } from './local-pods.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-const RELEASE_0_4_0 = 'ece0def8';
 const WAIT_MS = 180_000;
 
 const listDeletedPods = (output: string) => [...output.matchAll(/^pod "(.*)" deleted/gm)].map(([, pod]) => pod);
 
 it('only the rollout script replaces pods: forward and back, and after failures', async (context) => {
   requireReleaseHistory(context);
-  const { program: oldProgram } = await loadRelease(LAST_RELEASE);
+  const { program: oldProgram } = await loadLastRelease();
   const shell = await startControlPlane(await startEtcd(context), context, '', ['statefulset']);
-  const pods = await createLocalPods(shell, { latest: oldProgram, old: oldProgram, new: join(ROOT, 'bin/run.js') });
+  const pods = await createLocalPods(shell, {
+    [LAST_RELEASE]: oldProgram,
+    old: oldProgram,
+    new: join(ROOT, 'bin/run.js'),
+  });
   using client = createClient({ servers: pods.urls, timeoutMs: WAIT_MS });
   const run = (script: string) => runScript(script, shell);
   const kubectl = (args: string) => run(`kubectl -n raft ${args}`);
@@ -39,11 +42,12 @@ it('only the rollout script replaces pods: forward and back, and after failures'
     );
   const impatient = { ROLLOUT_TIMEOUT_SECONDS: '10' };
 
-  // The manifests of 0.4.0 have no partition. Changing such an installation while a pod is down replaces no pod.
+  // Somebody has removed the partition. Changing such an installation while a pod is down replaces no pod.
   const archive = join(shell.cwd, 'old.tar');
-  execFileSync('git', ['archive', '--prefix=old/', '--output', archive, RELEASE_0_4_0, 'deploy'], { cwd: ROOT });
+  execFileSync('git', ['archive', '--prefix=old/', '--output', archive, LAST_RELEASE_COMMIT, 'deploy'], { cwd: ROOT });
   cpSync(join(ROOT, 'deploy'), join(shell.cwd, 'deploy'), { recursive: true });
   await run('tar -xf old.tar; kubectl create namespace raft');
+  await run(`sed -i '/^  updateStrategy:/,/partition: 1000/d' old/deploy/kubernetes/statefulset.yaml`);
   await kubectl('wait --for=create --timeout=3m serviceaccount/default');
   await kubectl('apply -k old/deploy/kubernetes');
   for (const pod of ['raft-1', 'raft-2']) {

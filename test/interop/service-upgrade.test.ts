@@ -14,7 +14,7 @@ import { toDefinedType } from '../../src/raft/create-machine.ts';
 import { decodeDefinedSnapshot } from '../../src/raft/defined/defined-snapshot.ts';
 import { decodeSessionSnapshot } from '../../src/raft/machine/session-snapshot.ts';
 import { eventually } from '../support/eventually.ts';
-import { LAST_RELEASE, loadRelease, requireReleaseHistory } from '../support/old-release.ts';
+import { loadLastRelease, requireReleaseHistory } from '../support/old-release.ts';
 import { reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { createUserProject } from './user-project.ts';
@@ -36,7 +36,7 @@ async function buildService() {
   await install();
   cpSync(SOURCES, project, { recursive: true });
   await compile(...readdirSync(SOURCES));
-  const { program } = await loadRelease(LAST_RELEASE);
+  const { program } = await loadLastRelease();
   cpSync(join(program, '../..'), join(project, 'old/node_modules/raft-toolkit'), { recursive: true });
   for (const file of ['service.mjs', 'v1.mjs']) cpSync(join(project, file), join(project, 'old', file));
   const raft = (line: string) => run(join(project, 'node_modules/.bin/raft'), line.split(' '), { reject: false });

@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { readDocument } from '../docs/markdown.ts';
-import { loadRelease } from '../support/old-release.ts';
+import { LAST_RELEASE, loadLastRelease } from '../support/old-release.ts';
 
 const directory = requirePresent(process.argv[2], 'the output directory');
 const current = join(directory, JSON.parse(readDocument('package.json')).version);
-const previous = join(directory, '0.8.0');
+const previous = join(directory, LAST_RELEASE);
 
 await execa('npm', ['run', 'single-file', '--', '--unpacked', current], { stdio: 'inherit' });
-const { program } = await loadRelease('0.8.0');
+const { program } = await loadLastRelease();
 cpSync(current, previous, { recursive: true });
 rmSync(join(previous, 'opt/raft/dist'), { recursive: true });
 cpSync(join(program, '../..'), join(previous, 'opt/raft'), { recursive: true });

@@ -7,10 +7,12 @@ import { createClient } from '../../src/client/client.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
 import type { ClusterOverview, ProblemCode } from '../../src/operate/health/overview.ts';
+import { LAST_RELEASE, LAST_RELEASE_COMMIT } from '../support/old-release.ts';
 import { Operator, readBlock, waitUntil } from './operator.ts';
 
 const NODES = 'pods -l app.kubernetes.io/name=raft';
 const BACKUP = 'pods -l app.kubernetes.io/name=raft-backup';
+const OLD_IMAGE = `localhost/raft:${LAST_RELEASE}`;
 const HOSTS = ['host-1', 'host-2', 'host-3'];
 const REPLACE = 'Replace a host or a volume';
 const RECOVER = 'Recover from a lost majority';
@@ -113,11 +115,13 @@ function createInstallation() {
   return { operator, writer, listNodes, expectHealthy, replicateAllWrites, recover };
 }
 
-describe('an installation of 0.8.0 with the plain manifests', () => {
+describe('an installation of the last release with the plain manifests', () => {
   const { operator, writer, listNodes, expectHealthy, replicateAllWrites, recover } = createInstallation();
 
   it('installs on two hosts', async () => {
-    await operator.run('git -C "$ROOT" archive --prefix=old/ 4a4e73f7 deploy | tar -x; kubectl cordon host-3');
+    await operator.run(
+      `git -C "$ROOT" archive --prefix=old/ ${LAST_RELEASE_COMMIT} deploy | tar -x; kubectl cordon host-3`,
+    );
     operator.manifests = 'old/deploy/kubernetes';
     await operator.follow('Install');
     await expectHealthy();
@@ -126,9 +130,9 @@ describe('an installation of 0.8.0 with the plain manifests', () => {
   it('rolls out this version after another tool has applied it', async () => {
     operator.manifests = 'deploy/kubernetes';
     await operator.run('kubectl apply --server-side --force-conflicts --field-manager other-tool -k "$manifests"');
-    expect(await listNodes('spec.containers[0].image')).toEqual(Array(3).fill('localhost/raft:0.8.0'));
+    expect(await listNodes('spec.containers[0].image')).toEqual(Array(3).fill(OLD_IMAGE));
     await operator.follow('upgrade.md#With Argo CD or Flux');
-    expect(await listNodes('spec.containers[0].image')).not.toContain('localhost/raft:0.8.0');
+    expect(await listNodes('spec.containers[0].image')).not.toContain(OLD_IMAGE);
     await expectHealthy();
   });
 

@@ -22,7 +22,7 @@ export const THIS_PROGRAM = join(import.meta.dirname, '../../bin/run.js');
 /** Ends a request that would otherwise hang, in milliseconds. */
 const PATIENCE_MS = 60_000;
 
-/** As long as a whole test may take: the start of a shared cluster may have to build an earlier release. */
+/** As long as a whole test may take: the start of a shared cluster may have to build the last release. */
 const SHARED_START_MS_MAX = 300_000;
 
 /** How many of a node's last lines of output a failure shows. */

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 
 /** Set by `npm run test:long`, which runs every round and seed. An ordinary run has to stay short, and runs a part. */
-export const IS_LONG = process.env.LONG === '1';
+const IS_LONG = process.env.LONG === '1';
 
 /**
  * The seed of a randomized test. An ordinary run always uses the same one, so that its result depends on the commit

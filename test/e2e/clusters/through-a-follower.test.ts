@@ -4,7 +4,7 @@ import type { NodeReport } from '../../../src/client/protocol/schema.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
-import { LAST_RELEASE, loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
+import { loadLastRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { RealCluster, type RealNode, STEADY_LEADER } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { raft } from '../commands/runner.ts';
@@ -14,7 +14,7 @@ const WORKERS = { ann: 12, bob: 4 };
 
 it('clients of a follower keep their names and read their writes, beside the last release', async (context) => {
   requireReleaseHistory(context);
-  const { program } = await loadRelease(LAST_RELEASE);
+  const { program } = await loadLastRelease();
   const authority = await CertificateAuthority.create(temporaryDirectory());
   const cluster = await RealCluster.start(3, authority, { ...STEADY_LEADER, program });
   const old = await cluster.leader();

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { readDocument } from '../../docs/markdown.ts';
 import { type ConsoleExample, expectShown, findConsoleExamples } from '../../docs/shown-output.ts';
-import { loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
+import { loadLastRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { RealCluster, type RealNode, STEADY_LEADER } from '../../support/real-cluster.ts';
 import { raft } from '../commands/runner.ts';
 import { reservePortsOf, unpack } from '../releases/stored-data.ts';
@@ -33,7 +33,7 @@ async function upgradeNode(cluster: RealCluster, node: RealNode | undefined): Pr
 
 it('a rolling upgrade prints what the guide shows', async (context) => {
   requireReleaseHistory(context);
-  const { program } = await loadRelease('0.13.0');
+  const { program } = await loadLastRelease();
   const cluster = await RealCluster.start(3, undefined, { ...STEADY_LEADER, program });
   await repeatExample(cluster, mayStop);
   await upgradeNode(cluster, cluster.nodes[0]);

@@ -6,7 +6,7 @@ import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { LEASE_LEVEL } from '../../../src/raft/model/level.ts';
 import { Counters } from '../../support/counters.ts';
 import { eventually } from '../../support/eventually.ts';
-import { LAST_RELEASE, loadRelease, type OldRelease, requireReleaseHistory } from '../../support/old-release.ts';
+import { loadLastRelease, type OldRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { RealCluster, type RealNode, THIS_PROGRAM } from '../../support/real-cluster.ts';
 import { scaled } from '../../support/scale.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -38,7 +38,7 @@ const SCENARIOS = [
 for (const { size, isSecure } of SCENARIOS) {
   const name = `${size} nodes of the last release ${isSecure ? 'with' : 'without'} TLS`;
   it(`${name} are upgraded one by one under load, and go back`, async ({ annotate }) => {
-    const old = await loadRelease(LAST_RELEASE);
+    const old = await loadLastRelease();
     const authority = isSecure ? await CertificateAuthority.create(temporaryDirectory()) : undefined;
     const flags = ['--election-timeout-ms', String(ELECTION_TIMEOUT_MS)];
     const cluster = await RealCluster.start(size, authority, { program: old.program, flags });

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { eventually } from '../../support/eventually.ts';
-import { LAST_RELEASE, loadRelease, requireReleaseHistory } from '../../support/old-release.ts';
+import { loadLastRelease, requireReleaseHistory } from '../../support/old-release.ts';
 import { RealCluster, type RealNode, THIS_PROGRAM } from '../../support/real-cluster.ts';
 import { raft } from '../commands/runner.ts';
 
@@ -10,7 +10,7 @@ it.for(['--peers', '--auto-join'])(
   'with %s, the last release is upgraded and rolled back, and a volume is wiped each time while the versions are mixed',
   async (mode, test) => {
     requireReleaseHistory(test);
-    const { program: old } = await loadRelease(LAST_RELEASE);
+    const { program: old } = await loadLastRelease();
     const isAuto = mode === '--auto-join';
     const flags = ['--election-timeout-ms', '1000', ...(isAuto ? [mode] : [])];
     const cluster = await RealCluster.start(3, undefined, { program: old, flags });
