@@ -42,5 +42,6 @@ describe('a file and a stream', () => {
 
 it('JSON in another encoding is not called a syntax error', () => {
   expect(describeInvalidJson(unmarked)).toBe(NOT_TEXT);
+  expect(describeInvalidJson(Buffer.from('{\n"Grüße": 1}', 'utf16le'))).toBe(NOT_TEXT);
   expect(describeInvalidJson(Buffer.from('{\n"Grüße": 1}', 'latin1'))).toBe('line 2 is not UTF-8');
 });
