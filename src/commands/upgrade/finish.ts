@@ -24,7 +24,7 @@ also migrates your own state machine to its newest version; if that fails, the s
     const { isRaised, machineVersion } = result;
     const text = isRaised
       ? 'The upgrade is finished. Older versions can no longer run in this cluster.'
-      : 'Nothing to finish: all features of this version are enabled.';
+      : "Nothing to finish: all features of the nodes' version are enabled.";
     const versionText = machineVersion === undefined ? '' : ` The state machine is at version ${machineVersion}.`;
     this.printResult(result, () => paragraph(text + versionText));
     if (isRaised)
