@@ -41,7 +41,9 @@ export async function* runRollingRestart(
   if (old)
     throw new RaftError('unsupported', `${old.name} runs ${old.version}, which is too old for a rolling upgrade.`, {
       suggestions: [
-        `Upgrade to ${PEER_VERSION_MIN} first, or stop all nodes: ${suggest('cluster down')} && ${suggest('cluster up', [{ detach: true }])}`,
+        `Upgrade to ${PEER_VERSION_MIN} first. Or stop all nodes, and keep a copy of ${cluster.dir} as a way back:`,
+        suggest('cluster down', [], 'then copy the directory'),
+        suggest('cluster up', [{ detach: true }]),
       ],
     });
   const { id: leaderId, members } = requireLeader(clusterView);

@@ -16,7 +16,7 @@ export function findTooOldReleases(observation: Observation): readonly Finding[]
   const message = `The release on ${formatNodeNames(old)} is too old to run beside that on ${formatNodeNames(recent)}.`;
   const suggestions = [
     `Upgrade all nodes to ${PEER_VERSION_MIN} first, which works with both. Begin by running it on ${formatNodeNames(first)}.`,
-    'Or stop all nodes, and then start them all with the new release.',
+    'Or stop all nodes, copy their data directories as a way back, and start them all with the new release.',
   ];
   return [{ code: 'release-too-old', nodes: old, message, suggestions }];
 }

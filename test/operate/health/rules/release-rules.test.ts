@@ -25,7 +25,7 @@ it.each([
       message,
       suggestions: [
         'Upgrade all nodes to 0.13.0 first, which works with both. Begin by running it on node3.',
-        'Or stop all nodes, and then start them all with the new release.',
+        'Or stop all nodes, copy their data directories as a way back, and start them all with the new release.',
       ],
     },
   ]);
