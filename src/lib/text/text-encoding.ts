@@ -17,22 +17,18 @@ export function getEncoding(leadingBytes: Uint8Array): string {
 export function decodeTextFile(bytes: Uint8Array): string | undefined {
   try {
     const text = new TextDecoder(getEncoding(bytes), { fatal: true }).decode(bytes);
-    return isMisread(text) ? undefined : text;
+    // UTF-32, and UTF-16 without a mark, decode without an error, but have a NUL beside each ASCII character.
+    return text.slice(0, 2).includes('\0') ? undefined : text;
   } catch {
     return undefined;
   }
-}
-
-/** UTF-32, and UTF-16 without a mark, decode without an error, but have a NUL beside each ASCII character. */
-function isMisread(text: string): boolean {
-  return text.slice(0, 2).includes('\0');
 }
 
 export const ENCODING_PROBE_BYTES = 4;
 const LINE_FEED = 0x0a;
 const UTF8_BOM = Uint8Array.of(0xef, 0xbb, 0xbf);
 
-/** Converts a stream to UTF-8 without a byte-order mark. UTF-8 is checked only at its start. */
+/** Converts a stream to UTF-8 without a byte-order mark. Other data passes through unchanged. */
 export async function* convertToUtf8(
   chunks: AsyncGenerator<Uint8Array>,
   createInvalidError: () => Error,
@@ -45,8 +41,8 @@ export async function* convertToUtf8(
     head = concatBytes([head, value]);
   }
   const encoding = getEncoding(head);
-  if (isMisread(new TextDecoder(encoding).decode(head))) throw createInvalidError();
-  if (encoding === 'utf-8') {
+  // Commands and JSON begin in ASCII. Anything else after the mark is binary data that only looks like UTF-16.
+  if (encoding === 'utf-8' || /^[^\t-\r -~]/.test(new TextDecoder(encoding).decode(head, { stream: true }))) {
     yield startsWith(head, UTF8_BOM) ? head.subarray(UTF8_BOM.length) : head;
     yield* chunks;
     return;

@@ -4,7 +4,7 @@ import { createReadError } from '../../lib/fs-errors.ts';
 import { getLocalZone } from '../../lib/sys/time-zone.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { convertToUtf8, NOT_TEXT } from '../../lib/text/text-encoding.ts';
+import { convertToUtf8, decodeTextFile, NOT_TEXT } from '../../lib/text/text-encoding.ts';
 import { tryParseJsonBytes } from '../../net/http/json.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { OverviewDecoder, parseRecordingHeader, type RecordingHeader } from './format.ts';
@@ -35,7 +35,7 @@ export async function readRecording(path: string): Promise<Recording> {
   let lastLineNumber = 0;
   let damagedLineNumber: number | undefined;
   const lineLimit = { bytesMax: LINE_BYTES_MAX, createTooLongError: () => createNotRecordingError(path) };
-  const notTextError = new RaftError('damaged', `${path} is not a recording: ${NOT_TEXT}.`);
+  const notTextError = createNotRecordingError(path, `: ${NOT_TEXT}`);
   try {
     const chunks = convertToUtf8(readChunks(path), () => notTextError);
     for await (const lines of readLineBatches(chunks, lineLimit))
@@ -49,12 +49,13 @@ export async function readRecording(path: string): Promise<Recording> {
         // After a damaged line, only count the remaining lines: they are deltas that build on the damaged one.
         if (damagedLineNumber !== undefined || (isFirst && header !== undefined)) continue;
         const overview = decoder.decode(value);
-        if (overview === undefined && isFirst) throw createNotRecordingError(path);
+        if (overview === undefined && isFirst)
+          throw decodeTextFile(line) === undefined ? notTextError : createNotRecordingError(path);
         if (overview === undefined) damagedLineNumber = lineNumber;
         else overviews.push(overview);
       }
   } catch (error) {
-    if (error !== notTextError || lastLineNumber === 0)
+    if (error !== notTextError || (header ?? overviews[0]) === undefined)
       throw error instanceof RaftError ? error : createReadError(path, error);
     // The file was cut in the middle of a character.
     lastLineNumber = lineNumber + 1;
@@ -83,8 +84,8 @@ function describeDamage(path: string, damagedLineNumber: number, lineCount: numb
     : `Line ${damagedLineNumber} of ${path} is damaged. Lines ${damagedLineNumber} to ${lineCount} were skipped.`;
 }
 
-function createNotRecordingError(path: string): RaftError {
-  return new RaftError('damaged', `${path} is not a recording.`, {
+function createNotRecordingError(path: string, detail = ''): RaftError {
+  return new RaftError('damaged', `${path} is not a recording${detail}.`, {
     suggestions: [
       suggest('top', [{ record: 'FILE' }], 'records a cluster'),
       suggest('log inspect', ['FILE'], 'opens a log'),

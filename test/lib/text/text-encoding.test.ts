@@ -7,11 +7,11 @@ const TEXT = 'Grüße,\r\n☃';
 const marked = Buffer.from(`\uFEFF${TEXT}`, 'utf16le');
 const unmarked = Buffer.from('{"a": 1}\n', 'utf16le');
 
-async function convertBytewise(bytes: Uint8Array): Promise<string> {
+function convertBytewise(bytes: Uint8Array): Promise<Buffer> {
   async function* readBytes() {
     for (const byte of bytes) yield Uint8Array.of(byte);
   }
-  return (await buffer(convertToUtf8(readBytes(), () => new Error(NOT_TEXT)))).toString();
+  return buffer(convertToUtf8(readBytes(), () => new Error(NOT_TEXT)));
 }
 
 describe('a file and a stream', () => {
@@ -21,11 +21,10 @@ describe('a file and a stream', () => {
     ['UTF-8 with a NUL at its end', Buffer.from(`${TEXT}\0`), `${TEXT}\0`],
     ['UTF-16 LE with a mark', marked, TEXT],
     ['UTF-16 BE with a mark', Buffer.from(marked).swap16(), TEXT],
-    ['UTF-16 that begins with any letter', Buffer.from('\uFEFFЖук', 'utf16le'), 'Жук'],
     ['nothing', Buffer.of(), ''],
   ])('are read in %s', async (_, bytes, text) => {
     expect(decodeTextFile(bytes)).toBe(text);
-    expect(await convertBytewise(bytes)).toBe(text);
+    expect(String(await convertBytewise(bytes))).toBe(text);
   });
 
   it.each([
@@ -33,11 +32,20 @@ describe('a file and a stream', () => {
     ['UTF-16 BE without a mark', Buffer.from(unmarked).swap16()],
     ['UTF-32 LE', Buffer.of(0xff, 0xfe, 0, 0, 0x61, 0, 0, 0)],
     ['UTF-32 BE', Buffer.of(0, 0, 0xfe, 0xff, 0, 0, 0, 0x61)],
-    ['half a character of UTF-16', marked.subarray(0, -1)],
+    ['binary data that begins like a mark', Buffer.of(0xff, 0xfe, 1, 2, 3)],
   ])('are not guessed from %s', async (_, bytes) => {
     expect(decodeTextFile(bytes)).toBeUndefined();
-    await expect(convertBytewise(bytes)).rejects.toThrow(NOT_TEXT);
+    expect(await convertBytewise(bytes)).toEqual(bytes);
   });
+
+  it('are refused if they end in half a character of UTF-16', async () => {
+    expect(decodeTextFile(marked.subarray(0, -1))).toBeUndefined();
+    await expect(convertBytewise(marked.subarray(0, -1))).rejects.toThrow(NOT_TEXT);
+  });
+});
+
+it('a file in UTF-16 may begin with any letter', () => {
+  expect(decodeTextFile(Buffer.from('\uFEFFЖук', 'utf16le'))).toBe('Жук');
 });
 
 it('JSON in another encoding is not called a syntax error', () => {

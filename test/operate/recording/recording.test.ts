@@ -123,6 +123,12 @@ describe('a recording', () => {
     expect((await readRecording(path)).damageWarning).toMatch(/^Line 7 .* Lines 7 to 8 were skipped/);
   });
 
+  it('in UTF-16 without a mark is refused for its encoding', async () => {
+    const path = record(SECONDS);
+    writeFileSync(path, Buffer.from(readFileSync(path, 'utf8'), 'utf16le'));
+    await expect(readRecording(path)).rejects.toThrow('neither UTF-8 nor UTF-16 with a byte-order mark');
+  });
+
   it('loses only the last line if it ends in half a UTF-16 character', async () => {
     const path = record(SECONDS);
     writeFileSync(path, Buffer.from(`\uFEFF${readFileSync(path, 'utf8')}`, 'utf16le').subarray(0, -9));

@@ -7,7 +7,7 @@ import { createUsageError, RaftError } from '../../../lib/errors.ts';
 import { createReadError } from '../../../lib/fs-errors.ts';
 import { tryParseJson } from '../../../lib/json.ts';
 import { readLineBatches } from '../../../lib/text/lines.ts';
-import { convertToUtf8, NOT_TEXT } from '../../../lib/text/text-encoding.ts';
+import { convertToUtf8, decodeTextFile, NOT_TEXT } from '../../../lib/text/text-encoding.ts';
 import { isAuditEvent, type KeyAudit } from '../kubernetes/key-audit.ts';
 
 /** The API server rotates its audit log at 100 MB by default, and writes no event that is larger than a file. */
@@ -19,7 +19,7 @@ export async function readAuditLog(path: string, audit: KeyAudit): Promise<numbe
     createUsageError(`${path} is not a Kubernetes audit log: ${problem}.`, [
       'Use the file that kube-apiserver writes with --audit-log-path.',
     ]);
-  let [eventCount, skippedCount] = [0, 0];
+  let [eventCount, skippedCount, isText] = [0, 0, true];
   try {
     const limit = { bytesMax: LINE_BYTES_MAX, createTooLongError: () => createError() };
     const chunks = convertToUtf8(readDecompressed(path), () => createError(NOT_TEXT));
@@ -29,13 +29,16 @@ export async function readAuditLog(path: string, audit: KeyAudit): Promise<numbe
         if (isAuditEvent(json)) {
           eventCount++;
           audit.add(json);
-        } else if (line.length > 0) skippedCount++;
+        } else if (line.length > 0) {
+          skippedCount++;
+          isText &&= decodeTextFile(line) !== undefined;
+        }
       }
   } catch (error) {
     throw error instanceof RaftError ? error : createReadError(path, error);
   }
   // A log that was just rotated is empty.
-  if (eventCount === 0 && skippedCount > 0) throw createError();
+  if (eventCount === 0 && skippedCount > 0) throw isText ? createError() : createError(NOT_TEXT);
   return skippedCount;
 }
 
