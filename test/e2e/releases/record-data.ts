@@ -1,6 +1,7 @@
+import { execFile } from 'node:child_process';
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { create } from 'tar';
+import { promisify } from 'node:util';
 import { createClient } from '../../../src/client/client.ts';
 import { eventually } from '../../support/eventually.ts';
 import { TestCluster } from '../commands/cluster-runner.ts';
@@ -87,8 +88,16 @@ async function record(name: string, scenario: Scenario, port: number): Promise<s
   const outputs = (await readdir(cluster.dir)).filter((file) => file.endsWith('.out'));
   await Promise.all(outputs.map((file) => rm(join(cluster.dir, file))));
   await writeFile(join(RELEASES, `${name}.json`), `${JSON.stringify({ members, logs, items, request })}\n`);
-  const file = join(RELEASES, `${name}.tar.gz`);
-  await create({ file, cwd: dirname(cluster.dir), gzip: true, portable: true }, [basename(cluster.dir)]);
+  const archive = join(RELEASES, `${name}.tar.gz`);
+  // The package `tar` never finishes the directory of a killed node, which has the socket of its lock.
+  await promisify(execFile)('tar', [
+    '-czf',
+    archive,
+    '--numeric-owner',
+    '-C',
+    dirname(cluster.dir),
+    basename(cluster.dir),
+  ]);
   return name;
 }
 
