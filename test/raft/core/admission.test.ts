@@ -44,6 +44,20 @@ describe('a leader whose followers are low on disk space', () => {
     expect(results).toEqual(['disk-full', 'accepted', 'disk-full', 'accepted']);
   });
 
+  it('keeps their reports through a rejection, which has none, until the next acknowledgement', () => {
+    const node = createLeader();
+    const answerAll = (response: Parameters<SingleNode['answer']>[1]) => {
+      node.run({ type: 'sendHeartbeats' });
+      for (const peer of ['2', '3']) node.answer(peer, response);
+    };
+    answerAll({ spareBytes: 100, unapplied: 5_000 });
+    answerAll({ success: false });
+    expect([...node.core.peers.values()].map(({ unapplied }) => unapplied)).toEqual([5_000, 5_000]);
+    expect(node.propose(51, { needsSpace: true })).toBe('disk-full');
+    node.pass(500, ['2', '3']);
+    expect(node.propose(51, { needsSpace: true })).toBe('accepted');
+  });
+
   it('accepts a command that may free space, unless the disks take no write at all', () => {
     const node = createLeader();
     report(node, 1);

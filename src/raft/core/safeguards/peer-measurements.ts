@@ -22,9 +22,11 @@ export function measurePeer(
   updateFlowControl(progress.flow, { ...request, bytes }, nowMs, options.electionTimeoutMsMin);
   if (response.success && request.lastIndex > progress.matchIndex) recordFinishedWrite(state, progress, request);
   if (response.type !== 'appendEntriesResponse') return;
+  recordLostFiles(state, progress, requestId, response);
+  // A rejection has no report of the host, so the last one still holds.
+  if (!response.success) return;
   progress.unapplied = response.unapplied ?? 0;
   progress.spareBytes = response.spareBytes ?? Number.POSITIVE_INFINITY;
-  recordLostFiles(state, progress, requestId, response);
 }
 
 /** For a snapshot chunk, uses the peer's `receivedBytes`, because the request's `bytes` is only an upper bound. */
