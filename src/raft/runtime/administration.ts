@@ -57,7 +57,11 @@ export class Administration {
     );
   }
 
-  async transferLeadership(target: NodeId | null, options: RequestOptions): Promise<TransferResult> {
+  async transferLeadership(
+    target: NodeId | null,
+    options: RequestOptions,
+    isStopping = false,
+  ): Promise<TransferResult> {
     const { pending, driver, connection } = this.#deps;
     const { timeoutMs } = this.#toWaitLimits(options);
     // A remote caller's timeout limits only the wait for the target, which comes on top of the node's own limit.
@@ -72,7 +76,7 @@ export class Administration {
         if (target !== null && this.#countBacklog(target, this.#deps.applier.lastApplied) > 0)
           await this.#waitUntilTargetApplies(target, callerMs, options.signal);
         return await pending.trackTransfer(getLimits(), (transferId) =>
-          driver.enqueue({ type: 'transferLeadership', transferId, target }),
+          driver.enqueue({ type: 'transferLeadership', transferId, target, isStopping }),
         );
       },
       (leader, signal) => connection.forward.transferLeadership(leader, target, signal, callerMs),
@@ -119,7 +123,7 @@ export class Administration {
     // Let a transfer that a client requested finish first.
     if (core.transfer !== null)
       await pollUntil(clock, () => core.transfer === null || signal.aborted, core.transfer.deadlineMs - core.nowMs);
-    if (core.role === 'leader') await this.transferLeadership(null, { signal });
+    if (core.role === 'leader') await this.transferLeadership(null, { signal }, /* isStopping */ true);
   }
 
   #toWaitLimits(options: RequestOptions): WaitLimits {

@@ -1,6 +1,6 @@
 // Encodes and decodes Raft RPCs in the JSON format of peterbourgon/raft, a Go library. `conflict_index`,
-// `conflict_term`, `leadership_transfer`, `removed_at`, `leader_ago_ms`, `same_log`, `unapplied`, `spare_bytes` and
-// `lost_files` are our additions, which that library ignores.
+// `conflict_term`, `leadership_transfer`, `stand_in`, `removed_at`, `leader_ago_ms`, `same_log`, `unapplied`,
+// `spare_bytes` and `lost_files` are our additions, which that library ignores.
 
 import { assertNever } from '../../lib/assert.ts';
 import { isObjectOrArray, type JsonObject } from '../../lib/json.ts';
@@ -47,7 +47,7 @@ function formatRequest(request: Request): string {
         `"data":"${toBase64(request.data)}"}\n`
       );
     case 'timeoutNow':
-      return `{"term":${request.term},"leader_id":${request.leaderId}}\n`;
+      return `{"term":${request.term},"leader_id":${request.leaderId}${request.isStandIn ? ',"stand_in":true' : ''}}\n`;
     default:
       return assertNever(request, 'request');
   }
@@ -174,8 +174,10 @@ function parseRequest(type: RequestType, fields: JsonObject): Request {
         offset: requireInteger(fields, 'offset', Number.MAX_SAFE_INTEGER),
         data: decodeBase64(fields.data),
       };
-    case 'timeoutNow':
-      return { type, term: requireTerm(fields, 'term'), leaderId: requireNodeId(fields, 'leader_id') };
+    case 'timeoutNow': {
+      const standIn = fields.stand_in === true && { isStandIn: true as const };
+      return { type, term: requireTerm(fields, 'term'), leaderId: requireNodeId(fields, 'leader_id'), ...standIn };
+    }
     default:
       return assertNever(type, 'request type');
   }

@@ -82,3 +82,56 @@ describe('a leader that may choose its successor', () => {
     expect(node.outcomes).toEqual([{ type: 'transferRejected', transferId: 1, reason: 'no-such-voter' }]);
   });
 });
+
+describe('a leader that avoids leading, and has won an ordinary election', () => {
+  function createLeader(): SingleNode {
+    const node = new SingleNode({ avoidsLeading: true });
+    while (node.core.role === 'follower') node.pass(50);
+    for (; node.core.role !== 'leader'; node.pass(50)) node.grantVotes();
+    return node;
+  }
+
+  /** Only node 2 answers. Returns how often the leader has asked it to take over by then, counting each attempt once. */
+  function countAttempts(node: SingleNode, ms: number, report: Partial<AppendEntriesResponse>, hasDiverged = false) {
+    const attempts = new Set<number>();
+    for (let passedMs = 0; passedMs < ms; passedMs += 50) {
+      node.run({ type: 'tick', elapsedMs: 50, hasDiverged });
+      node.answer('2', report);
+      if (node.core.transfer?.target === '2') attempts.add(node.core.transfer.deadlineMs);
+    }
+    return attempts.size;
+  }
+
+  it.each<Partial<AppendEntriesResponse>>([{ unapplied: 1 }, { spareBytes: 1 }])(
+    'hands back only once a voter no longer reports %j',
+    (report) => {
+      const node = createLeader();
+      expect(countAttempts(node, 10_000, report)).toBe(0);
+      expect(countAttempts(node, 2_500, {})).toBe(1);
+    },
+  );
+
+  it('does not trust a single report without a backlog', () => {
+    const node = createLeader();
+    for (let i = 0; i < 5; i++)
+      expect(countAttempts(node, 1_500, { unapplied: 1 }) + countAttempts(node, 800, {})).toBe(0);
+  });
+
+  it('does not hand back to a voter that has applied its first entry, but stays far behind', () => {
+    const node = createLeader();
+    for (let i = 0; i < 20; i++) {
+      node.propose();
+      expect(countAttempts(node, 500, { unapplied: node.core.commitIndex })).toBe(0);
+    }
+    const { commitIndex } = node.core;
+    expect(countAttempts(node, 5_000, { unapplied: commitIndex - 1 })).toBe(0);
+  });
+
+  it('leads on while it knows that nodes have diverged', () => {
+    expect(countAttempts(createLeader(), 10_000, {}, true)).toBe(0);
+  });
+
+  it('gives up after two attempts that hold back writes in vain', () => {
+    expect(countAttempts(createLeader(), 60_000, {})).toBe(2);
+  });
+});

@@ -119,6 +119,83 @@ it('a sole voter does not wait', async () => {
   expect(cluster.clock.nowMs() - startMs).toBeLessThan(2 * TIMEOUT_MS);
 });
 
+describe('a leader that avoids leading', () => {
+  type Scene = Awaited<ReturnType<typeof start>>;
+  const getLead = ({ cluster }: Scene) => {
+    const { id, term } = serverOf(requirePresent(cluster.findLeader(), 'a leader')).status();
+    return { id, term };
+  };
+
+  /** Node 3 takes over, because node 2 lacks an entry, and keeps missing it. */
+  async function standIn(takeOver: (scene: Scene) => Promise<unknown>, avoiding = '3') {
+    const scene = await start(1, avoiding);
+    await scene.writeWithout(scene.node(2));
+    await takeOver(scene);
+    await scene.idle(10_000);
+    expect(getLead(scene).id).toBe('3');
+    const catchUp = async () => {
+      scene.node(2).packetBytesMax = Number.POSITIVE_INFINITY;
+      await scene.idle(6_000);
+    };
+    return { ...scene, catchUp };
+  }
+
+  const crash = ({ failOver }: Scene) => failOver();
+  const stop = async ({ cluster, node }: Scene) => {
+    await outcomeOf(cluster, serverOf(node(1)).stop());
+    cluster.kill(node(1));
+  };
+
+  it.each([
+    ['a crash', crash],
+    ['a clean stop', stop],
+  ])('hands back once, when a voter has caught up after %s', async (_, takeOver) => {
+    const scene = await standIn(takeOver);
+    const { term } = getLead(scene);
+    await scene.catchUp();
+    expect(getLead(scene)).toEqual({ id: '2', term: term + 1 });
+    expect(serverOf(scene.node(3)).stats().transfers).toMatchObject([{ target: '2' }]);
+    await scene.idle(30_000);
+    expect(getLead(scene)).toEqual({ id: '2', term: term + 1 });
+  });
+
+  it('hands back under writes, and fails none', async () => {
+    const scene = await standIn(crash);
+    scene.node(2).packetBytesMax = Number.POSITIVE_INFINITY;
+    const writes = [];
+    for (let i = 0; i < 300; i++) {
+      writes.push(serverOf(scene.node(3)).command(encodeUtf8('put a 1')));
+      await scene.idle(20);
+    }
+    expect(await outcomeOf(scene.cluster, Promise.all(writes))).toHaveLength(300);
+    expect(getLead(scene).id).toBe('2');
+  });
+
+  it('does not hand over to a node that avoids leading too', async () => {
+    const scene = await standIn(crash, '23');
+    await scene.catchUp();
+    expect(getLead(scene).id).toBe('3');
+  });
+
+  it('leads on once an operator has named it, although it led already', async () => {
+    const scene = await standIn(crash);
+    await outcomeOf(scene.cluster, serverOf(scene.node(3)).transferLeadership(scene.node(3).id));
+    await scene.catchUp();
+    expect(getLead(scene).id).toBe('3');
+  });
+
+  it('does not hand back to a leader whose entries got lost', async () => {
+    const scene = await start(1, '23', { farMs: 0 });
+    const { term } = getLead(scene);
+    scene.node(1).packetBytesMax = 500;
+    serverOf(scene.node(1))
+      .command(encodeUtf8(`put a ${'x'.repeat(1_000)}`))
+      .catch(() => {});
+    await scene.idle(60_000);
+    expect(getLead(scene)).toEqual({ id: expect.not.stringMatching('1'), term: term + 1 });
+  });
+});
+
 describe('a transfer', () => {
   const transfer = ({ cluster, node }: Awaited<ReturnType<typeof start>>, target: SimNode | null = null) =>
     outcomeOf(cluster, serverOf(node(1)).transferLeadership(target?.id ?? null));

@@ -51,7 +51,10 @@ const aRequest: fc.Arbitrary<Request> = fc.oneof(
     ...vote,
     isTransfer: fc.boolean(),
   }),
-  fc.record({ type: fc.constant('timeoutNow' as const), term: aTerm, leaderId: anId }),
+  fc.record(
+    { type: fc.constant('timeoutNow' as const), term: aTerm, leaderId: anId, isStandIn: fc.constant(true as const) },
+    { requiredKeys: ['type', 'term', 'leaderId'] },
+  ),
   fc.record({ type: fc.constant('preVote' as const), nextTerm: aTerm, ...vote }),
   anAppendEntries,
 );

@@ -81,7 +81,7 @@ export function findSlowNetwork(observation: Observation, diagnosed: ReadonlySet
   return [{ ...finding, nodes: [from], message: message + note, suggestions: [...transfer, ...finding.suggestions] }];
 }
 
-/** Such a leader stays until somebody transfers. That is no problem while no other voter could take over. */
+/** Such a leader does not always hand back by itself. That is no problem while no other voter could take over. */
 export function findUnwantedLeader(observation: Observation, diagnosed: ReadonlySet<ObservedNode>): readonly Finding[] {
   const leader = observation.nodes.filter(isRunning).find(({ report }) => report === observation.leader);
   if (leader === undefined || !avoidsLeading(leader)) return [];
