@@ -12,18 +12,22 @@ import { createLightClient } from '../client/http-client.ts';
 import type { NodeStatus } from '../client/protocol/schema.ts';
 import { RaftError } from '../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../lib/limits.ts';
+import { formatDuration } from '../lib/text/format.ts';
+import { pluralize } from '../lib/text/pluralize.ts';
 import { suggest } from '../lib/text/suggestion.ts';
 import { nodeId } from '../raft/model/brands.ts';
 import type { TargetCluster } from './target-cluster.ts';
 
 /**
  * Transfers leadership to the named voter, or else to the voter that the leader finds fittest. Returns the
- * new leader. Throws `usage` if the node is not a voter, and `unreachable` if it is down.
+ * new leader. Throws `usage` if the node is not a voter, and `unreachable` if it is down. `note` says
+ * once that the transfer waits for the node's backlog.
  */
 export async function transferLeadership(
   targetCluster: TargetCluster,
   nodeNameOrId: string | undefined,
   timeoutMs = CLIENT_TIMEOUT_MS,
+  note?: (text: string) => void,
 ): Promise<Leader> {
   const view = await fetchClusterView(targetCluster, timeoutMs);
   // If the leader does not respond, use another node's status (`membersSource`): that node may still reach the leader.
@@ -32,7 +36,12 @@ export async function transferLeadership(
   const targetId = nodeNameOrId === undefined ? null : nodeId(requireKnownNode(view, nodeNameOrId).id);
   if (targetId !== null) assertCanLead(view, clusterStatus, targetId);
   using client = createLightClient({ ...toClientOptions(view), timeoutMs }, targetCluster.choice);
-  await client.transferLeadership(targetId);
+  let hasNoted = false;
+  await client.transferAfterBacklog(targetId, {}, (entries) => {
+    const backlog = `${nodeNameOrId} has yet to apply ${pluralize(entries, 'entry', 'entries')}`;
+    if (!hasNoted) note?.(`${backlog}. Waiting for that, for up to ${formatDuration(timeoutMs)}.`);
+    hasNoted = true;
+  });
   return await client.leader();
 }
 

@@ -48,12 +48,13 @@ export function parseSetConfigurationRequest(body: Uint8Array): MembershipReques
 }
 
 /** Parses the body of `POST /raft/transfer`. Returns the target's id, or null if the leader is to choose a voter. */
-export function parseTransferRequest(body: Uint8Array): NodeId | null {
+export function parseTransferRequest(body: Uint8Array): { target: NodeId | null; waitMs: number | undefined } {
   const json = tryParseJsonBytes(body);
-  if (getField(json, 'target') === null) return null;
-  const id = findNodeId(json, 'target');
-  if (id === undefined) throw createBadRequestError('"target" must be null, or a string with the id of a node.');
-  return id;
+  const target = getField(json, 'target') === null ? null : findNodeId(json, 'target');
+  if (target === undefined) throw createBadRequestError('"target" must be null, or a string with the id of a node.');
+  const waitMs = getField(json, 'waitMs');
+  if (waitMs !== undefined && !isWholeNumber(waitMs)) throw createBadRequestError('"waitMs" must be a whole number.');
+  return { target, waitMs };
 }
 
 /** Parses a response that contains a log index, such as the response to `POST /raft/configuration`. */

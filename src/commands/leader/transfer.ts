@@ -12,7 +12,7 @@ export class LeaderTransfer extends BaseCommand {
   static override description =
     prose`Requests wait during the transfer; none are lost. If the target does not take over within an election timeout,
 the leader does not change and the exit code is 69. A named target first gets up to --timeout to apply its log, while
-requests go on.`;
+requests go on. Ctrl-C ends that wait within a second.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> node3'];
 
@@ -24,7 +24,8 @@ requests go on.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LeaderTransfer);
-    const { id, name, url, term } = await transferLeadership(await findCluster(flags), args.node, flags.timeout);
+    const cluster = await findCluster(flags);
+    const { id, name, url, term } = await transferLeadership(cluster, args.node, flags.timeout, this.note);
     this.printResult({ id, name, url, term }, () =>
       paragraph(`${escapeLineBreaks(name || id)} is the leader in term ${term} at ${url}`),
     );

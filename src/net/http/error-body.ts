@@ -1,5 +1,6 @@
 import { DENIAL_CAUSES, type Denial } from '../../lib/denial.ts';
 import {
+  BacklogError,
   ChangeInProgressError,
   isRaftErrorCode,
   type LeaderHint,
@@ -18,6 +19,7 @@ export interface ErrorBody {
     readonly leader?: { readonly id: string; readonly url?: string };
     readonly denial?: Denial;
     readonly pending?: PendingMembers;
+    readonly backlog?: number;
   };
 }
 
@@ -54,6 +56,8 @@ export function parseErrorBody(body: Uint8Array): RaftError | undefined {
     suggestions: Array.isArray(suggestions) ? suggestions.filter((line) => typeof line === 'string') : [],
     ...(leader === undefined ? {} : { leader }),
   };
+  const backlog = getField(error, 'backlog');
+  if (typeof backlog === 'number') return new BacklogError(message, backlog, options);
   const pending = code === 'change-in-progress' ? parsePendingMembers(getField(error, 'pending')) : undefined;
   return pending ? new ChangeInProgressError(message, pending, options) : new RaftError(code, message, options);
 }

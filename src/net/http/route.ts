@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { ChangeInProgressError, getHttpStatus, type RaftError } from '../../lib/errors.ts';
+import { BacklogError, ChangeInProgressError, getHttpStatus, type RaftError } from '../../lib/errors.ts';
 import { SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { Role } from '../tls/roles.ts';
 import { DeniedError, type ErrorBody } from './error-body.ts';
@@ -121,6 +121,11 @@ export function toErrorBody(error: RaftError): ErrorBody {
   const { code, message, suggestions, leader } = error;
   const denial = error instanceof DeniedError ? error.denial : undefined;
   const pending = error instanceof ChangeInProgressError ? error.pending : undefined;
-  const details = { ...(leader && { leader }), ...(denial && { denial }), ...(pending && { pending }) };
+  const details = {
+    ...(leader && { leader }),
+    ...(denial && { denial }),
+    ...(pending && { pending }),
+    ...(error instanceof BacklogError && { backlog: error.backlog }),
+  };
   return { error: { code, message, suggestions, ...details } };
 }

@@ -19,7 +19,13 @@ import {
 import { nodeId } from '../../raft/model/brands.ts';
 import { compareMemberships, selectChanges } from '../../raft/model/membership-changes.ts';
 import type { MemberFormatter } from '../../raft/runtime/telemetry/server-status.ts';
-import type { MembershipRequest, RaftService, RequestOptions, ServiceStatus } from '../../raft/service.ts';
+import {
+  type MembershipRequest,
+  type RaftService,
+  type RequestOptions,
+  SENDER,
+  type ServiceStatus,
+} from '../../raft/service.ts';
 import type { HttpForwarder } from '../forward/forward.ts';
 import type { AuditLog } from './audit-log.ts';
 
@@ -75,12 +81,14 @@ export function createAdministrationRoutes(
       handleSetConfiguration(() => changeMembers(parseSetConfigurationRequest(body), ...rest)),
     ),
     createPostRoute(PATHS.transfer, async (body, options, { sender }) => {
-      const target = parseTransferRequest(body);
+      const { target, waitMs } = parseTransferRequest(body);
+      const timeoutMs = waitMs === undefined ? sender.timeoutMs : Math.min(waitMs, sender.timeoutMs ?? waitMs);
+      const shortened = { ...options, [SENDER]: { ...sender, timeoutMs } };
       const describe = (format: MemberFormatter) =>
         `transfer leadership to ${target === null ? 'any voter' : format(target)}`;
       return buildJsonResponse(
         200,
-        await audit.record(sender, describe, () => service.transferLeadership(target, options)),
+        await audit.record(sender, describe, () => service.transferLeadership(target, shortened)),
       );
     }),
     createLeaderRoute(PATHS.reserve, parseReservationRequest, (json, options) => service.reserveStop(json, options)),

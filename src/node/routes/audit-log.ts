@@ -1,6 +1,6 @@
 // Records who administers the cluster. It goes to the node's output, because a log entry has no room for a caller.
 
-import { type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
+import { BacklogError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Sender } from '../../net/http/sender.ts';
 import { createMemberFormatter, type MemberFormatter } from '../../raft/runtime/telemetry/server-status.ts';
@@ -30,7 +30,7 @@ export class AuditLog {
       return result;
     } catch (error) {
       const { code } = toRaftError(error);
-      if (!RETRIED_CODES.includes(code)) this.#logger.info(`${request}: ${code}`);
+      if (!RETRIED_CODES.includes(code) && !(error instanceof BacklogError)) this.#logger.info(`${request}: ${code}`);
       throw error;
     }
   }

@@ -1,4 +1,4 @@
-import { RaftError } from '../../lib/errors.ts';
+import { BacklogError, RaftError } from '../../lib/errors.ts';
 import { MEMBERSHIP_CHANGE_WAIT_MS_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import type { MachineService } from '../built-in-machine.ts';
@@ -93,7 +93,7 @@ export class Administration {
     const backlog = this.#countBacklog(target, lastApplied);
     if (backlog <= 0 || isCancelled()) return;
     const message = `Node ${target} has yet to apply ${pluralize(backlog, 'entry', 'entries')}, and could serve nobody until then. Nothing was changed.`;
-    throw new RaftError('unreachable', message, { suggestions: ['Try again later, or with a longer timeout.'] });
+    throw new BacklogError(message, backlog, { suggestions: ['Try again later, or with a longer timeout.'] });
   }
 
   /** Returns 0 for a target that is silent, no voter, or only lacks entries: the core's transfer deals with those. */
