@@ -7,6 +7,7 @@ import type {
   OutgoingMessage,
   Persist,
 } from '../../../src/raft/core/effects.ts';
+import type { ChangeRequest, Input } from '../../../src/raft/core/inputs.ts';
 import { getTermAt } from '../../../src/raft/core/log.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../../../src/raft/model/brands.ts';
 import type { Configuration } from '../../../src/raft/model/configuration.ts';
@@ -15,12 +16,14 @@ import type { SnapshotInfo } from '../../../src/raft/model/snapshot.ts';
 import { check } from './check.ts';
 import { describeEntries } from './describe.ts';
 import {
+  areSame,
   checkConfiguration,
   checkSuccession,
   expectedConfiguration,
   isMajorityOfAll,
   means,
 } from './membership-invariants.ts';
+import { MessageRules } from './message-rules.ts';
 import type { PendingWrite, SandboxNode, SandboxObserver } from './sandbox.ts';
 
 /** What was seen of one run of a node, from its start to its crash. */
@@ -31,6 +34,11 @@ interface Witness {
   term: Term;
   commitIndex: LogIndex;
   sequence: number;
+  appliedThrough: number;
+  /** The input of the current step. */
+  input: Input | undefined;
+  /** The id of the transfer that it has accepted, and not ended yet. */
+  transferId: number | undefined;
   /** In force at the end of the last step. */
   configuration: Configuration;
   /** In force before the first one in the log. */
@@ -43,6 +51,11 @@ interface Witness {
 interface Question {
   readonly node: NodeId;
   readonly run: number;
+  readonly term: Term;
+  /** When it was asked, and how much any leader had committed by then. */
+  readonly step: number;
+  readonly committedThrough: number;
+  readonly change?: ChangeRequest;
 }
 
 interface CommittedEntry {
@@ -68,38 +81,47 @@ export class Invariants implements SandboxObserver {
     installs: 0,
   };
   readonly committed = new Map<LogIndex, CommittedEntry>();
-  readonly #nodes: () => ReadonlyMap<NodeId, SandboxNode>;
+  readonly #messageRules = new MessageRules();
   readonly #witnesses = new Map<NodeId, Witness>();
-  readonly #leaders = new Map<Term, NodeId>();
+  /** The leader of each term, and the log with which it was elected. */
+  readonly #leaders = new Map<Term, { readonly id: NodeId; readonly log: readonly Entry[] }>();
   readonly #entries = new Map<string, { readonly command: Uint8Array; readonly previousTerm: Term }>();
   readonly #hardStates = new Map<string, HardState>();
   readonly #rejected: Uint8Array[] = [];
   readonly #proposed = new Map<number, Uint8Array>();
-  readonly #readsBegunAt = new Map<number, LogIndex>();
-  /** By term, who has granted its vote to whom. */
-  readonly #votes = new Map<string, Set<NodeId>>();
+  /** For whom each data directory has sent a vote, by term. */
+  readonly #votes = new Map<string, NodeId>();
   readonly #questions = new Map<number, Question>();
-  #acknowledgedThrough: LogIndex = logIndex(0);
 
-  constructor(nodes: () => ReadonlyMap<NodeId, SandboxNode>) {
-    this.#nodes = nodes;
+  receives(node: SandboxNode, input: Input): void {
+    const witness = this.#witnessOf(node);
+    witness.input = input;
+    this.#messageRules.noteInput(node, input);
+    const { step } = this.#messageRules;
+    const question = { node: node.id, run: node.runs, term: witness.term, step, committedThrough: this.committed.size };
+    if (input.type === 'readIndex') for (const readId of input.readIds) this.#questions.set(readId, question);
+    if (input.type === 'transferLeadership') this.#questions.set(input.transferId, question);
+    if (input.type === 'changeConfiguration')
+      this.#questions.set(input.request.changeId, { ...question, change: input.request });
+    // Commands differ from each other.
+    for (const { proposalId, command } of input.type === 'propose' ? input.proposals : []) {
+      this.#questions.set(proposalId, question);
+      this.#proposed.set(proposalId, command);
+    }
   }
 
-  /** A client asks something of a node: for a proposal, a read, a change or a transfer. */
-  asks(id: number, { id: node, runs: run }: SandboxNode): void {
-    this.#questions.set(id, { node, run });
-  }
-
-  /** A client proposes this command. Commands differ from each other. */
-  proposes(proposalId: number, command: Uint8Array, node: SandboxNode): void {
-    this.asks(proposalId, node);
-    this.#proposed.set(proposalId, command);
-  }
-
-  /** A client begins to read. */
-  reads(readId: number, node: SandboxNode): void {
-    this.asks(readId, node);
-    this.#readsBegunAt.set(readId, this.#acknowledgedThrough);
+  /** A leader gives its commit index to a follower as a read index, without a round of heartbeats. */
+  confirmsRequest(leader: SandboxNode, from: SandboxNode, second: SandboxNode | undefined): void {
+    const { term, log, commitIndex, configuration } = this.#witnessOf(leader);
+    const what = `Reads (6.4): ${leader.id} confirms a read of ${from.id}`;
+    const isLeader = this.#leaders.get(term)?.id === leader.id && this.#witnessOf(from).term === term;
+    check(isLeader, `${what}, but does not lead its term`);
+    check(log[commitIndex - 1]?.term === term, `${what} before anything of its term is committed`);
+    const confirmers = new Set([leader.id, from.id, ...(second === undefined ? [] : [second.id])]);
+    check(isMajorityOfAll(configuration, confirmers), `${what} with ${[...confirmers]} alone`);
+    // The follower uses the index only if the second one tells it the same term.
+    if (second !== undefined && this.#witnessOf(second).term !== term) return;
+    check(commitIndex >= this.committed.size, `${what} at ${commitIndex}, but ${this.committed.size} is committed`);
   }
 
   /** What a node has been asked since it started, and has not answered. */
@@ -110,13 +132,32 @@ export class Invariants implements SandboxObserver {
 
   stepped(node: SandboxNode, effects: Effects): void {
     const witness = this.#witnessOf(node);
+    const { input, configuration } = witness;
+    if (input === undefined) throw new Error('A step has no input');
+    for (const event of effects.events)
+      if (event.type === 'role' && event.role === 'leader') this.#checkLeader(node, witness, event.term, effects);
     if (effects.persist !== null) this.#checkPersist(node, witness, effects.persist);
-    for (const event of effects.events) {
-      if (event.type === 'role' && event.role === 'leader') this.#checkLeader(node, witness, event.term);
-    }
     this.#checkProgress(node, witness);
-    if (effects.committed !== null) this.#checkApplicable(node, effects.committed);
-    for (const outcome of effects.outcomes) this.#checkOutcome(node, outcome);
+    if (effects.committed !== null) this.#checkApplicable(node, witness, effects.committed);
+    for (const outcome of effects.outcomes) this.#checkOutcome(node, witness, outcome, configuration);
+    this.#checkTransfer(node, witness, input, effects);
+    for (const event of effects.events) if (event.type === 'removed') this.#checkRemoval(node, event.index);
+    this.#messageRules.checkStep(node, input, effects, configuration, witness);
+  }
+
+  /** During a transfer, a leader appends no command, or its target might never catch up (dissertation 3.10). */
+  #checkTransfer(node: SandboxNode, witness: Witness, input: Input, { persist }: Effects): void {
+    const isPending = witness.transferId !== undefined && this.#questions.has(witness.transferId);
+    const appends = input.type === 'propose' && (persist?.entries.length ?? 0) > 0;
+    check(!isPending || !appends, `Transfer (3.10): ${node.id} appends a command meanwhile`);
+    if (input.type === 'transferLeadership' && this.#questions.has(input.transferId))
+      witness.transferId = input.transferId;
+  }
+
+  #checkRemoval(node: SandboxNode, index: LogIndex): void {
+    const configuration = decodeConfigurationEntry(this.committed.get(index)?.entry.command ?? new Uint8Array(0));
+    const isRemoved = configuration !== undefined && !means(configuration, node);
+    check(isRemoved, `Membership (§6): ${node.id} leaves, but ${index} is no committed removal`);
   }
 
   written(node: SandboxNode, write: PendingWrite): void {
@@ -140,15 +181,9 @@ export class Invariants implements SandboxObserver {
     const { currentTerm, votedFor } = node.durable.hardState;
     const isDurable = currentTerm > message.term || (currentTerm === message.term && votedFor === to);
     check(isDurable, `${node.id} grants ${to} a vote in term ${message.term} that is not on its disk`);
-    check(this.#witnessOf(node).hasBeenMember, `${node.id} votes, and was never a member with the data that it has`);
-    this.#votesFor(to, message.term).add(node.id);
-  }
-
-  #votesFor(candidate: NodeId, term: Term): Set<NodeId> {
-    const key = `${candidate}/${term}`;
-    const votes = this.#votes.get(key) ?? new Set();
-    this.#votes.set(key, votes);
-    return votes;
+    const key = `${node.id}/${node.births}/${message.term}`;
+    check((this.#votes.get(key) ?? to) === to, `Election Safety: ${node.id} votes twice in term ${message.term}`);
+    this.#votes.set(key, to);
   }
 
   #witnessOf(node: SandboxNode): Witness {
@@ -163,12 +198,16 @@ export class Invariants implements SandboxObserver {
       term: hardState.currentTerm,
       commitIndex: logIndex(0),
       sequence: 0,
+      appliedThrough: 0,
+      input: undefined,
+      transferId: undefined,
       configuration: expectedConfiguration(entries, initial).configuration,
       initial,
       hasBeenMember:
         means(node.core.options.configuration, node) ||
         entries.some(({ command }) => isMeantBy(node, decodeConfigurationEntry(command))),
     };
+    for (const entry of entries) this.#checkLogMatching(node, entry, entries[entry.index - 2]);
     this.#witnesses.set(node.id, fresh);
     return fresh;
   }
@@ -192,13 +231,25 @@ export class Invariants implements SandboxObserver {
     }
     for (const entry of persist.entries) {
       check(entry.index === witness.log.length + 1, `${node.id} appends ${entry.index} with a gap`);
-      const isOwn = !this.#entries.has(`${entry.index}/${entry.term}`);
-      const { core } = node;
-      const termOfCommit = getTermAt(core.log, core.commitIndex) ?? core.currentTerm;
-      if (isOwn) checkSuccession(node, expectedConfiguration(witness.log, witness.initial), entry, termOfCommit);
+      if (!this.#entries.has(`${entry.index}/${entry.term}`)) this.#checkNewEntry(node, witness, entry);
       this.#checkLogMatching(node, entry, witness.log.at(-1));
       witness.log.push(entry);
       if (isMeantBy(node, decodeConfigurationEntry(entry.command))) witness.hasBeenMember = true;
+    }
+  }
+
+  #checkNewEntry(node: SandboxNode, witness: Witness, entry: Entry): void {
+    const what = describeEntries([entry]);
+    check(this.#leaders.get(entry.term)?.id === node.id, `${node.id} creates ${what}, but does not lead that term`);
+    const configuration = decodeConfigurationEntry(entry.command);
+    if (configuration === undefined) return;
+    const before = expectedConfiguration(witness.log, witness.initial);
+    checkSuccession(node, before, entry, witness.log[node.core.commitIndex - 1]?.term ?? (0 as Term));
+    // Dissertation 4.2.1. A new voter must also know that it is a member, or it would not vote.
+    const ready = this.#messageRules.listCaughtUp(node, before.configuration, before.index);
+    for (const { id } of configuration.voters) {
+      const isVoter = before.configuration.voters.some((voter) => voter.id === id);
+      check(isVoter || ready.includes(id), `${node.id} appends ${what} before ${id} has caught up as a learner`);
     }
   }
 
@@ -230,18 +281,14 @@ export class Invariants implements SandboxObserver {
     }
   }
 
-  #checkLeader(node: SandboxNode, witness: Witness, term: Term): void {
+  #checkLeader(node: SandboxNode, witness: Witness, term: Term, { persist }: Effects): void {
     this.seen.leaders++;
     const other = this.#leaders.get(term);
-    check(other === undefined, `Election Safety: ${other} and ${node.id} lead term ${term}`);
-    this.#leaders.set(term, node.id);
-    const { hardState } = node.durable;
-    const votes = this.#votesFor(node.id, term);
-    if (hardState.currentTerm === term && hardState.votedFor === node.id) votes.add(node.id);
-    check(
-      isMajorityOfAll(witness.configuration, votes),
-      `${node.id} leads term ${term} with the votes of ${[...votes]} alone`,
-    );
+    check(other === undefined, `Election Safety: ${other?.id} and ${node.id} lead term ${term}`);
+    this.#leaders.set(term, { id: node.id, log: [...witness.log] });
+    const { currentTerm, votedFor } = node.durable.hardState;
+    check(currentTerm === term && votedFor === node.id, `${node.id} leads term ${term} without its own vote on disk`);
+    check(persist?.entries[0]?.term === term, `${node.id} begins term ${term} without an entry (§8)`);
     for (const { entry, term: committedIn } of this.committed.values()) {
       const holds = witness.log[entry.index - 1]?.term === entry.term;
       check(
@@ -260,9 +307,11 @@ export class Invariants implements SandboxObserver {
       getTermAt(log, log.lastIndex) === (witness.log.at(-1)?.term ?? 0),
       `The last term of ${node.id} is not what it persisted`,
     );
-    const countsOwnTerm = getTermAt(log, commitIndex) === currentTerm;
+    const countsOwnTerm = witness.log[commitIndex - 1]?.term === currentTerm;
     const leaderCommits = node.core.role === 'leader' && commitIndex > witness.commitIndex;
     check(!leaderCommits || countsOwnTerm, `${node.id} commits ${commitIndex} of an older term by counting`);
+    if (commitIndex > Math.max(witness.commitIndex, this.committed.size))
+      this.#checkMajority(node, witness, commitIndex);
     for (let index = witness.commitIndex + 1; index <= commitIndex; index++) {
       this.#checkCommitted(node, witness, logIndex(index));
     }
@@ -272,6 +321,22 @@ export class Invariants implements SandboxObserver {
     witness.configuration = expected.configuration;
     witness.term = currentTerm;
     witness.commitIndex = commitIndex;
+  }
+
+  /** Only a leader commits what no node has committed before, once it knows that a majority has stored it. */
+  #checkMajority(node: SandboxNode, { log, configuration }: Witness, index: LogIndex): void {
+    const entry = log[index - 1];
+    if (entry === undefined) throw new Error(`${node.id} commits ${index}, which it does not hold`);
+    const holders = this.#messageRules.listHolders(node, configuration, entry);
+    const what = describeEntries([entry]);
+    check(
+      isMajorityOfAll(configuration, holders),
+      `${node.id} commits ${what}, which only ${[...holders]} have stored`,
+    );
+    for (const [term, leader] of this.#leaders) {
+      const isKept = term <= entry.term || leader.log[index - 1]?.term === entry.term;
+      check(isKept, `Leader Completeness: ${node.id} commits ${what}, which the leader of term ${term} lacks`);
+    }
   }
 
   #checkCommitted(node: SandboxNode, witness: Witness, index: LogIndex): void {
@@ -288,19 +353,12 @@ export class Invariants implements SandboxObserver {
       !this.#rejected.some((command) => areBytesEqual(command, entry.command)),
       `${index} was reported as not done`,
     );
-    const nodes = [...this.#nodes().values()];
-    // A node that lost the entry to a damaged disk keeps its promise by abstaining.
-    const holders = nodes.filter(
-      ({ durable }) => durable.entries[index - 1]?.term === entry.term || durable.hardState.abstainThrough >= index,
-    );
-    check(
-      isMajorityOfAll(witness.configuration, new Set(holders.map(({ id }) => id))),
-      `${describeEntries([entry])} is committed, and on the disks of ${holders.map(({ id }) => id)} alone`,
-    );
   }
 
   /** What may be applied is on the own disk. */
-  #checkApplicable(node: SandboxNode, { from, through, entries }: CommittedRange): void {
+  #checkApplicable(node: SandboxNode, witness: Witness, { from, through, entries }: CommittedRange): void {
+    check(from === witness.appliedThrough + 1, `${node.id} may apply ${from} after ${witness.appliedThrough}`);
+    witness.appliedThrough = through;
     const own = node.durable.entries[through - 1];
     const agreed = this.committed.get(through)?.entry;
     check(own !== undefined && own.term === agreed?.term, `${node.id} may apply ${through}, which is not on its disk`);
@@ -312,11 +370,11 @@ export class Invariants implements SandboxObserver {
     }
   }
 
-  #checkOutcome(node: SandboxNode, outcome: Outcome): void {
+  #checkOutcome(node: SandboxNode, witness: Witness, outcome: Outcome, before: Configuration): void {
     const id = questionOf(outcome);
     const question = this.#questions.get(id);
-    const isAsked = question?.node === node.id && question.run === node.runs;
-    check(isAsked, `${node.id} answers ${id}, which nobody asks of it or which it has answered`);
+    if (question?.node !== node.id || question.run !== node.runs)
+      throw new Error(`${node.id} answers ${id}, which nobody asks of it or which it has answered`);
     this.#questions.delete(id);
     switch (outcome.type) {
       case 'committed': {
@@ -325,7 +383,6 @@ export class Invariants implements SandboxObserver {
         const command = this.#proposed.get(outcome.proposalId);
         const isOwn = entry !== undefined && command !== undefined && areBytesEqual(entry.command, command);
         check(isOwn, `Proposal ${outcome.proposalId} is answered with another's entry`);
-        if (outcome.index > this.#acknowledgedThrough) this.#acknowledgedThrough = outcome.index;
         break;
       }
       case 'rejected': {
@@ -341,19 +398,32 @@ export class Invariants implements SandboxObserver {
       }
       case 'readReady': {
         this.seen.reads++;
-        const begunAt = this.#readsBegunAt.get(outcome.readId);
-        check(
-          begunAt !== undefined && outcome.readIndex >= begunAt,
-          `Read ${outcome.readId} sees ${outcome.readIndex}, and ${begunAt} was acknowledged before it began`,
+        const what = `Reads (6.4): ${node.id} answers read ${outcome.readId} at ${outcome.readIndex}`;
+        const { committedThrough, step } = question;
+        check(outcome.readIndex >= committedThrough, `${what}, but ${committedThrough} was committed before it began`);
+        check(outcome.readIndex <= witness.commitIndex, `${what}, which it has not committed`);
+        // One step can append the next configuration before or after it confirms a read.
+        const isConfirmed = [before, witness.configuration].some((configuration) =>
+          isMajorityOfAll(configuration, this.#messageRules.listConfirmers(node, configuration, step)),
         );
+        check(isConfirmed, `${what} before a majority of each configuration has confirmed it`);
         break;
       }
-      case 'changed':
+      case 'changed': {
         this.seen.changes++;
+        const { index, configuration } = expectedConfiguration(witness.log, witness.initial);
+        const { voters = [], learners = [] } = question.change ?? {};
+        const isWanted = areSame(configuration.voters, voters) && areSame(configuration.learners, learners);
+        const isDone = index === outcome.index && index <= witness.commitIndex && configuration.oldVoters === null;
+        check(isWanted && isDone, `Membership (§6): ${node.id} reports change ${id} as done, but has not committed it`);
         break;
-      case 'transferred':
+      }
+      case 'transferred': {
         this.seen.transfers++;
+        const leads = [...this.#leaders].some(([term, { id }]) => term >= question.term && id === outcome.leaderId);
+        check(leads, `Transfer (3.10): ${node.id} reports ${outcome.leaderId} as the leader, which was not elected`);
         break;
+      }
       case 'unknown': {
         const command = this.#proposed.get(outcome.proposalId) ?? new Uint8Array(0);
         const isAppended = [...this.#entries.values()].some((entry) => areBytesEqual(entry.command, command));

@@ -74,7 +74,7 @@ export function means(configuration: Configuration, { core, id }: SandboxNode): 
   return options.configuration.voters.some((initial) => initial.id === id);
 }
 
-function areSame(a: readonly Member[], b: readonly Member[]): boolean {
+export function areSame(a: readonly Member[], b: readonly Member[]): boolean {
   const names = (members: readonly Member[]): string =>
     members
       .map(({ id, incarnation }) => `${id}/${incarnation}`)

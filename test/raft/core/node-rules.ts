@@ -22,14 +22,19 @@ const requests = new WeakMap<OutgoingMessage, Message>();
 /** The commit index of each core when its term was last on disk. */
 const commitsInDurableTerm = new WeakMap<CoreView, number>();
 
+/** The term on each core's disk when it started. No entry that it had cut by then has a later one. */
+const startTerms = new WeakMap<CoreView, number>();
+
 /** Steps the core of a node, and throws if that breaks a rule. The caller carries out the effects. */
 export function stepNode(node: CheckedNode, input: Input): Effects {
   const { core } = node;
+  if (!startTerms.has(core)) startTerms.set(core, node.durable.hardState.currentTerm);
   const before = captureBefore(node, input);
   const effects = step(core, input);
   if (effects.halt !== null) return effects;
   const promised = predictDisk(node, effects.persist);
   checkHardState(node, promised);
+  if (effects.persist?.hardState !== undefined) checkAbstention(node, promised, input);
   if (effects.persist !== null) checkLog(node, promised);
   checkDurableProgress(node, promised);
   checkOldestConfiguration(core);
@@ -75,13 +80,13 @@ function checkVote({ id, core, durable: { hardState, entries } }: CheckedNode, r
     `Election restriction (§5.4.1): ${id} votes for a candidate with an older log`,
   );
   check(
-    hardState.abstainThrough === 0 || covers(hardState.abstainThrough, core.dataLoss.startTerm),
+    hardState.abstainThrough === 0 || covers(hardState.abstainThrough, startTerms.get(core) ?? 0),
     `Election restriction (§5.4.1): ${id} votes for a candidate that may lack what it has cut`,
   );
 }
 
 /** Returns the entry up to which a follower that accepts this request has the leader's log. */
-function findLastEntry(message: Message): Pick<Entry, 'index' | 'term'> | undefined {
+export function findLastEntry(message: Message): Pick<Entry, 'index' | 'term'> | undefined {
   if (message.type === 'installSnapshot') return { index: message.lastIncludedIndex, term: message.lastIncludedTerm };
   if (message.type !== 'appendEntries') return undefined;
   return message.entries.at(-1) ?? { index: message.prevLogIndex, term: message.prevLogTerm };
@@ -146,6 +151,16 @@ function checkHardState({ id, core, durable }: CheckedNode, { hardState }: Durab
   check(isLossWritten, `Durability: ${id} does not write what it knows of its lost data`);
   const leadsEarly = core.role === 'leader' && durable.hardState.currentTerm < core.currentTerm;
   check(!leadsEarly, `Election Safety: ${id} leads before its own vote is on its disk`);
+}
+
+/** A node that has cut entries abstains until its disk again has a leader's log up to there. */
+function checkAbstention(node: CheckedNode, promised: DurableState, input: Input): void {
+  const { abstainThrough } = predictDisk(node, null).hardState;
+  if (promised.hardState.abstainThrough >= abstainThrough) return;
+  const matched = input.type === 'receive' ? findLastEntry(input.message) : undefined;
+  const isMatched = matched !== undefined && matched.index >= abstainThrough;
+  const isOnDisk = isSameEntry(node.durable.entries[abstainThrough - 1], promised.entries[abstainThrough - 1]);
+  check(isMatched && isOnDisk, `Abstention: ${node.id} ends it before it has regained ${abstainThrough}`);
 }
 
 function checkLog({ id, core: { log } }: CheckedNode, { entries }: DurableState): void {
