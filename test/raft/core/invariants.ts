@@ -70,16 +70,7 @@ interface CommittedEntry {
  */
 export class Invariants implements SandboxObserver {
   /** How often something worth checking was seen: a walk on which nothing happens proves nothing. */
-  readonly seen = {
-    leaders: 0,
-    committed: 0,
-    acknowledged: 0,
-    reads: 0,
-    truncations: 0,
-    changes: 0,
-    transfers: 0,
-    installs: 0,
-  };
+  readonly seen = { leaders: 0, acknowledged: 0, changes: 0, transfers: 0 };
   readonly committed = new Map<LogIndex, CommittedEntry>();
   readonly #messageRules = new MessageRules();
   readonly #witnesses = new Map<NodeId, Witness>();
@@ -222,7 +213,6 @@ export class Invariants implements SandboxObserver {
       `${node.id} deletes its log up to ${compactThrough}, which no snapshot covers`,
     );
     if (truncateFrom !== undefined) {
-      this.seen.truncations++;
       check(node.core.role !== 'leader', `Leader Append-Only: ${node.id} leads and removes ${truncateFrom}`);
       for (const entry of witness.log.splice(truncateFrom - 1)) {
         const isCommitted = this.committed.get(entry.index)?.entry.term === entry.term;
@@ -255,7 +245,6 @@ export class Invariants implements SandboxObserver {
 
   /** A snapshot replaces a log that lacks what it contains, and nothing that is committed after it (§7). */
   #checkInstall(node: SandboxNode, witness: Witness, { index, configuration }: SnapshotInfo): void {
-    this.seen.installs++;
     check(node.core.role !== 'leader', `${node.id} leads and replaces its log by a snapshot`);
     check(index > witness.commitIndex, `A snapshot takes ${node.id} back to ${index}`);
     const history = Array.from({ length: index }, (_, i) => {
@@ -266,6 +255,7 @@ export class Invariants implements SandboxObserver {
     const isKept = witness.log[index - 1]?.term === history.at(-1)?.term;
     check(!isKept, `${node.id} replaces a log that has everything in snapshot ${index}`);
     witness.log.splice(0, witness.log.length, ...history);
+    witness.hasBeenMember ||= means(configuration.configuration, node);
     if (configuration.index === 0) witness.initial = configuration.configuration;
   }
 
@@ -347,7 +337,6 @@ export class Invariants implements SandboxObserver {
       check(known.entry.term === entry.term, `State Machine Safety: ${node.id} commits another ${index}`);
       return;
     }
-    this.seen.committed++;
     this.committed.set(index, { entry, term: node.core.currentTerm });
     check(
       !this.#rejected.some((command) => areBytesEqual(command, entry.command)),
@@ -397,7 +386,6 @@ export class Invariants implements SandboxObserver {
         break;
       }
       case 'readReady': {
-        this.seen.reads++;
         const what = `Reads (6.4): ${node.id} answers read ${outcome.readId} at ${outcome.readIndex}`;
         const { committedThrough, step } = question;
         check(outcome.readIndex >= committedThrough, `${what}, but ${committedThrough} was committed before it began`);

@@ -16,11 +16,16 @@ export interface Expected {
  * Found here without the core's help.
  */
 export function expectedConfiguration(log: readonly Entry[], initial: Configuration): Expected {
-  for (const { index, command } of log.toReversed()) {
-    const configuration = decodeConfigurationEntry(command);
-    if (configuration !== undefined) return { index, configuration };
-  }
-  return { index: 0, configuration: initial };
+  const entry = log.findLast((each) => findConfiguration(each) !== undefined);
+  return { index: entry?.index ?? 0, configuration: (entry && findConfiguration(entry)) ?? initial };
+}
+
+/** Each step looks at the same entries again, and decoding them would take most of a walk's time. */
+const configurations = new WeakMap<Entry, Configuration | undefined>();
+
+function findConfiguration(entry: Entry): Configuration | undefined {
+  if (!configurations.has(entry)) configurations.set(entry, decodeConfigurationEntry(entry.command));
+  return configurations.get(entry);
 }
 
 /** §6, said once more and independently of the core: a majority of C_new and, while there is a C_old, one of C_old. */
@@ -75,10 +80,7 @@ export function means(configuration: Configuration, { core, id }: SandboxNode): 
 }
 
 export function areSame(a: readonly Member[], b: readonly Member[]): boolean {
-  const names = (members: readonly Member[]): string =>
-    members
-      .map(({ id, incarnation }) => `${id}/${incarnation}`)
-      .sort()
-      .join();
-  return names(a) === names(b);
+  const isInB = ({ id, incarnation }: Member) =>
+    b.some((other) => other.id === id && other.incarnation === incarnation);
+  return a.length === b.length && a.every(isInB);
 }

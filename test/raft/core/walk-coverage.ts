@@ -1,0 +1,53 @@
+// Counts which faults and features have really met in a random walk. Choosing both for a walk would prove nothing.
+
+import type { Effects } from '../../../src/raft/core/effects.ts';
+import { decodeConfigurationEntry } from '../../../src/raft/model/entry.ts';
+
+export const FAULTS = ['loss', 'delay', 'crashes', 'slow writes', 'pending writes', 'damage', 'wipes'] as const;
+export const FEATURES = ['transfers', 'joint', 'learners', 'reads', 'snapshots', 'truncations'] as const;
+
+export type Topic = (typeof FAULTS)[number] | (typeof FEATURES)[number];
+
+/** Two things meet if they happen within so many actions of a walk. */
+const MEETING_ACTIONS = 10;
+
+export function namePair(a: Topic, b: Topic): string {
+  return [a, b].sort().join(' with ');
+}
+
+export class Coverage {
+  readonly pairs = new Set<string>();
+  /** The number of the walk's current action. */
+  action = 0;
+  /** How often something has begun that a fault or another feature could disturb. */
+  milestones = 0;
+  readonly #lastActions = new Map<Topic, number>();
+
+  record(topic: Topic): void {
+    if (this.#lastActions.get(topic) === this.action) return;
+    this.#lastActions.set(topic, this.action);
+    for (const [other, action] of this.#lastActions)
+      if (other !== topic && this.action - action <= MEETING_ACTIONS) this.pairs.add(namePair(topic, other));
+  }
+
+  recordEffects({ persist, sendBeforePersist, outcomes, events }: Effects): void {
+    if (events.some(({ type }) => type === 'role')) this.milestones++;
+    if (outcomes.some(({ type }) => type === 'readReady')) this.record('reads');
+    if (sendBeforePersist.some(({ message }) => message.type === 'timeoutNow')) this.#recordMilestone('transfers');
+    if (persist === null) return;
+    if (persist.snapshot !== undefined) this.#recordMilestone('snapshots');
+    if (persist.truncateFrom !== undefined) this.#recordMilestone('truncations');
+    for (const { command } of persist.entries) {
+      const configuration = decodeConfigurationEntry(command);
+      if (configuration === undefined) continue;
+      this.milestones++;
+      if (configuration.oldVoters !== null) this.record('joint');
+      if (configuration.learners.length > 0) this.record('learners');
+    }
+  }
+
+  #recordMilestone(topic: Topic): void {
+    this.milestones++;
+    this.record(topic);
+  }
+}
