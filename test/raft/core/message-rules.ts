@@ -170,8 +170,13 @@ export class MessageRules {
       model.leaderContactMs = model.nowMs;
     }
     for (const { to, message } of [...effects.sendBeforePersist, ...effects.sendAfterPersist]) {
-      if (isRequest(message)) checkRequest(node, model, to, message, after, wasLeader);
+      if (isRequest(message)) checkRequest(node, model, message, after, wasLeader);
       else if (received !== undefined && isRequest(received)) this.#checkResponse(node, received, message, after);
+      // A leader that steps down asks its best successor, whatever that has. One that stays may append afterward.
+      if (message.type !== 'timeoutNow' || model.role !== 'leader') continue;
+      const earlierCount = after.log.length - (effects.persist?.entries.length ?? 0);
+      const isCaughtUp = (model.followers.get(to)?.acknowledged ?? 0) >= earlierCount;
+      check(isCaughtUp, `Transfer (3.10): ${node.id} tells ${to} to campaign before that has its log`);
     }
   }
 
@@ -270,7 +275,6 @@ function mustAbstain({ id }: SandboxNode, model: NodeModel, candidate: NodeId, o
 function checkRequest(
   { id }: SandboxNode,
   model: NodeModel,
-  to: NodeId,
   request: Request,
   { log, commitIndex }: LogModel,
   wasLeader: boolean,
@@ -303,10 +307,6 @@ function checkRequest(
       has({ index, term: lastIncludedTerm }) && index <= commitIndex,
       `Snapshots (§7): ${id} sends an uncommitted one`,
     );
-  } else {
-    // A leader that steps down asks its best successor, whatever that has.
-    const isCaughtUp = model.role !== 'leader' || (model.followers.get(to)?.acknowledged ?? 0) >= log.length;
-    check(isCaughtUp, `Transfer (3.10): ${id} tells ${to} to campaign before that has its log`);
   }
 }
 

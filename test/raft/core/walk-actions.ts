@@ -59,7 +59,7 @@ export const TOPIC_ACTIONS: Readonly<Record<Topic, readonly WeightedAction[]>> =
     [1, restartInDoubt],
     [6, confirmData],
     [0.1, reportOutdated],
-    [1, toggleLostFiles],
+    [2, toggleLostFiles],
   ],
   wipes: [
     [2, wipe],
@@ -75,7 +75,7 @@ export const TOPIC_ACTIONS: Readonly<Record<Topic, readonly WeightedAction[]>> =
   snapshots: [
     [12, takeSnapshot],
     [8, finishSnapshot],
-    [1, isolateOne],
+    [3, leaveBehind],
   ],
   truncations: [[6, strandLeader]],
 };
@@ -370,9 +370,21 @@ function askForReadIndex(world: World): void {
 function takeSnapshot(world: World): void {
   const { box, prng } = world;
   const { id, saving } = box.node(pickBusy(world));
-  if (saving === null) box.beginSnapshot(id);
+  if (saving === null) box.beginSnapshot(id, pick(prng, [0, 0, 1, 2, 3]));
   if (saving !== null || nextChance(prng, 0.5))
     box.endSnapshot(id, nextChance(prng, 0.7) ? undefined : logIndex(nextInteger(prng, 0, saving?.index ?? 0)));
+}
+
+/** The leader compacts its log while a node is away, which then returns with whatever tail it had. */
+function leaveBehind(world: World): void {
+  const { box, prng } = world;
+  if (box.isolated.size === 0) isolateOne(world);
+  for (let round = 0; round < 4; round++) runSmoothly(world);
+  for (const { id } of listLeaders(world)) {
+    box.beginSnapshot(id, nextInteger(prng, 0, 3));
+    box.endSnapshot(id);
+  }
+  mend(world);
 }
 
 function finishSnapshot(world: World): void {

@@ -63,7 +63,9 @@ export function createWorld(seed: number, note?: (line: string) => void): World 
   const victim = hasVictim ? pick(prng, initial) : undefined;
   const faults = { delayed: [], stalled: new Set<NodeId>(), withLostFiles: new Set<NodeId>() };
   const world: World = { box, invariants, coverage, prng, ids, topics, victim, ...faults, proposals: 0 };
-  if (nextChance(prng, 0.5)) for (const [id, durable] of randomPast(prng, initial)) box.given(id, durable);
+  if (nextChance(prng, 0.7)) for (const [id, durable] of randomPast(prng, initial)) box.given(id, durable);
+  // The tail that a past has left on one node would otherwise be gone after the first election.
+  if (nextChance(prng, 0.5)) box.isolated.add(pick(prng, initial));
   return world;
 }
 
