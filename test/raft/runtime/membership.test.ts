@@ -1,0 +1,35 @@
+import { expect, it } from 'vitest';
+import { nodeId } from '../../../src/raft/model/brands.ts';
+import type { PeerRelease } from '../../../src/raft/model/peer-release.ts';
+import { identifyMembers } from '../../../src/raft/runtime/membership.ts';
+import { restoredCore } from '../../support/restored-core.ts';
+
+/** Asks a leader at this feature level to add a node of this release. */
+function addNode(release: PeerRelease, level: number) {
+  const identity = { clusterId: 'cluster', incarnation: 'incarnation' };
+  const context = {
+    core: restoredCore({ size: 1, entries: 1 }),
+    connection: { transport: {}, identify: async () => ({ ...identity, id: '2', ...release }) },
+    self: { ...identity, id: '1' },
+    clusterLevel: { current: level },
+  };
+  const request = {
+    voters: [{ id: nodeId('2'), url: 'http://node-2' }],
+    learners: [],
+    expectIndex: null,
+    isForced: false,
+  };
+  return identifyMembers(request, context as unknown as Parameters<typeof identifyMembers>[1]);
+}
+
+it.each([
+  [{ levelMax: 3 }, 0],
+  [{ levelMax: 4, version: '0.12.0' }, 4],
+  [{ levelMax: 4, version: '0.14.0' }, 5],
+])('refuses a node with %j at level %i', async (release, level) => {
+  await expect(addNode(release, level)).rejects.toThrow('too old for this cluster. Nothing was changed.');
+});
+
+it.each([{ levelMax: 4 }, { levelMax: 4, version: '0.14.0' }])('adds a node with %j', async (release) => {
+  expect((await addNode(release, 4)).voters).toMatchObject([{ id: '2' }]);
+});
