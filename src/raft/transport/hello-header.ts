@@ -56,6 +56,7 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
     (atStart === undefined || ['term', 'lastIndex'].every((key) => Number.isInteger(getField(atStart, key)))) &&
     (value.commands === undefined || Array.isArray(value.commands)) &&
     (value.versions === undefined || areVersions(value.versions)) &&
+    (value.unreached === undefined || Array.isArray(value.unreached)) &&
     isOptionalClusterDescription(value.group) &&
     (value.comparison === undefined || isComparison(value.comparison)) &&
     [value.stateHashes, valueHashes, responseHashes].every(isHashList)

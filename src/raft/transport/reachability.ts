@@ -66,6 +66,10 @@ export class ReachabilityTracker {
     return this.#clock.nowMs() - reachedAtMs < REACHABLE_WINDOW_MS;
   }
 
+  listUnreached(): readonly NodeId[] {
+    return [...this.#links.keys()].filter((id) => !this.isReachable(id));
+  }
+
   recordAccepted(id: NodeId): void {
     const link = this.#links.get(id);
     if (link !== undefined) link.acceptedAtMs = this.#clock.nowMs();

@@ -88,7 +88,12 @@ describe('a leader that avoids leading, and has won an ordinary election', () =>
     const node = new SingleNode({ avoidsLeading: true });
     while (node.core.role === 'follower') node.pass(50);
     for (; node.core.role !== 'leader'; node.pass(50)) node.grantVotes();
+    announce(node, '2', []);
     return node;
+  }
+
+  function announce(node: SingleNode, peer: string, unreached: readonly string[] | undefined): void {
+    node.run({ type: 'peerLinks', peer: nodeId(peer), unreached: unreached?.map(nodeId) });
   }
 
   /** Only node 2 answers. Returns how often the leader has asked it to take over by then, counting each attempt once. */
@@ -101,6 +106,38 @@ describe('a leader that avoids leading, and has won an ordinary election', () =>
     }
     return attempts.size;
   }
+
+  it.each([
+    ['does not reach the leader', '2', ['1']],
+    ['does not reach another member', '2', ['3']],
+    ['is not reached by another member', '3', ['2']],
+    ['does not say whom it reaches', '2', undefined],
+  ])('does not hand back while the voter %s', (_, peer, unreached) => {
+    const node = createLeader();
+    announce(node, peer, unreached);
+    for (let passedMs = 0; passedMs < 5_000; passedMs += 50) {
+      node.pass(50, ['2', '3']);
+      expect(node.core.transfer).toBeNull();
+    }
+    announce(node, peer, []);
+    for (let passedMs = 0; passedMs < 2_500 && node.core.transfer === null; passedMs += 50) node.pass(50, ['2', '3']);
+    expect(node.core.transfer?.target).toBe('2');
+  });
+
+  it('hands back although the voter does not reach a member that is silent', () => {
+    const node = createLeader();
+    announce(node, '2', ['3']);
+    expect(countAttempts(node, 2_500, {})).toBe(1);
+  });
+
+  it('does not count a check of an earlier term', () => {
+    const node = createLeader();
+    expect(countAttempts(node, 1_500, {})).toBe(0);
+    node.receive('2', `append term=${node.core.currentTerm + 1}`);
+    for (; node.core.role !== 'leader'; node.pass(50)) node.grantVotes();
+    expect(countAttempts(node, 1_500, {})).toBe(0);
+    expect(countAttempts(node, 1_000, {})).toBe(1);
+  });
 
   it.each<Partial<AppendEntriesResponse>>([{ unapplied: 1 }, { spareBytes: 1 }])(
     'hands back only once a voter no longer reports %j',

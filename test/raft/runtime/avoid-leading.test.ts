@@ -171,6 +171,20 @@ describe('a leader that avoids leading', () => {
     expect(getLead(scene).id).toBe('2');
   });
 
+  it('leads on while the two other sites cannot reach each other', async () => {
+    const scene = await standIn(crash);
+    scene.cluster.isLinkBlocked = (from, to) => from.id !== to.id && from.id !== '3' && to.id !== '3';
+    scene.cluster.start(scene.node(1));
+    await scene.idle(3_000);
+    const lead = getLead(scene);
+    await scene.catchUp();
+    await scene.idle(20_000);
+    expect(getLead(scene)).toEqual({ ...lead, id: '3' });
+    scene.cluster.isLinkBlocked = () => false;
+    await scene.idle(6_000);
+    expect(getLead(scene)).toEqual({ id: expect.not.stringMatching('3'), term: lead.term + 1 });
+  });
+
   it('does not hand over to a node that avoids leading too', async () => {
     const scene = await standIn(crash, '23');
     await scene.catchUp();
