@@ -146,7 +146,9 @@ export class Invariants implements SandboxObserver {
   }
 
   #checkRemoval(node: SandboxNode, index: LogIndex): void {
-    const configuration = decodeConfigurationEntry(this.committed.get(index)?.entry.command ?? new Uint8Array(0));
+    // If the entry that added a node is overwritten, the initial configuration can be the one without it.
+    const command = this.committed.get(index)?.entry.command ?? new Uint8Array(0);
+    const configuration = index === 0 ? node.core.options.configuration : decodeConfigurationEntry(command);
     const isRemoved = configuration !== undefined && !means(configuration, node);
     check(isRemoved, `Membership (§6): ${node.id} leaves, but ${index} is no committed removal`);
   }
