@@ -79,8 +79,12 @@ export class LocalHub {
       readIndex: async (leader, signal) => this.#requireServer(leader).readIndex({ signal, forwarded: true }),
       changeConfiguration: async (leader, request, signal) =>
         this.#requireServer(leader).changeConfiguration(request, { signal, forwarded: true }),
-      transferLeadership: async (leader, target, signal, timeoutMs) =>
-        this.#requireServer(leader).transferLeadership(target, { signal, forwarded: true, [SENDER]: { timeoutMs } }),
+      transferLeadership: async (leader, target, signal, timeoutMs, backlogWait) =>
+        this.#requireServer(leader).transferLeadership(target, {
+          signal,
+          forwarded: true,
+          [SENDER]: { timeoutMs, backlogWait },
+        }),
     };
   }
 

@@ -8,6 +8,7 @@ import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { type LogIndex, logIndex, type NodeId, parseNodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type {
+  BacklogWait,
   MembershipRequest,
   MembershipResult,
   ReservationRequest,
@@ -48,13 +49,16 @@ export function parseSetConfigurationRequest(body: Uint8Array): MembershipReques
 }
 
 /** Parses the body of `POST /raft/transfer`. Returns the target's id, or null if the leader is to choose a voter. */
-export function parseTransferRequest(body: Uint8Array): { target: NodeId | null; waitMs: number | undefined } {
+export function parseTransferRequest(body: Uint8Array): { target: NodeId | null; backlogWait: BacklogWait } {
   const json = tryParseJsonBytes(body);
   const target = getField(json, 'target') === null ? null : findNodeId(json, 'target');
   if (target === undefined) throw createBadRequestError('"target" must be null, or a string with the id of a node.');
-  const waitMs = getField(json, 'waitMs');
-  if (waitMs !== undefined && !isWholeNumber(waitMs)) throw createBadRequestError('"waitMs" must be a whole number.');
-  return { target, waitMs };
+  const [waitMs, throughIndex] = ['waitMs', 'throughIndex'].map((key) => {
+    const value = getField(json, key);
+    if (value === undefined || isWholeNumber(value)) return value;
+    throw createBadRequestError(`"${key}" must be a whole number.`);
+  });
+  return { target, backlogWait: { waitMs, throughIndex } };
 }
 
 /** Parses a response that contains a log index, such as the response to `POST /raft/configuration`. */

@@ -1,5 +1,6 @@
 import { DENIAL_CAUSES, type Denial } from '../../lib/denial.ts';
 import {
+  type Backlog,
   BacklogError,
   ChangeInProgressError,
   isRaftErrorCode,
@@ -19,7 +20,7 @@ export interface ErrorBody {
     readonly leader?: { readonly id: string; readonly url?: string };
     readonly denial?: Denial;
     readonly pending?: PendingMembers;
-    readonly backlog?: number;
+    readonly backlog?: Backlog;
   };
 }
 
@@ -56,8 +57,9 @@ export function parseErrorBody(body: Uint8Array): RaftError | undefined {
     suggestions: Array.isArray(suggestions) ? suggestions.filter((line) => typeof line === 'string') : [],
     ...(leader === undefined ? {} : { leader }),
   };
-  const backlog = getField(error, 'backlog');
-  if (typeof backlog === 'number') return new BacklogError(message, backlog, options);
+  const [entries, throughIndex] = ['entries', 'throughIndex'].map((key) => getField(getField(error, 'backlog'), key));
+  if (typeof entries === 'number' && typeof throughIndex === 'number')
+    return new BacklogError(message, { entries, throughIndex }, options);
   const pending = code === 'change-in-progress' ? parsePendingMembers(getField(error, 'pending')) : undefined;
   return pending ? new ChangeInProgressError(message, pending, options) : new RaftError(code, message, options);
 }

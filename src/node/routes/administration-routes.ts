@@ -81,14 +81,13 @@ export function createAdministrationRoutes(
       handleSetConfiguration(() => changeMembers(parseSetConfigurationRequest(body), ...rest)),
     ),
     createPostRoute(PATHS.transfer, async (body, options, { sender }) => {
-      const { target, waitMs } = parseTransferRequest(body);
-      const timeoutMs = waitMs === undefined ? sender.timeoutMs : Math.min(waitMs, sender.timeoutMs ?? waitMs);
-      const shortened = { ...options, [SENDER]: { ...sender, timeoutMs } };
+      const { target, backlogWait } = parseTransferRequest(body);
+      const withWait = { ...options, [SENDER]: { ...sender, backlogWait } };
       const describe = (format: MemberFormatter) =>
         `transfer leadership to ${target === null ? 'any voter' : format(target)}`;
       return buildJsonResponse(
         200,
-        await audit.record(sender, describe, () => service.transferLeadership(target, shortened)),
+        await audit.record(sender, describe, () => service.transferLeadership(target, withWait)),
       );
     }),
     createLeaderRoute(PATHS.reserve, parseReservationRequest, (json, options) => service.reserveStop(json, options)),

@@ -6,7 +6,7 @@ import { getLatestConfiguration } from '../core/extensions/configuration-log.ts'
 import { estimateAppliedIndex, hasRecentContact } from '../core/peers.ts';
 import { getVoterIds, isVoter } from '../core/quorum.ts';
 import type { CoreView } from '../core/state.ts';
-import type { LogIndex, NodeId } from '../model/brands.ts';
+import type { NodeId } from '../model/brands.ts';
 import type { Clock, Connection, LocalIdentity, PeerMemory } from '../ports.ts';
 import type { MembershipRequest, MembershipResult, RequestOptions, TransferResult } from '../service.ts';
 import { SENDER } from '../service.ts';
@@ -62,10 +62,10 @@ export class Administration {
     options: RequestOptions,
     isStopping = false,
   ): Promise<TransferResult> {
-    const { pending, driver, connection } = this.#deps;
+    const { pending, driver, connection, clock } = this.#deps;
     const { timeoutMs } = this.#toWaitLimits(options);
     // A remote caller's timeout limits only the wait for the target, which comes on top of the node's own limit.
-    const remoteMs = options[SENDER]?.timeoutMs;
+    const { timeoutMs: remoteMs, backlogWait } = options[SENDER] ?? {};
     const callerMs = Math.min(remoteMs ?? timeoutMs, MEMBERSHIP_CHANGE_WAIT_MS_MAX);
     const totalMs = remoteMs === undefined ? timeoutMs : timeoutMs + callerMs;
     const getLimits = startDeadline({ ...options, timeoutMs: totalMs }, this.#deps);
@@ -73,31 +73,42 @@ export class Administration {
       options,
       getLimits(),
       async () => {
+        if (target !== null && this.#isUnmeasured(target))
+          await pollUntil(clock, () => !this.#isUnmeasured(target), callerMs);
         if (target !== null && this.#countBacklog(target, this.#deps.applier.lastApplied) > 0)
-          await this.#waitUntilTargetApplies(target, callerMs, options.signal);
+          await this.#waitUntilTargetApplies(target, callerMs, options);
         return await pending.trackTransfer(getLimits(), (transferId) =>
           driver.enqueue({ type: 'transferLeadership', transferId, target, isStopping }),
         );
       },
-      (leader, signal) => connection.forward.transferLeadership(leader, target, signal, callerMs),
+      (leader, signal) => connection.forward.transferLeadership(leader, target, signal, callerMs, backlogWait),
     );
   }
 
+  /** Whether this node leads only just now, and has not heard of the target's backlog yet. */
+  #isUnmeasured(target: NodeId): boolean {
+    const { core } = this.#deps;
+    return core.peers.get(target)?.matchIndex === 0 && core.nowMs < core.timing.quorumGraceUntilMs;
+  }
+
   /** Waits until a voter has applied what this leader has now. Writes go on meanwhile, unlike in the core's transfer. */
-  async #waitUntilTargetApplies(target: NodeId, callerMs: number, signal: AbortSignal | undefined): Promise<void> {
+  async #waitUntilTargetApplies(target: NodeId, callerMs: number, options: RequestOptions): Promise<void> {
     const { clock, driver, applier } = this.#deps;
-    const { lastApplied } = applier;
-    const isCancelled = () => signal?.aborted === true || driver.isStopped;
-    const waitMs = callerMs - Math.min(REFUSAL_MARGIN_MS, callerMs / 5);
-    await pollUntil(clock, () => isCancelled() || this.#countBacklog(target, lastApplied) <= 0, waitMs);
-    const backlog = this.#countBacklog(target, lastApplied);
-    if (backlog <= 0 || isCancelled()) return;
-    const message = `Node ${target} has yet to apply ${pluralize(backlog, 'entry', 'entries')}, and could serve nobody until then. Nothing was changed.`;
-    throw new BacklogError(message, backlog, { suggestions: ['Try again later, or with a longer timeout.'] });
+    const longestMs = callerMs - Math.min(REFUSAL_MARGIN_MS, callerMs / 5);
+    const { waitMs = longestMs, throughIndex: earlierIndex } = options[SENDER]?.backlogWait ?? {};
+    const throughIndex = Math.min(earlierIndex ?? applier.lastApplied, applier.lastApplied);
+    const isCancelled = () => options.signal?.aborted === true || driver.isStopped;
+    const isOver = () => isCancelled() || this.#countBacklog(target, throughIndex) <= 0;
+    await pollUntil(clock, isOver, Math.min(waitMs, longestMs));
+    if (isOver()) return;
+    const entries = this.#countBacklog(target, throughIndex);
+    const message = `Node ${target} has yet to apply ${pluralize(entries, 'entry', 'entries')}, and could serve nobody until then. Nothing was changed.`;
+    if (waitMs < longestMs) throw new BacklogError(message, { entries, throughIndex });
+    throw new RaftError('unreachable', message, { suggestions: ['Try again later, or with a longer timeout.'] });
   }
 
   /** Returns 0 for a target that is silent, no voter, or only lacks entries: the core's transfer deals with those. */
-  #countBacklog(target: NodeId, throughIndex: LogIndex): number {
+  #countBacklog(target: NodeId, throughIndex: number): number {
     const { core } = this.#deps;
     const progress = core.peers.get(target);
     if (progress === undefined || progress.unapplied === 0) return 0;

@@ -12,10 +12,8 @@ const MACHINE = join(import.meta.dirname, '../../fixtures/machines/gated.js');
 it('a transfer says that it waits for a backlog, and ends with its command', async () => {
   const cluster = await RealCluster.start(3, undefined, { flags: [...STEADY_LEADER.flags, '--machine', MACHINE] });
   const leader = await cluster.leader();
-  const target = requirePresent(
-    cluster.nodes.find((node) => node !== leader),
-    'a follower',
-  );
+  const [first, second] = cluster.nodes.filter((node) => node !== leader);
+  const [target, third] = [requirePresent(first, 'a follower'), requirePresent(second, 'another follower')];
   const gate = join(temporaryDirectory(), 'slow');
   const transfer = (timeout: string) => [
     'leader',
@@ -59,11 +57,13 @@ it('a transfer says that it waits for a backlog, and ends with its command', asy
     code: 69,
     stderr: expect.stringContaining('Nothing was changed.'),
   });
-  const refused = await fetch(`${leader.url}/raft/transfer`, {
-    method: 'POST',
-    body: `{"target":"${target.id}","waitMs":"1"}`,
+  const post = (fields: object) =>
+    fetch(`${third.url}/raft/transfer`, { method: 'POST', body: JSON.stringify({ target: target.id, ...fields }) });
+  expect((await post({ waitMs: '1' })).status).toBe(400);
+  const throughIndex = (await cluster.client.status(leader.url)).lastApplied - 1;
+  expect(await (await post({ waitMs: 0, throughIndex })).json()).toMatchObject({
+    error: { backlog: { throughIndex } },
   });
-  expect(refused.status).toBe(400);
   catchUp();
   await eventually('it has caught up', async () => (await fetchBacklog()) === 0);
   for (let i = 0; i < 200; i++) await cluster.client.command('another');
@@ -71,9 +71,13 @@ it('a transfer says that it waits for a backlog, and ends with its command', asy
 
   await buildBacklog();
   const patient = await startWaiting();
+  // A new leader has yet to hear of the backlog.
+  expect(await raft(['leader', 'transfer', third.name, '--server', leader.url])).toMatchObject({ code: 0 });
+  expect(await raft(transfer('2'))).toMatchObject({ code: 69 });
+  expect(await cluster.leader()).toBe(third);
   catchUp();
   const { code, stderr } = await patient.ended;
   expect([code, stderr.match(/Waiting/g)]).toEqual([0, ['Waiting']]);
   expect(await cluster.leader()).toBe(target);
-  expect(cluster.outputOf(leader).match(/audit: .*/g)).toEqual([expect.stringMatching(/: ok$/)]);
+  expect(cluster.outputOf(leader).match(/(?<=audit: .*: )\w+$/gm)).toEqual(['unreachable', 'ok']);
 });
