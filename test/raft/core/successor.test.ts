@@ -127,15 +127,15 @@ describe('a leader that avoids leading, and has won an ordinary election', () =>
   it('hands back although the voter does not reach a member that is silent', () => {
     const node = createLeader();
     announce(node, '2', ['3']);
-    expect(countAttempts(node, 2_500, {})).toBe(1);
+    expect(countAttempts(node, 4_500, {})).toBe(1);
   });
 
-  it('does not count a check of an earlier term', () => {
+  it('gives the peers time to report a broken link, in each term', () => {
     const node = createLeader();
-    expect(countAttempts(node, 1_500, {})).toBe(0);
+    expect(countAttempts(node, 3_500, {})).toBe(0);
     node.receive('2', `append term=${node.core.currentTerm + 1}`);
     for (; node.core.role !== 'leader'; node.pass(50)) node.grantVotes();
-    expect(countAttempts(node, 1_500, {})).toBe(0);
+    expect(countAttempts(node, 3_500, {})).toBe(0);
     expect(countAttempts(node, 1_000, {})).toBe(1);
   });
 
