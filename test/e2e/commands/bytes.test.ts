@@ -36,6 +36,8 @@ describe('a value', () => {
   it('that is not UTF-8 is refused before anything is written', async () => {
     const before = await lastIndex();
     const latin1 = Buffer.from('caf\u00e9', 'latin1');
+    const utf16 = await raft(at('kv', 'put', 'k', '-'), { input: Buffer.from('\uFEFFa', 'utf16le') });
+    expect(utf16).toMatchObject({ code: 2, stderr: expect.stringContaining('Standard input is UTF-16.') });
     const piped = await raft(at('kv', 'put', 'k', '-'), { input: latin1 });
     expect(piped).toMatchObject({ code: 2, stderr: expect.stringContaining('not UTF-8') });
     // Only a shell can give a program such an argument.

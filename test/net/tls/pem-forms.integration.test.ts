@@ -84,6 +84,12 @@ describe('the mistake is named', () => {
     expect([code, message]).toEqual(['configuration', expect.stringContaining(`wrong.pem ${what}`)]);
   });
 
+  it('only bytes that are no text are blamed on the encoding', () => {
+    const { message } = refusal(write('wrong.pem', Buffer.from('Schlüssel', 'latin1')), at('ca.crt'));
+    expect(message).toContain('neither UTF-8 nor UTF-16');
+    expect(nameIn(write('notes.pem', 'Schlüssel'), at('ca.crt'))).toBeUndefined();
+  });
+
   it('the key belongs to another certificate', async () => {
     const other = await (await CertificateAuthority.create(at('other'))).issue({
       name: 'bob',
