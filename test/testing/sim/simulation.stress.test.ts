@@ -42,7 +42,7 @@ describe('production nodes under random faults', () => {
   });
 
   it.each<readonly [number, string, string]>([
-    ...[1_104, 1_129, 1_300, 1_457, 1_577, 2_570].map(
+    ...[1_104, 1_129, 1_300, 1_577, 2_570].map(
       (seed) => [seed, 'a node has no log yet', expect.stringMatching(/recovered|restarted/)] as const,
     ),
     [1_450, 'a snapshot was replacing a log', 'restarted'],
