@@ -43,6 +43,7 @@ export async function runForegroundNode(flags: RunFlags, host: Host): Promise<vo
     );
     return undefined;
   });
+  if (savedSettings === undefined) await refuseUnknownVariables(host.unknownVariables, dataDir);
   const lacksIdOrAddress = flags.id === undefined || (flags.listen ?? flags.advertise ?? flags.peers) === undefined;
   if (flags.established && savedSettings === undefined && lacksIdOrAddress) await requireNodeFiles(dataDir, flags);
   const { settings, policy } = planNodeRun(flags, machine?.name, savedSettings);
@@ -98,6 +99,18 @@ function createLogger(format: 'json' | 'text', outputFile: string | undefined): 
     }
     rotateOutputIfFull(outputFile, STDOUT_FD);
     writeSync(STDOUT_FD, line);
+  });
+}
+
+/** Without a misspelt `RAFT_NODE_PEERS`, a new node would found a cluster of its own. A member must still start. */
+async function refuseUnknownVariables(names: readonly string[], dataDir: string): Promise<void> {
+  if (names.length === 0 || !(await hasNoNodeFiles(dataDir))) return;
+  const problem = names.length === 1 ? 'is not a setting' : 'are not settings';
+  throw new RaftError('usage', `${names.join(', ')} ${problem}, so this new node does not start.`, {
+    suggestions: [
+      'Correct the name, or unset it. Each variable is named after a flag, such as RAFT_NODE_DATA_DIR after --data-dir.',
+      suggest('node run', [{ help: true }], 'lists the flags'),
+    ],
   });
 }
 
