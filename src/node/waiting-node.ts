@@ -32,7 +32,9 @@ export async function serveWhileWaiting<T>(
     createIdRoute(id),
     createLivenessRoute(),
     createGetRoute(PATHS.ready, null, { kind: 'control' }, refuse),
-    ...[PATHS.status, PATHS.stats].map((path) => createGetRoute(path, 'read', { kind: 'control' }, refuse)),
+    // As on a running node, scoped clients may ask for the status. They must hear that they should wait.
+    { ...createGetRoute(PATHS.status, 'read', { kind: 'control' }, refuse), checksScope: true as const },
+    createGetRoute(PATHS.stats, 'read', { kind: 'control' }, refuse),
   ];
   const listOwnAddresses = () => [listen.host, advertise];
   const server = new HttpServer({ routes, headers, logger, tls, allowedHosts, listOwnAddresses });
