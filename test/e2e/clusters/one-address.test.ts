@@ -223,7 +223,12 @@ describe.concurrent('a laptop with one address of a cluster without TLS', () => 
     await local.client.finishUpgrade();
     const [before] = await local.statuses();
     const laptop = await openLaptop(atEnd, cluster, 'a follower', local);
-    for (const run of Object.values(ADMINISTRATION)) await run(laptop);
+    // The status cannot tell this cluster from one that has replaced a member.
+    expect(await laptop.start('status').ended).toMatchObject({
+      code: 78,
+      stdout: expect.stringContaining('Two clusters'),
+    });
+    for (const [id, run] of Object.entries(ADMINISTRATION)) if (id !== 'status') await run(laptop);
     expect(await local.statuses()).toMatchObject([{ lastIndex: before?.lastIndex }]);
   });
 

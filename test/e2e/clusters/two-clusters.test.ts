@@ -33,6 +33,10 @@ it('a cluster that began again from one node, and the old majority behind a brok
 
   expect(await keysOf(lost.url)).toEqual(['before', 'new']);
   expect(await keysOf(other.url)).toEqual(['before', 'old']);
+  expect(await raft(['status', '--server', cluster.nodes.map(({ url }) => url).join(',')])).toMatchObject({
+    code: 78,
+    stdout: expect.stringContaining('Two clusters accept writes.'),
+  });
 });
 
 /** Each call has a new client, which takes the cluster of that node for its own. */
