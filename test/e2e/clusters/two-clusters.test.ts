@@ -1,3 +1,4 @@
+import { readdirSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
 import { fetchNodeStatuses } from '../../../src/client/fetch-statuses.ts';
@@ -16,7 +17,13 @@ it('a cluster that began again from one node, and the old majority behind a brok
     (await raft(['log', 'blame', 'before', lost.dataDir])).code === 0 ? true : undefined,
   );
   await cluster.kill(lost);
-  expect((await raft(['recover', 'apply', lost.dataDir])).code).toBe(0);
+  await put(other.url, 'before');
+  expect(await raft(['recover', 'apply', lost.dataDir, '--force'])).toMatchObject({
+    code: 3,
+    stderr: expect.stringMatching(/still has a leader.*raft node rejoin.*stop the nodes at/s),
+  });
+  expect(readdirSync(lost.dataDir)).not.toContain('before-rejoin-1');
+  expect((await raft(['recover', 'apply', lost.dataDir, '--ignore-leader'])).code).toBe(0);
 
   // The network heals: all addresses are as before.
   cluster.restart(lost);
