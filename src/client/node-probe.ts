@@ -107,6 +107,7 @@ function parseNodeReport(json: unknown): NodeReport | undefined {
   const certificate = parseCertificateValidity(getField(json, 'certificate'));
   const [atMs, oldDataDir] = ['atMs', 'oldDataDir'].map((key) => getField(getField(json, 'healed'), key));
   const healed = typeof atMs === 'number' && typeof oldDataDir === 'string' ? { atMs, oldDataDir } : undefined;
+  const keptCopies = getField(json, 'keptCopies');
   const waits = getField(json, 'waits');
   const recoveredFrom = getField(json, 'recoveredFrom');
   const ownUrl = getField(json, 'ownUrl');
@@ -117,6 +118,7 @@ function parseNodeReport(json: unknown): NodeReport | undefined {
     stats,
     ...(certificate && { certificate }),
     ...(healed && { healed }),
+    ...(Array.isArray(keptCopies) && { keptCopies: keptCopies.map(String) }),
     ...(isPredecessor(recoveredFrom) && { recoveredFrom }),
     ...(typeof waits === 'string' && { waits }),
     ...(typeof ownUrl === 'string' && { ownUrl }),

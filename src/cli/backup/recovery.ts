@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { detectPod } from '../../lib/sys/container.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import { keepCopy } from '../../node/recovery/kept-copies.ts';
 import { type Examination, isWorking, planRecoverySteps } from '../../operate/advice/recovery-planner.ts';
 import type { Step } from '../../operate/advice/steps.ts';
 import { wordStep } from '../../operate/advice/wording.ts';
@@ -284,13 +285,14 @@ function describeVerdict({ plan, cluster, machine }: LoadedRecoveryPlan, examina
   ];
 }
 
-/** Says, after a recovery, where the writes are that it gave up. */
-export async function describeGivenUp({ plan, cluster }: LoadedRecoveryPlan): Promise<Output> {
+/** After a recovery, protects the writes that it gave up from pruning, and says where they are. */
+export async function keepGivenUp({ plan, cluster }: LoadedRecoveryPlan): Promise<Output> {
   const lines: Output[] = [];
   for (const { name, directory } of listGivenUp(plan)) {
     const wasReset = cluster !== undefined && isNodeDirectory(directory, cluster);
     const [newest = ''] = wasReset ? listOldDataDirectories(await readdir(directory)) : [];
     const kept = join(directory, newest);
+    if (newest !== '') await keepCopy(kept, (message) => lines.push(warning(message)));
     lines.push(
       warning(
         `${name} may have committed writes that the new cluster lacks. Its data ${wasReset ? 'was set aside' : 'remains'} in ${kept}.`,

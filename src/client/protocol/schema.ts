@@ -51,6 +51,8 @@ export interface NodeReport {
   readonly ownUrl?: string | undefined;
   /** Present if this process has moved damaged data to `oldDataDir`, to copy it again from the other nodes. */
   readonly healed?: { readonly atMs: number; readonly oldDataDir: string } | undefined;
+  /** The paths of this node's old data that may have writes which the cluster lacks. Missing if there are none. */
+  readonly keptCopies?: readonly string[] | undefined;
   /** Present if `raft recover apply` made this node the first of its cluster. Missing in releases up to 0.8.0. */
   readonly recoveredFrom?: Predecessor | undefined;
   /** Missing in releases up to 0.5.0. */

@@ -45,7 +45,7 @@ export function describeMissingWrites({ verdict, commands }: MissingWrites): rea
   if (commands.length === 0) return [];
   const has = verdict === 'certain' ? 'has' : 'may have';
   return [
-    `The old data ${has} committed writes that the cluster lacks. If you need them, copy it: later rejoins delete it.`,
+    `The old data ${has} committed writes that the cluster lacks. It stays until you delete it.`,
     ...commands.map((command, i) => `${i === 0 ? 'To see them' : 'For those in its snapshot'}: ${command}`),
   ];
 }

@@ -35,6 +35,7 @@ import { chooseRejoinSuffrage, type JoinOptions, type JoinSuffrage } from '../jo
 import { chooseOwnUrl } from '../own-address.ts';
 import { readStartupSettings, type StartupSettings } from '../startup-settings.ts';
 import { VERSION } from '../version.ts';
+import { keepCopy } from './kept-copies.ts';
 import { checkLinkedData } from './linked-data.ts';
 import { findMissingWrites, type MissingWrites } from './missing-writes.ts';
 import { moveDataAside } from './move-data-aside.ts';
@@ -89,6 +90,7 @@ export async function prepareRejoin(options: RejoinOptions): Promise<PreparedRej
   const settings = startup && { startup: { ...startup, join: joinOptions, advertise }, beforeMoving: leave };
   const oldDataDir = await moveDataAside(dataDir, id, { ...settings, lock });
   const missingWrites = await findMissingWrites(oldDataDir, options.machine, targetCluster);
+  if (missingWrites.commands.length > 0) await keepCopy(oldDataDir, options.warn);
   return { oldDataDir, missingWrites, join: joinOptions, advertise };
 }
 

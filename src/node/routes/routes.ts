@@ -73,6 +73,7 @@ export interface ClientRoutesOptions {
   readonly node: Pick<NodeStatus, 'clusterId' | 'incarnation' | 'version' | 'pid' | 'machine' | 'commands'>;
   /** Returns the validity period of the node's certificate; undefined without TLS. */
   getCertificateValidity?(): Validity | undefined;
+  readonly listKeptCopies?: (() => readonly string[]) | undefined;
   getOwnUrl?(): NodeReport['ownUrl'];
   getDenyList?(): NodeReport['denyList'];
   getTraffic?(): NodeReport['traffic'];
@@ -315,11 +316,13 @@ async function handleReadiness({
 function buildNodeReport(options: ClientRoutesOptions): NodeReport {
   const certificate = options.getCertificateValidity?.();
   const { service, healed, recoveredFrom } = options;
+  const keptCopies = options.listKeptCopies?.() ?? [];
   return {
     status: buildNodeStatus(options),
     stats: service.stats(),
     ...(certificate && { certificate }),
     ...(healed && { healed }),
+    ...(keptCopies.length > 0 && { keptCopies }),
     ...(recoveredFrom && { recoveredFrom }),
     waits: options.getWaitReason?.(),
     ownUrl: options.getOwnUrl?.(),

@@ -74,6 +74,7 @@ const RULES: readonly HealthRule[] = [
   addressRules.findDifferentDenyLists,
   heapRules.findFillingHeaps,
   latencyRules.findUnwantedLeader,
+  conflictRules.findKeptCopies,
 ];
 
 /**

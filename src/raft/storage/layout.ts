@@ -28,6 +28,8 @@ export const PREDECESSOR_FILE = 'recovered-from';
 export const LOCK_FILE = 'lock';
 /** Begins the name of a subdirectory with the data that a node had before it rejoined. */
 export const OLD_DATA_PREFIX = 'before-rejoin-';
+/** In such a subdirectory: it may have writes that the cluster lacks, and is never pruned. */
+export const KEPT_COPY_FILE = 'missing-writes';
 /** The subdirectory in which a recovery or restore builds the new files. */
 export const STAGING_DIRECTORY = 'prepared';
 /** Marks a replacement of the files as ready. With this prefix, release 0.7.0 leaves it in place when it rejoins. */

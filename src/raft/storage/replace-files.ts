@@ -8,6 +8,7 @@ import type { Disk } from './disk.ts';
 import { getParentDirectory, joinDiskPath, openSubdirectory, ROOT_DIRECTORY } from './disk-path.ts';
 import {
   JOINING_FILE,
+  KEPT_COPY_FILE,
   LOG_DIRECTORY,
   listOldDataDirectories,
   NODE_FILE,
@@ -163,6 +164,8 @@ async function moveEntry(disk: Disk, name: string, { from, to }: Record<'from' |
 async function pruneOldData(disk: Disk): Promise<void> {
   const counts = { member: 0, attempt: 0 };
   for (const directory of listOldDataDirectories(await disk.list(ROOT_DIRECTORY))) {
+    const isDirectory = (await disk.readKind(directory)) === 'directory';
+    if (isDirectory && (await disk.list(directory)).includes(KEPT_COPY_FILE)) continue;
     const paths = await listDataFiles(disk, directory);
     const hasData = paths.some((path) => path === NODE_FILE || getParentDirectory(path) !== ROOT_DIRECTORY);
     const kind = hasData && !paths.includes(JOINING_FILE) ? 'member' : 'attempt';

@@ -67,6 +67,13 @@ it('a rejoin shows the writes that a rolled-back cluster lacks, and warns of no 
   expect(dump.stdout).not.toContain('blue');
   const again = await cluster.run('node', 'rejoin', 'node2', '--json');
   expect(JSON.parse(again.stdout).missingWrites).toEqual({ verdict: 'none', commands: [] });
+
+  const { oldDataDir } = JSON.parse(stdout);
+  const listProblems = async () => JSON.parse((await cluster.run('status', '--json')).stdout).problems;
+  const kept = expect.objectContaining({ code: 'old-writes', message: expect.stringContaining(oldDataDir) });
+  expect(await listProblems()).toContainEqual(kept);
+  rmSync(oldDataDir, { recursive: true });
+  await eventually('the report ends', async () => !JSON.stringify(await listProblems()).includes('old-writes'));
 });
 
 it('a learner of a local cluster rejoins as a learner, unless it was on its way to a vote', async () => {

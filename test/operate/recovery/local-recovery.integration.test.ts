@@ -1,12 +1,7 @@
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import {
-  describeGivenUp,
-  listRecoverySteps,
-  loadRecoveryPlan,
-  resumeRecovery,
-} from '../../../src/cli/backup/recovery.ts';
+import { keepGivenUp, listRecoverySteps, loadRecoveryPlan, resumeRecovery } from '../../../src/cli/backup/recovery.ts';
 import { renderOutput } from '../../../src/cli/io/output.ts';
 import { requireClusterFiles } from '../../../src/operate/local/cluster-file.ts';
 import { type Cluster, encodeClusterFile, getNodePaths } from '../../../src/operate/local/cluster-format.ts';
@@ -166,7 +161,7 @@ it.for([
   expect(loaded.steps.map(({ action }) => action)).not.toContain('examine');
   await recoverCluster(cluster, loaded.plan);
   const kept = expect.stringContaining(join(cluster.dir, givenUp, 'before-rejoin-1'));
-  expect(renderOutput(await describeGivenUp(loaded)).split('\n')).toEqual([kept, kept]);
+  expect(renderOutput(await keepGivenUp(loaded)).split('\n')).toEqual([kept, kept]);
 });
 
 it('names the place of a typo in a cluster.json that cannot be rebuilt', async () => {

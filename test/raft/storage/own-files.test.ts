@@ -121,6 +121,14 @@ describe('a replacement', () => {
     ]);
   });
 
+  it('never prunes a copy with missing writes, and keeps three others beside it', async () => {
+    const directory = createFiles(['node.json', 'before-rejoin-1/node.json', 'before-rejoin-1/missing-writes']);
+    await rejoin(directory, 5);
+    expect(listFiles(directory).filter((path) => path.endsWith('node.json'))).toEqual(
+      [1, 4, 5, 6].map((number) => `before-rejoin-${number}/node.json`),
+    );
+  });
+
   it("passes over the operator's file or link in place of the directory for old data", async () => {
     const [elsewhere, directory] = [createFiles([]), createFiles(['node.json', 'before-rejoin-1'])];
     symlinkSync(elsewhere, join(directory, 'before-rejoin-2'), 'junction');

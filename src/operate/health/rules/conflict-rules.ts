@@ -1,3 +1,4 @@
+import { suggest } from '../../../lib/text/suggestion.ts';
 import type { LogConflictStats } from '../../../raft/stats.ts';
 import { CONFLICT_FILE } from '../../../raft/storage/layout.ts';
 import type { Finding } from '../finding.ts';
@@ -24,6 +25,18 @@ export function findLogConflicts({ nodes }: Observation): readonly Finding[] {
     `If a node is still reported once the nodes agree, delete ${CONFLICT_FILE} in its data directory.`,
   ];
   return [{ code: 'log-conflict', nodes: reports.map(({ node }) => node), message, suggestions }];
+}
+
+/** Reports the copies that a rejoin or recovery has kept, because they may have the only record of a write. */
+export function findKeptCopies({ nodes }: Observation): readonly Finding[] {
+  return nodes.flatMap((node) =>
+    (node.report?.keptCopies ?? []).map((copy) => ({
+      code: 'old-writes' as const,
+      nodes: [node],
+      message: `${node.name} keeps old data in ${copy}, which may have committed writes that the cluster lacks.`,
+      suggestions: [suggest('log dump', [copy], 'on its host'), 'Delete that directory once you have what you need.'],
+    })),
+  );
 }
 
 function describeCopy(name: string, { copy, copyFailure }: LogConflictStats): string {
