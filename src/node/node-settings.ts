@@ -18,7 +18,7 @@ import {
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import { DEFAULT_TIMING } from '../raft/model/timing.ts';
-import { NODE_FILE, STAGING_DIRECTORY } from '../raft/storage/layout.ts';
+import { LOG_DIRECTORY, NODE_FILE, STAGING_DIRECTORY } from '../raft/storage/layout.ts';
 import { INITIAL_MEMBERS_MAX } from './auto-join/decide.ts';
 import { isLoopback } from './host-addresses.ts';
 import type { NodeOptions } from './open-node.ts';
@@ -35,6 +35,8 @@ export type NodeFlags = {
   /** False unsets the saved file. */
   readonly denyFile?: string | false | undefined;
   readonly avoidsLeading?: boolean | undefined;
+  /** Whether an empty directory is reported as lost data, and so founds nothing. */
+  readonly isEstablished?: boolean | undefined;
 };
 
 /** Formats a setting for a message, as a CLI flag or as a `startNode` option. `name` is the flag without `--`. */
@@ -95,8 +97,24 @@ export function resolveNodeSettings(
     return { ...settings, join, peers: undefined, advertise: ownUrl };
   }
   const isSingleNode = isFirstStart && flags.peers === undefined;
+  // A log without `node.json` is damaged data, which has its own message.
+  const isFounding = isSingleNode && flags.isEstablished !== true && !existsSync(joinPath(dataDir, LOG_DIRECTORY));
+  if (isFounding && !isLoopback(listen.host))
+    throw createUnaskedFoundingError({ id, url: getReachableUrl() }, dataDir, format);
   const peers = isSingleNode ? [{ id, url: getReachableUrl() }] : flags.peers;
   return { ...settings, join, peers, advertise: selfUrl };
+}
+
+/** Flags stay in service files. Without this, a node that has lost its disk would found a second cluster. */
+function createUnaskedFoundingError({ id, url }: PeerAddress, dataDir: string, format: SettingFormatter): RaftError {
+  return createUsageError(
+    `${dataDir} has no data, and this node was told neither to join a cluster nor to found one.`,
+    [
+      `If it has run before, check that its disk is mounted. To join a running cluster, add ${format('join', 'URL-OF-A-MEMBER')}`,
+      `To found a cluster, add ${format('peers', `${id}=${url}`)}`,
+      `Once other nodes have joined, replace that with ${format('join')} and their addresses.`,
+    ],
+  );
 }
 
 /** Like `resolveNodeSettings`, for `--auto-join`: `--peers` need not include the node, and may come with `--join`. */

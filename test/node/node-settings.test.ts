@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -55,6 +55,19 @@ describe('the settings of a new node', () => {
     expect(() => settings({ listen: { host: '127.0.0.1', port: 0 } })).toThrow(refused);
     expect(() => settings({ listen: { host: '0.0.0.0', port: 80 } })).toThrow(refused);
     expect(() => settings({})).toThrow(refused);
+  });
+
+  it('found a cluster beyond loopback only if asked to', async () => {
+    const flags = { listen: { host: '0.0.0.0', port: 80 }, advertise: 'http://node1:80', insecure: true };
+    const ways = [expect.stringContaining('--join URL'), expect.stringContaining('--peers 1=http://node1:80')];
+    expect(() => settings(flags)).toThrow(
+      expect.objectContaining({ code: 'usage', suggestions: expect.arrayContaining(ways) }),
+    );
+    expect(settings({ ...flags, peers: [{ id: nodeId('1'), url: flags.advertise }] }).peers).toHaveLength(1);
+    // Opening the directory then reports the lost or damaged data.
+    expect(() => settings({ ...flags, isEstablished: true })).not.toThrow();
+    await mkdir(join(dataDir, 'log'));
+    expect(() => settings(flags)).not.toThrow();
   });
 
   it('have no addresses without TLS if they have a certificate, except while a cluster moves to TLS', () => {

@@ -34,7 +34,7 @@ export function planNodeRun(
   const seeds = flags['auto-join'] ? { peers: flags.peers ?? [], services: flags.join ?? [] } : undefined;
   return {
     settings: {
-      ...resolveSettings(toNodeFlags(flags, machine), saved, dataDir),
+      ...resolveSettings({ ...toNodeFlags(flags, machine), isEstablished: flags.established }, saved, dataDir),
       dataDir,
       clusterId: flags['cluster-id'],
       networkFile: flags['network-file'],

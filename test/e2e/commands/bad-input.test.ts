@@ -35,7 +35,12 @@ const COMMAND_LINES: readonly BadCommandLine[] = [
   ['a machine that there is not', node({ machine: 'sql' }), 2],
   ['a flag that is given twice', [...node({}), '--id', '2'], 2],
   ['a heartbeat slower than an election', node({ 'heartbeat-ms': '250' }), 2],
-  ['an address of another machine', [...node({ listen: '192.0.2.1:7999' }), '--insecure'], 73],
+  ['an address beyond loopback without members', [...node({ listen: '192.0.2.1:7999' }), '--insecure'], 2],
+  [
+    'an address of another machine',
+    [...node({ listen: '192.0.2.1:7999', peers: '1=192.0.2.1:7999' }), '--insecure'],
+    73,
+  ],
 ];
 
 const directory = temporaryDirectory(afterAll);
