@@ -84,6 +84,7 @@ async function runOnce(life: Life, start: Start): Promise<RunEnd> {
     if (signal.aborted) resolve({});
     unsubscribe = onAbort(signal, () => resolve({}));
     void node.stopped.then((error) => resolve({ error }));
+    void node.misjoined.then((error) => error && resolve({ error }));
     node.joined.catch((error: unknown) => resolve({ error: toRaftError(error) }));
     // This rejects only if the node stops, and `stopped` then has the reason.
     if (seeds !== undefined) waitForObstacle(node).then((obstacle) => resolve({ obstacle }), ignoreError);

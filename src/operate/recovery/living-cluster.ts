@@ -1,5 +1,4 @@
-import { createLightClient } from '../../client/http-client.ts';
-import { collectStatuses } from '../../client/survey.ts';
+import { hasLeaderAt } from '../../client/has-leader.ts';
 import { Credentials } from '../../net/tls/credentials.ts';
 import { upgradeScheme } from '../../node/own-address.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
@@ -13,12 +12,8 @@ import { listKnownMembers, type Survivor } from './read-survivor.ts';
 export async function findLivingMembers(survivor: Survivor): Promise<readonly string[]> {
   const tls = (await readStartupSettings(survivor.directory).catch(() => undefined))?.tls;
   const urls = listKnownMembers(survivor).flatMap(({ url }) => (url === null ? [] : upgradeScheme(url, tls)));
-  const hasLeader = async (url: string) => {
-    const credentials = tls && new Credentials(tls.files);
-    using client = createLightClient({ servers: [url], credentials });
-    const [status] = collectStatuses(await client.statusAll());
-    return status?.clusterId === survivor.identity.clusterId && status.leaderId !== null;
-  };
+  const hasLeader = async (url: string) =>
+    await hasLeaderAt(url, survivor.identity.clusterId, tls && new Credentials(tls.files));
   const answers = await Promise.all(urls.map((url) => hasLeader(url).catch(() => false)));
   return urls.filter((_, position) => answers[position]);
 }

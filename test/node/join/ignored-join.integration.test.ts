@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { toHostPort } from '../../../src/client/addresses.ts';
 import { fetchNodeIdentity } from '../../../src/client/node-identity.ts';
 import { startNode } from '../../../src/index.ts';
-import { reportIgnoredJoin } from '../../../src/node/join/ignored-join.ts';
+import { checkIgnoredJoin } from '../../../src/node/join/ignored-join.ts';
 import { eventually } from '../../support/eventually.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -22,11 +22,38 @@ it('a node warns if only another cluster answers at its join addresses, also if 
   await eventually('it warns', () => warnings.length > 0);
 
   const check = (servers: string[], predecessorId?: string) => {
-    const node = { dataDir, logger, listen: toHostPort(own), credentials: undefined, predecessorId };
-    return reportIgnoredJoin({ ...node, join: { servers, part: 'voter' } }, restarted.stopped);
+    const node = {
+      dataDir,
+      logger,
+      listen: toHostPort(own),
+      credentials: undefined,
+      predecessorId,
+      isLoneFounder: () => false,
+    };
+    return checkIgnoredJoin({ ...node, join: { servers, part: 'voter' } }, restarted.stopped);
   };
   await check([foreign, peer]);
   await check([foreign], (await fetchNodeIdentity(foreign, undefined)).clusterId ?? '');
   await Promise.all([check([own]), restarted.stop()]);
   expect(warnings).toEqual([expect.stringContaining(`raft node rejoin --data-dir ${dataDir} --server ${foreign}`)]);
+});
+
+it('a node that was founded alone stops if it is told to join a cluster with a leader, and keeps its data', async () => {
+  const [own = '', foreign = ''] = (await reservePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const logger = { info: () => {}, warn: () => {} };
+  const dataDir = temporaryDirectory();
+  await using founder = await startNode({ listen: own, dataDir, logger });
+  await founder.client.put('key', 'kept');
+  await founder.stop();
+
+  await using misjoined = await startNode({ dataDir, logger, join: foreign });
+  const { stopped } = misjoined;
+  expect(await misjoined.client.get('key')).toBe('kept');
+  await using _stranger = await startNode({ listen: foreign, dataDir: temporaryDirectory(), logger });
+  const suggestions = [expect.stringContaining('raft node rejoin'), expect.stringContaining('remove --join')];
+  expect(await stopped).toMatchObject({ code: 'configuration', suggestions });
+  process.exitCode = undefined;
+
+  await using alone = await startNode({ dataDir, logger });
+  expect(await alone.client.get('key')).toBe('kept');
 });
