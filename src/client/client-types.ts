@@ -50,7 +50,7 @@ export interface RequestCallOptions extends CallOptions {
 }
 
 export interface ReadOptions extends CallOptions {
-  /** Default: `linearizable`. Stale reads go to the first server in the list that answers. */
+  /** Default: `linearizable`. Stale reads go to the first server in the list that answers and has data. */
   readonly consistency?: Consistency;
 }
 

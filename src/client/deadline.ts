@@ -119,6 +119,8 @@ export function createDeadlineError(
   if (lastError?.code === 'too-many' || lastError?.code === 'session-expired') return lastError;
   const { timeoutMs, responseCounts } = deadline;
   const isStaleRead = callKind === 'stale read';
+  // A node did answer, but had no data yet.
+  if (isStaleRead && lastError?.code === 'no-leader') return lastError;
   const code = isStaleRead ? 'unreachable' : 'no-leader';
   const rejection = responseCounts?.rejection;
   const isWaitTooLong = rejection instanceof UnconfirmedClusterError && rejection.isAwaited;

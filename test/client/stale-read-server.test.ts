@@ -1,6 +1,13 @@
 import { expect, it } from 'vitest';
+import { createDeadlineError } from '../../src/client/deadline.ts';
 import { chooseStaleReadServer } from '../../src/client/survey.ts';
+import { RaftError } from '../../src/lib/errors.ts';
 import { statusOf } from '../cli/statuses.ts';
+
+it('a stale read that only empty nodes have answered fails with their reason', () => {
+  const refusal = new RaftError('no-leader', 'This node has no data yet.');
+  expect(createDeadlineError('stale read', { timeoutMs: 2_000, responseCounts: undefined }, refusal)).toBe(refusal);
+});
 
 it.each([
   ['', 'a'],

@@ -25,7 +25,8 @@ export class StaleReadGate {
 
   constructor(deps: StaleReadGateDeps) {
     this.#deps = deps;
-    if (deps.lastIndexAtStart > 0) this.#caughtUpAt = INDEX_ZERO;
+    // A joining node whose log ends before its own addition was stopped while it copied the data.
+    if (deps.lastIndexAtStart > 0 && deps.core.membership.hasBeenMember) this.#caughtUpAt = INDEX_ZERO;
   }
 
   /** Whether the node started empty, and has never caught up. */

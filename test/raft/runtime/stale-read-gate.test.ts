@@ -2,9 +2,12 @@ import { expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { logIndex } from '../../../src/raft/model/brands.ts';
+import { StaleReadGate } from '../../../src/raft/runtime/stale-read-gate.ts';
 import { SENDER } from '../../../src/raft/service.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import type { SimNode } from '../../../src/testing/sim/node.ts';
+import { restoredCore } from '../../support/restored-core.ts';
 import { nextLeader, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
 
 /** Nodes 1 and 2 have a key, whose entry is too large to reach node 3. */
@@ -55,4 +58,14 @@ it('a node that has caught up answers without a quorum, also after a restart', a
   cluster.start(late);
   await idle(2_000);
   expect(await readRemotely(late)).toContain('xxx');
+});
+
+it.each([true, false])('a node that restarts with entries has state if it has been a member: %s', (hasBeenMember) => {
+  const core = restoredCore({ size: 3, entries: 1 });
+  core.membership.hasBeenMember = hasBeenMember;
+  core.observed.leaderCommit = logIndex(9);
+  const deps = { core, applier: { lastApplied: 0 }, lastIndexAtStart: 1 };
+  expect(new StaleReadGate(deps as unknown as ConstructorParameters<typeof StaleReadGate>[0]).lacksState).toBe(
+    !hasBeenMember,
+  );
 });
