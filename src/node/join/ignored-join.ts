@@ -56,7 +56,7 @@ export async function checkIgnoredJoin(check: JoinCheck, stopped: Promise<unknow
         logger.warn(`${problem} If it should give up that data and join, stop it, and ${remedy}`);
         break;
       }
-      const suggestions = [`To give up that data and join, ${remedy}`, 'To stay a cluster of its own, remove --join.'];
+      const suggestions = ['To keep using that data, remove --join.', `Only to give it up and join, ${remedy}`];
       if ((await hasLeaderAt(other.url, other.clusterId, credentials)) && check.isLoneFounder())
         return new RaftError('configuration', `${problem} It has stopped, and kept that data.`, { suggestions });
     }

@@ -50,7 +50,7 @@ it('a node that was founded alone stops if it is told to join a cluster with a l
   const { stopped } = misjoined;
   expect(await misjoined.client.get('key')).toBe('kept');
   await using _stranger = await startNode({ listen: foreign, dataDir: temporaryDirectory(), logger });
-  const suggestions = [expect.stringContaining('raft node rejoin'), expect.stringContaining('remove --join')];
+  const suggestions = [expect.stringContaining('remove --join'), expect.stringContaining('raft node rejoin')];
   expect(await stopped).toMatchObject({ code: 'configuration', suggestions });
   process.exitCode = undefined;
 
