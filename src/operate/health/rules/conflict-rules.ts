@@ -34,7 +34,11 @@ export function findKeptCopies({ nodes }: Observation): readonly Finding[] {
       code: 'old-writes' as const,
       nodes: [node],
       message: `${node.name} keeps old data in ${copy}, which may have committed writes that the cluster lacks.`,
-      suggestions: [suggest('log dump', [copy], 'on its host'), 'Delete that directory once you have what you need.'],
+      suggestions: [
+        suggest('log dump', [copy], 'on its host; shows the writes in its log'),
+        suggest('log state', [copy], 'also has those in its snapshot'),
+        'Delete that directory once you have what you need.',
+      ],
     })),
   );
 }
