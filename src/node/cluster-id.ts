@@ -18,20 +18,30 @@ export function checkClusterId(text: string): string {
 }
 
 /**
- * Derives the default cluster id from the initial members. Nodes that were started with different peer lists thus get
- * different ids, and reject each other with a clear error.
+ * Derives a cluster id from the initial members, for a cluster that does not bootstrap by token. Nodes that were
+ * started with different peer lists thus get different ids, and reject each other with a clear error.
  */
 export function deriveClusterId(members: readonly PeerAddress[]): string {
   const text = [...members]
     .sort((a, b) => compareNodeIds(a.id, b.id))
     .map(({ id, url }) => `${id}=${url ?? ''}`)
     .join(',');
-  return createHash('sha256').update(text).digest('hex').slice(0, DERIVED_ID_HEX_DIGITS);
+  return hashToId(text);
 }
 
-/** Returns the first part of every cluster id that these initial members compose under `--auto-join`. */
-export function digestPeers(peers: readonly PeerAddress[]): string {
-  return deriveClusterId(peers).slice(0, DIGEST_LENGTH);
+/** Returns the first part of every roster that these initial members compose with this `--cluster-id`. */
+export function digestPeers(peers: readonly PeerAddress[], chosenId?: string): string {
+  const peersId = deriveClusterId(peers);
+  return (chosenId === undefined ? peersId : hashToId(`${peersId} ${chosenId}`)).slice(0, DIGEST_LENGTH);
+}
+
+/** The roster of more than nine initial members is too long for a cluster id. */
+export function toClusterId(roster: string, chosenId: string | undefined): string {
+  return chosenId ?? (CLUSTER_ID_PATTERN.test(roster) ? roster : hashToId(roster));
+}
+
+function hashToId(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, DERIVED_ID_HEX_DIGITS);
 }
 
 /**

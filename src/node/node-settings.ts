@@ -19,18 +19,19 @@ import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import { DEFAULT_TIMING } from '../raft/model/timing.ts';
 import { LOG_DIRECTORY, NODE_FILE, STAGING_DIRECTORY } from '../raft/storage/layout.ts';
-import { INITIAL_MEMBERS_MAX } from './auto-join/decide.ts';
 import { isLoopback } from './host-addresses.ts';
 import type { NodeOptions } from './open-node.ts';
 import { chooseOwnUrl } from './own-address.ts';
 import type { EverySetting, StartupSettings } from './startup-settings.ts';
 
 /** The resolved settings of a node. `advertise`, the URL at which peers reach it, may still be undefined. */
-type NodeSettings = StartupSettings & Pick<NodeOptions, 'peers'>;
+type NodeSettings = StartupSettings & Pick<NodeOptions, 'peers' | 'bootstrapsByToken'>;
 
 /** The flags of `raft node run`. Each has been validated on its own, but not against the others. */
 export type NodeFlags = {
-  readonly [Key in Exclude<keyof NodeSettings, 'denyFile' | 'avoidsLeading'>]?: NodeSettings[Key] | undefined;
+  readonly [Key in Exclude<keyof NodeSettings, 'denyFile' | 'avoidsLeading' | 'bootstrapsByToken'>]?:
+    | NodeSettings[Key]
+    | undefined;
 } & {
   /** False unsets the saved file. */
   readonly denyFile?: string | false | undefined;
@@ -97,12 +98,12 @@ export function resolveNodeSettings(
     return { ...settings, join, peers: undefined, advertise: ownUrl };
   }
   const isSingleNode = isFirstStart && flags.peers === undefined;
+  const mayFound = isFirstStart && flags.isEstablished !== true;
   // A log without `node.json` is damaged data, which has its own message.
-  const isFounding = isSingleNode && flags.isEstablished !== true && !existsSync(joinPath(dataDir, LOG_DIRECTORY));
-  if (isFounding && !isLoopback(listen.host))
+  if (mayFound && isSingleNode && !existsSync(joinPath(dataDir, LOG_DIRECTORY)) && !isLoopback(listen.host))
     throw createUnaskedFoundingError({ id, url: getReachableUrl() }, dataDir, format);
   const peers = isSingleNode ? [{ id, url: getReachableUrl() }] : flags.peers;
-  return { ...settings, join, peers, advertise: selfUrl };
+  return { ...settings, join, peers, advertise: selfUrl, bootstrapsByToken: mayFound && (peers ?? []).length > 1 };
 }
 
 /** Flags stay in service files. Without this, a node that has lost its disk would found a second cluster. */
@@ -125,11 +126,6 @@ export function resolveAutoJoinSettings(
   format = formatFlag,
 ): NodeSettings {
   const { peers = [] } = flags;
-  if (peers.length > INITIAL_MEMBERS_MAX)
-    throw createUsageError(
-      `With ${format('auto-join')}, ${format('peers')} can list at most ${INITIAL_MEMBERS_MAX} initial members.`,
-      ['List three. The others join automatically.'],
-    );
   const self = peers.find(({ id }) => id === (flags.id ?? savedSettings?.id));
   const advertise = self ? findSelfUrlInPeers(peers, self.id, flags.advertise, format) : flags.advertise;
   // Resolve as for a joining node, which never defaults to a cluster of its own.

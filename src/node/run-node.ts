@@ -60,12 +60,13 @@ async function alternate(life: Life): Promise<RaftError | null> {
 
 /** A node with data starts without asking anyone, because a leader may need its vote. Undefined if it must stop. */
 async function prepareFirstStart(life: Life): Promise<Start | undefined> {
-  const { seeds } = life;
+  const { peers = [], bootstrapsByToken } = life.options;
+  const seeds = life.seeds ?? (bootstrapsByToken ? { peers, services: [], isExact: true } : undefined);
   if (seeds === undefined) return {};
   return await serveWhileWaiting(life, async (node) => {
     const result = await bootstrapIfEmpty(life, seeds, node);
     if (result === 'stopped') return undefined;
-    return result === 'has-data' ? {} : await waitToRejoin(life, { state: 'empty', wasListed: false });
+    return result === 'has-data' ? {} : await waitToRejoin({ ...life, seeds }, { state: 'empty', wasListed: false });
   });
 }
 

@@ -69,7 +69,7 @@ export async function runForegroundNode(flags: RunFlags, host: Host): Promise<vo
     ...policy,
     signal: stopController.signal,
     // Otherwise `systemctl start` would hang on the first host until all the others are set up.
-    onWaiting: policy.seeds && (() => notifySystemdReady(logger)),
+    onWaiting: () => notifySystemdReady(logger),
     // In a local cluster, `raft status` reads this line.
     onDamage: async ({ message }) => {
       const record = isLocal ? await formatDamageRecord(dataDir, message).catch(() => undefined) : undefined;

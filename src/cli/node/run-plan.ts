@@ -32,9 +32,16 @@ export function planNodeRun(
   const dataDir = resolve(flags['data-dir']);
   const resolveSettings = flags['auto-join'] ? resolveAutoJoinSettings : resolveNodeSettings;
   const seeds = flags['auto-join'] ? { peers: flags.peers ?? [], services: flags.join ?? [] } : undefined;
+  const settings = resolveSettings(
+    { ...toNodeFlags(flags, machine), isEstablished: flags.established },
+    saved,
+    dataDir,
+  );
   return {
     settings: {
-      ...resolveSettings({ ...toNodeFlags(flags, machine), isEstablished: flags.established }, saved, dataDir),
+      ...settings,
+      // A local cluster records which nodes have run, and starts those with `--established`.
+      ...(flags['output-file'] !== undefined && { bootstrapsByToken: false }),
       dataDir,
       clusterId: flags['cluster-id'],
       networkFile: flags['network-file'],

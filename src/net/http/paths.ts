@@ -78,8 +78,10 @@ export const HEADERS = {
   nodeId: 'raft-node-id',
   /** The random id of the node's data directory. */
   incarnation: 'raft-incarnation',
-  /** What an empty node under `--auto-join` offers for a bootstrap. */
+  /** What an empty node offers for a bootstrap. */
   bootstrapOffer: 'raft-bootstrap-offer',
+  /** The tokens with which an initial member's cluster was bootstrapped, if they are not the cluster id. */
+  bootstrapRoster: 'raft-bootstrap-roster',
   /** The highest cluster feature level (set of enabled features) that the node's release supports. */
   levelMax: 'raft-level-max',
   /** The version of raft that the node runs. */

@@ -1,17 +1,23 @@
-// The first step of a node under `--auto-join` (docs/internals/decisions/0028-auto-join.md).
+// The first step of a node with `--auto-join`, or with an empty directory and several `--peers`
+// (docs/internals/decisions/0028-auto-join.md).
 
 import { assert } from '../../lib/assert.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
 import { LOG_DIRECTORY, NODE_FILE } from '../../raft/storage/layout.ts';
+import { toClusterId } from '../cluster-id.ts';
 import { openDataDirectory } from '../data-directory.ts';
 import type { Life } from '../open-node.ts';
 import type { WaitingNode } from '../waiting-node.ts';
-import { eraseToken, hasUnusedToken, loadToken, requireBlankVolume } from './bootstrap-token.ts';
+import { eraseToken, hasUnusedToken, loadToken, requireBlankVolume, saveRoster } from './bootstrap-token.ts';
 import { decideBootstrap, formatOffer, type Seeds } from './decide.ts';
 import { fetchAnswers } from './survey.ts';
 
-const POLL_MS = 250;
+const POLL_MS_MIN = 25;
+const POLL_MS_MAX = 250;
+
+/** Nodes that start together find each other within this time. By default, `startNode` logs only warnings. */
+const WARNING_DELAY_MS = 5_000;
 
 /** Lets an empty volume take part in a bootstrap. One that is still `empty` afterwards has to join a cluster. */
 export async function bootstrapIfEmpty(
@@ -38,23 +44,32 @@ async function hasData(disk: Disk): Promise<boolean> {
 /** Returns once the volume is initialized as that of an initial member, or is known never to become one. */
 async function waitToBootstrap(life: Life, seeds: Seeds, node: WaitingNode): Promise<void> {
   const { disk, lock, tls, signal, waitReason } = life;
-  const { id, name, dataDir: directory, logger } = life.options;
-  await requireBlankVolume(directory);
+  const { id, name, clusterId: chosenId, dataDir: directory, logger } = life.options;
+  await requireBlankVolume(directory, /* allowsOtherFiles */ life.seeds === undefined);
   const token = await loadToken(disk);
   if (token === undefined) return;
-  const self = { id, peers: seeds.peers, token };
+  const self = { id, peers: seeds.peers, chosenId, token };
   node.setOffer(formatOffer(self));
   life.onWaiting?.(waitReason);
-  for (; !signal.aborted; await sleep(POLL_MS, signal)) {
+  const warnAtMs = performance.now() + WARNING_DELAY_MS;
+  let previousRoster: string | undefined;
+  for (let pollMs = POLL_MS_MIN; !signal.aborted; pollMs = Math.min(2 * pollMs, POLL_MS_MAX)) {
     const decision = decideBootstrap(self, await fetchAnswers(seeds, tls?.credentials));
     if (decision.type === 'cluster-exists') return;
     if (decision.type === 'wait') {
-      waitReason.report(decision.reason, 'info', decision.advice);
+      waitReason.report(decision.reason, performance.now() < warnAtMs ? 'info' : 'warn', decision.advice);
+      await sleep(pollMs, signal);
       continue;
     }
-    const { clusterId } = decision;
+    // Answers arrive at different times. Only a second survey shows that all tokens were unused at the same moment.
+    const { roster } = decision;
+    const isConfirmed = roster === previousRoster;
+    previousRoster = roster;
+    if (!isConfirmed) continue;
+    const clusterId = toClusterId(roster, chosenId);
     await lock.requireHeld();
     assert(await hasUnusedToken(disk), 'A volume takes part in a bootstrap without an unused token');
+    if (roster !== clusterId) await saveRoster(disk, roster);
     const newDirectory = { disk, directory, id, name, clusterId, blankDirectory: 'initialize' } as const;
     await (await openDataDirectory(newDirectory, seeds.peers)).store.close();
     return logger.info(`bootstrapped as an initial member of cluster ${clusterId}`);

@@ -42,7 +42,8 @@ async function fetchAnswer(agents: HttpAgents, url: string): Promise<Answer> {
   if (result.type === 'failed') return { type: 'unknown', url, problem: `does not answer (${result.reason})` };
   const id = decodeUtf8(result.body).trim();
   const { [HEADERS.clusterId]: clusterId, [HEADERS.bootstrapOffer]: offer } = result.headers;
-  if (typeof clusterId === 'string') return { type: 'data', url, id, clusterId };
+  if (typeof clusterId === 'string')
+    return { type: 'data', url, id, clusterId, roster: String(result.headers[HEADERS.bootstrapRoster] ?? clusterId) };
   if (typeof offer === 'string') return { type: 'empty', url, id, offer };
   return { type: 'unknown', url, problem: 'is starting, or still has state from an earlier cluster' };
 }
@@ -57,9 +58,11 @@ export async function findLeader(
   const addLeader = async (cluster: SeenCluster) => {
     const { clusterId, nodes } = cluster;
     const servers = [...new Set(nodes.map(({ url }) => url))];
-    const { leader } = await fetchClusterView({ servers, clusterId, localCluster: undefined, credentials }, 0);
-    return { ...cluster, leader };
+    const view = await fetchClusterView({ servers, clusterId, localCluster: undefined, credentials }, 0);
+    const statuses = view.answers.flatMap(({ status }) => status ?? []);
+    const isUnformed = statuses.length > 0 && statuses.every(({ lastIndex }) => lastIndex === 0);
+    return { ...cluster, leader: view.leader, isUnformed };
   };
   const clusters = groupByCluster(await fetchAnswers(seeds, credentials, memberUrls));
-  return chooseLeader(volume, await Promise.all(clusters.map(addLeader)), seeds.peers);
+  return chooseLeader(volume, await Promise.all(clusters.map(addLeader)), seeds);
 }

@@ -52,14 +52,15 @@ export async function waitToRejoin(life: Life, cause: RejoinCause): Promise<Star
   const damage = cause.state === 'damaged' ? cause.error : undefined;
   const recorded = await readRecordedPeers(dataDir, options);
   const { incarnation } = (await readNodeIdentity(dataDir)) ?? {};
-  const volume = { id, dataDir, state: cause.state, clusterId: recorded.clusterId, incarnation };
+  const clusterId = cause.state === 'empty' ? options.clusterId : recorded.clusterId;
+  const volume = { id, dataDir, state: cause.state, clusterId, incarnation };
   if (damage !== undefined) {
     if (seeds === undefined && !(await canCopyFromPeers(options, recorded))) throw damage;
     waitReason.text = DAMAGE_REASON;
     await lock.update({ waits: DAMAGE_REASON });
     logger.warn(`${damage.message} This node will copy the data from the other nodes again.`);
   }
-  life.onWaiting?.(waitReason);
+  if (seeds !== undefined) life.onWaiting?.(waitReason);
   let mayHaveLeft = false;
   const removeSelf: ProgressRunner = (_client, _view, change) => {
     mayHaveLeft = true;
@@ -79,7 +80,8 @@ export async function waitToRejoin(life: Life, cause: RejoinCause): Promise<Star
       const isRemovedByAdmin = cause.wasListed && !mayHaveLeft && findMember(plan.leader, id) === undefined;
       if (seeds !== undefined && isRemovedByAdmin) return await stayOut(life);
       if (plan.type === 'rejoin') return await resetVolume(life, volume, plan, removeSelf);
-      return { clusterId: plan.leader.clusterId, join: { servers: plan.targetCluster.servers, part: 'voter' } };
+      const join = { servers: plan.targetCluster.servers, part: 'voter' } as const;
+      return { clusterId: plan.leader.clusterId, join, peers: undefined };
     } catch (thrown) {
       const error = toRaftError(thrown);
       // `unsupported` means that the leader refuses this node for good, so a retry cannot help.

@@ -23,6 +23,8 @@ export const HASHES_FILE = 'hashes';
 export const JOINING_FILE = 'joining';
 /** The token with which an empty volume takes part in a bootstrap. An empty file means that it has been used. */
 export const TOKEN_FILE = 'bootstrap-token';
+/** The tokens of all initial members, if they are not the cluster id. Release 0.13.0 ignores it. */
+export const ROSTER_FILE = 'bootstrap-roster';
 /** Names the cluster from which this node was recovered. Release 0.8.0 ignores it. */
 export const PREDECESSOR_FILE = 'recovered-from';
 export const LOCK_FILE = 'lock';
@@ -55,6 +57,7 @@ export const ROOT_FILES: readonly string[] = [
   HASHES_FILE,
   JOINING_FILE,
   TOKEN_FILE,
+  ROSTER_FILE,
   CONFLICT_FILE,
 ];
 

@@ -139,7 +139,12 @@ function parseReply(outcome: ExchangeResult, message: Request | null): WireReply
 }
 
 /** Creates the routes that peers call. */
-export function createPeerRoutes(id: NodeId, receive: WireMessageHandler, timeoutMs: number): readonly Route[] {
+export function createPeerRoutes(
+  id: NodeId,
+  receive: WireMessageHandler,
+  timeoutMs: number,
+  roster?: string,
+): readonly Route[] {
   const createRpcRoute = (type: RequestType, bodyBytesMax: number): Route => ({
     method: 'POST',
     path: PATHS[type],
@@ -150,7 +155,7 @@ export function createPeerRoutes(id: NodeId, receive: WireMessageHandler, timeou
     handle: (request) => handleRpc(type, request, receive, timeoutMs),
   });
   return [
-    createIdRoute(id),
+    createIdRoute(id, roster),
     {
       method: 'POST',
       path: PATHS.greeting,
@@ -169,13 +174,14 @@ export function createPeerRoutes(id: NodeId, receive: WireMessageHandler, timeou
 }
 
 /** Creates `GET /raft/id`, which returns the node's id to any client, as peterbourgon/raft does. */
-export function createIdRoute(id: NodeId): Route {
-  return createGetRoute(PATHS.id, null, { kind: 'control' }, () => buildIdResponse(id));
+export function createIdRoute(id: NodeId, roster?: string): Route {
+  return createGetRoute(PATHS.id, null, { kind: 'control' }, () => buildIdResponse(id, roster));
 }
 
 /** The response must not be cached: another process may take over the address at any time. */
-function buildIdResponse(id: NodeId): RouteResponse {
-  return { status: 200, contentType: TEXT_CONTENT_TYPE, body: id, headers: { 'cache-control': 'no-store' } };
+function buildIdResponse(id: NodeId, roster?: string): RouteResponse {
+  const headers = { 'cache-control': 'no-store', ...(roster && { [HEADERS.bootstrapRoster]: roster }) };
+  return { status: 200, contentType: TEXT_CONTENT_TYPE, body: id, headers };
 }
 
 function handleRpc(

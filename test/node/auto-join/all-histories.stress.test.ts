@@ -3,6 +3,7 @@ import { scaled } from '../../support/scale.ts';
 import {
   ClusterModel,
   type Exception,
+  hasReplacedVoter,
   hasReusedIdentity,
   isComplete,
   listWritableClusters,
@@ -70,6 +71,15 @@ const QUICK_CASES: readonly Case[] = [
   { nodeCount: 2, initialCount: 2, hasJoin: false, faultsMax: 3, exceptions: [MAJORITY, FIRST, DEMOTED] },
   { nodeCount: 3, initialCount: 2, hasJoin: false, faultsMax: 1, exceptions: [MAJORITY, FIRST] },
   { nodeCount: 3, initialCount: 3, hasJoin: false, faultsMax: 1, exceptions: [FIRST] },
+  {
+    nodeCount: 2,
+    initialCount: 2,
+    hasJoin: false,
+    chosenId: 'c',
+    faultsMax: 3,
+    exceptions: [MAJORITY, FIRST, DEMOTED],
+  },
+  { nodeCount: 3, initialCount: 3, hasJoin: false, chosenId: 'c', faultsMax: 1, exceptions: [FIRST] },
 ];
 
 /** Each has over 100,000 states. */
@@ -80,7 +90,7 @@ const LONG_CASES: readonly Case[] = [
 ];
 
 it.each([...QUICK_CASES, ...LONG_CASES.slice(0, scaled(0, LONG_CASES.length))])(
-  '$nodeCount nodes, $initialCount of them initial, --join $hasJoin, up to $faultsMax faults: one cluster, and each node in its role',
+  '$nodeCount nodes, $initialCount of them initial, --join $hasJoin, --cluster-id $chosenId, up to $faultsMax faults: one cluster, and each node in its role',
   ({ faultsMax, exceptions, ...setup }) => {
     const states = enumerate(setup, faultsMax);
     const split = states.filter(({ world }) => listWritableClusters(world).length > 1);
@@ -92,6 +102,8 @@ it.each([...QUICK_CASES, ...LONG_CASES.slice(0, scaled(0, LONG_CASES.length))])(
     ).toBeUndefined();
     expect(split.find(({ isFinal }) => isFinal)?.history, 'two clusters accept writes for good').toBeUndefined();
     expect(states.find(({ world }) => hasReusedIdentity(world))?.history, 'a wiped node votes again').toBeUndefined();
+    // With one cluster id, the volumes of two bootstraps would count each other's votes.
+    expect(states.find(({ world }) => hasReplacedVoter(world))?.history, 'a vote counts twice').toBeUndefined();
     expect(listEndless(states)[0]?.history, 'the nodes never come to rest').toBeUndefined();
     expect(
       incomplete.find(({ world }) => world.exceptions.length === 0)?.history,

@@ -35,6 +35,8 @@ export interface Setup {
   readonly initialCount: number;
   /** Whether `--join` resolves to all nodes. */
   readonly hasJoin: boolean;
+  /** From `--cluster-id`. Every bootstrap then has this cluster id, and only its roster tells it from another. */
+  readonly chosenId?: string;
 }
 
 type Member = Pick<MemberStatus, 'id' | 'part' | 'incarnation' | 'origin'>;
@@ -45,6 +47,7 @@ interface Configuration {
 }
 
 interface Cluster extends Configuration {
+  /** The roster. */
   readonly id: string;
   readonly hasLed: boolean;
   /** For each initial member, the first volume that has taken its place. */
@@ -57,6 +60,7 @@ interface Data {
   readonly isInitial: boolean;
   readonly configuration: Configuration;
   readonly addedAt?: number | undefined;
+  readonly met?: readonly string[];
   readonly isDamaged?: boolean;
   readonly isOutdated?: boolean;
 }
@@ -142,6 +146,25 @@ export function hasReusedIdentity({ nodes, clusters }: World): boolean {
   );
 }
 
+/** Whether an initial member's volume exists beside one that may have got a vote from its predecessor. */
+export function hasReplacedVoter({ nodes }: World): boolean {
+  const met = nodes.flatMap(({ data }) => data?.met ?? []);
+  return nodes.some(
+    ({ id, data }) => data?.isInitial && met.some((each) => each.startsWith(`i${id}g`) && each !== data.incarnation),
+  );
+}
+
+/** Records in each running volume which initial volumes run beside it. */
+function recordMeetings(world: World): World {
+  const running = world.nodes.filter(({ process }) => process.type === 'running');
+  const initial = running.flatMap(({ data }) => (data?.isInitial ? data.incarnation : []));
+  const meet = (data: Data) => ({ ...data, met: [...new Set([...(data.met ?? []), ...initial])].sort() });
+  const nodes = world.nodes.map((node) =>
+    running.includes(node) && node.data ? { ...node, data: meet(node.data) } : node,
+  );
+  return { ...world, nodes };
+}
+
 /** Whether all nodes are ready in one cluster, each in the role that was asked for. */
 export function isComplete(world: World): boolean {
   return world.clusters.some((cluster) =>
@@ -207,7 +230,8 @@ export class ClusterModel {
     return Object.entries(outcomes).flatMap(([action, world]) => {
       if (world === undefined) return [];
       const clusters = world.clusters.map((each) => ({ ...each, hasLed: each.hasLed || hasLeader(world, each) }));
-      return { label: `node ${id} ${action}`, world: { ...world, clusters } };
+      const next = { ...world, clusters };
+      return { label: `node ${id} ${action}`, world: this.#setup.chosenId ? recordMeetings(next) : next };
     });
   }
 
@@ -274,11 +298,15 @@ export class ClusterModel {
         return setNode(world, id, { token, process: { type: 'waiting', state: data ? 'damaged' : 'empty' } });
       }
       case 'offering': {
-        const decision = decideBootstrap({ id, peers: this.#peers, token: node.token ?? '' }, this.#survey(world));
+        const self = { id, peers: this.#peers, chosenId: this.#setup.chosenId, token: node.token ?? '' };
+        const decision = decideBootstrap(
+          self,
+          this.#survey(world).map((answer) => this.#publish(world, answer)),
+        );
         if (decision.type === 'wait') return undefined;
         if (decision.type === 'cluster-exists')
           return setNode(world, id, { token: '', process: { type: 'waiting', state: 'empty' } });
-        return setNode(world, id, { process: { type: 'bootstrapping', clusterId: decision.clusterId } });
+        return setNode(world, id, { process: { type: 'bootstrapping', clusterId: decision.roster } });
       }
       case 'bootstrapping':
         return this.#bootstrap(world, node, process.clusterId);
@@ -388,11 +416,25 @@ export class ClusterModel {
       .filter(({ id }) => this.#setup.hasJoin || addresses.some((each) => each.id === id))
       .map(({ id, process, data, token = '' }): Answer => {
         const url = urlOf(id);
-        if (process.type === 'running' && data) return { type: 'data', url, id, clusterId: data.clusterId };
+        if (process.type === 'running' && data)
+          return { type: 'data', url, id, clusterId: data.clusterId, roster: data.clusterId };
         if (process.type !== 'offering' && process.type !== 'bootstrapping')
           return { type: 'unknown', url, problem: '' };
-        return { type: 'empty', url, id, offer: formatOffer({ peers: this.#peers, token }) };
+        return {
+          type: 'empty',
+          url,
+          id,
+          offer: formatOffer({ peers: this.#peers, chosenId: this.#setup.chosenId, token }),
+        };
       });
+  }
+
+  /** With a chosen cluster id, only initial members have the roster. */
+  #publish({ nodes }: World, answer: Answer): Answer {
+    const { chosenId } = this.#setup;
+    if (answer.type !== 'data' || chosenId === undefined) return answer;
+    const isInitial = nodes.find(({ id }) => id === answer.id)?.data?.isInitial;
+    return { ...answer, clusterId: chosenId, roster: isInitial ? answer.roster : chosenId };
   }
 
   #findLeader(world: World, node: Node, state: Volume['state']) {
@@ -402,7 +444,7 @@ export class ClusterModel {
       const cluster = writable.find(({ id }) => id === each.clusterId);
       return { ...each, leader: cluster && toStatus('leader', cluster.id, cluster) };
     });
-    const found = chooseLeader(toVolume(node, state), seen, this.#peers);
+    const found = chooseLeader(toVolume(node, state), seen, { peers: this.#peers });
     if (found.type === 'wait') return undefined;
     const cluster = writable.find(({ id }) => id === found.status.clusterId);
     return cluster && { cluster, status: found.status };
