@@ -10,8 +10,8 @@ const RECOVERY_INTERVAL_MS_MIN = 600_000;
 /** The modes of a node. `--established` acts earlier, when the directory is opened: see `NodeOptions.blankDirectory`. */
 export interface Policy {
   /**
-   * Set under `--auto-join`. The node then bootstraps by token, rejoins whatever has happened to its volume, and waits
-   * for as long as that takes. Otherwise it replaces only damaged data, and exits if its peers stay down.
+   * Set under `--auto-join`. The node then rejoins whatever has happened to its volume, unless it was removed, and
+   * waits for as long as that takes. Otherwise it replaces only damaged data, and exits if its peers stay down.
    */
   readonly seeds: Seeds | undefined;
   /** Whether to leave damaged data to the operator instead of replacing it. */
@@ -23,28 +23,26 @@ export interface RunEnd {
   readonly error: RaftError | null;
   /** Only `--auto-join` ends a run for an obstacle. */
   readonly obstacle: Obstacle | undefined;
-  /** Tells a removal during this run from one before it. */
-  readonly wasListed: boolean;
 }
 
 /** Why a node must wait for a leader before it can run. */
-export type RejoinCause = { readonly wasListed: boolean } & (
+export type RejoinCause =
   | { readonly state: 'empty' | 'removed' | 'outdated' }
-  | { readonly state: 'damaged'; readonly error: RaftError }
-);
+  | { readonly state: 'damaged'; readonly error: RaftError };
 
 export type NextStep =
   | { readonly type: 'exit'; readonly error: RaftError | null }
-  | { readonly type: 'stay-out' }
+  | { readonly type: 'restart' }
   | ({ readonly type: 'rejoin' } & RejoinCause);
 
-export function decideNext({ error, obstacle, wasListed }: RunEnd, policy: Policy, sinceRecoveryMs: number): NextStep {
+export function decideNext({ error, obstacle }: RunEnd, policy: Policy, sinceRecoveryMs: number): NextStep {
   if (error?.code === 'damaged') {
     if (policy.keepsDamagedData || sinceRecoveryMs < RECOVERY_INTERVAL_MS_MIN) return { type: 'exit', error };
-    return { type: 'rejoin', state: 'damaged', error, wasListed };
+    return { type: 'rejoin', state: 'damaged', error };
   }
-  const isRemoved = error?.code === 'removed' || obstacle?.type === 'removed';
-  if (policy.seeds === undefined || (!isRemoved && obstacle === undefined)) return { type: 'exit', error };
-  if (!isRemoved) return { type: 'rejoin', state: 'outdated', wasListed };
-  return wasListed ? { type: 'stay-out' } : { type: 'rejoin', state: 'removed', wasListed };
+  if (policy.seeds === undefined) return { type: 'exit', error };
+  // A supervisor would restart a node that exits. The next run waits until an admin adds the node again.
+  if (error?.code === 'removed') return { type: 'restart' };
+  if (obstacle === undefined) return { type: 'exit', error };
+  return { type: 'rejoin', state: obstacle.type === 'removed' ? 'removed' : 'outdated' };
 }

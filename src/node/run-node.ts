@@ -12,7 +12,7 @@ import { type Life, type NodeOptions, openNode, type RunNodeOptions, type Runnin
 import { type Start, waitToRejoin } from './recovery/wait-to-rejoin.ts';
 import { requireReady } from './routes/routes.ts';
 import { WaitReason } from './wait-reason.ts';
-import { serveWhileWaiting, stayOut } from './waiting-node.ts';
+import { serveWhileWaiting } from './waiting-node.ts';
 
 const OUTDATED_POLL_MS = 1_000;
 const READY_POLL_MS = 250;
@@ -51,8 +51,9 @@ async function alternate(life: Life): Promise<RaftError | null> {
     const next = decideNext(end, life, performance.now() - recoveredAtMs);
     if (next.type === 'exit') return next.error;
     // The store retains the lock until its last write has ended. That write would land in the files of the next run.
-    if (next.type === 'rejoin' && life.lock.isShared) return createStalledWriteError(life.options.dataDir, end.error);
-    start = await serveWhileWaiting(life, () => (next.type === 'rejoin' ? waitToRejoin(life, next) : stayOut(life)));
+    if (life.lock.isShared) return createStalledWriteError(life.options.dataDir, end.error);
+    if (next.type === 'restart') continue;
+    start = await serveWhileWaiting(life, () => waitToRejoin(life, next));
     if (start?.healed !== undefined) recoveredAtMs = performance.now();
   }
   return null;
@@ -66,13 +67,13 @@ async function prepareFirstStart(life: Life): Promise<Start | undefined> {
   return await serveWhileWaiting(life, async (node) => {
     const result = await bootstrapIfEmpty(life, seeds, node);
     if (result === 'stopped') return undefined;
-    return result === 'has-data' ? {} : await waitToRejoin({ ...life, seeds }, { state: 'empty', wasListed: false });
+    return result === 'has-data' ? {} : await waitToRejoin({ ...life, seeds }, { state: 'empty' });
   });
 }
 
 async function runOnce(life: Life, start: Start): Promise<RunEnd> {
   const { options, signal, seeds } = life;
-  const end = { error: null, obstacle: undefined, wasListed: false };
+  const end = { error: null, obstacle: undefined };
   let node: RunningNode;
   try {
     node = await openNode({ ...options, ...start }, life);
@@ -93,7 +94,7 @@ async function runOnce(life: Life, start: Start): Promise<RunEnd> {
   unsubscribe();
   // A node whose join was rejected is still running.
   await node.stop();
-  return { ...end, ...cause, wasListed: node.join?.wasListed === true };
+  return { ...end, ...cause };
 }
 
 /** Resolves if the join loop finds that the volume cannot be a member. Rejects once the node has stopped. */

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { RaftError } from '../lib/errors.ts';
 import { HttpServer } from '../net/http/http-server.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
@@ -52,11 +51,4 @@ export async function serveWhileWaiting<T>(
   } finally {
     await server.close(0);
   }
-}
-
-/** An exit would undo the removal: the supervisor would restart the node, and it would join again. */
-export async function stayOut({ signal, waitReason }: Life): Promise<undefined> {
-  waitReason.report('it was removed from the cluster (stop it permanently; if it restarts, it joins again)', 'warn');
-  if (!signal.aborted) await once(signal, 'abort');
-  return undefined;
 }

@@ -7,7 +7,7 @@ const failWith = (code: RaftErrorCode) => ({ error: new RaftError(code, 'It fail
 
 function decide(end: Partial<RunEnd>, sinceRecoveryMs: number): readonly string[] {
   return [undefined, { peers: [], services: [] }].map((seeds) => {
-    const runEnd = { error: null, obstacle: undefined, wasListed: false, ...end };
+    const runEnd = { error: null, obstacle: undefined, ...end };
     const next = decideNext(runEnd, { seeds, keepsDamagedData: false }, sinceRecoveryMs);
     return next.type === 'rejoin' ? `rejoin as ${next.state}` : next.type;
   });
@@ -19,8 +19,9 @@ it.each([
   ['is damaged', failWith('damaged'), NEVER, 'rejoin as damaged', 'rejoin as damaged'],
   ['is damaged again within ten minutes', failWith('damaged'), 599_000, 'exit', 'exit'],
   ['is damaged again after ten minutes', failWith('damaged'), 600_000, 'rejoin as damaged', 'rejoin as damaged'],
-  ['was removed before this run', failWith('removed'), NEVER, 'exit', 'rejoin as removed'],
-  ['was removed during this run', { ...failWith('removed'), wasListed: true }, NEVER, 'exit', 'stay-out'],
+  ['was removed', failWith('removed'), NEVER, 'exit', 'restart'],
+  ['has left the members to rejoin', { obstacle: { type: 'removed' } } as const, NEVER, 'exit', 'rejoin as removed'],
+  ['has lost data', { obstacle: { type: 'outdated' } } as const, NEVER, 'exit', 'rejoin as outdated'],
 ])('a node that %s, without and with --auto-join', (_, end, sinceRecoveryMs, ...expected) => {
   expect(decide(end, sinceRecoveryMs)).toEqual(expected);
 });

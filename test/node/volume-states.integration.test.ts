@@ -29,16 +29,14 @@ const NO_LEADER: Outcomes = { '--': [/no leader/i, 'kept'] };
 const TABLE = {
   empty: {
     alone: {
-      '--': [/no leader/i, 'created'],
+      '--': [/needs a leader or all initial members: node 1 at .*; node 2 at/, 'none'],
       '--join': ['exit 69', 'none'],
       '--established': ['exit 65', 'none'],
-      '--auto-join': [/needs a leader or all initial members/, 'none'],
     },
     withPeers: {
-      '--': [/has lost data/, 'created'],
+      '--': ['voter', 'created'],
       '--join': ['exit 78', 'created'],
       '--established': ['exit 65', 'none'],
-      '--auto-join': ['voter', 'created'],
     },
   },
   intact: { alone: NO_LEADER, withPeers: { '--': ['voter', 'kept'] } },
@@ -59,7 +57,7 @@ const TABLE = {
     withPeers: { '--': [/has lost data/, 'kept'], '--auto-join': ['voter', 'moved aside'] },
   },
   'half joined': { alone: NO_LEADER, withPeers: { '--': ['voter', 'kept'] } },
-  removed: { alone: NO_LEADER, withPeers: { '--': ['exit 0', 'kept'], '--auto-join': ['voter', 'moved aside'] } },
+  removed: { alone: NO_LEADER, withPeers: { '--': ['exit 0', 'kept'], '--auto-join': [/it was removed/, 'kept'] } },
   'of another cluster': {
     alone: NO_LEADER,
     withPeers: { ...NO_LEADER, '--auto-join': [/leads another cluster/, 'kept'] },
@@ -84,7 +82,6 @@ interface Start {
   readonly mode?: string;
   readonly dataDir?: string;
   readonly port?: number | undefined;
-  readonly clusterId?: string;
   readonly stopsAt?: RegExp;
 }
 
@@ -110,7 +107,7 @@ async function createCluster({ onTestFinished }: TestContext) {
   const getDataDir = (id: number) => join(directory, 'nodes', String(id));
 
   /** Runs a node as `raft node run` does. */
-  async function start(id: number, { mode = '', dataDir = getDataDir(id), port, clusterId, stopsAt }: Start = {}) {
+  async function start(id: number, { mode = '', dataDir = getDataDir(id), port, stopsAt }: Start = {}) {
     const listen = { host: '127.0.0.1', port: port ?? ports[id - 1] ?? 0 };
     const membership = mode === '--join' ? { join: { servers, part: 'voter' as const } } : { peers };
     const flags = { id: nodeId(String(id)), listen, advertise: urls[id - 1], electionTimeoutMs: 500, ...membership };
@@ -119,9 +116,13 @@ async function createCluster({ onTestFinished }: TestContext) {
     const stopController = new AbortController();
     const log = (line: string) => stopsAt?.test(line) && stopController.abort();
     const options = {
-      ...(isAuto ? resolveAutoJoinSettings : resolveNodeSettings)(flags, saved, dataDir),
+      ...(isAuto ? resolveAutoJoinSettings : resolveNodeSettings)(
+        { ...flags, isEstablished: mode === '--established' },
+        saved,
+        dataDir,
+      ),
       dataDir,
-      clusterId,
+      clusterId: undefined,
       logger: { info: log, warn: log },
       blankDirectory: mode === '--established' && saved?.join === undefined ? 'refuse' : 'initialize',
     } as const;
@@ -161,8 +162,8 @@ async function createCluster({ onTestFinished }: TestContext) {
     return { ended, stop, waitUntil };
   }
 
-  async function startPeers(options?: Start) {
-    const nodes = await Promise.all([start(1, options), start(2, options)]);
+  async function startPeers() {
+    const nodes = await Promise.all([start(1), start(2)]);
     expect(await Promise.all(nodes.map((node) => node.waitUntil('voter')))).toEqual(['voter', 'voter']);
     return () => Promise.all(nodes.map((node) => node.stop()));
   }
@@ -188,8 +189,7 @@ async function prepareVolume(cluster: Awaited<ReturnType<typeof createCluster>>,
     await node.stop();
   };
   const isForeign = state.includes('another');
-  const stopPeers = await cluster.startPeers(isForeign ? { clusterId: 'another' } : {});
-  await runAsVoter(isForeign ? { clusterId: 'another' } : {});
+  const [stopPeers] = await Promise.all([cluster.startPeers(), runAsVoter()]);
   if (state === 'outdated') {
     copyDirectory(dataDir, join(directory, 'older'));
     await runAsVoter();
@@ -200,7 +200,11 @@ async function prepareVolume(cluster: Awaited<ReturnType<typeof createCluster>>,
   if (state === 'half joined') await (await start(3, { mode: '--join', stopsAt: /and learners 3/ })).ended;
   await stopPeers();
   // The peers then bootstrap a new cluster at the same addresses.
-  if (isForeign) for (const id of ['1', '2']) rmSync(join(dataDir, '..', id), { recursive: true });
+  if (isForeign) {
+    for (const id of ['1', '2']) rmSync(join(dataDir, '..', id), { recursive: true });
+    const [stopOthers] = await Promise.all([cluster.startPeers(), runAsVoter({ dataDir: join(directory, 'other') })]);
+    await stopOthers();
+  }
   if (state.includes('damaged')) writeFileSync(join(dataDir, 'state'), 'damaged');
 }
 

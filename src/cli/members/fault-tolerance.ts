@@ -74,10 +74,10 @@ export function suggestUndo({ view, members }: Change, localNodes: readonly Know
   if (exited.length === 0 && changes.every(({ type, role }) => type === 'removed' && role === 'voter'))
     return `To undo this: ${suggest('config add', toArguments(removed))}`;
   if (exited.length === 0) return `To undo this: ${restore}`;
-  const pods = exited.flatMap(({ url }) => detectPod(url) ?? []);
   const runner = detectPod(members.voters[0]?.url);
-  if (runner !== undefined && pods.length === exited.length)
-    return `To undo this, keep or restore the number of replicas: a removed pod (${pods.join(', ')}) rejoins when it restarts.\nThen restore the member list: kubectl exec ${runner} -- ${restore}`;
+  // A removed pod keeps running.
+  if (runner !== undefined && exited.every(({ url }) => detectPod(url) !== undefined))
+    return `To undo this, keep or restore the number of replicas, and run: kubectl exec ${runner} -- ${restore}`;
   const names = exited.map(({ id }) => getNodeNameOrId(view, id)).join(', ');
   const rejoin = suggest('node rejoin', [
     { 'data-dir': 'DIR', server: members.voters.map(({ url }) => url).join(',') },

@@ -26,12 +26,21 @@ export type OwnStatus = MembershipView & Pick<NodeStatus, 'id' | 'isMember' | 'i
 export function findPendingJoin(
   requested: JoinOptions | undefined,
   saved: JoinOptions | undefined,
-  own: OwnStatus & { readonly hadEntries: boolean },
+  own: OwnStatus & Pick<JoinState, 'addedAt'> & { readonly hadEntries: boolean },
 ): JoinOptions | undefined {
   if (requested === undefined || (own.hadEntries && saved === undefined)) return undefined;
   if (saved?.part === 'learner') return { ...requested, part: 'learner' };
-  const hasBeenPromoted = own.hadEntries && own.isMember === true && findMember(own, own.id)?.part === 'voter';
-  return hasBeenPromoted ? undefined : requested;
+  // A voter that was not added has saved this join to rejoin, and may have left the members already.
+  const isVoter = own.hadEntries && own.isMember === true && findMember(own, own.id)?.part === 'voter';
+  return isVoter && own.addedAt !== undefined ? undefined : requested;
+}
+
+/**
+ * Whether only an admin can have removed a directory with data that the leader does not list. A node saves a join, and
+ * forgets that it was added, before it removes itself to rejoin.
+ */
+export function isRemovalFinal(hasSavedJoin: boolean, addedAt: number | undefined): boolean {
+  return !hasSavedJoin || addedAt !== undefined;
 }
 
 export interface JoinState {
@@ -85,18 +94,6 @@ export function decideJoinStep(state: JoinState, leader: MembershipView): JoinSt
   if (member.part === 'learner' && (!wantsVote || origins.includes('demoted')))
     return { type: 'done', suffrage: 'learner' };
   return phase === 'stable' ? { type: 'request', suffrage: 'voter' } : WAIT_FOR_CHANGE;
-}
-
-/** Whether the leader lists this directory in such a way that a later removal must be an admin's. */
-export function isListedToStay(
-  step: JoinStep,
-  leader: MembershipView,
-  self: { readonly id: string; readonly incarnation: string },
-): boolean {
-  // The change in progress may be the removal that this node requested before it was restarted.
-  if (step.type === 'outdated' && leader.configuration.phase !== 'stable') return false;
-  const member = findMember(leader, self.id);
-  return step.type === 'done' || (member?.incarnation === self.incarnation && member.part !== 'leaving');
 }
 
 /**

@@ -15,7 +15,7 @@ import { skipOwnAddresses } from '../host-addresses.ts';
 import type { WaitReason } from '../wait-reason.ts';
 import {
   decideJoinStep,
-  isListedToStay,
+  isRemovalFinal,
   type JoinState,
   type JoinSuffrage,
   type Obstacle,
@@ -23,6 +23,11 @@ import {
 } from './decide-step.ts';
 
 const POLL_MS = 250;
+
+/** A removed node may be forgotten, and ask for months. */
+const REMOVED_POLL_MS = 1_000;
+
+export const REMOVED_REASON = 'it was removed from the cluster';
 
 /** How long the leader may report another running node with this id. It takes a while to notice that one has stopped. */
 const DUPLICATE_NODE_WAIT_MS = 5_000;
@@ -60,18 +65,18 @@ export interface JoinContext extends Omit<JoinState, 'own' | 'incarnation'> {
 
 /** The one loop that makes a running node a member, or finds out that its data directory cannot be one. */
 export class ClusterJoin {
-  /** Whether a leader has listed this data directory during this run. */
-  wasListed = false;
   readonly #context: JoinContext;
   readonly #stopController = new AbortController();
   #addedAt: number | undefined;
   /** The configuration index at the time of a request to be added whose outcome is unknown. */
   #maybeAddedAt: number | undefined;
   #duplicateSinceMs: number | undefined;
+  #hasSavedJoin: boolean;
 
   constructor(context: JoinContext) {
     this.#context = context;
     this.#addedAt = context.addedAt;
+    this.#hasSavedJoin = context.wanted !== undefined;
     context.waitReason.text = 'it is looking for the leader';
     void context.server.stopped.then(() => this.#stopController.abort());
   }
@@ -108,7 +113,6 @@ export class ClusterJoin {
     const leader = found.status;
     const addedAt = this.#addedAt ?? this.#maybeAddedAt;
     const step = decideJoinStep({ ...this.#context, own: server.status(), incarnation, addedAt }, leader);
-    this.wasListed ||= isListedToStay(step, leader, { id: server.id, incarnation });
     switch (step.type) {
       case 'wait':
         return step;
@@ -116,12 +120,16 @@ export class ClusterJoin {
         await this.#request(leader, step.suffrage);
         return await this.#advance();
       case 'done':
+        this.#hasSavedJoin = false;
         waitReason.text = undefined;
         if (wanted !== undefined)
           logger.info(`this node is now a ${step.suffrage} (configuration ${leader.configuration.index})`);
         return undefined;
       default:
-        return seeds === undefined ? this.#leaveToOperator(step, leader) : step;
+        if (seeds === undefined) return this.#leaveToOperator(step, leader);
+        if (step.type !== 'removed' || !isRemovalFinal(this.#hasSavedJoin, this.#addedAt)) return step;
+        await sleep(REMOVED_POLL_MS, this.#stopController.signal);
+        return { type: 'wait', reason: REMOVED_REASON, advice: this.#adviseRemovedNode(leader) };
     }
   }
 
@@ -148,7 +156,6 @@ export class ClusterJoin {
     using client = await this.#connect(leader);
     try {
       const { index } = await client.changeConfiguration(request, { signal: this.#stopController.signal });
-      this.wasListed = true;
       this.#addedAt = index;
       if (suffrage === 'learner' && server.isRunning) await onAdded(index);
     } catch (error) {
@@ -167,15 +174,20 @@ export class ClusterJoin {
     });
   }
 
+  #adviseRemovedNode(leader: MembershipView): string {
+    const { server, url } = this.#context;
+    const add = suggest('config add', [`${server.id}=${url}`, { server: listUrls(leader).join(',') }]);
+    return `It stays out, also after a restart. To add it again, give it an empty data directory, or run: ${add}`;
+  }
+
   #leaveToOperator(obstacle: Obstacle, { configuration }: MembershipView): Wait | Obstacle {
     const { server, dataDir, servers, wanted, waitReason, logger } = this.#context;
     const rejoin = suggest('node rejoin', [{ 'data-dir': dataDir, server: servers.join(',') }]);
     switch (obstacle.type) {
       case 'removed': {
         // A former member stops by itself after a while. Until then, `raft config add` can bring it back.
-        if (wanted === undefined || server.status().isMember)
-          return { type: 'wait', reason: 'it was removed from the cluster' };
-        throw createRemovalError(configuration.index, this.wasListed || this.#maybeAddedAt === undefined);
+        if (wanted === undefined || server.status().isMember) return { type: 'wait', reason: REMOVED_REASON };
+        throw createRemovalError(configuration.index, this.#addedAt !== undefined || this.#maybeAddedAt === undefined);
       }
       case 'outdated':
         waitReason.text = `it cannot vote until it joins as a new member. Stop it, then: ${rejoin}`;

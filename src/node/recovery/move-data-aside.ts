@@ -3,6 +3,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import type { HeldLock } from '../../raft/storage/lock.ts';
 import { replaceNodeFiles } from '../../raft/storage/replace-files.ts';
 import { lockDataDirectory } from '../data-directory.ts';
+import { forgetAddition } from '../join/join-mark.ts';
 import { type StartupSettings, saveStartupSettings } from '../startup-settings.ts';
 
 export interface MoveAsideOptions {
@@ -26,6 +27,7 @@ export async function moveDataAside(
   const { disk, lock } = await lockDataDirectory(directory, id, heldLock);
   try {
     if (startup !== undefined) await saveStartupSettings(disk, startup);
+    await forgetAddition(disk);
     await beforeMoving?.();
     const { oldDataDir } = await replaceNodeFiles(disk, { type: 'rejoin' });
     return join(directory, requirePresent(oldDataDir, 'the directory for the old data'));

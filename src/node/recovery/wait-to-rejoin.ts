@@ -1,7 +1,6 @@
 // Waits until a node that cannot run on its volume can become a member again.
 
 import { dirname } from 'node:path';
-import type { ProgressRunner } from '../../client/admin/change-members.ts';
 import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
@@ -9,11 +8,12 @@ import { decideRejoin, type Seeds, type Volume } from '../auto-join/decide.ts';
 import { findLeader } from '../auto-join/survey.ts';
 import { hasNoNodeFiles, readNodeIdentity } from '../data-directory.ts';
 import type { RejoinCause } from '../decide-next.ts';
-import { findMember, type Wait } from '../join/decide-step.ts';
-import { describeFailedAttempt } from '../join/join-cluster.ts';
+import { findMember, isRemovalFinal, type Wait } from '../join/decide-step.ts';
+import { describeFailedAttempt, REMOVED_REASON } from '../join/join-cluster.ts';
+import { readAddedAt } from '../join/join-mark.ts';
 import { type Life, type NodeOptions, toStartupSettings } from '../open-node.ts';
 import { upgradeScheme } from '../own-address.ts';
-import { stayOut } from '../waiting-node.ts';
+import { readStartupSettings } from '../startup-settings.ts';
 import {
   type FoundCluster,
   findClusterToRejoin,
@@ -61,11 +61,6 @@ export async function waitToRejoin(life: Life, cause: RejoinCause): Promise<Star
     logger.warn(`${damage.message} This node will copy the data from the other nodes again.`);
   }
   if (seeds !== undefined) life.onWaiting?.(waitReason);
-  let mayHaveLeft = false;
-  const removeSelf: ProgressRunner = (_client, _view, change) => {
-    mayHaveLeft = true;
-    return change();
-  };
   const deadlineAtMs = performance.now() + LEADER_WAIT_MS;
   for (; !signal.aborted; await sleep(POLL_MS, signal)) {
     await lock.requireHeld();
@@ -77,9 +72,15 @@ export async function waitToRejoin(life: Life, cause: RejoinCause): Promise<Star
         waitReason.report(plan.reason, 'info', plan.advice);
         continue;
       }
-      const isRemovedByAdmin = cause.wasListed && !mayHaveLeft && findMember(plan.leader, id) === undefined;
-      if (seeds !== undefined && isRemovedByAdmin) return await stayOut(life);
-      if (plan.type === 'rejoin') return await resetVolume(life, volume, plan, removeSelf);
+      if (await wasRemovedByAdmin(life, volume, plan)) {
+        const rejoin = suggest('node rejoin', [{ 'data-dir': dataDir, server: plan.leader.leaderUrl ?? 'URL' }]);
+        const advice = `If it should be a member again: ${rejoin}`;
+        if (seeds === undefined)
+          throw new RaftError('removed', 'This node was removed from the cluster.', { suggestions: [advice] });
+        waitReason.report(REMOVED_REASON, 'warn', advice);
+        continue;
+      }
+      if (plan.type === 'rejoin') return await resetVolume(life, volume, plan);
       const join = { servers: plan.targetCluster.servers, part: 'voter' } as const;
       return { clusterId: plan.leader.clusterId, join, peers: undefined };
     } catch (thrown) {
@@ -106,7 +107,12 @@ function listPeerUrls(options: NodeOptions, { logUrls, initialUrls }: RecordedPe
   return [...new Set([...listOtherUrls([...moved, ...peers], options), ...logUrls, ...initialUrls, ...joinUrls])];
 }
 
-/** Throws `removed` if this node is neither a member nor about to join. */
+async function wasRemovedByAdmin({ disk }: Life, volume: Volume, { leader }: FoundCluster): Promise<boolean> {
+  if (volume.state === 'empty' || findMember(leader, volume.id) !== undefined) return false;
+  const saved = await readStartupSettings(volume.dataDir).catch(() => undefined);
+  return isRemovalFinal(saved?.join !== undefined, await readAddedAt(disk, volume.incarnation));
+}
+
 async function planFromData({ options, tls }: Life, recorded: RecordedPeers): Promise<Plan> {
   const found = await findClusterToRejoin({
     dataDir: options.dataDir,
@@ -118,12 +124,7 @@ async function planFromData({ options, tls }: Life, recorded: RecordedPeers): Pr
     acceptsOtherCluster: false,
     credentials: tls?.credentials,
   });
-  if (options.join !== undefined || findMember(found.leader, options.id) !== undefined)
-    return { ...found, type: 'rejoin' };
-  const rejoin = suggest('node rejoin', [{ 'data-dir': options.dataDir, server: found.leader.leaderUrl ?? 'URL' }]);
-  throw new RaftError('removed', 'This node was removed from the cluster.', {
-    suggestions: [`If it should be a member again: ${rejoin}`],
-  });
+  return { ...found, type: 'rejoin' };
 }
 
 async function planFromSeeds(
@@ -150,7 +151,6 @@ async function resetVolume(
   { options, tls, lock }: Life,
   { id, dataDir, state }: Volume,
   { leader: { clusterId }, targetCluster }: FoundCluster,
-  withProgress: ProgressRunner,
 ): Promise<Start> {
   const { machine, logger } = options;
   const startup = toStartupSettings(options);
@@ -159,7 +159,7 @@ async function resetVolume(
     ...node,
     targetCluster,
     lock,
-    withProgress,
+    withProgress: (_client, _view, change) => change(),
     warn: (message) => logger.warn(message),
   });
   logger.info(`joining as a new member${state === 'empty' ? '' : `; the old data is in ${oldDataDir}`}`);

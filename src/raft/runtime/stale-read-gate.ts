@@ -37,7 +37,7 @@ export class StaleReadGate {
   }
 
   get isOpen(): boolean {
-    return !this.lacksState && this.#deps.applier.lastApplied >= this.#getReplayEnd();
+    return !this.lacksState && !this.#isRemoved && this.#deps.applier.lastApplied >= this.#getReplayEnd();
   }
 
   recordCommit(): void {
@@ -48,7 +48,7 @@ export class StaleReadGate {
       this.#caughtUpAt = commitIndex;
   }
 
-  /** Errors: `no-leader` if the node has no state, and those of `Applier.waitUntilApplied`. */
+  /** Errors: `no-leader` if the node has no state or was removed, and those of `Applier.waitUntilApplied`. */
   async waitUntilOpen(options: RequestOptions): Promise<void> {
     const { core, clock, applier, driver } = this.#deps;
     const limits = toWaitLimits(options, core.options);
@@ -57,7 +57,12 @@ export class StaleReadGate {
     await pollUntil(clock, () => !this.lacksState || driver.isStopped || limits.signal?.aborted === true, waitMs);
     if (this.lacksState)
       throw new RaftError('no-leader', 'This node has no data yet, because it has not caught up with a leader.');
-    while (!this.isOpen) await applier.waitUntilApplied(this.#getReplayEnd(), limits);
+    while (applier.lastApplied < this.#getReplayEnd()) await applier.waitUntilApplied(this.#getReplayEnd(), limits);
+    if (this.#isRemoved) throw new RaftError('no-leader', 'This node was removed, so its data is no longer updated.');
+  }
+
+  get #isRemoved(): boolean {
+    return this.#deps.core.membership.removalReportedMs === Number.POSITIVE_INFINITY;
   }
 
   /** The entries from before the restart that are known to be committed. */

@@ -17,6 +17,7 @@ import {
   chooseRejoinSuffrage,
   decideJoinStep,
   findPendingJoin,
+  isRemovalFinal,
   type JoinOptions,
   type JoinSuffrage,
 } from '../../../src/node/join/decide-step.ts';
@@ -345,7 +346,11 @@ export class ClusterModel {
     const own = toOwnStatus(node);
     const saved = node.savedJoin && { servers: [], part: node.savedJoin };
     const hadEntries = !!node.data?.isInitial || own.lastApplied > 0;
-    const savedJoin = findPendingJoin({ servers: [], part }, saved, { ...own, hadEntries })?.part;
+    const savedJoin = findPendingJoin({ servers: [], part }, saved, {
+      ...own,
+      hadEntries,
+      addedAt: node.data?.addedAt,
+    })?.part;
     const hasJoinedAsLearner = savedJoin === undefined ? node.hasJoinedAsLearner : savedJoin === 'learner' || undefined;
     return setNode(world, node.id, {
       ...node,
@@ -368,8 +373,14 @@ export class ClusterModel {
     }
     if (!hasLeader(world, cluster, id)) return undefined;
     const listed = status.members.find((each) => each.id === id);
+    if (!listed && state !== 'empty' && isRemovalFinal(!!node.savedJoin, node.data?.addedAt)) return undefined;
     const savedJoin = chooseRejoinSuffrage(listed, node.savedJoin, 'voter');
-    return setNode(listed ? setMember(world, cluster, id) : world, id, { savedJoin, process: { type: 'leaving' } });
+    const data = node.data && { ...node.data, addedAt: undefined };
+    return setNode(listed ? setMember(world, cluster, id) : world, id, {
+      savedJoin,
+      data,
+      process: { type: 'leaving' },
+    });
   }
 
   #join(world: World, node: Node): World | undefined {
@@ -404,6 +415,7 @@ export class ClusterModel {
           : setNode(next, id, { data: { ...data, addedAt: found.cluster.index + 1 } });
       }
       default:
+        if (step.type === 'removed' && isRemovalFinal(!!savedJoin, addedAt)) return undefined;
         return setNode(world, id, {
           process: { type: 'waiting', state: step.type === 'removed' ? 'removed' : 'outdated' },
         });

@@ -1,12 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ConfigurationStatus, MemberStatus } from '../../../src/client/protocol/schema.ts';
-import {
-  decideJoinStep,
-  findPendingJoin,
-  isListedToStay,
-  type JoinState,
-  type OwnStatus,
-} from '../../../src/node/join/decide-step.ts';
+import { decideJoinStep, findPendingJoin, type JoinState, type OwnStatus } from '../../../src/node/join/decide-step.ts';
 import { member } from '../../cli/statuses.ts';
 
 const LEARNER = { part: 'learner' } as const;
@@ -74,14 +68,11 @@ describe('a node that wants to vote', () => {
 
 it("a saved join ends with the node's own promotion, not with its predecessor's", () => {
   const join = { servers: [], part: 'voter' } as const;
-  expect(findPendingJoin(join, join, { ...PREDECESSOR, hadEntries: true })).toEqual(join);
-  expect(findPendingJoin(join, join, { ...logOf(8, VOTER), hadEntries: true })).toBeUndefined();
+  expect(findPendingJoin(join, join, { ...PREDECESSOR, hadEntries: true, addedAt: 6 })).toEqual(join);
+  expect(findPendingJoin(join, join, { ...logOf(8, VOTER), hadEntries: true, addedAt: 6 })).toBeUndefined();
 });
 
-it("an outdated node does not take its own pending removal for an admin's", () => {
-  const self = { id: '9', incarnation: 'own' };
-  const changing = viewOf(8, VOTER, 'catching-up');
-  expect(isListedToStay({ type: 'outdated' }, changing, self)).toBe(false);
-  expect(isListedToStay({ type: 'outdated' }, viewOf(8, VOTER), self)).toBe(true);
-  expect(isListedToStay({ type: 'done', suffrage: 'voter' }, changing, self)).toBe(true);
+it('a voter keeps the join that it saved for a rejoin', () => {
+  const join = { servers: [], part: 'voter' } as const;
+  expect(findPendingJoin(join, join, { ...logOf(8, VOTER), hadEntries: true, addedAt: undefined })).toEqual(join);
 });

@@ -71,8 +71,8 @@ async function startCluster(mode: Mode) {
     expect(await node.ended).toBeNull();
   }
 
-  async function setLearners(learners: typeof peers) {
-    const request = { voters: peers, learners, expectIndex: null, isForced: false };
+  async function setLearners(learners: typeof peers, voters = peers) {
+    const request = { voters, learners, expectIndex: null, isForced: false };
     await eventually('the members change', () => client.changeConfiguration(request));
   }
 
@@ -98,6 +98,9 @@ async function startCluster(mode: Mode) {
     damage,
     demote,
     remove,
+    servers,
+    add: () => setLearners([], [...peers, { id: nodeId('3'), url: urls[2] }]),
+    fetchStale: () => fetch(`${urls[2]}/kv/key?stale=true`),
   };
 }
 
@@ -208,7 +211,7 @@ describe('with --auto-join,', () => {
     expect(await cluster.waitUntilReady()).toBe('voter');
   });
 
-  it.each(['joined', 'restarted'])('a node that has %s and is removed joins only at its next start', async (how) => {
+  it.each(['joined', 'restarted'])('a node that has %s and is removed stays out until it is added', async (how) => {
     const cluster = await startCluster('--auto-join');
     if (how === 'restarted') await cluster.joinAndStop();
     const node = await cluster.start();
@@ -221,6 +224,38 @@ describe('with --auto-join,', () => {
     expect((await eventually('it answers', cluster.fetchReadiness)).status).toBe(503);
     expect(await cluster.fetchPart()).toBeUndefined();
     await node.stop();
-    await cluster.joinAndStop();
+    await (await cluster.start()).waitForLine(/not ready: it was removed.* raft config add 3=http/);
+    await eventually('it refuses stale reads', async () => (await cluster.fetchStale()).status === 503 || undefined);
+    expect(await cluster.fetchPart()).toBeUndefined();
+
+    await cluster.add();
+
+    expect(await cluster.waitUntilReady()).toBe('voter');
+    expect((await cluster.fetchStale()).status).toBe(404);
+    expect(readdirSync(cluster.dataDir)).not.toContain('before-rejoin-1');
+  });
+
+  it.each(['finished', 'interrupted'])('a damaged node that was removed after its %s join stays out', async (how) => {
+    const cluster = await startCluster('--auto-join');
+    await (how === 'finished' ? cluster.joinAndStop() : cluster.interruptJoin());
+    await cluster.remove();
+    cluster.damage();
+
+    await (await cluster.start()).waitForLine(/not ready: it was removed.* raft node rejoin/);
+
+    expect(await cluster.fetchPart()).toBeUndefined();
+  });
+
+  it.each(['finished', 'interrupted'])('a rejoin after a %s join resumes if the node has only left', async (how) => {
+    const cluster = await startCluster('--auto-join');
+    await (how === 'finished' ? cluster.joinAndStop() : cluster.interruptJoin());
+    const saved = await readStartupSettings(cluster.dataDir);
+    const startup = saved && { ...saved, join: { servers: cluster.servers, part: 'voter' as const } };
+    const beforeMoving = () => cluster.remove().then(() => Promise.reject(new Error('crash')));
+    await expect(moveDataAside(cluster.dataDir, '3', { startup, beforeMoving })).rejects.toThrow('crash');
+
+    await cluster.start();
+
+    expect(await cluster.waitUntilReady()).toBe('voter');
   });
 });
