@@ -9,6 +9,7 @@ import { decideNext, type RunEnd } from './decide-next.ts';
 import type { Obstacle } from './join/decide-step.ts';
 import { loadNodeTls } from './node-tls.ts';
 import { type Life, type NodeOptions, openNode, type RunNodeOptions, type RunningNode } from './open-node.ts';
+import { SupersededError, stayOut } from './recovery/successor.ts';
 import { type Start, waitToRejoin } from './recovery/wait-to-rejoin.ts';
 import { requireReady } from './routes/routes.ts';
 import { WaitReason } from './wait-reason.ts';
@@ -47,6 +48,12 @@ async function alternate(life: Life): Promise<RaftError | null> {
   while (start !== undefined && !isStopping()) {
     const end = await runOnce(life, start);
     if (isStopping()) break;
+    if (end.error instanceof SupersededError) {
+      const { finding } = end.error;
+      await serveWhileWaiting(life, () => stayOut(life, finding));
+      if (life.signal.aborted) break;
+      continue;
+    }
     if (end.error?.code === 'damaged') await life.onDamage?.(end.error);
     const next = decideNext(end, life, performance.now() - recoveredAtMs);
     if (next.type === 'exit') return next.error;

@@ -5,7 +5,7 @@ import { listSnapshotFiles, loadSnapshot } from '../../inspect/log/snapshot-file
 import { RaftError } from '../../lib/errors.ts';
 import { APPEND_BYTES_MAX } from '../../lib/limits.ts';
 import { encodeSnapshot } from '../../logfmt/snapshot.ts';
-import { openDataDirectory } from '../../node/data-directory.ts';
+import { openDataDirectory, openDataDisk } from '../../node/data-directory.ts';
 import { isDefinedName } from '../../raft/machine/machine-name.ts';
 import { INDEX_ZERO, logIndex, term } from '../../raft/model/brands.ts';
 import { createConfiguration } from '../../raft/model/configuration.ts';
@@ -15,7 +15,7 @@ import type { LogStore, OpenedStore } from '../../raft/ports.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
 import { decodeHashFile, HASH_FILE_BYTES_MAX } from '../../raft/storage/hash-file.ts';
 import { HASHES_FILE } from '../../raft/storage/layout.ts';
-import { savePredecessor } from '../../raft/storage/predecessor.ts';
+import { readPredecessor, savePredecessor } from '../../raft/storage/predecessor.ts';
 import { listKnownMembers, type Survivor } from './read-survivor.ts';
 
 export interface BootstrapOptions {
@@ -62,8 +62,12 @@ export async function bootstrapFromSurvivor({ survivor, disk, url, clusterId }: 
   } finally {
     await store.close();
   }
+  const earlier = await readPredecessor(await openDataDisk(survivor.directory));
   await savePredecessor(disk, {
     clusterId: survivor.identity.clusterId,
+    ...(earlier?.successorId === survivor.identity.clusterId && {
+      earlierIds: [earlier.clusterId, ...(earlier.earlierIds ?? [])],
+    }),
     successorId: clusterId,
     lastIndex: Number(survivor.lastIndex),
     lastTerm: Number(survivor.lastTerm),

@@ -8,6 +8,8 @@ import { readIfIntact, replaceFile } from './small-file.ts';
 
 export interface Predecessor {
   readonly clusterId: string;
+  /** The clusters that were given up before, if this one had been recovered too. */
+  readonly earlierIds?: readonly string[] | undefined;
   /** The cluster that was recovered from it. The record is void in a directory of any other. */
   readonly successorId: string;
   /** The last entry that the recovery kept. */
