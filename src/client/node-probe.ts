@@ -46,9 +46,9 @@ export class NodeProbe {
       return { type: 'forbidden', reason: error.message.replace(/\.$/, ''), error, ...(denial && { denial }) };
     }
     // Any other error in this program's format means that the node has not finished starting.
-    const waits = getField(tryParseJsonBytes(exchange.body), 'waits');
-    if (error !== undefined)
-      return { type: 'starting', reason: typeof waits === 'string' ? waits : 'it is reading its log' };
+    const [waits, isEmpty] = ['waits', 'isEmpty'].map((key) => getField(tryParseJsonBytes(exchange.body), key));
+    const startingReason = typeof waits === 'string' ? waits : 'it is reading its log';
+    if (error !== undefined) return { type: 'starting', reason: startingReason, ...(isEmpty === true && { isEmpty }) };
     const program = await identifyProgram((path) =>
       this.#httpGet(url, path, { ...options, timeoutMs: Math.max(1, deadlineMs - performance.now()) }),
     );

@@ -1,7 +1,10 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { RaftError } from '../lib/errors.ts';
 import { HttpServer } from '../net/http/http-server.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import { buildJsonResponse, createGetRoute, toErrorBody } from '../net/http/route.ts';
+import { NODE_FILE } from '../raft/storage/layout.ts';
 import { createIdRoute } from '../raft/transport/http-wire.ts';
 import { reportLoopbackName } from './host-addresses.ts';
 import type { Life } from './open-node.ts';
@@ -17,15 +20,16 @@ export async function serveWhileWaiting<T>(
   { options, tls, waitReason }: Life,
   work: (node: WaitingNode) => Promise<T>,
 ): Promise<T> {
-  const { id, listen, advertise, allowedHosts, logger } = options;
+  const { id, dataDir, listen, advertise, allowedHosts, logger } = options;
   waitReason.text = 'it is looking for its cluster';
   const headers: Record<string, string> = {};
   let listenProblem: string | undefined;
+  const isEmpty = !existsSync(join(dataDir, NODE_FILE));
   // Clients try another node after `stopping`. `raft status` shows `waits`.
   const refuse = () => {
     const waits = listenProblem === undefined ? waitReason.text : `${listenProblem}; ${waitReason.text}`;
     const error = new RaftError('stopping', `This node is not ready: ${waits}.`);
-    return buildJsonResponse(503, { ...toErrorBody(error), waits });
+    return buildJsonResponse(503, { ...toErrorBody(error), waits, isEmpty });
   };
   const routes = [
     createIdRoute(id),

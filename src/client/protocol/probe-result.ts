@@ -9,6 +9,8 @@ export interface NodeProbeFailure {
   readonly type: (typeof PROBE_FAILURE_TYPES)[number];
   /** A clause that explains the failure, such as "nothing listens at HOST:PORT". */
   readonly reason: string;
+  /** For the type `starting`: whether the node has no data, and waits for the others. */
+  readonly isEmpty?: boolean;
   /** For the type `forbidden`: the machine-readable cause, if known. */
   readonly denial?: Denial;
   /** The underlying error, for the type `forbidden`. A node that relays the result leaves it out. */

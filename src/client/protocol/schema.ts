@@ -36,6 +36,9 @@ export type MemberStatus = Json<ServiceMember>;
 
 export type ConfigurationStatus = Json<ServiceConfiguration>;
 
+/** `NodeReport.waits` of a node that keeps running after its removal. */
+export const REMOVED_REASON = 'it was removed from the cluster';
+
 /** The response to `GET /raft/stats`: a node's status, measurements and recent events. */
 export interface NodeReport {
   readonly status: NodeStatus;

@@ -16,3 +16,15 @@ const POD_URL = /^https?:\/\/(([a-z\d][a-z\d-]*)-\d+)\.(\2(-[a-z\d-]+)?|([a-z\d-
 export function findPodName(url: string | null | undefined): string | undefined {
   return POD_URL.exec(url ?? '')?.[1];
 }
+
+/** Returns the address of the StatefulSet's next pod after the last of `urls`. Undefined if they are not pods. */
+export function findNextPodUrl(urls: readonly string[]): string | undefined {
+  const ordinals = urls.map((url) => Number(findPodName(url)?.split('-').at(-1)));
+  const last = Math.max(...ordinals);
+  return urls[ordinals.indexOf(last)]?.replace(/-\d+\./, `-${last + 1}.`);
+}
+
+/** kubectl can wait forever for a deletion, if a new object takes the name at once. */
+export function formatClaimDeletion(pods: readonly string[]): string {
+  return `kubectl delete ${pods.map((pod) => `pvc/data-${pod} pod/${pod}`).join(' ')} --wait=false`;
+}

@@ -3,6 +3,7 @@ import type { RaftClient } from '../../client/client-types.ts';
 import { createLightClient } from '../../client/http-client.ts';
 import type { MembershipView } from '../../client/protocol/membership-plan.ts';
 import { buildMembershipRequest, getStableMembership, planSetMember } from '../../client/protocol/membership-plan.ts';
+import { REMOVED_REASON } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
@@ -26,8 +27,6 @@ const POLL_MS = 250;
 
 /** A removed node may be forgotten, and ask for months. */
 const REMOVED_POLL_MS = 1_000;
-
-export const REMOVED_REASON = 'it was removed from the cluster';
 
 /** How long the leader may report another running node with this id. It takes a while to notice that one has stopped. */
 const DUPLICATE_NODE_WAIT_MS = 5_000;

@@ -1,6 +1,7 @@
 // Waits until a node that cannot run on its volume can become a member again.
 
 import { dirname } from 'node:path';
+import { REMOVED_REASON } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
@@ -9,7 +10,7 @@ import { findLeader } from '../auto-join/survey.ts';
 import { hasNoNodeFiles, readNodeIdentity } from '../data-directory.ts';
 import type { RejoinCause } from '../decide-next.ts';
 import { findMember, isRemovalFinal, type Wait } from '../join/decide-step.ts';
-import { describeFailedAttempt, REMOVED_REASON } from '../join/join-cluster.ts';
+import { describeFailedAttempt } from '../join/join-cluster.ts';
 import { readAddedAt } from '../join/join-mark.ts';
 import { type Life, type NodeOptions, toStartupSettings } from '../open-node.ts';
 import { upgradeScheme } from '../own-address.ts';

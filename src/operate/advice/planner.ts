@@ -91,6 +91,11 @@ function planQuorum(nodes: readonly NodeFacts[], situation: Situation): readonly
     ...planCheck(isLocal || members === undefined ? [] : select(nodes, 'starting'), { check: 'mount' }),
     ...planCheck(isElectionBlocked ? [] : select(nodes, 'outdated'), { check: 'missing-data' }),
   ];
+  // An empty node is harmless, and there is nothing to recover until a node with data answers.
+  if (situation.mayBeNew) {
+    const stopped = select(nodes, 'stopped');
+    return [...reconnect, ...checks, ...planStep(stopped, { action: 'start', stake, isRemote: !isLocal })];
+  }
   const absent = nodes.filter((node) => !is(node, 'running', 'refusing'));
   const examine = (isFallback: boolean) =>
     planStep(absent.length > 0 ? absent : nodes, { action: 'examine', isFallback });

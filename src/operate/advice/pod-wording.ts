@@ -2,7 +2,7 @@
 // Kubernetes restarts the nodes, and they run with --auto-join.
 
 import { joinWithAnd } from '../../lib/text/pluralize.ts';
-import { POD_GUIDES } from '../../lib/text/pods.ts';
+import { formatClaimDeletion, POD_GUIDES } from '../../lib/text/pods.ts';
 import { addReason, parseSuggestion, suggest } from '../../lib/text/suggestion.ts';
 import type { Check, PlannedStep, Wording } from './steps.ts';
 
@@ -48,8 +48,7 @@ export function wordPodStep(step: PlannedStep, pods: Pods): Wording | undefined 
   const names = step.nodes.flatMap(({ url }) => pods.names.get(url) ?? []);
   if (names.length < step.nodes.length) return undefined;
   const list = joinWithAnd(names);
-  // kubectl can wait forever for a deletion, if a new object takes the name at once.
-  const deleteClaim = `kubectl delete ${names.map((name) => `pvc/data-${name} pod/${name}`).join(' ')} --wait=false`;
+  const deleteClaim = formatClaimDeletion(names);
   switch (step.action) {
     case 'check':
       return wordPodCheck(step, names);

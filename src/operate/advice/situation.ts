@@ -70,6 +70,8 @@ export interface Situation {
   /** Whether running voters cannot be elected, because they have truncated their logs. */
   readonly isElectionBlocked: boolean;
   readonly isChangingMembers: boolean;
+  /** Whether a node waits on an empty directory, and no node that answers has an entry. */
+  readonly mayBeNew?: boolean;
   /** The addresses at either end of a link that `raft cluster partition` blocks. */
   readonly cutUrls: readonly string[];
   /** An interrupted command that was replacing the files of all local nodes. */

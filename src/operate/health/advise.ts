@@ -86,6 +86,9 @@ function buildSituation(observation: Observation, findings: readonly Finding[], 
     },
     hasQuorum: hasKnownLeader(observation) || (canElect && !isElectionBlocked),
     isElectionBlocked,
+    mayBeNew:
+      nodes.some(({ probeFailure }) => probeFailure?.isEmpty) &&
+      nodes.every(({ report }) => report === null || report.status.lastIndex === 0),
     isChangingMembers: membershipSource !== null && membershipSource.configuration.phase !== 'stable',
     cutUrls: observation.userCuts.flatMap(({ from, to }) => [from, to]),
     unfinished,

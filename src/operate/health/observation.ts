@@ -49,6 +49,8 @@ export interface ProbeFailure {
   readonly directory?: DirectoryState;
   /** Whether a local node that is `starting` waits to replace its damaged data. */
   readonly isRebuilding?: boolean;
+  /** Whether a node that is `starting` has no data, and waits for the others. */
+  readonly isEmpty?: boolean;
   /** Whether the failure may be that of this host's link alone. */
   readonly isUnobserved?: true;
   /** Which command stopped the node, as a phrase to follow its name. */

@@ -1,12 +1,14 @@
 // Polls the nodes of a cluster, has them probe each other where needed, and turns the responses into health overviews.
 
 import { join } from 'node:path';
+import { fetchNodeIdentity } from '../../client/node-identity.ts';
 import { NodeProbe } from '../../client/node-probe.ts';
 import { Poller } from '../../client/poller.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { KnownNode } from '../../lib/find-node.ts';
 import { isInPod } from '../../lib/sys/container.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
+import { findNextPodUrl } from '../../lib/text/pods.ts';
 import { buildOverview } from '../health/build-overview.ts';
 import { HealedLinkFilter } from '../health/healing-links.ts';
 import { deferToPeers } from '../health/indirect-nodes.ts';
@@ -68,12 +70,33 @@ interface PollView {
  * `not-permitted` if no node returns a report and a certificate was rejected.
  */
 export async function fetchClusterOverview(options: TargetCluster): Promise<ClusterOverview> {
+  const overview = await pollOnce(options);
+  const podUrls = options.foreignPoller ? [] : await findUnlistedPods(overview, options);
+  return podUrls.length === 0 ? overview : await pollOnce({ ...options, servers: [...options.servers, ...podUrls] });
+}
+
+async function pollOnce(options: TargetCluster): Promise<ClusterOverview> {
   const poller = options.foreignPoller ?? new NativeClusterPoller(options);
   try {
     return await poller.poll(FIRST_POLL_WAIT_MS);
   } finally {
     poller.close();
   }
+}
+
+/** No member lists a pod that was removed, and has returned with its claim when the StatefulSet was scaled up. */
+async function findUnlistedPods(overview: ClusterOverview, { credentials }: TargetCluster): Promise<readonly string[]> {
+  const urls = overview.nodes.map(({ url }) => url);
+  const ids = new Set(overview.nodes.map(({ id }) => id));
+  const found: string[] = [];
+  for (let url = findNextPodUrl(urls); url !== undefined; url = findNextPodUrl([url])) {
+    const node = await fetchNodeIdentity(url, credentials).catch(() => undefined);
+    // A wildcard name or a proxy can lead to a node that is listed already.
+    if (node === undefined || ids.has(node.id)) break;
+    ids.add(node.id);
+    found.push(url);
+  }
+  return found;
 }
 
 /** Polls the cluster once and returns the raw observation from which an overview is built. */
