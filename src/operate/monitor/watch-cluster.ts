@@ -71,7 +71,7 @@ interface PollView {
  */
 export async function fetchClusterOverview(options: TargetCluster): Promise<ClusterOverview> {
   const overview = await pollOnce(options);
-  const podUrls = options.foreignPoller ? [] : await findUnlistedPods(overview, options);
+  const podUrls = options.foreignPoller || !isInPod() ? [] : await findUnlistedPods(overview, options);
   return podUrls.length === 0 ? overview : await pollOnce({ ...options, servers: [...options.servers, ...podUrls] });
 }
 

@@ -21,6 +21,8 @@ vi.mock('node:dns', async (importOriginal) => {
 it.runIf(process.platform === 'linux')(
   'status names the claims of removed pods that were scaled up again',
   async () => {
+    vi.stubEnv('KUBERNETES_SERVICE_HOST', '127.0.0.1');
+    onTestFinished(() => void vi.unstubAllEnvs());
     const [directory, [port]] = [temporaryDirectory(), await reservePorts(1)];
     const urls = [0, 1, 2].map((ordinal) => `http://raft-${ordinal}.raft:${port}`);
     const start = async (url: string, position: number) => {
