@@ -9,10 +9,19 @@ import { suggest } from '../../lib/text/suggestion.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { listAllMembers } from '../../raft/model/configuration.ts';
 import type { LocalIdentity, OpenedStore } from '../../raft/ports.ts';
-import type { Life } from '../open-node.ts';
+import type { StartupSettings } from '../startup-settings.ts';
+import type { WaitReason } from '../wait-reason.ts';
 import { listOtherUrls } from './find-cluster.ts';
 
 const POLL_MS = 1_000;
+
+interface StartingNode {
+  readonly options: StartupSettings & { readonly dataDir: string };
+  readonly tls: { readonly credentials: Credentials } | undefined;
+  readonly signal: AbortSignal;
+  readonly waitReason: WaitReason;
+  readonly onWaiting?: ((reason: WaitReason) => void) | undefined;
+}
 
 interface Finding {
   readonly self: LocalIdentity;
@@ -35,7 +44,7 @@ interface MemberReport {
 }
 
 /** Throws `SupersededError` if the node must not vote. Silence never keeps a node from starting. */
-export async function requireNoSuccessor(store: OpenedStore, { options, tls }: Life): Promise<void> {
+export async function requireNoSuccessor(store: OpenedStore, { options, tls }: StartingNode): Promise<void> {
   const { self, recovered } = store;
   const latest = recovered.configurations.at(-1);
   const memberUrls = listOtherUrls(latest ? listAllMembers(latest.configuration) : store.members, options);
@@ -60,7 +69,7 @@ function findSuccessor(self: LocalIdentity, members: readonly MemberReport[]): s
 }
 
 /** Resolves once the old cluster has a leader, or the node must stop. A silent successor may only be restarting. */
-export async function stayOut(life: Life, { self, memberUrls, successorUrl }: Finding): Promise<void> {
+export async function stayOut(life: StartingNode, { self, memberUrls, successorUrl }: Finding): Promise<void> {
   const { options, tls, signal, waitReason } = life;
   const rejoin = suggest('node rejoin', [{ 'data-dir': options.dataDir, server: successorUrl }]);
   waitReason.report(

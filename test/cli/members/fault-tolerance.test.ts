@@ -31,8 +31,7 @@ it('the undo for pods needs no host', () => {
   const leader = statusOf('1', { members: pods.map(({ id, url }) => member(id, { url })) });
   const view = { ...buildChange('12', '1').view, leader };
   expect(suggestUndo({ view, members: { voters: pods.slice(0, 1), learners: [] } }).split('\n')).toEqual([
-    'To undo this, keep or restore the number of replicas: a removed pod (raft-1) rejoins when it restarts.',
-    'Then restore the member list: kubectl exec raft-0 -- raft config set 1=https://raft-0.raft:7600 2=https://raft-1.raft:7600',
+    'To undo this, keep or restore the number of replicas, and run: kubectl exec raft-0 -- raft config set 1=https://raft-0.raft:7600 2=https://raft-1.raft:7600',
   ]);
   expect(suggestUndo(buildChange('12', '1'))).toContain('raft node rejoin');
 });
