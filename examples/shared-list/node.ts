@@ -6,7 +6,7 @@ if (!process.connected) process.exit();
 process.once('disconnect', () => process.exit());
 
 const [dataDir = '', listen, ...peers] = process.argv.slice(2);
-const node = await startNode({ machine: list, dataDir, listen, peers, autoJoin: true, allowedHosts: 'localhost' });
+const node = await startNode({ machine: list, dataDir, listen, peers, autoJoin: true });
 
 // Pass each change on to the page's server. A watch fails while there is no majority, so start it again.
 let sentCount = 0;

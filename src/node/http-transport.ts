@@ -27,7 +27,7 @@ export interface HttpTransportOptions {
   readonly logger?: Logger;
   /** Default: no TLS and no access control. */
   readonly tls?: TlsOptions;
-  /** The names to serve besides IP addresses, `localhost` and `host`. Default: any, with a warning. */
+  /** The public names to serve besides those of the members. Others get 403, except by default with TLS. */
   readonly allowedHosts?: readonly string[];
   /** How to send messages to peers: over a persistent stream (the default), or as one JSON request each. */
   readonly protocol?: 'stream' | 'http';

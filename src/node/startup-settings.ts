@@ -30,7 +30,7 @@ export interface StartupSettings {
   readonly tls?: NodeTlsSettings | undefined;
   /** Whether other hosts may connect without TLS (`--insecure`). Saved only so that a restart needs no flag. */
   readonly insecure?: boolean | undefined;
-  /** The names that clients may use besides the node's own (`--allowed-hosts`). Default: any. */
+  /** The names that clients may use besides those of the members (`--allowed-hosts`). */
   readonly allowedHosts?: readonly string[] | undefined;
   /** The absolute path of the list of refused clients (`--deny-file`). */
   readonly denyFile?: string | undefined;

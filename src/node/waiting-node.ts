@@ -20,7 +20,7 @@ export async function serveWhileWaiting<T>(
   { options, tls, waitReason }: Life,
   work: (node: WaitingNode) => Promise<T>,
 ): Promise<T> {
-  const { id, dataDir, listen, advertise, allowedHosts, logger } = options;
+  const { id, dataDir, listen, logger } = options;
   waitReason.text = 'it is looking for its cluster';
   const headers: Record<string, string> = {};
   let listenProblem: string | undefined;
@@ -39,8 +39,8 @@ export async function serveWhileWaiting<T>(
     { ...createGetRoute(PATHS.status, 'read', { kind: 'control' }, refuse), checksScope: true as const },
     createGetRoute(PATHS.stats, 'read', { kind: 'control' }, refuse),
   ];
-  const listOwnAddresses = () => [listen.host, advertise];
-  const server = new HttpServer({ routes, headers, logger, tls, allowedHosts, listOwnAddresses });
+  // These routes tell no more than `/readyz`, and the node does not know the names in the list of members.
+  const server = new HttpServer({ routes, headers, logger, tls, allowedHosts: ['*'] });
   try {
     await server.listen(listen);
     reportLoopbackName(options)

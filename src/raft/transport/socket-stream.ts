@@ -38,7 +38,7 @@ export function createSocketDialer(
       setImmediate(() => events.onClose());
       return CLOSED_STREAM;
     }
-    // Deno would send the target of CONNECT as the host, which `allowedHosts` refuses.
+    // Deno would send the target of CONNECT as the host, which a node of 0.13.0 with `allowedHosts` refuses.
     const headers = { Host: new URL(url).host };
     const connectRequest = openUnpatchedRequest(new URL(url), {
       method: 'CONNECT',
