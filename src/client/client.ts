@@ -1,17 +1,16 @@
 // Kept apart from http-client.ts, so that commands can use a client without loading undici.
 
 import { createUsageError } from '../lib/errors.ts';
-import { parseBaseUrls } from '../lib/node-url.ts';
+import { parseBaseUrls, requireHttps } from '../lib/node-url.ts';
 import { checkOptions } from '../lib/sys/known-options.ts';
 import type { ClientOptions, RaftClient } from './client-types.ts';
-import { HttpClient } from './http-client.ts';
+import { HttpClient, type HttpClientOptions } from './http-client.ts';
 import { OPTION_NAMES } from './option-names.ts';
-import { warnOfPlaintext } from './plaintext-warning.ts';
 import { UndiciConnections } from './transport/undici-connections.ts';
 
 /**
- * Creates a client for the nodes at `servers`. Throws a `RaftError` (`usage`) if the list is empty or an address is
- * invalid.
+ * Creates a client for the nodes at `servers`. Throws a `RaftError` (`usage`) if the list is empty, an address is
+ * invalid, or `credentials` come with an `http:` address.
  *
  * @example
  * ```ts
@@ -26,6 +25,11 @@ export function createClient(options: ClientOptions): RaftClient {
     throw createUsageError(
       `credentials must be new Credentials([file]), but has the type ${typeof options.credentials}.`,
     );
-  if (options?.credentials !== undefined) warnOfPlaintext(parseBaseUrls(options.servers, 'https'));
+  if (options?.credentials != null) requireHttps(parseBaseUrls(options.servers, 'https'), 'omit the credentials');
+  return createUncheckedClient(options);
+}
+
+/** For a node's own client: its address is still `http:` while its cluster moves to TLS. */
+export function createUncheckedClient(options: HttpClientOptions): RaftClient {
   return new HttpClient(options, (agents, credentials) => new UndiciConnections(agents, credentials));
 }

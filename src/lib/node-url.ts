@@ -106,6 +106,15 @@ export function parseBaseUrls(servers: unknown, scheme: Scheme): readonly string
   ]);
 }
 
+/** Throws `usage` for an `http:` address, where the data would be unencrypted, and the credentials ignored. */
+export function requireHttps(urls: readonly string[], withoutCredentials: string): void {
+  const url = urls.find((each) => each.startsWith('http:'));
+  if (url === undefined) return;
+  throw createUsageError(`Credentials are set, but ${url} does not use TLS. Nothing was sent.`, [
+    `Use ${url.replace('http:', 'https:')}, or ${withoutCredentials}.`,
+  ]);
+}
+
 /** Whether `text` is a valid peer address: the base URL of an HTTP server. */
 export function isPeerUrl(text: string): boolean {
   if (text.length > MEMBER_URL_BYTES_MAX) return false;

@@ -1,5 +1,4 @@
 import { fetchNodeIdentity } from '../client/node-identity.ts';
-import { warnOfPlaintext } from '../client/plaintext-warning.ts';
 import { createUsageError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { getDefaultScheme, parseBaseUrl } from '../lib/node-url.ts';
@@ -77,7 +76,6 @@ export async function httpTransport(server: Server, options: HttpTransportOption
  */
 export async function httpPeer(url: string, credentials?: Credentials): Promise<PeerAddress> {
   const baseUrl = parseBaseUrl(url, getDefaultScheme(credentials));
-  if (credentials !== undefined) warnOfPlaintext([baseUrl]);
   return { id: (await fetchNodeIdentity(baseUrl, credentials)).id, url: baseUrl };
 }
 

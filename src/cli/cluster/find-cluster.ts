@@ -3,10 +3,9 @@ import { parseNodeUrls } from '../../client/addresses.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { ClusterChoice } from '../../client/cluster-choice.ts';
 import { createLightClient } from '../../client/http-client.ts';
-import { warnOfPlaintext } from '../../client/plaintext-warning.ts';
 import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS, STATUS_TIMEOUT_MS } from '../../lib/limits.ts';
-import { getDefaultScheme, type Scheme } from '../../lib/node-url.ts';
+import { getDefaultScheme, requireHttps, type Scheme } from '../../lib/node-url.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { requireClusterFiles } from '../../operate/local/cluster-file.ts';
 import { describeShadowed, isShadowed, rejectShadowed } from '../../operate/local/copied-cluster.ts';
@@ -15,7 +14,11 @@ import { type TargetCluster, toTargetCluster } from '../../operate/target-cluste
 import { printWarning } from '../io/paragraph.ts';
 import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster-flags.ts';
 
-type RequestFlags = ServerFlags & { readonly timeout?: number | undefined };
+type RequestFlags = ServerFlags & {
+  readonly timeout?: number | undefined;
+  /** The stop hook has a node's certificate, and may have its `http:` address from before a move to TLS. */
+  readonly mayBeStopHook?: boolean;
+};
 
 /** What a command sends to the cluster. A dry run is a `read`. */
 type Access = 'read' | 'change';
@@ -30,7 +33,6 @@ export async function findCluster(flags: RequestFlags, access: Access = 'change'
   if (local && access === 'change') await rejectShadowed(local, { timeoutMs: flags.timeout });
   else if (local && (await isShadowed(local, STATUS_TIMEOUT_MS)))
     printWarning(`${describeShadowed(local)} This command reads from the running nodes, as with --server.`);
-  if (cluster.credentials !== undefined) printPlaintextWarning(cluster.servers);
   return {
     ...cluster,
     allowsRelay: cluster.localCluster === undefined,
@@ -38,17 +40,18 @@ export async function findCluster(flags: RequestFlags, access: Access = 'change'
   };
 }
 
-export function printPlaintextWarning(urls: readonly string[]): void {
-  warnOfPlaintext(urls, printWarning);
-}
-
-async function resolveCluster(flags: ServerFlags): Promise<TargetCluster> {
+async function resolveCluster(flags: RequestFlags): Promise<TargetCluster> {
   const serverVariable = getServerEnvVar(flags);
   const tls = flags.tls ?? getTlsFilesFromEnv();
   const servers =
     flags.server ??
     (serverVariable === undefined ? undefined : parseServerEnvVar(serverVariable, getDefaultScheme(tls)));
-  if (servers !== undefined) return { servers, localCluster: undefined, credentials: await loadCredentials(tls) };
+  if (servers !== undefined) {
+    const credentials = await loadCredentials(tls);
+    if (credentials !== undefined && !(flags.mayBeStopHook && credentials.identity.caller?.role === 'peer'))
+      requireHttps(servers, flags.tls === undefined ? 'unset RAFT_TLS' : 'omit --tls');
+    return { servers, localCluster: undefined, credentials };
+  }
   const cluster = await requireClusterFiles(
     flags.dir,
     'Or choose another one: --dir DIR, or --server URL if it has no cluster directory.',

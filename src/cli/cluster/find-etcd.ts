@@ -13,8 +13,9 @@ import { readCluster } from '../../operate/local/cluster-file.ts';
 import { DEFAULT_CLUSTER_DIR } from '../../operate/local/names.ts';
 import type { TargetCluster } from '../../operate/target-cluster.ts';
 import { serverFlags } from '../flags/flags.ts';
+import { printWarning } from '../io/paragraph.ts';
 import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster-flags.ts';
-import { findCluster, loadCredentials, parseServerEnvVar, printPlaintextWarning } from './find-cluster.ts';
+import { findCluster, loadCredentials, parseServerEnvVar } from './find-cluster.ts';
 
 export const etcdFlags = {
   server: {
@@ -66,7 +67,10 @@ export async function findAnyCluster(flags: EtcdFlags, installation?: Installati
   if (tlsOrError instanceof RaftError) throw tlsOrError;
   const { EtcdWatcher } = await import('../../operate/etcd/etcd-watcher.ts');
   const login = flags.user === undefined ? undefined : parseLogin(flags.user);
-  if ((login ?? tls.cert ?? tls.ca) !== undefined) printPlaintextWarning(etcdUrls);
+  // Unlike a node of raft, etcd checks a password without TLS too, and may have no other address.
+  const plainUrls = etcdUrls.filter((url) => url.startsWith('http:')).join(', ');
+  if ((login ?? tls.cert ?? tls.ca) !== undefined && plainUrls !== '')
+    printWarning(`Credentials are set, but connections to ${plainUrls} are not encrypted. Use https:// for TLS.`);
   const etcdctlFlags = { cacert: flags.cacert, cert: flags.cert, key: flags.key, user: login?.name };
   const cacert = flags.cacert ?? getEtcdctlEnvVar('cacert');
   const foreignPoller = new EtcdWatcher({

@@ -47,7 +47,10 @@ store.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(NodeMayStop);
-    const targetCluster = await findCluster(flags, flags.release || flags.reserve !== undefined ? 'change' : 'read');
+    const targetCluster = await findCluster(
+      { ...flags, mayBeStopHook: true },
+      flags.release || flags.reserve !== undefined ? 'change' : 'read',
+    );
     if (flags.release) {
       const releaseResult = await releaseStopReservations(targetCluster, args.node);
       const wasReserved = releaseResult.index !== null;
