@@ -123,6 +123,7 @@ function parseNodeReport(json: unknown): NodeReport | undefined {
     ...(typeof waits === 'string' && { waits }),
     ...(typeof ownUrl === 'string' && { ownUrl }),
     ...(isClientTraffic(traffic) && { traffic }),
+    ...(getField(json, 'acceptsPlain') === true && { acceptsPlain: true }),
     ...(typeof count === 'number' && typeof digest === 'string' && { denyList: { count, digest } }),
   };
 }

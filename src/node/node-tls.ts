@@ -45,9 +45,8 @@ export async function loadNodeTls(
   const credentials = new Credentials(files, { check: checkIdentity, warn: (message) => logger.warn(message), signal });
   if (acceptsPlain)
     logger.warn(
-      'With --accept-plain, anyone can connect without TLS and read or change all data. To require TLS, restart with --tls but without --accept-plain.',
+      'With --accept-plain, anyone can connect without TLS and read or change all data. To require TLS, give all members https:// addresses, and restart without that flag.',
     );
   if (denyFile === undefined) return { credentials, acceptsPlain };
-  if (acceptsPlain) logger.warn('With --accept-plain, a client in the deny file can still connect without TLS.');
   return { credentials, acceptsPlain, denyList: await DenyList.open(denyFile, logger, signal) };
 }

@@ -9,7 +9,7 @@ import { suggest } from '../../lib/text/suggestion.ts';
 import type { IdentityPeer } from '../../logfmt/identity.ts';
 import { hasNoNodeFiles, readStartingIdentity } from '../../node/data-directory.ts';
 import type { NodeOptions } from '../../node/open-node.ts';
-import { readStartupSettings } from '../../node/startup-settings.ts';
+import { readSettingsToResume } from '../../node/resume-settings.ts';
 import { formatDamageRecord } from '../../operate/local/examine-directory.ts';
 import { READD_ADVICE } from '../../operate/local/names.ts';
 import { rotateOutputIfFull } from '../../operate/local/output.ts';
@@ -36,7 +36,7 @@ export async function runForegroundNode(flags: RunFlags, host: Host): Promise<vo
   const logger = createSafeLogger(createLogger(host.format, flags['output-file']));
   // With these flags the node can start without its saved settings, so an unreadable settings file is tolerated.
   const hasRequiredFlags = flags.id !== undefined && flags.listen !== undefined && flags.machine !== undefined;
-  const savedSettings = await readStartupSettings(dataDir).catch((error) => {
+  const savedSettings = await readSettingsToResume(dataDir).catch((error) => {
     if (!hasRequiredFlags) throw error;
     logger.warn(
       `${getErrorMessage(error)} The saved settings are ignored. If the node had other flags, such as --tls or --deny-file, restart it with them.`,

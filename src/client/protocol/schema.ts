@@ -60,6 +60,8 @@ export interface NodeReport {
   readonly recoveredFrom?: Predecessor | undefined;
   /** Missing in releases up to 0.5.0. */
   readonly traffic?: ClientTraffic | undefined;
+  /** Present if the node has TLS, but also serves anonymous clients without it. Missing in releases up to 0.13.0. */
+  readonly acceptsPlain?: boolean | undefined;
   /** Present if the node has a deny list. Lists of the same names have the same digest. */
   readonly denyList?: { readonly count: number; readonly digest: string } | undefined;
 }

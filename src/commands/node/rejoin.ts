@@ -23,7 +23,7 @@ import { requireSavedMachine } from '../../node/node-settings.ts';
 import { findClusterToRejoin, readRecordedPeers } from '../../node/recovery/find-cluster.ts';
 import { describeMissingWrites, type MissingWrites } from '../../node/recovery/missing-writes.ts';
 import { prepareRejoin } from '../../node/recovery/rejoin.ts';
-import { readStartupSettings } from '../../node/startup-settings.ts';
+import { readSettingsToResume } from '../../node/resume-settings.ts';
 import { editCluster, readCluster, requireCluster, selectNodes } from '../../operate/local/cluster-file.ts';
 import { readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import { getLocalCertificatePath, isTlsNode } from '../../operate/local/cluster-tls.ts';
@@ -127,7 +127,7 @@ runs in the foreground.`;
       this.overrideClusterFlags({ dir: cluster.dir });
       return this.#rejoinLocalClusterNode(localNode.name, { ...flags, dir: cluster.dir });
     }
-    const startupSettings = await readStartupSettings(dataDir);
+    const startupSettings = await readSettingsToResume(dataDir);
     if (startupSettings === undefined) throw await createNoSettingsError(dataDir, flags);
     if (flags.machine !== undefined) requireSavedMachine((await loadMachine(flags.machine)).name, startupSettings);
     const nodeCredentials = await loadCredentials(startupSettings.tls?.files);

@@ -28,14 +28,25 @@ export interface RecordedPeers {
 }
 
 export async function readRecordedPeers(dataDir: string, startup: StartupSettings): Promise<RecordedPeers> {
+  const { clusterId, initial, inLog, inSnapshot } = await readRecordedMembers(dataDir);
+  return {
+    clusterId,
+    initialUrls: listOtherUrls(initial, startup),
+    logUrls: listOtherUrls(inLog, startup),
+    snapshotUrls: listOtherUrls(inSnapshot, startup),
+  };
+}
+
+/** Reads the initial members, and those of the latest configurations. The data may be damaged. */
+export async function readRecordedMembers(dataDir: string) {
   const identity = await readNodeIdentity(dataDir);
   const disk = await NodeDisk.create(dataDir).catch(() => undefined);
   const snapshot = disk && (await new SnapshotFiles(disk).findNewestInfo().catch(() => undefined));
   return {
     clusterId: identity?.clusterId ?? snapshot?.clusterId,
-    initialUrls: listOtherUrls(identity?.peers ?? [], startup),
-    logUrls: listOtherUrls(disk ? await readLastMembers(disk) : [], startup),
-    snapshotUrls: listOtherUrls(snapshot ? listAllMembers(snapshot.configuration.configuration) : [], startup),
+    initial: identity?.peers ?? [],
+    inLog: disk ? await readLastMembers(disk) : [],
+    inSnapshot: snapshot ? listAllMembers(snapshot.configuration.configuration) : [],
   };
 }
 

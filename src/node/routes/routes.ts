@@ -75,6 +75,7 @@ export interface ClientRoutesOptions {
   getCertificateValidity?(): Validity | undefined;
   readonly listKeptCopies?: (() => readonly string[]) | undefined;
   getOwnUrl?(): NodeReport['ownUrl'];
+  readonly acceptsPlain?: boolean | undefined;
   getDenyList?(): NodeReport['denyList'];
   getTraffic?(): NodeReport['traffic'];
 }
@@ -327,6 +328,7 @@ function buildNodeReport(options: ClientRoutesOptions): NodeReport {
     waits: options.getWaitReason?.(),
     ownUrl: options.getOwnUrl?.(),
     traffic: options.getTraffic?.(),
+    acceptsPlain: options.acceptsPlain || undefined,
     denyList: options.getDenyList?.(),
   };
 }

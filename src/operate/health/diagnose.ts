@@ -71,6 +71,7 @@ const RULES: readonly HealthRule[] = [
   addressRules.findExpiringCertificates,
   addressRules.findNodesOutOfReach,
   machineRules.findUnnamedMachines,
+  addressRules.findPlaintextNodes,
   addressRules.findDifferentDenyLists,
   heapRules.findFillingHeaps,
   latencyRules.findUnwantedLeader,

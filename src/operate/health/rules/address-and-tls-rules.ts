@@ -272,6 +272,21 @@ function describeExpiry(remainingMs: readonly number[]): string {
   return remainingMs.length === 1 ? earliestText : `expire soon: the first ${earliestText}`;
 }
 
+export function findPlaintextNodes({ nodes, membershipSource }: Observation): readonly Finding[] {
+  const open = nodes.filter(({ report }) => report?.acceptsPlain);
+  if (open.length === 0) return [];
+  const names = formatNodeNames(open);
+  const message = `Anyone can read and change all data through ${names}, without TLS or a credential.`;
+  const plainMembers = (membershipSource?.members ?? []).filter(({ url }) => url?.startsWith('http:'));
+  const suggestions: readonly Suggestion[] = [
+    ...(plainMembers.length === 0
+      ? []
+      : ['Finish the move to TLS: see docs/guides/tls.md#move-a-running-cluster-to-tls']),
+    { restart: `Once all members and clients use https://, restart ${names} without --accept-plain.` },
+  ];
+  return [{ code: 'accepts-plain', nodes: open, message, suggestions }];
+}
+
 /** A denied client can still use any node whose list lacks its name. */
 export function findDifferentDenyLists({ nodes }: Observation): readonly Finding[] {
   const running = nodes.filter(isRunning);
