@@ -14,6 +14,7 @@ import {
   type Caller,
   CLIENT_ROLES,
   describeScope,
+  findOverlapProblem,
   findScopeProblem,
   isSameCaller,
   listScopeWarnings,
@@ -33,7 +34,7 @@ export class TlsIssue extends BaseCommand {
 client commands also read its path from RAFT_TLS. The log records the client's name with each write.`;
 
   static override usage = [
-    'tls issue NAME --role read|write|admin [--token]',
+    'tls issue NAME --role metrics|read|write|admin [--token]',
     'tls issue NAME --role read|write [--prefix PREFIX]... [--read-prefix PREFIX]... [--token]',
     'tls issue --node ID [--host HOST[,HOST]]',
   ];
@@ -41,7 +42,7 @@ client commands also read its path from RAFT_TLS. The log records the client's n
   static override examples = [
     '<%= config.bin %> <%= command.id %> --node 1 --host node1.example.com,10.0.0.1',
     '<%= config.bin %> <%= command.id %> ann --role admin',
-    '<%= config.bin %> <%= command.id %> prometheus --role read --token',
+    '<%= config.bin %> <%= command.id %> prometheus --role metrics --token',
     '<%= config.bin %> <%= command.id %> billing --role write --prefix billing/ --read-prefix shared/',
   ];
 
@@ -50,7 +51,7 @@ client commands also read its path from RAFT_TLS. The log records the client's n
   static override flags = {
     role: Flags.option({
       options: CLIENT_ROLES,
-      description: 'Access level to grant. Cluster changes need admin.',
+      description: 'Access level to grant. metrics reads no data. Cluster changes need admin.',
       exclusive: ['node'],
     })(),
     prefix: Flags.string({
@@ -129,7 +130,7 @@ client commands also read its path from RAFT_TLS. The log records the client's n
 function addScope(caller: Caller, prefixes: string[] | undefined, readPrefixes: string[] | undefined): Caller {
   if (prefixes === undefined && readPrefixes === undefined) return caller;
   const scope = { prefixes: [...new Set(prefixes)], readPrefixes: [...new Set(readPrefixes)] };
-  const problem = findScopeProblem(caller.role, scope);
+  const problem = findScopeProblem(caller.role, scope) ?? findOverlapProblem(caller.role, scope);
   if (problem !== undefined) throw createUsageError(problem);
   return { ...caller, scope };
 }
@@ -146,6 +147,6 @@ function resolveIdentity(
       `"${name}" is not a valid name. Use up to 64 letters, digits, and . _ @ -, but not ca or node-….`,
     );
   if (role === undefined)
-    throw createUsageError(`A certificate for ${name} needs a role.`, ['Add --role read, write or admin']);
+    throw createUsageError(`A certificate for ${name} needs a role.`, ['Add --role metrics, read, write or admin']);
   return { name, role };
 }

@@ -5,11 +5,11 @@ import { isValidCallerName } from '../../lib/caller-name.ts';
  * The access roles, in increasing order: each includes those before it. A node (`peer`) may do everything, because it
  * has the entire log anyway.
  */
-export const ROLES = ['read', 'write', 'admin', 'peer'] as const;
+export const ROLES = ['metrics', 'read', 'write', 'admin', 'peer'] as const;
 export type Role = (typeof ROLES)[number];
 
 /** The roles available to clients, as opposed to nodes. */
-export const CLIENT_ROLES = ['read', 'write', 'admin'] as const;
+export const CLIENT_ROLES = ['metrics', 'read', 'write', 'admin'] as const;
 
 /** Names under this prefix belong to raft itself, and are in no scope. */
 export const RESERVED_PREFIX = 'raft/';
@@ -47,18 +47,19 @@ export function describeScope(scope: Scope): string {
 }
 
 /** Returns a sentence for each prefix that probably does not mean what its author intended. */
-export function listScopeWarnings({ role, scope }: Caller): readonly string[] {
-  if (scope === undefined) return [];
-  const overlaps = scope.readPrefixes.flatMap((prefix) => {
-    const outer = role === 'write' ? findCoveringPrefix(scope, prefix) : undefined;
-    return outer ? `${JSON.stringify(prefix)} stays writable, because it is inside ${JSON.stringify(outer)}.` : [];
-  });
-  const patterns = listPrefixes(scope)
+export function listScopeWarnings({ scope }: Caller): readonly string[] {
+  return (scope ? listPrefixes(scope) : [])
     .filter((prefix) => /[*,]/.test(prefix))
     .map(
       (prefix) => `${JSON.stringify(prefix)} matches literally: * is not a wildcard, and a comma is not a separator.`,
     );
-  return [...overlaps, ...patterns];
+}
+
+/** Rights add up, so such a read prefix would stay writable. Credentials that have one remain valid. */
+export function findOverlapProblem(role: Role, scope: Scope): string | undefined {
+  const inner = scope.readPrefixes.find((prefix) => findCoveringPrefix(scope, prefix) !== undefined);
+  if (role !== 'write' || inner === undefined) return undefined;
+  return `${JSON.stringify(inner)} cannot be read-only, because it is inside ${JSON.stringify(findCoveringPrefix(scope, inner))}. Give --prefix only for the keys that the client may write.`;
 }
 
 function listPrefixes({ prefixes, readPrefixes }: Scope): readonly string[] {

@@ -129,7 +129,7 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
       return buildJsonResponse(200, buildNodeReport(options));
     }),
     createGetRoute(PATHS.peer, 'read', { kind: 'control' }, (request) => handlePeerProbe(options, request)),
-    createGetRoute(PATHS.metrics, 'read', { kind: 'control' }, () => ({
+    createGetRoute(PATHS.metrics, 'metrics', { kind: 'control' }, () => ({
       status: 200,
       contentType: METRICS_CONTENT_TYPE,
       body: renderPrometheusMetrics(buildNodeReport(options)),
