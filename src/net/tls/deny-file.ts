@@ -1,7 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
-import { DENY_FILE_BYTES_MAX } from '../../lib/limits.ts';
+import { CALLER_NAME_BYTES_MAX, DENY_FILE_BYTES_MAX } from '../../lib/limits.ts';
 import { decodeTextFile, NOT_TEXT, SAVE_AS_UTF8_SUGGESTION } from '../../lib/text/text-encoding.ts';
 
 /** Errors: those of `createReadError`, and `configuration` unless it is a text file within the size limit. */
@@ -21,9 +21,27 @@ export async function readDenyFile(file: string): Promise<string> {
   });
 }
 
-export function parseDeniedNames(text: string): ReadonlySet<string> {
+/** The comment in `old-job # left in May`. */
+const COMMENT_PATTERN = /#|\/\/|;/;
+const SEPARATORS = new RegExp(`${COMMENT_PATTERN.source}|,`, 'g');
+
+export function parseDeniedLines(text: string): ReadonlySet<string> {
   const lines = text.split(/[\r\n\u0085\u2028\u2029]/).map(normalizeName);
   return new Set(lines.filter((name) => name !== '').sort());
+}
+
+/** A name from another CA may itself contain a comma or `#`, so a line denies every name that it can mean. */
+export function listNamesInLine(line: string): readonly string[] {
+  const starts = [...line.slice(0, CALLER_NAME_BYTES_MAX + 1).matchAll(SEPARATORS)].map(({ index }) =>
+    line.slice(0, index),
+  );
+  return [line, ...starts, ...listPlainParts(line)].map(normalizeName).filter((name) => name !== '');
+}
+
+/** Returns the names between the commas of a line, without its comment. */
+export function listPlainParts(line: string): readonly string[] {
+  const [text = ''] = line.split(COMMENT_PATTERN, 1);
+  return text.split(',').flatMap((part) => part.trim() || []);
 }
 
 /** Removes the differences that an editor does not show. */

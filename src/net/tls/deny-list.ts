@@ -4,7 +4,7 @@ import { getErrorMessage } from '../../lib/errors.ts';
 import { createSafeLogger, type Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { normalizeName, parseDeniedNames, readDenyFile } from './deny-file.ts';
+import { listNamesInLine, listPlainParts, normalizeName, parseDeniedLines, readDenyFile } from './deny-file.ts';
 import type { Caller } from './roles.ts';
 
 const POLL_INTERVAL_MS = 1_000;
@@ -12,19 +12,22 @@ const POLL_INTERVAL_MS = 1_000;
 const SETTLE_MS = 100;
 const REFUSAL_LOG_INTERVAL_MS = 60_000;
 
-/** The names that a connection is using. A proxy sends the tokens of several clients over it, one at a time. */
-interface ConnectionNames {
-  certificate?: string;
-  token?: string | undefined;
+/** The callers that a connection is using. A proxy sends the tokens of several clients over it, one at a time. */
+interface ConnectionCallers {
+  certificate?: Caller;
+  token?: Caller | undefined;
 }
 
 /** The clients that a node refuses, from a file that may change. Closes a client's connections when it is listed. */
 export class DenyList {
+  /** Whether a node is, or may be, a member. A member is never denied, so that a typo cannot cost the quorum. */
+  mayBeMember: (id: string) => boolean = () => true;
   readonly #file: string;
   readonly #logger: Logger;
-  readonly #namesBySocket = new Map<Socket, ConnectionNames>();
+  readonly #callersBySocket = new Map<Socket, ConnectionCallers>();
   /** Holds only listed names, so the list bounds its size. */
   readonly #refusalLoggedAtMs = new Map<string, number>();
+  #lines: ReadonlySet<string> = new Set();
   #names: ReadonlySet<string> = new Set();
   #digest = '';
 
@@ -44,27 +47,36 @@ export class DenyList {
 
   /** Equal on nodes that refuse the same names, whatever the order and encoding of their files. */
   get summary(): { readonly count: number; readonly digest: string } {
-    return { count: this.#names.size, digest: this.#digest };
+    return { count: this.#lines.size, digest: this.#digest };
   }
 
   /** Returns false for a listed client. Otherwise remembers its connection, to close it if it is listed later. */
-  admit(socket: Socket, caller: Caller, source: keyof ConnectionNames): boolean {
-    if (caller.role === 'peer') return true;
-    const name = normalizeName(caller.name);
-    if (this.#names.has(name)) return false;
-    if (!this.#namesBySocket.has(socket) && !socket.destroyed) {
-      this.#namesBySocket.set(socket, {});
-      socket.once('close', () => this.#namesBySocket.delete(socket));
+  admit(socket: Socket, caller: Caller, source: keyof ConnectionCallers): boolean {
+    if (this.#isDenied(caller)) return false;
+    if (!this.#callersBySocket.has(socket) && !socket.destroyed) {
+      this.#callersBySocket.set(socket, {});
+      socket.once('close', () => this.#callersBySocket.delete(socket));
     }
-    const names = this.#namesBySocket.get(socket);
-    if (names !== undefined) names[source] = name;
+    const callers = this.#callersBySocket.get(socket);
+    if (callers !== undefined) callers[source] = caller;
     return true;
+  }
+
+  #isDenied({ role, name }: Caller): boolean {
+    if (role !== 'peer') return this.#names.has(normalizeName(name));
+    return [name, `node-${name}`, `node ${name}`].some((each) => this.#names.has(each)) && !this.mayBeMember(name);
+  }
+
+  #closeDenied(isCandidate: (caller: Caller) => boolean): void {
+    for (const [socket, { certificate, token }] of this.#callersBySocket)
+      if ([certificate, token].some((caller) => caller && isCandidate(caller) && this.#isDenied(caller)))
+        socket.destroy();
   }
 
   /** Call this when a request is over, so that listing its token does not close the connection for others. */
   releaseToken(socket: Socket): void {
-    const names = this.#namesBySocket.get(socket);
-    if (names !== undefined) names.token = undefined;
+    const callers = this.#callersBySocket.get(socket);
+    if (callers !== undefined) callers.token = undefined;
   }
 
   /** Repeats the warning while refusals continue, so that the log shows whether a credential is still in use. */
@@ -83,6 +95,8 @@ export class DenyList {
     let lastProblem: string | undefined;
     while (!signal.aborted) {
       await sleep(POLL_INTERVAL_MS, signal);
+      // A listed node may have been removed since.
+      this.#closeDenied(({ role }) => role === 'peer');
       const firstText = await readDenyFile(this.#file).catch(() => null);
       if (firstText === appliedText) continue;
       await sleep(SETTLE_MS, signal);
@@ -91,7 +105,7 @@ export class DenyList {
         const text = await readDenyFile(this.#file);
         // A file that is still changing may gain names, but lifts no refusal. Its last line may be incomplete.
         appliedText =
-          text === firstText ? text : [...this.#names, text.slice(0, text.lastIndexOf('\n') + 1)].join('\n');
+          text === firstText ? text : [...this.#lines, text.slice(0, text.lastIndexOf('\n') + 1)].join('\n');
         this.#apply(appliedText);
         lastProblem = undefined;
       } catch (error) {
@@ -104,18 +118,24 @@ export class DenyList {
   }
 
   #apply(text: string): void {
-    this.#names = parseDeniedNames(text);
+    const previous = [...this.#lines].flatMap(listPlainParts);
+    this.#lines = parseDeniedLines(text);
+    const lines = [...this.#lines];
+    this.#names = new Set(lines.flatMap(listNamesInLine));
     this.#refusalLoggedAtMs.clear();
-    const listed = [...this.#names];
-    this.#digest = createHash('sha256').update(listed.join('\n')).digest('hex').slice(0, 16);
-    for (const [socket, names] of this.#namesBySocket)
-      if (Object.values(names).some((name) => this.#names.has(name))) socket.destroy();
-    this.#logger.info(`the deny file ${this.#file} lists ${pluralize(listed.length, 'client')}`);
-    // Another CA may issue such a name, but more often it is a comment, several names, a file name or a token.
-    const odd = listed.find((name) => !/^[\w.@-]{1,64}$/.test(name) || name.endsWith('.pem'));
+    this.#digest = createHash('sha256').update(lines.join('\n')).digest('hex').slice(0, 16);
+    this.#closeDenied(() => true);
+    const parts = [...new Set(lines.flatMap(listPlainParts))];
+    this.#logger.info(`the deny file ${this.#file} lists ${pluralize(parts.length, 'client')}`);
+    for (const name of new Set(previous.filter((each) => !this.#names.has(each))))
+      this.#logger.warn(
+        `${JSON.stringify(name.slice(0, 64))} has left the deny file ${this.#file}, and is admitted again.`,
+      );
+    // Another CA may issue such a name, but more often it is several names, a file name or a token.
+    const odd = parts.find((name) => !/^(node )?[\w.@-]{1,64}$/.test(name) || name.endsWith('.pem'));
     if (odd !== undefined)
       this.#logger.warn(
-        `Check the line ${JSON.stringify(odd.slice(0, 64))} in ${this.#file}: each whole line is taken as one client's name.`,
+        `Check ${JSON.stringify(odd.slice(0, 64))} in ${this.#file}: it is taken as one client's name.`,
       );
   }
 }

@@ -12,6 +12,7 @@ import type { RejoinCause } from '../decide-next.ts';
 import { findMember, isRemovalFinal, type Wait } from '../join/decide-step.ts';
 import { describeFailedAttempt } from '../join/join-cluster.ts';
 import { readAddedAt } from '../join/join-mark.ts';
+import { requireDenyFileToJoin } from '../join/require-deny-file.ts';
 import { type Life, type NodeOptions, toStartupSettings } from '../open-node.ts';
 import { upgradeScheme } from '../own-address.ts';
 import { readStartupSettings } from '../startup-settings.ts';
@@ -81,6 +82,7 @@ export async function waitToRejoin(life: Life, cause: RejoinCause): Promise<Star
         waitReason.report(REMOVED_REASON, 'warn', advice);
         continue;
       }
+      if (cause.state === 'empty') await requireDenyFileToJoin(life.tls, plan.leader, plan.targetCluster.servers);
       if (plan.type === 'rejoin') return await resetVolume(life, volume, plan);
       const join = { servers: plan.targetCluster.servers, part: 'voter' } as const;
       return { clusterId: plan.leader.clusterId, join, peers: undefined };

@@ -2,13 +2,13 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { DENY_FILE_BYTES_MAX } from '../../../src/lib/limits.ts';
-import { parseDeniedNames, readDenyFile } from '../../../src/net/tls/deny-file.ts';
+import { parseDeniedLines, readDenyFile } from '../../../src/net/tls/deny-file.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 async function readNames(content: string | Buffer) {
   const file = join(temporaryDirectory(), 'denied');
   writeFileSync(file, content);
-  return [...parseDeniedNames(await readDenyFile(file))];
+  return [...parseDeniedLines(await readDenyFile(file))];
 }
 
 const toUtf16 = (text: string) => Buffer.from(text, 'utf16le');

@@ -1,0 +1,32 @@
+import { NodeProbe } from '../../client/node-probe.ts';
+import type { NodeStatus } from '../../client/protocol/schema.ts';
+import { RaftError } from '../../lib/errors.ts';
+import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import type { TlsOptions } from '../../net/http/tls-acceptor.ts';
+
+/**
+ * The deny list is not replicated, so a new node without one would admit revoked clients. If the leader cannot be asked,
+ * `servers` stand in for it. Errors: `configuration`, `unreachable`.
+ */
+export async function requireDenyFileToJoin(
+  tls: TlsOptions | undefined,
+  { leaderUrl }: Pick<NodeStatus, 'leaderUrl'>,
+  servers: readonly string[],
+): Promise<void> {
+  if (tls === undefined || tls.denyList !== undefined) return;
+  const probe = new NodeProbe(tls.credentials);
+  try {
+    for (const url of leaderUrl === null ? servers : [leaderUrl, ...servers]) {
+      const result = await probe.fetchReport(url, { timeoutMs: CLIENT_TIMEOUT_MS });
+      if (result.type !== 'report') continue;
+      if (result.report.denyList === undefined) return;
+      throw new RaftError(
+        'configuration',
+        `The cluster has a deny list, so this node needs --deny-file (the option denyFile), with a copy of the file at ${url}.`,
+      );
+    }
+  } finally {
+    probe.close();
+  }
+  throw new RaftError('unreachable', 'No member answered whether the cluster has a deny list.');
+}
