@@ -1,4 +1,4 @@
-// Heuristics that decide which values in the messages of Consul and Nomad are secrets.
+// Heuristics that decide which values in the logs of other systems are secrets.
 
 import { decodeUtf8 } from '../../lib/bytes.ts';
 
@@ -11,17 +11,35 @@ const SECRET_PATH_PATTERNS = [
   /\.Tasks\.Config\.(?!(?:image|command)$)/,
 ];
 
-const SECRET_KEYWORDS = 'passw(?:or)?d|passphrase|secret|token|credential|(?:api|access|private)[-_]?key';
+const SECRET_KEYWORDS = [
+  'passw(?:or)?d|passphrase|secret|token|credential',
+  '(?:api|access|private|account|encryption|signing|master|license)[-_]?key',
+  '(?<!by|com|sur|over|under|tres)pass(?![a-z])|(?<![a-z])pwd?(?![a-z])',
+].join('|');
 
 /** Matches user-chosen names that suggest a secret, in keys of the key-value store and in custom fields. */
-const SECRET_NAME_PATTERN = new RegExp(`${SECRET_KEYWORDS}|(?<![a-z])(?:pass|pwd?)(?![a-z])`, 'i');
+const SECRET_NAME_PATTERN = new RegExp(SECRET_KEYWORDS, 'i');
 
 /** Matches Consul's and Nomad's built-in (PascalCase) field names, to which `SECRET_NAME_PATTERN` does not apply. */
 const BUILT_IN_FIELD_PATTERN = /^[A-Z]\w*[a-z]\w*$/;
 
-/** Matches text that contains a secret: a private key, a URL with a password, or `password = …` (also in JSON). */
+/** A name with a keyword, but not one such as `secretName`, which only refers to a secret. */
+const NAME = String.raw`(?:${SECRET_KEYWORDS})[\w.-]{0,40}(?<!name|namespace|ref)`;
+
+/** Matches text that contains a secret. Repetitions are bounded, so that a large value takes linear time. */
 const SECRET_TEXT_PATTERN = new RegExp(
-  `PRIVATE KEY-----|://[^\\s/:@]*:[^\\s/@]+@|(?:${SECRET_KEYWORDS})["']?\\s*[:=]\\s*["']?[^\\s"']`,
+  [
+    'PRIVATE KEY(?: BLOCK)?-----',
+    // A URL with a password, and `user:password@host` without a scheme.
+    String.raw`://[^\s/:@]*:[^\s/@]+@|\w(?<!mailto):[^\s/@"']{1,256}@(?!sha256:)[\w([]`,
+    // `name = value` in any syntax, also in JSON inside a JSON string, and `<name>value` in XML.
+    String.raw`${NAME}[\\"']{0,4}\s*[:=][\s\\"']*[^\s\\"']|${NAME}>[^\s<]`,
+    // `--password value`, and the settings of Redis.
+    String.raw`(?:--[\w-]{0,40}${NAME}|requirepass|masterauth) +[^\s-]`,
+    // An HTTP header, Docker's login, a JSON Web Token, and the tokens of well-known services.
+    String.raw`authorization[\\"']{0,4}\s*[:=][\s\\"']*(?:bearer|basic|token) |"auth": ?"\w|\beyJ[\w-]{8,512}\.eyJ`,
+    String.raw`\b(?:gh[opsu]_|github_pat_|glpat-|xox[abp]-|sk_live_|hvs\.)[\w-]{16}`,
+  ].join('|'),
   'i',
 );
 
@@ -38,4 +56,9 @@ export function isSecretValue(value: Uint8Array, path: string, name: string): bo
     (SECRET_NAME_PATTERN.test(name) && !BUILT_IN_FIELD_PATTERN.test(name)) ||
     SECRET_TEXT_PATTERN.test(decodeUtf8(value))
   );
+}
+
+/** The rule for a user's key and value, in every system. */
+export function isSecretKeyValue(key: string, value: Uint8Array): boolean {
+  return isSecretValue(value, '', toUserChosenName(key));
 }

@@ -1,10 +1,15 @@
+import { startsWith } from '../../../lib/bytes.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import { replaceProtoFields } from '../../../logfmt/replace-fields.ts';
 import { createMaskedEntry, type EntryContent, SECRET_MASK } from '../../model/foreign-entry.ts';
+import { isSecretKeyValue } from '../../model/secret-values.ts';
+import { CBOR_PREFIX, ENCRYPTED_PREFIX } from '../kubernetes/decode-object.ts';
 import { findKubernetesKind } from '../kubernetes/describe-object.ts';
 import { maskKubernetesObject } from '../kubernetes/mask-object.ts';
 import { decodeEtcdPayload, ENTRY_NORMAL } from './describe-entry.ts';
 import { AuthRequest, PutRequest, RaftRequest, RequestOp, TxnCompare, TxnRequest, UserAddRequest } from './messages.ts';
+
+const SECRET_KEY_PATTERN = /^\/(registry|kubernetes\.io)\/secrets\//;
 
 /** Returns the entry with its secrets masked: Kubernetes Secrets, credentials in other objects, passwords and tokens. */
 export function maskEtcdSecrets<Entry extends EntryContent>(entry: Entry): Entry {
@@ -44,7 +49,7 @@ function maskTransactionField(field: number, step: Uint8Array): Uint8Array {
   });
 }
 
-/** Masks the value in a put or a comparison: all of a Kubernetes Secret, and the credentials in another object. */
+/** Masks the value in a put or a comparison: all of a secret, and the credentials in a Kubernetes object. */
 function maskSecretValue(
   request: Uint8Array,
   fieldNumbers: { readonly key: number; readonly value: number },
@@ -52,13 +57,20 @@ function maskSecretValue(
   const key = ProtoMessage.decode(request)?.getString(fieldNumbers.key) ?? '';
   return replaceProtoFields(request, (field, value) => {
     if (field !== fieldNumbers.value) return value;
-    return isKubernetesSecret(key, value) ? SECRET_MASK : maskKubernetesObject(value);
+    return isEtcdSecret(key, value) ? SECRET_MASK : maskKubernetesObject(value);
   });
+}
+
+/** Whether all of a value is a secret. Other Kubernetes objects are masked field by field, and ciphertext not at all. */
+export function isEtcdSecret(key: string, value: Uint8Array): boolean {
+  const kind = findKubernetesKind(value);
+  if (kind === 'Secret' || (value.length > 0 && SECRET_KEY_PATTERN.test(key))) return true;
+  const isOfKubernetes = kind !== undefined || [CBOR_PREFIX, ENCRYPTED_PREFIX].some((each) => startsWith(value, each));
+  return !isOfKubernetes && isSecretKeyValue(key, value);
 }
 
 /** Whether a value is a Kubernetes Secret. The key prefix is configurable, so the object's kind is checked too. */
 export function isKubernetesSecret(key: string, value: Uint8Array): boolean {
   if (value.length === 0) return false;
-  if (/^\/(registry|kubernetes\.io)\/secrets\//.test(key)) return true;
-  return findKubernetesKind(value) === 'Secret';
+  return SECRET_KEY_PATTERN.test(key) || findKubernetesKind(value) === 'Secret';
 }

@@ -15,7 +15,7 @@ import type { KubernetesWrite } from '../../model/kubernetes-write.ts';
 import { formatEtcdId } from '../format/describe-entry.ts';
 import { type BinaryKey, decodeEtcdRequest, toBinaryKey, toKeyBytes } from '../format/request.ts';
 import { EtcdClock, RequestOrigins } from '../format/request-id.ts';
-import { isKubernetesSecret } from '../format/secrets.ts';
+import { isEtcdSecret } from '../format/secrets.ts';
 import type { GuidedReplay } from '../history/guided-replay.ts';
 import { checkDecodability, isUndecodable, UNDECODABLE_MARK } from '../kubernetes/decodability.ts';
 import { describeObjectDiff, summarizeKubernetesValue } from '../kubernetes/describe-object.ts';
@@ -120,12 +120,12 @@ class StoredItem implements EtcdItem {
   }
 
   get isSecret(): boolean {
-    return isKubernetesSecret(this.key, this.value);
+    return isEtcdSecret(this.key, this.value);
   }
 }
 
 export function toEtcdItem(key: string, value: Uint8Array, revision?: number): KeyStateItem {
-  const isSecret = isKubernetesSecret(key, value);
+  const isSecret = isEtcdSecret(key, value);
   return {
     key,
     value,
@@ -161,7 +161,7 @@ function toForeignChange(
     ...(isUnknown || newValue === UNKNOWN_VALUE ? { isOutcomeUnknown: true } : {}),
     ...(coversKey === undefined ? {} : { isInDeletedRange: (keyText) => coversKey(toBinaryKey(encodeUtf8(keyText))) }),
     get isSecret() {
-      return [oldValue, newValue].some((value) => value !== null && isKubernetesSecret(decodeKeyText(key), value));
+      return [oldValue, newValue].some((value) => value !== null && isEtcdSecret(decodeKeyText(key), value));
     },
     maskParts: maskKubernetesObject,
     toDecrypted(decrypt) {

@@ -8,7 +8,7 @@ import type {
 } from '../../model/foreign-replay.ts';
 import { formatStoredValue } from '../../model/foreign-replay.ts';
 import type { KeyStateItem } from '../../model/key-state.ts';
-import { isSecretValue, toUserChosenName } from '../../model/secret-values.ts';
+import { isSecretKeyValue } from '../../model/secret-values.ts';
 import { quote } from '../command-summary.ts';
 import type { MsgpackCommand } from '../message.ts';
 import { getListField, getMapField, getTextField } from '../message.ts';
@@ -173,10 +173,6 @@ export class ConsulReplay {
       ...(isInDeletedRange === undefined ? {} : { isInDeletedRange }),
     };
   }
-}
-
-function isSecretKeyValue(key: string, value: Uint8Array): boolean {
-  return isSecretValue(value, '.DirEnt.Value', toUserChosenName(key));
 }
 
 /** In `event`, `before` and `after` are null if the key does not exist, and undefined if its state is unknown. */
