@@ -13,7 +13,7 @@ export const FORMATS = {
 
 export type Format = keyof typeof FORMATS;
 
-export const STATE_COMMAND = 'raft log state --json';
+export const STATE_COMMAND = 'raft log state --json --secrets';
 
 const QUOTED_COMMANDS = Object.values(FORMATS).map(({ command }) => `"${command}"`);
 export const EXPORT_SUGGESTION = `Pass the complete output of ${QUOTED_COMMANDS.join(', ')} or "${STATE_COMMAND}".`;

@@ -57,7 +57,7 @@ export async function createNoChangeError(
     isKubernetes ||= parseObjectKey(item.key, finder.roots) !== undefined;
     if (item.key !== key) continue;
     const message = `"${key}" exists, and was last written at revision ${item.revision}. etcd has compacted its history.`;
-    const suggestion = suggest('log state', [...log, { value: key }]);
+    const suggestion = suggest('log state', [...log, { value: key, secrets: true }]);
     return new RaftError('answered-no', message, { suggestions: [suggestion] });
   }
   const [{ format }] = location.segments;

@@ -1,7 +1,7 @@
 import { createUsageError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { LogUse } from './chosen-log.ts';
-import { type SecretsFlags, shouldMaskSecrets } from './log-command.ts';
+import type { SecretsFlags } from './log-command.ts';
 import { selectionFlags } from './selection-flags.ts';
 
 export type InspectFlags = LogUse['flags'] & SecretsFlags & { readonly all?: boolean };
@@ -18,7 +18,7 @@ export interface InspectPlan {
 export function planInspect(names: readonly string[], flags: InspectFlags, hasScreen: boolean): InspectPlan {
   const { json = false, follow = false, server, tls, 'ignore-case': ignoresCase } = flags;
   const output = json ? 'json' : hasScreen ? 'screen' : 'table';
-  const view = { output, isFollowing: follow, ignoresCase, areSecretsMasked: shouldMaskSecrets(flags, json) } as const;
+  const view = { output, isFollowing: follow, ignoresCase, areSecretsMasked: !flags.secrets } as const;
   if (!flags.all && names.length <= 1) return { source: 'one-log', ...view };
   if (json)
     throw createUsageError('Several logs side by side have no JSON output.', [

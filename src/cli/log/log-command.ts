@@ -15,40 +15,26 @@ import type { DoubtBasis } from '../../inspect/model/history.ts';
 import { throwIfNotALog } from '../../inspect/open/require-log.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { toJsonLine } from '../../lib/text/json-line.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import { BaseCommand } from '../base-command.ts';
 import { explainFutureTime } from '../flags/future-time.ts';
 import { addBackups } from './backup-flag.ts';
 import { chooseLog } from './choose-log.ts';
 import type { ChosenLog, LogUse, OpenedLog, SourceFlags } from './chosen-log.ts';
-import type { EncryptionFlag } from './encryption-flag.ts';
 import { findEtcdDatabase, findLog, isBackupDirectory, type ResolvedLog } from './find-log.ts';
 import { explainIgnoredServer } from './server-flags.ts';
 import { chooseLogFinder } from './wal-dir-flag.ts';
 
-/** The flag of commands whose output preserves the exact bytes. Secrets are shown by default. */
-export const maskFlag = {
-  mask: Flags.boolean({ description: "Mask passwords, tokens and private keys in other systems' logs." }),
-};
-
-/** The flags of commands with human-readable output. By default, secrets are masked in text and shown in JSON. */
 export const secretsFlags = {
   secrets: Flags.boolean({
     description: "Show passwords, tokens and private keys in other systems' logs.",
     exclusive: ['mask'],
   }),
-  mask: Flags.boolean({
-    description: "Mask passwords, tokens and private keys in other systems' logs, even in JSON output.",
-  }),
+  mask: Flags.boolean({ description: 'Mask them. This is the default.' }),
 };
 
-export interface SecretsFlags extends EncryptionFlag {
+export interface SecretsFlags {
   readonly secrets?: boolean;
-  readonly mask: boolean;
-}
-
-/** Text for people and decrypted output are masked unless `--secrets` is given; other output only with `--mask`. */
-export function shouldMaskSecrets(flags: SecretsFlags, isForPrograms: boolean): boolean {
-  return flags.mask || (!flags.secrets && (!isForPrograms || flags['encryption-config'] !== undefined));
 }
 
 /** The base class of the commands that show the content of a log, which may contain passwords, tokens and keys. */
@@ -161,12 +147,11 @@ export abstract class LogCommand extends BaseCommand {
       this.note(`This includes entries after index ${commitIndex}, which are not known to be committed.`);
   }
 
-  protected createMasker(flags: SecretsFlags, isForPrograms = this.jsonEnabled()): SecretMasker {
-    return new SecretMasker(shouldMaskSecrets(flags, isForPrograms));
+  protected createMasker({ secrets = false }: SecretsFlags): SecretMasker {
+    return new SecretMasker(!secrets);
   }
 
-  protected warnIfSecretsShown({ secrets = false }: SecretsFlags, { hasShownSecret }: SecretMasker): void {
-    if (hasShownSecret && !secrets)
-      this.note('Some entries contain passwords, tokens or keys. To mask them in the output, add --mask.');
+  protected noteMasked({ maskedCount }: SecretMasker): void {
+    if (maskedCount > 0) this.note(`Masked ${pluralize(maskedCount, 'value')}. To show secrets, add --secrets.`);
   }
 }

@@ -5,9 +5,10 @@ import { toKeyBytes } from '../../inspect/etcd/format/request.ts';
 import { UNDECODABLE_MARK } from '../../inspect/etcd/kubernetes/decodability.ts';
 import type { EtcdItem } from '../../inspect/etcd/store/effects.ts';
 import { formatCommandPreview } from '../../inspect/log/entry/preview.ts';
+import { isMaskedValue } from '../../inspect/log/entry/secrets.ts';
 import { qualifyKey } from '../../inspect/model/foreign-entry.ts';
 import { checkItem, type KeyState, type KeyStateItem, type StateObject } from '../../inspect/model/key-state.ts';
-import { areBytesEqual, toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
+import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 
 export function renderObjects(objects: readonly StateObject[]): string {
@@ -30,12 +31,12 @@ export function toJsonItem(item: KeyStateItem, value: Uint8Array) {
   const binaryKey = findBinaryKey(item);
   // A native value is never masked, and UTF-8 would lose its unpaired surrogates.
   const text = typeof item.value === 'string' ? item.value : tryDecodeUtf8(value);
+  const content = text === undefined ? { value: null, base64: Buffer.from(value).toString('base64') } : { value: text };
   return {
     key,
     keyBase64: binaryKey && Buffer.from(binaryKey).toString('base64'),
     namespace,
-    value: text ?? null,
-    ...(text === undefined ? { base64: Buffer.from(value).toString('base64') } : {}),
+    ...(isMaskedValue(item, value) ? { masked: true } : content),
     ...(revision === undefined ? { index } : { revision }),
     ...properties,
     undecodable: checkItem(item) === 'undecodable' || undefined,
@@ -46,8 +47,7 @@ export function toJsonItem(item: KeyStateItem, value: Uint8Array) {
 export function toStateJsonItem(item: EtcdItem, value: Uint8Array) {
   const etcdLease = item.etcd?.stored.lease;
   const lease = etcdLease ? formatEtcdId(etcdLease) : item.lease;
-  const isMasked = !areBytesEqual(value, toBytes(item.value));
-  return { type: 'item', ...toJsonItem(item, value), lease, masked: isMasked || undefined };
+  return { type: 'item', ...toJsonItem(item, value), lease };
 }
 
 export function formatItemLine(item: KeyStateItem, value: Uint8Array): string {

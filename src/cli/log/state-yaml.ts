@@ -28,6 +28,7 @@ export function formatItemAsYaml(item: KeyStateItem, masker: SecretMasker, shows
     };
   if (isMasked && (item.isSecret || !showsMasks))
     return { text: '', warning: `Left out ${key}: it contains secrets. To include it, add --secrets.` };
+  masker.count(isMasked);
   const text = `---\n${isDamaged ? `# ${UNDECODABLE_MARK}.\n` : ''}${formatYamlDocument(result.object)}`;
   if (isDamaged) return { text, warning: `The YAML of ${key} may lack fields, because its value is damaged.` };
   if (result.unknownFields.length === 0) return { text };

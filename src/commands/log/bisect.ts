@@ -16,6 +16,7 @@ import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { measureText } from '../../cli/tui/screen/text-width.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import type { InspectRow } from '../../inspect/log/entry/output-rows.ts';
+import { omitMaskedValues } from '../../inspect/log/entry/secrets.ts';
 import { getIndexName, type IndexName, type LogLocation } from '../../inspect/log/locate.ts';
 import { createLogProgress } from '../../inspect/log/progress.ts';
 import { qualifyKey } from '../../inspect/model/foreign-entry.ts';
@@ -88,11 +89,13 @@ defineMachine.`;
     for (const gapNote of result.gaps) this.note(gapNote);
     if (result.type === 'none') throw damage ?? createNoMatchError(result, getIndexName(location));
     const { row, revision, changes, keys } = result;
+    const json = changes.map(omitMaskedValues);
+    masker.maskedCount = changes.filter(({ masked }) => masked).length || masker.maskedCount;
     const width = process.stdout.columns || Infinity;
-    this.printResult({ ...row, revision: revision?.toString(), change: changes[0] ?? null, changes, keys }, () =>
+    this.printResult({ ...row, revision: revision?.toString(), change: json[0] ?? null, changes: json, keys }, () =>
       [...formatMatch(row, revision, width), ...changes.map((change) => formatKeyChange(change, width))].join('\n'),
     );
-    this.warnIfSecretsShown(flags, masker);
+    this.noteMasked(masker);
   }
 }
 

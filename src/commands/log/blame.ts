@@ -15,6 +15,7 @@ import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { readAuditLog } from '../../inspect/etcd/history/audit-log.ts';
 import { KeyAudit } from '../../inspect/etcd/kubernetes/key-audit.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
+import { omitMaskedValues } from '../../inspect/log/entry/secrets.ts';
 import { buildCommitField } from '../../inspect/log/known-commit.ts';
 import type { LogLocation } from '../../inspect/log/locate.ts';
 import { createLogProgress } from '../../inspect/log/progress.ts';
@@ -106,7 +107,8 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
           if (write !== undefined && sender === undefined) unnamedCount++;
           lastIndex = BigInt(change.index);
           const added = { ...buildCommitField(lastIndex, commitIndex), ...(audit && { audit: sender ?? null }) };
-          if (this.jsonEnabled()) await this.writeJson({ ...change, ...added });
+          masker.count(isForeignChange(change) && change.masked);
+          if (this.jsonEnabled()) await this.writeJson(omitMaskedValues({ ...change, ...added }));
           else await this.write(renderer.render(change, sender));
           // A change that the state machine rejected is listed, but does not count.
           hasFoundChange ||= change.refusal == null;
@@ -123,7 +125,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
       this.note(`The audit log does not prove who made ${pluralize(unnamedCount, 'change')}.`);
     else if (unnamedCount > 0 && !this.jsonEnabled())
       this.note('Kubernetes records users only in its audit log. To see who made each change, add --audit-log FILE.');
-    this.warnIfSecretsShown(flags, masker);
+    this.noteMasked(masker);
     keyring?.throwIfEncrypted();
     if (!hasFoundChange && !this.#printUnchanged(key, history))
       throw await createNoChangeError(location, log.name, key, flags);

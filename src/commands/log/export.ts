@@ -8,7 +8,7 @@ import { writeNewFile } from '../../cli/io/new-file.ts';
 import { printWarning } from '../../cli/io/paragraph.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { defineLogArgument, findLog, findNativeLog } from '../../cli/log/find-log.ts';
-import { LogCommand, maskFlag } from '../../cli/log/log-command.ts';
+import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createIndexFlag, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
 import { logServerFlags } from '../../cli/log/server-flags.ts';
@@ -58,7 +58,7 @@ pass a data directory or --committed.`;
     'escape-formulas': Flags.boolean({
       description: 'With --format csv, put an apostrophe before each cell that a spreadsheet would run as a formula.',
     }),
-    ...maskFlag,
+    ...secretsFlags,
     ...selectionFlags,
     ...dirFlags,
     ...logServerFlags,
@@ -80,7 +80,7 @@ pass a data directory or --committed.`;
       requireRedirectedOutput(`--format ${format}`, suggest('log export', [...log.args, { format, output: 'FILE' }]));
     const { location, writerStatus } = await this.openLog(log, flags, format === 'original' ? findNativeLog : findLog);
     const selection = await resolveSelection(location, flags, this.note);
-    const masker = this.createMasker(flags, /* isForPrograms */ true);
+    const masker = this.createMasker(flags);
     const counters: ExportCounters = { entries: 0, problems: 0, nonCommands: 0, formulas: 0 };
     await withThroughputBar('Exporting', async ({ update }) => {
       // Hide the progress bar if the rows go to the terminal too: they would overwrite each other.
@@ -96,7 +96,7 @@ pass a data directory or --committed.`;
     if (outputPath !== undefined && metadata.flags.format?.setFromDefault) this.#warnOfExtension(outputPath);
     this.#reportCounts(location, counters);
     noteUntimedEntries(selection, this.note);
-    this.warnIfSecretsShown(flags, masker);
+    this.noteMasked(masker);
   }
 
   async #writeOutput(chunks: AsyncIterable<string | Uint8Array>, path: string | undefined): Promise<void> {

@@ -29,6 +29,7 @@ import { type WalDirFlag, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import type { Keyring } from '../../inspect/etcd/encryption/keyring.ts';
 import { UNDECODABLE_MARK } from '../../inspect/etcd/kubernetes/decodability.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
+import { isMaskedValue } from '../../inspect/log/entry/secrets.ts';
 import { collectItems } from '../../inspect/log/foreign/bounded-memory.ts';
 import { buildCommitField, readKnownCommitIndex } from '../../inspect/log/known-commit.ts';
 import type { LogLocation } from '../../inspect/log/locate.ts';
@@ -65,8 +66,8 @@ defineMachine.`;
     '<%= config.bin %> <%= command.id %> node1 --machine queue.js --at 1000',
     '<%= config.bin %> <%= command.id %> backup.db --prefix /registry/configmaps/',
     '<%= config.bin %> <%= command.id %> backup.db --undecodable',
-    '<%= config.bin %> <%= command.id %> /var/lib/etcd --at 27 --value config/db',
-    '<%= config.bin %> <%= command.id %> /var/lib/etcd --revision 1296 --backup backup.db --prefix /registry/deployments/ --format yaml',
+    '<%= config.bin %> <%= command.id %> /var/lib/etcd --at 27 --value config/db --secrets',
+    '<%= config.bin %> <%= command.id %> /var/lib/etcd --revision 1296 --backup backup.db --prefix /registry/deployments/ --format yaml --secrets',
   ];
 
   static override usage = 'log state [LOG] [--at INDEX|TIME | --revision N] [--prefix PREFIX | --value KEY]';
@@ -147,12 +148,13 @@ defineMachine.`;
     for (const stored of selectedItems) {
       const item = keyring?.decryptItem(stored) ?? stored;
       const value = masker.maskValue(item);
+      masker.count(isMaskedValue(item, value));
       await this.writeResult(toStateJsonItem(item, value), () => formatItemLine(item, value));
     }
     if (!this.jsonEnabled()) await this.write(renderObjects(selectedObjects));
     if (allItems.length + objects.length === 0 && state.rows?.size)
       this.note(`To see what else the backup contains: ${suggest('log stats', log.args)}`);
-    this.warnIfSecretsShown(flags, masker);
+    this.noteMasked(masker);
     keyring?.throwIfEncrypted();
   }
 
@@ -185,6 +187,7 @@ defineMachine.`;
       this.noteText(warning);
       hasWritten ||= text !== '';
     }
+    this.noteMasked(masker);
     keyring?.throwIfEncrypted();
     if (!hasWritten) throw new RaftError('answered-no', 'There is no object to print.');
   }
@@ -237,15 +240,10 @@ defineMachine.`;
     const item = keyring?.decryptItem(stored) ?? stored;
     keyring?.throwIfEncrypted();
     const { key, namespace } = item;
-    const masker = this.createMasker(flags);
-    if (item.isSecret === true && masker.isMaskingOn)
-      throw createUsageError(`The value of "${key}" is a secret. To print it, add --secrets.`);
-    if (item.maskParts !== undefined && masker.maskValue(item) !== item.value) {
-      // A pipe gets the exact bytes, because scripts restore objects with them.
-      if (process.stdout.isTTY || flags.mask)
-        throw createUsageError(`The value of "${key}" contains a secret. To print it, add --secrets.`);
-      this.noteText(`The value of "${key}" contains a password, token or key, which is not masked.`);
-    }
+    if (isMaskedValue(item, this.createMasker(flags).maskValue(item)))
+      throw createUsageError(
+        `The value of "${key}" ${item.isSecret ? 'is' : 'contains'} a secret. To print it, add --secrets.`,
+      );
     if (namespace !== undefined)
       this.noteText(`This is the ciphertext of "${key}" in namespace ${namespace}. Only Nomad can decrypt it.`);
     if (checkItem(item) === 'undecodable') this.noteText(`${UNDECODABLE_MARK}.`);

@@ -49,10 +49,6 @@ backup, counts rows by type or key prefix.`;
     }),
     depth: countFlag({ description: 'End a key prefix at its Nth separator. Default: 1.', max: KEY_BYTES_MAX }),
     ...secretsFlags,
-    mask: {
-      ...secretsFlags.mask,
-      description: "Mask passwords, tokens and private keys in other systems' logs. This is the default.",
-    },
     ...selectionFlags,
     ...walDirFlag,
     ...dirFlags,
@@ -71,7 +67,7 @@ backup, counts rows by type or key prefix.`;
     const { location, writerStatus } = await this.openLog(log, flags, chooseLogFinder(flags));
     const selection = await resolveSelection(location, flags, this.note);
     // Nobody expects secrets in statistics, so previews are masked in JSON too.
-    const masker = this.createMasker(flags, /* isForPrograms */ false);
+    const masker = this.createMasker(flags);
     const options = { separators: flags.separators, depth: flags.depth, writerStatus, selection, secrets: masker };
     const members = this.jsonEnabled() ? undefined : await loadMemberNames(location, flags.dir);
     const previewMax = process.stdout.columns || undefined;

@@ -27,7 +27,7 @@ import {
 } from './payload.ts';
 import { findPayloadText } from './payload-text.ts';
 import { formatCommandPreview, formatTextPreview, PREVIEW_CHARACTERS_MAX } from './preview.ts';
-import type { SecretMasker } from './secrets.ts';
+import { isMaskedEntry, type SecretMasker } from './secrets.ts';
 import { type MatchCount, type Selection, Selector } from './selection.ts';
 
 /** A line of `raft log dump`. Every uint64 is a decimal string. */
@@ -56,13 +56,15 @@ interface EntryFields {
   readonly checksum?: 'ok';
   /** Set if a later entry has replaced this one. Only foreign logs retain such entries. */
   readonly overwritten?: true;
+  /** Set if the entry has secrets. `raft log dump` then omits `command`. */
+  readonly masked?: true;
 }
 
 interface DumpEntry extends EntryFields {
   /** The name of the segment, if the log is a directory. */
   readonly segment?: string;
   /** The command as stored in the file, in base64. */
-  readonly command: string;
+  readonly command?: string;
   /** The client's command in base64, without the session header. Set only for the kind `session`. */
   readonly clientCommand?: string;
   readonly configuration?: Configuration;
@@ -186,7 +188,7 @@ export function maskItemSecrets(segmentItem: SegmentItem, secrets: SecretMasker)
   const { segment, item } = segmentItem;
   if (item.type === 'problem') return segmentItem;
   const frame = secrets.maskEntry(item.frame, segment);
-  return frame === item.frame ? segmentItem : { segment, item: { ...item, frame } };
+  return secrets.count(frame !== item.frame) ? { segment, item: { ...item, frame } } : segmentItem;
 }
 
 function toDumpRow({ segment, item }: SegmentItem, location: Pick<LogLocation, 'kind'>): DumpRow {
@@ -210,7 +212,7 @@ function toDumpRow({ segment, item }: SegmentItem, location: Pick<LogLocation, '
     ...buildSessionFields(payload),
     ...buildChecksumField(item.frame),
     ...(item.isOverwritten === true ? { overwritten: true } : {}),
-    command: encodeBase64(command),
+    ...(isMaskedEntry(item.frame) ? { masked: true } : { command: encodeBase64(command) }),
     ...(payload.kind === 'session' ? { clientCommand: encodeBase64(payload.command) } : {}),
     ...(payload.kind === 'configuration' ? { configuration: payload.configuration } : {}),
     text: findPayloadText(payload) ?? null,
@@ -240,6 +242,7 @@ export function toInspectRow(
     size: getCommandSize(item.frame),
     ...buildChecksumField(item.frame),
     ...(item.isOverwritten === true ? { overwritten: true } : {}),
+    ...(isMaskedEntry(item.frame) && { masked: true }),
     preview:
       members?.describe(index, payload, previewMax ?? PREVIEW_CHARACTERS_MAX) ??
       formatPayloadPreview(payload, previewMax),

@@ -1,50 +1,67 @@
-import { toBytes } from '../../../lib/bytes.ts';
+import { areBytesEqual, toBytes } from '../../../lib/bytes.ts';
 import { type EntryContent, hasKeyName, SECRET_MASK, type ValueMask } from '../../model/foreign-entry.ts';
 import type { KeyStateItem } from '../../model/key-state.ts';
 import type { SegmentFile } from '../locate.ts';
 
 /**
- * Masks secrets or, with masking off, records whether any were shown. Secrets are recognized only in foreign logs,
- * the ones with a `format`. `format.maskSecrets` returns its argument itself if the entry has no secrets.
+ * Masks secrets, unless masking is off. Secrets are recognized only in foreign logs, the ones with a `format`. Each
+ * method returns its argument itself if it has nothing to mask.
  */
 export class SecretMasker {
   readonly isMaskingOn: boolean;
-  hasShownSecret = false;
+  maskedCount = 0;
 
   constructor(isMaskingOn: boolean) {
     this.isMaskingOn = isMaskingOn;
   }
 
-  /**
-   * Whether the value that an entry writes to `key` has secrets. Other secrets in the entry, such as the caller's
-   * token, do not count. If it has and masking is off, this also sets `hasShownSecret`.
-   */
-  detectSecrets(entry: EntryContent, { format }: Pick<SegmentFile, 'format'>, key: string): boolean {
-    const masked = format?.maskSecrets(entry) ?? entry;
-    const joinValues = ({ foreign }: EntryContent) =>
-      foreign?.payload.changes.flatMap((change) => (hasKeyName(change, key) ? [change.value] : [])).join();
-    const hasSecrets = masked !== entry && joinValues(masked) !== joinValues(entry);
-    this.hasShownSecret ||= hasSecrets && !this.isMaskingOn;
-    return hasSecrets;
+  /** Counts a row or value of the output if it is masked, and returns its field `masked`. */
+  count(isMasked: boolean | undefined): true | undefined {
+    if (!isMasked) return undefined;
+    this.maskedCount++;
+    return true;
   }
 
-  maskValue({ value, isSecret = false, maskParts }: KeyStateItem): Uint8Array {
-    this.hasShownSecret ||= isSecret && !this.isMaskingOn;
-    return isSecret && this.isMaskingOn ? SECRET_MASK : this.maskParts(toBytes(value), maskParts);
+  /** Whether to mask the value that an entry writes to `key`. Other secrets, such as the caller's token, do not count. */
+  masksValueIn(entry: EntryContent, segment: Pick<SegmentFile, 'format'>, key: string): boolean {
+    const masked = this.maskEntry(entry, segment);
+    const joinValues = ({ foreign }: EntryContent) =>
+      foreign?.payload.changes.flatMap((change) => (hasKeyName(change, key) ? [change.value] : [])).join();
+    return masked !== entry && joinValues(masked) !== joinValues(entry);
+  }
+
+  maskValue(item: KeyStateItem): Uint8Array {
+    return this.isMaskingOn && item.isSecret ? SECRET_MASK : this.maskParts(toBytes(item.value), item.maskParts);
   }
 
   maskParts(value: Uint8Array, mask: ValueMask | undefined): Uint8Array {
-    if (mask === undefined || (this.hasShownSecret && !this.isMaskingOn)) return value;
-    if (this.isMaskingOn) return mask(value);
-    this.hasShownSecret = mask(value) !== value;
-    return value;
+    return this.isMaskingOn && mask !== undefined ? mask(value) : value;
   }
 
   maskEntry<Entry extends EntryContent>(entry: Entry, { format }: Pick<SegmentFile, 'format'>): Entry {
-    if (format === undefined || (this.hasShownSecret && !this.isMaskingOn)) return entry;
-    const masked = format.maskSecrets(entry);
-    if (this.isMaskingOn) return masked;
-    this.hasShownSecret = masked !== entry;
-    return entry;
+    return this.isMaskingOn && format !== undefined ? format.maskSecrets(entry) : entry;
   }
+}
+
+/** Whether `shown` is not the value of `item`. */
+export function isMaskedValue(item: KeyStateItem, shown: Uint8Array): boolean {
+  return typeof item.value !== 'string' && !areBytesEqual(shown, item.value);
+}
+
+export function isMaskedEntry({ foreign }: EntryContent): boolean {
+  return foreign?.unmaskedBytes !== undefined;
+}
+
+/** Leaves the masked values out of a change, so that no program can take the mask for a value. Null means no value. */
+export function omitMaskedValues<Change extends MaskableChange>(change: Change): object {
+  if (change.masked !== true) return change;
+  const omit = (value: unknown) => (value === null ? null : undefined);
+  const values = { before: omit(change.before), after: omit(change.after) };
+  return { ...change, ...values, beforeBase64: undefined, afterBase64: undefined };
+}
+
+interface MaskableChange {
+  readonly before: unknown;
+  readonly after: unknown;
+  readonly masked?: true | undefined;
 }

@@ -33,6 +33,8 @@ export interface ForeignKeyChange extends KeyChange {
   readonly afterBase64?: string | undefined;
   /** Set if Kubernetes cannot decode the new value. */
   readonly undecodable?: true | undefined;
+  /** Set if `before` or `after` is masked. JSON then has neither. */
+  readonly masked?: true | undefined;
   /** A method, so that JSON omits it. */
   getKubernetesWrite?(): ChangeDescription['kubernetesWrite'];
 }
@@ -70,11 +72,8 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
       const attempt = findAttempt(frame, effect, key);
       if (attempt === undefined) continue;
       const { change } = attempt;
-      const isSecretEntry = !change?.maskParts && secrets?.detectSecrets(frame, segmentItem.segment, key) === true;
-      if (secrets !== undefined && (isSecretEntry || change?.isSecret === true)) {
-        this.#secretKeys.add(key);
-        secrets.hasShownSecret ||= !secrets.isMaskingOn;
-      }
+      const isSecretEntry = !change?.maskParts && secrets?.masksValueIn(frame, segmentItem.segment, key) === true;
+      if (secrets?.isMaskingOn && (isSecretEntry || change?.isSecret === true)) this.#secretKeys.add(key);
       // A change may reveal the revision of the value that it replaces, which is the previous change's revision.
       const previousAttempt = change && sink.findLatest(key);
       if (previousAttempt !== undefined) previousAttempt.revision ??= change?.revisionBefore || undefined;
@@ -144,6 +143,9 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
         return getDescription()?.renderDetails?.(secrets?.isMaskingOn === true);
       },
       refusal: change === undefined ? refusal : null,
+      get masked() {
+        return [change?.before, change?.after].some((value) => value && getShownBytes(value) !== value) || undefined;
+      },
       get beforeBase64() {
         return toBase64(change?.before);
       },

@@ -47,6 +47,8 @@ export interface BisectOptions extends ReplayReadOptions, Pick<OutputRowOptions,
 export interface BisectChange extends ReplayedChange, NamespacedKey {
   /** A description of the change. Only for logs of etcd, Consul, Nomad and Vault. */
   readonly words?: string;
+  /** Set if `before` or `after` is masked. JSON then has neither. */
+  readonly masked?: true;
 }
 
 /** The condition is true after this entry and false before it. */
@@ -200,15 +202,21 @@ function toBisectChanges(
   secrets: SecretMasker | undefined,
 ): readonly BisectChange[] {
   return effect.changes.map((change) => {
-    const isSecretEntry = !change.maskParts && secrets?.detectSecrets(frame, segmentItem.segment, change.key) === true;
-    const hasSecret = change.isSecret === true || isSecretEntry;
-    const isMasked = hasSecret && secrets?.isMaskingOn === true;
-    if (secrets !== undefined) secrets.hasShownSecret ||= hasSecret && !isMasked;
+    const isSecretEntry = !change.maskParts && secrets?.masksValueIn(frame, segmentItem.segment, change.key) === true;
+    const isMasked = secrets?.isMaskingOn === true && (change.isSecret === true || isSecretEntry);
     const mask = (value: Uint8Array) => secrets?.maskParts(value, change.maskParts) ?? value;
     const formatValue = (value: Uint8Array | string | null) =>
       value === null ? null : valueToText(isMasked ? SECRET_MASK : typeof value === 'string' ? value : mask(value));
     const { key, namespace } = change;
-    const values = { key, namespace, before: formatValue(change.before), after: formatValue(change.after) };
+    const masked =
+      isMasked || [change.before, change.after].some((each) => each instanceof Uint8Array && mask(each) !== each);
+    const values = {
+      key,
+      namespace,
+      before: formatValue(change.before),
+      after: formatValue(change.after),
+      ...(masked && { masked }),
+    };
     if (change.describe === undefined) return values;
     const { text: description, suffix: details } = change.describe(mask);
     const descriptionParts = [isMasked ? decodeUtf8(SECRET_MASK) : description, details, formatAssumption(change)];

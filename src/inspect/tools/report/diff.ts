@@ -29,6 +29,7 @@ export interface DiffVersion {
   readonly kind: PayloadKind;
   readonly size: number;
   readonly preview: string;
+  readonly masked?: true;
   /** The names of the logs that have this version. */
   readonly logs: readonly string[];
 }
@@ -279,12 +280,14 @@ export function getHighestCommitIndex(cursors: readonly Pick<LogCursor, 'committ
 
 function toDiffVersion({ frame, cursors }: EntryVersion, { secrets, members }: PreviewOptions): DiffVersion {
   const [segment] = requirePresent(cursors[0], 'a log with this version').log.location.segments;
-  const payload = decodeEntryPayload(secrets?.maskEntry(frame, segment) ?? frame);
+  const shown = secrets?.maskEntry(frame, segment) ?? frame;
+  const payload = decodeEntryPayload(shown);
   return {
     term: String(frame.term),
     kind: getPayloadKind(payload),
     size: frame.command.length,
     preview: members?.describe(frame.index, payload) ?? formatPayloadPreview(payload),
+    ...(secrets?.count(shown !== frame) && { masked: true }),
     logs: listLogNames(cursors),
   };
 }

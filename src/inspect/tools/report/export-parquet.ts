@@ -43,10 +43,11 @@ const COLUMN_SPECS: Readonly<Record<keyof ExportRow, ColumnSpec>> = {
   key: { schema: { ...TEXT, ...OPTIONAL }, writeOptions: WITHOUT_STATISTICS },
   value: { schema: { ...TEXT, ...OPTIONAL }, writeOptions: WITHOUT_STATISTICS },
   text: { schema: { ...TEXT, ...OPTIONAL }, writeOptions: WITHOUT_STATISTICS },
-  command: { schema: { ...BYTES, ...REQUIRED }, writeOptions: WITHOUT_STATISTICS },
+  command: { schema: { ...BYTES, ...OPTIONAL }, writeOptions: WITHOUT_STATISTICS },
   expect: { schema: { ...TEXT, ...OPTIONAL }, writeOptions: WITHOUT_STATISTICS },
   time: { schema: { ...TIME, ...OPTIONAL }, writeOptions: WITH_STATISTICS },
   caller: { schema: { ...TEXT, ...OPTIONAL }, writeOptions: WITHOUT_STATISTICS },
+  masked: { schema: { type: 'BOOLEAN', ...OPTIONAL }, writeOptions: WITHOUT_STATISTICS },
 };
 
 const SCHEMA: SchemaElement[] = [
@@ -110,8 +111,9 @@ function toParquetValue(row: ExportRow, column: keyof ExportRow): unknown {
   switch (column) {
     case 'offset':
       return BigInt(row.offset);
+    case 'masked':
+      return row.masked ?? null;
     case 'command':
-      return Buffer.from(row.command);
     case 'key':
     case 'value':
     case 'text':

@@ -2,6 +2,7 @@ import type { PayloadKind } from '../../../raft/model/entry.ts';
 import { EntryVariables } from '../../log/entry/expression/entry-values.ts';
 import { findEntryCaller, getCommandSize, getPayloadKind, getPayloadTimeMs } from '../../log/entry/payload.ts';
 import { findPayloadText } from '../../log/entry/payload-text.ts';
+import { isMaskedEntry } from '../../log/entry/secrets.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
 
 /** An entry as a row of a table. Columns that do not apply are null. */
@@ -23,19 +24,21 @@ export interface ExportRow {
   /** A readable form of the entry, such as the command as UTF-8 or the members of a configuration. */
   readonly text: string | null;
   /** The exact bytes in the file. This is a view of the read buffer, not a copy. */
-  readonly command: Uint8Array;
+  readonly command: Uint8Array | null;
   /** The value that a `cas` (compare-and-swap) compares with; null if the key must not exist. */
   readonly expect: string | null;
   /** The time on the leader's clock. Only no-ops and session commands have one. */
   readonly time: Date | null;
   /** The client that sent a command. */
   readonly caller: string | null;
+  /** Set if the entry has secrets. `value`, `expect` and `command` are then null. */
+  readonly masked?: true;
 }
 
 /** The column order. Add new columns at the end, so that existing ones keep their CSV positions. */
 export const EXPORT_COLUMNS = [
   ...(['index', 'term', 'segment', 'offset', 'size', 'kind', 'session', 'sequence'] as const),
-  ...(['op', 'key', 'value', 'text', 'command', 'expect', 'time', 'caller'] as const),
+  ...(['op', 'key', 'value', 'text', 'command', 'expect', 'time', 'caller', 'masked'] as const),
 ] as const satisfies readonly (keyof ExportRow)[];
 
 export function toExportRow(entry: LogEntry, segmentName: string): ExportRow {
@@ -61,5 +64,6 @@ export function toExportRow(entry: LogEntry, segmentName: string): ExportRow {
     expect: values.expectedValue,
     time: timeMs === undefined ? null : new Date(timeMs),
     caller: findEntryCaller(entry) ?? null,
+    ...(isMaskedEntry(entry) && { value: null, expect: null, command: null, masked: true }),
   };
 }

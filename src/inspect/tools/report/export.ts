@@ -26,7 +26,7 @@ interface TextExportOptions extends OutputRowOptions {
   readonly escapesFormulas?: boolean;
 }
 
-type TextRow = Readonly<Record<keyof ExportRow, string | number | null>>;
+type TextRow = { readonly [Column in keyof ExportRow]: string | number | true | null };
 
 const CHUNK_CHARACTERS = 64 * 1024;
 
@@ -105,7 +105,7 @@ function toTextRow(row: ExportRow): TextRow {
     index: String(row.index),
     term: String(row.term),
     sequence: row.sequence === null ? null : String(row.sequence),
-    command: Buffer.from(row.command).toString('base64'),
+    command: row.command && Buffer.from(row.command).toString('base64'),
     time: row.time?.toISOString() ?? null,
   };
 }
@@ -120,7 +120,8 @@ function formatNdjsonLine(fields: TextRow): string {
 /** RFC 4180, but with a line feed at the end. Null becomes an empty field, and an empty string is quoted. */
 function formatCsvLine(fields: TextRow, counters: ExportCounters, { escapesFormulas }: TextExportOptions): string {
   const cells = EXPORT_COLUMNS.map((column) => {
-    const value = fields[column];
+    const value = fields[column] ?? null;
+    if (value === true) return 'true';
     if (typeof value !== 'string' || !isFormula(value)) return value;
     if (escapesFormulas) return `'${value}`;
     counters.formulas++;

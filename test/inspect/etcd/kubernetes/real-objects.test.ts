@@ -107,7 +107,6 @@ describe('credentials', () => {
   it('are shown on request', async () => {
     const secrets = new SecretMasker(false);
     expect((await readChanges(secrets))[2]?.change).toContain('env[API_TOKEN].value: DUMMY-1 -> DUMMY-2');
-    expect(secrets.hasShownSecret).toBe(true);
   });
 
   it('are masked in the state and by bisect, whose condition still finds them', async () => {

@@ -150,8 +150,8 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
 
 it('an entry without secrets stays as it is, also its empty tokens', async () => {
   const location = await locateAnyLog(join(FIXTURES, 'raft-boltdb/consul.db'));
-  const secrets = new SecretMasker(false);
+  const secrets = new SecretMasker(true);
   const text = (await collect(dumpLog(location, { secrets }))).map((row) => 'text' in row && row.text);
   expect(text.join('\n')).toContain('"Token":""');
-  expect(secrets.hasShownSecret).toBe(false);
+  expect(secrets.maskedCount).toBe(0);
 });
