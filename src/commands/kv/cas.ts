@@ -43,12 +43,17 @@ export class KvCas extends BaseCommand {
       withClient(flags, (client) => sendKvCommand(client, { op: 'cas', key, expect: expectedValue, value })),
     );
     if (getField(response, 'swapped') !== true) {
-      const isFound = getField(response, 'found') === true;
-      const currentDescription = isFound
-        ? `is ${JSON.stringify(requireStringField(response, 'value'))}`
-        : 'does not exist';
+      const currentDescription =
+        getField(response, 'found') === true ? this.#describeValue(response, expectsAbsent) : 'does not exist';
       throw new RaftError('answered-no', `Nothing was changed: the key "${key}" ${currentDescription}.`);
     }
     this.printResult({ key, index }, () => `${escapeLineIfTty(key)} was written at index ${index}`);
+  }
+
+  /** The stored value may be a secret, and other output often ends up in a CI log. */
+  #describeValue(response: unknown, expectsAbsent: boolean): string {
+    if (process.stderr.isTTY && !this.jsonEnabled())
+      return `is ${JSON.stringify(requireStringField(response, 'value'))}`;
+    return expectsAbsent ? 'exists' : 'has another value';
   }
 }
