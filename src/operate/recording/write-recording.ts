@@ -2,6 +2,7 @@ import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
 import { classifyDiskError, createWriteError, describeSystemError } from '../../lib/fs-errors.ts';
 import { PRIVATE_FILE_MODE } from '../../lib/sys/owner.ts';
+import { RESERVATION_PREFIX } from '../../raft/model/lock.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import { encodeRecordingHeader, OverviewEncoder, type RecordingHeader } from './format.ts';
 
@@ -22,7 +23,10 @@ export class RecordingWriter {
   }
 
   add(overview: ClusterOverview): void {
-    this.#write(this.#encoder.encode(overview));
+    // People share recordings, and the names and owners of locks are the users' data.
+    const { locks } = overview;
+    const first = locks?.first.filter(({ name }) => name.startsWith(RESERVATION_PREFIX)) ?? [];
+    this.#write(this.#encoder.encode(locks === undefined ? overview : { ...overview, locks: { ...locks, first } }));
   }
 
   close(): void {
