@@ -12,6 +12,7 @@ import {
   startNode,
 } from '../../src/index.ts';
 import { LIST_ITEMS_MAX } from '../../src/lib/limits.ts';
+import { createInitialMember } from '../support/initial-member.ts';
 import { queue } from '../support/queue-machine.ts';
 import { reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -112,7 +113,9 @@ it('an invalid request is reported as such, even before the cluster has enabled 
   const urls = (await reservePorts(3)).map((port) => `http://127.0.0.1:${port}`);
   const peers = urls.map((url, i) => `${i + 1}=${url}`);
   for (const id of ['1', '2']) {
-    const member = await startNode({ id, peers, dataDir: temporaryDirectory() });
+    const dataDir = temporaryDirectory();
+    await createInitialMember(dataDir, id, peers.join());
+    const member = await startNode({ id, peers, dataDir });
     onTestFinished(() => member.stop());
   }
   using early = createClient({ servers: urls.slice(0, 2), timeoutMs: 60_000 });

@@ -21,6 +21,7 @@ import { decodeDefinedSnapshot } from '../../src/raft/defined/defined-snapshot.t
 import { decodeSessionSnapshot } from '../../src/raft/machine/session-snapshot.ts';
 import { raft } from '../e2e/commands/runner.ts';
 import { eventually } from '../support/eventually.ts';
+import { createInitialMember } from '../support/initial-member.ts';
 import { queue, queueWithClear } from '../support/queue-machine.ts';
 import { reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -44,7 +45,9 @@ async function planCluster(size: number) {
     logger,
     onFailure: () => {},
   });
-  return { peers, warnings, getOptions };
+  const bootstrap = (position: number) =>
+    createInitialMember(getOptions(position).dataDir, position + 1, peers.map((url, i) => `${i + 1}=${url}`).join());
+  return { peers, warnings, getOptions, bootstrap };
 }
 
 async function stopAfterTest<Node extends RaftNode>(starting: Promise<Node>): Promise<Node> {
@@ -105,8 +108,45 @@ describe('a defined machine', () => {
     await expect(start(3)).rejects.toEqual(failure('removed', 'was removed'));
   });
 
+  it('names the initial members that it waits for, and does not vote without them', async () => {
+    const { getOptions, warnings } = await planCluster(3);
+    const [node] = await Promise.all(
+      [0, 1].map((each) => stopAfterTest(startNode({ machine: queue, ...getOptions(each) }))),
+    );
+    const missing = /all initial members: node 3 at \S+ does not answer/;
+
+    await eventually('it warns', () => warnings.find((text) => missing.test(text)));
+
+    await expect(node?.commands.add('mail', { timeoutMs: 300 })).rejects.toThrow(missing);
+    expect(warnings.join()).not.toContain('recover');
+  });
+
+  it.each([
+    ['a chosen cluster id', 3, 'chosen'],
+    ['ten initial members', 10, undefined],
+  ])('bootstraps with %s, and takes a wiped member as a new one', async (_, size, clusterId) => {
+    const { getOptions } = await planCluster(size);
+    const start = (position: number) =>
+      stopAfterTest(startNode({ machine: queue, ...getOptions(position), clusterId, electionTimeoutMs: 1_000 }));
+    const listIncarnations = (node: RaftNode) => node.status().members.flatMap(({ incarnation }) => incarnation ?? []);
+    const nodes = await Promise.all(Array.from({ length: size }, (_each, position) => start(position)));
+    await Promise.all(nodes.map((node) => node.ready(PATIENT)));
+    expect(nodes.flatMap(listIncarnations)).toEqual([]);
+    await nodes[0]?.commands.add('mail', PATIENT);
+
+    await nodes[1]?.stop();
+    rmSync(getOptions(1).dataDir, { recursive: true });
+    const wiped = await start(1);
+    await wiped.ready(PATIENT);
+
+    expect(listIncarnations(wiped)).toHaveLength(1);
+    expect(await wiped.queries.size(undefined, PATIENT)).toBe(1);
+    expect(await wiped.client.status(wiped.url)).toMatchObject({ clusterId: clusterId ?? expect.any(String) });
+  });
+
   it('takes commands while an initial member has never started', async () => {
-    const { getOptions } = await planCluster(3);
+    const { getOptions, bootstrap } = await planCluster(3);
+    await Promise.all([bootstrap(0), bootstrap(1)]);
     const node = await stopAfterTest(startNode({ machine: queue, ...getOptions(0) }));
     await stopAfterTest(startNode({ machine: queue, ...getOptions(1) }));
     expect(await node.commands.add('mail', PATIENT)).toBe(1);
@@ -154,7 +194,8 @@ describe('a defined machine', () => {
   });
 
   it('can be cancelled while the cluster that it joins has no leader', async () => {
-    const { getOptions } = await planCluster(2);
+    const { getOptions, bootstrap } = await planCluster(2);
+    await bootstrap(0);
     await stopAfterTest(startNode({ machine: queue, ...getOptions(0) }));
     const cancel = new AbortController();
     const logger = { info: () => {}, warn: (text: string) => text.includes('cannot join yet') && cancel.abort() };
