@@ -128,10 +128,9 @@ describe('a defined machine', () => {
     const { getOptions } = await planCluster(size);
     const start = (position: number) =>
       stopAfterTest(startNode({ machine: queue, ...getOptions(position), clusterId, electionTimeoutMs: 1_000 }));
-    const listIncarnations = (node: RaftNode) => node.status().members.flatMap(({ incarnation }) => incarnation ?? []);
     const nodes = await Promise.all(Array.from({ length: size }, (_each, position) => start(position)));
     await Promise.all(nodes.map((node) => node.ready(PATIENT)));
-    expect(nodes.flatMap(listIncarnations)).toEqual([]);
+    expect(nodes[0]?.status().configuration.index).toBe(0);
     await nodes[0]?.commands.add('mail', PATIENT);
 
     await nodes[1]?.stop();
@@ -139,7 +138,7 @@ describe('a defined machine', () => {
     const wiped = await start(1);
     await wiped.ready(PATIENT);
 
-    expect(listIncarnations(wiped)).toHaveLength(1);
+    expect(wiped.status().configuration.index).toBeGreaterThan(0);
     expect(await wiped.queries.size(undefined, PATIENT)).toBe(1);
     expect(await wiped.client.status(wiped.url)).toMatchObject({ clusterId: clusterId ?? expect.any(String) });
   });

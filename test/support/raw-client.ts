@@ -74,7 +74,7 @@ export class RawClient {
 }
 
 /** Returns the status of a request to a loopback port with the given `Host` header, which `fetch` cannot set. */
-export async function fetchStatusForHost(port: number, host: string, target = 'GET /livez'): Promise<number> {
+export async function fetchStatusForHost(port: number, host: string, target = 'GET /raft/status'): Promise<number> {
   const client = new RawClient(port);
   client.send(`${target} HTTP/1.1\r\nHost: ${host}\r\n\r\n`);
   const response = await client.until('\r\n').finally(() => client.destroy());

@@ -13,15 +13,15 @@ describe('the plan of raft log inspect', () => {
     [['a'], { server }, 'pipe', 'one-log table masked'],
     [['a'], { follow: true }, 'pipe', 'one-log table following masked'],
     [['a'], { follow: true, secrets: true }, 'pipe', 'one-log table following'],
-    [['a'], { json: true }, 'terminal', 'one-log json'],
-    [['a'], { json: true, mask: true, follow: true }, 'pipe', 'one-log json following masked'],
+    [['a'], { json: true }, 'terminal', 'one-log json masked'],
+    [['a'], { json: true, secrets: true, follow: true }, 'pipe', 'one-log json following'],
     [['a', 'b'], {}, 'pipe', 'local-logs table masked'],
     [[], { all: true, follow: true }, 'terminal', 'local-logs screen following masked'],
     [['a', 'b'], { server, secrets: true }, 'terminal', 'remote-logs screen'],
     [[], { all: true, server }, 'pipe', 'remote-logs table masked'],
   ])('for %j with %j in a %s is: %s', (names, flags, stdout, expected) => {
     const [source, output, ...rest] = expected.split(' ');
-    expect(planInspect(names, { mask: false, ...flags }, stdout === 'terminal')).toEqual({
+    expect(planInspect(names, flags, stdout === 'terminal')).toEqual({
       source,
       output,
       isFollowing: rest.includes('following'),
@@ -38,6 +38,6 @@ describe('the plan of raft log inspect', () => {
     [{ 'wal-dir': 'a' }, '--wal-dir works only'],
     [{ machine: 'a' }, '--machine works only'],
   ])('refuses %j for several logs in a pipe', (flags, message) => {
-    expect(() => planInspect(['a', 'b'], { mask: false, ...flags }, false)).toThrow(message);
+    expect(() => planInspect(['a', 'b'], flags, false)).toThrow(message);
   });
 });

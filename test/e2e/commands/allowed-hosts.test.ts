@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { createCluster, requireCluster } from '../../../src/operate/local/cluster-file.ts';
+import { requireCluster } from '../../../src/operate/local/cluster-file.ts';
 import { fetchStatusForHost } from '../../support/raw-client.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -26,34 +26,24 @@ it('a new local cluster refuses other hosts, also on a node that is added later'
   expect(stderr).toMatch(/^Warning: .* line 7, column 3\..*\nWarning: Replaced .*cluster\.json\.damaged\.\n$/);
 });
 
-it('a local cluster of an earlier release still serves them', async () => {
-  await using cluster = await TestCluster.create('raft-data');
-  await createCluster(cluster.dir, { machine: 'kv', ports: await reservePorts(1) });
-  const file = join(cluster.dir, 'cluster.json');
-  writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), allowedHosts: undefined }));
-  expect(await cluster.run('cluster', 'up', '-d')).toMatchObject({ code: 0 });
-  expect(await askForOtherHost(cluster)).toEqual([200]);
-});
-
-it('a node serves only its own and the listed names: while it waits, runs, and after a restart', async () => {
-  const [port = 0, absentPort] = await reservePorts(2);
+it('a node serves only its own and the listed names, also after a restart', async () => {
+  const [port = 0] = await reservePorts(1);
   const flags = [
     '--id=2',
     `--listen=127.0.0.1:${port}`,
     `--advertise=http://own.example:${port}`,
-    '--allowed-hosts=proxy',
+    '--allowed-hosts=proxy.example',
   ];
   const dataDir = temporaryDirectory();
   for (const args of [
-    [temporaryDirectory(), ...flags, '--auto-join', `--peers=1=http://127.0.0.1:${absentPort}`],
     [dataDir, ...flags],
     // The list is saved, and the cluster still has the node's name.
     [dataDir, `--advertise=http://127.0.0.1:${port}`],
   ]) {
     const node = startRaft(['node', 'run', '--data-dir', ...args]);
     onTestFinished(() => void node.child.kill('SIGKILL'));
-    await node.line(/is not ready|listens on/);
-    const statuses = ['own.example', 'proxy', 'other.example'].map((host) => fetchStatusForHost(port, host));
+    await node.line(/listens on/);
+    const statuses = ['own.example', 'proxy.example', 'other.example'].map((host) => fetchStatusForHost(port, host));
     expect(await Promise.all(statuses)).toEqual([200, 200, 403]);
     node.child.kill('SIGKILL');
     await once(node.child, 'exit');

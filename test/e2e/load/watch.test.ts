@@ -172,7 +172,7 @@ async function committedChanges(cluster: RealCluster): Promise<readonly WatchEve
     const place = `${row.session}/${row.sequence}`;
     if (row.session !== undefined && seen.has(place)) continue;
     seen.add(place);
-    changes.push(...changeIn(Number(row.index), row.clientCommand ?? row.command, items));
+    changes.push(...changeIn(Number(row.index), row.clientCommand ?? row.command ?? '', items));
   }
   return changes;
 }

@@ -340,7 +340,7 @@ describe.each([
             answer = () => resolve(bodyLength(request));
           })
         : bodyLength(request);
-    const { port } = await start(handle, { connectionsMax: 4, logger, allowedHosts: ['a'] });
+    const { port } = await start(handle, { connectionsMax: 4, logger });
     const get = (target: string) => `GET ${target} HTTP/1.1\r\nHost: a\r\n\r\n`;
     const busy = connect(port);
     busy.send(get('/get?wait'));

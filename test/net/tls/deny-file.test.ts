@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { DENY_FILE_BYTES_MAX } from '../../../src/lib/limits.ts';
-import { parseDeniedLines, readDenyFile } from '../../../src/net/tls/deny-file.ts';
+import { listNamesInLine, parseDeniedLines, readDenyFile } from '../../../src/net/tls/deny-file.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 async function readNames(content: string | Buffer) {
@@ -34,4 +34,17 @@ it('refuses a file that it could misread', async () => {
   await expect(readNames(Buffer.concat([Buffer.from('ann\n'), toUtf16('bob\n')]))).rejects.toThrow('neither UTF-8');
   await expect(readNames(' '.repeat(DENY_FILE_BYTES_MAX + 1))).rejects.toThrow('larger than');
   await expect(readDenyFile(temporaryDirectory())).rejects.toThrow('not a regular file');
+});
+
+it.each([
+  ['old-job # left in May, ann says', ['old-job'], ['ann says', 'left in May']],
+  ['old-job\t// left', ['old-job'], ['left']],
+  ['old-job;left', ['old-job'], ['left']],
+  ['old-job, ann,bob,', ['old-job', 'ann', 'bob'], []],
+  ['Li, Éva # left', ['Li, Éva', 'Li, Éva # left'], ['left']],
+  ['team#1 # left', ['team#1'], ['1']],
+  ['# old-job, ann', [], ['old-job', 'ann', '']],
+])('the line %j denies %j, but not %j', (line, denied, spared) => {
+  expect(listNamesInLine(line)).toEqual(expect.arrayContaining(denied));
+  expect(listNamesInLine(line).filter((name) => spared.includes(name))).toEqual([]);
 });

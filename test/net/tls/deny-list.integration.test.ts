@@ -1,8 +1,10 @@
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { connect, type TLSSocket } from 'node:tls';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { NodeProbe } from '../../../src/client/node-probe.ts';
 import { STREAM_TARGET } from '../../../src/net/http/paths.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
@@ -58,20 +60,25 @@ async function prepare(listed: string) {
   return { dataDir, denyFile, tls, warnings, start, send, sendOn, waitForStatus };
 }
 
-it('a listed client loses its connections and is refused, unlike peers and other clients', async () => {
+it('a listed client loses its connections and is refused, unlike members and other clients', async () => {
   const { denyFile, tls, start, send } = await prepare('');
   await start({ tls, denyFile });
-  const kept = [await send('bob', WATCH), await send('2', `CONNECT ${STREAM_TARGET}`)];
-  const ended = [await send('ann', 'GET /kv/color'), await send('ann', WATCH), await send('bob', WATCH, 'ann')];
+  const kept = [await send('bob', WATCH), await send('1', `CONNECT ${STREAM_TARGET}`)];
+  const ended = [
+    await send('ann', 'GET /kv/color'),
+    await send('ann', WATCH),
+    await send('bob', WATCH, 'ann'),
+    await send('2', WATCH),
+  ];
   for (const { status } of [...kept, ...ended]) expect(status).toBe(200);
 
-  writeFileSync(denyFile, 'ann\n1\n2\n');
+  writeFileSync(denyFile, 'ann # left in May\n1\nnode-2\n');
   await eventually('they are closed', () => ended.every(({ socket }) => socket.closed) || undefined);
   for (const target of ['GET /kv/color', 'POST /raft/query', STATUS, WATCH])
     for (const [name, tokenName] of [['ann'], ['bob', 'ann'], ['ann', 'bob']] as const)
       expect((await send(name, target, tokenName)).status).toBe(403);
   expect((await send('ann', 'GET /livez')).status).toBe(200);
-  expect((await send('2', STATUS)).status).toBe(200);
+  expect([(await send('1', STATUS)).status, (await send('2', STATUS)).status]).toEqual([200, 403]);
   expect(kept.map(({ socket }) => socket.closed)).toEqual([false, false]);
 });
 
@@ -130,10 +137,10 @@ it('the last list holds while the file is missing, and follows renames and links
 });
 
 it('the setting is saved as an absolute path until it is unset, and needs TLS and the file', async () => {
-  const { dataDir, denyFile, tls, warnings, start, send } = await prepare('ann\nbob # leaked');
+  const { dataDir, denyFile, tls, warnings, start, send } = await prepare('ann\nbob.pem');
   await expect(start({ denyFile })).rejects.toMatchObject({ code: 'usage' });
   await (await start({ tls, acceptPlain: true, denyFile: relative('.', denyFile) })).stop();
-  expect(warnings.join()).toMatch(/deny file can still connect.*"bob # leaked"/);
+  expect(warnings.join()).toMatch(/Check "bob.pem"/);
   expect(await readStartupSettings(dataDir)).toMatchObject({ denyFile });
 
   const restarted = await start({ tls, denyFile: '' });
@@ -146,4 +153,42 @@ it('the setting is saved as an absolute path until it is unset, and needs TLS an
   await start({ denyFile: false });
   expect((await send('ann', STATUS)).status).toBe(200);
   expect(await readStartupSettings(dataDir)).not.toHaveProperty('denyFile');
+});
+
+it('the digest covers whole lines, as in 0.13.0, and the log names each client that leaves the list', async () => {
+  const { denyFile, tls, warnings, start } = await prepare('eve, bob\nann # left\n');
+  const { url } = await start({ tls, denyFile });
+  const probe = new NodeProbe(new Credentials([tls]));
+  const result = await probe.fetchReport(url, { timeoutMs: 60_000 }).finally(() => probe.close());
+  const digest = createHash('sha256').update('ann # left\neve, bob').digest('hex').slice(0, 16);
+  expect(result).toMatchObject({ report: { denyList: { count: 2, digest } } });
+
+  writeFileSync(denyFile, 'ann\n');
+
+  await eventually('it warns', () => warnings.find((text) => text.includes('has left')));
+  expect(warnings.flatMap((text) => /^"(.*)" has left/.exec(text)?.[1] ?? [])).toEqual(['eve', 'bob']);
+});
+
+it('a new node needs a deny file to join, and is denied as soon as it is removed', async () => {
+  const { dataDir, denyFile, tls, warnings, start, send } = await prepare('');
+  const first = await start({ tls, denyFile });
+  const logger = { info: () => {}, warn: (message: string) => void warnings.push(message) };
+  const second = { dataDir: `${dataDir}-2`, listen: '127.0.0.1:0', tls: join(dataDir, '../2.pem'), logger };
+
+  await expect(startNode({ ...second, join: first.url })).rejects.toThrow('needs --deny-file');
+  const waiting = await startNode({ ...second, peers: first.url, autoJoin: true });
+  await eventually('it says why it waits', () =>
+    waiting.ready({ timeoutMs: 100 }).catch(({ message }: Error) => message.includes('--deny-file') || undefined),
+  ).finally(waiting.stop);
+  await using joined = await startNode({ ...second, join: first.url, denyFile });
+
+  writeFileSync(denyFile, '2\nann\n');
+  await eventually('the list is read', async () => (await send('ann', STATUS)).status === 403 || undefined);
+  const { socket, status } = await send('2', WATCH);
+  expect(status).toBe(200);
+  const voters = first
+    .status()
+    .members.flatMap(({ id, url }) => (id === joined.id ? [] : { id, url: url ?? undefined }));
+  await first.client.changeConfiguration({ voters, learners: [], expectIndex: null, isForced: false });
+  await eventually('its connection is closed', () => socket.closed || undefined);
 });

@@ -6,6 +6,7 @@ import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { parsePemCertificates } from '../../../src/net/tls/pem.ts';
 import {
   describeScope,
+  findOverlapProblem,
   listScopeWarnings,
   parseCertificateSubject,
   toOrganizationalUnits,
@@ -60,13 +61,14 @@ it('a token needs a scoped role and valid prefixes, or neither', async () => {
 it.each([
   ['write', 'a/', 'b/a/', '"a/", "b/a/" (read only)', []],
   ['write', 'a/b/', 'a/', '"a/b/", "a/" (read only)', []],
-  ['write', 'a/', 'a/b/', '"a/", "a/b/"', ['"a/b/" stays writable']],
-  ['write', 'a/', 'a/', '"a/"', ['"a/" stays writable']],
+  ['write', 'a/', 'a/b/', '"a/", "a/b/"', []],
+  ['write', 'a/', 'a/', '"a/"', []],
   ['read', 'a/', 'a/b/', '"a/", "a/b/"', []],
   ['write', 'a/*', 'b,c', '"a/*", "b,c" (read only)', ['"a/*" matches literally', '"b,c" matches literally']],
 ] as const)('%s for %s, with reads of %s, is shown as %s', (role, prefix, readPrefix, description, warnings) => {
   const scope = { prefixes: [prefix], readPrefixes: [readPrefix] };
   expect(describeScope(scope)).toBe(description);
+  expect(findOverlapProblem(role, scope) !== undefined).toBe(role === 'write' && readPrefix.startsWith(prefix));
   expect(listScopeWarnings({ name: 'ann', role, scope })).toEqual(
     warnings.map((each) => expect.stringContaining(each)),
   );

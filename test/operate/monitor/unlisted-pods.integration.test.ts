@@ -27,7 +27,7 @@ it.runIf(process.platform === 'linux')(
     const urls = [0, 1, 2].map((ordinal) => `http://raft-${ordinal}.raft:${port}`);
     const start = async (url: string, position: number) => {
       const listen = `${toAddress(new URL(url).hostname)}:${port}`;
-      const address = { listen, advertise: url, peers: urls, autoJoin: true, allowedHosts: '*' };
+      const address = { listen, advertise: url, peers: urls, autoJoin: true };
       const logger = { info: () => {}, warn: () => {} };
       const node = await startNode({ dataDir: join(directory, String(position)), ...address, logger });
       onTestFinished(node.stop);

@@ -151,6 +151,20 @@ describe('a recording', () => {
     expect(JSON.parse(JSON.stringify(overviews))).toEqual(polls);
   });
 
+  it("has raft's reservations, but only the number of the users' locks", async () => {
+    const [reservation, lock] = ['raft/stop/1', 'refund/ann'].map((name) => ({
+      name,
+      slots: 1,
+      holders: [],
+      waiting: 0,
+    }));
+    const locks = { count: 2, first: [reservation, lock].flatMap((each) => each ?? []) };
+
+    const { overviews } = await readRecording(record(SECONDS.map((overview) => ({ ...overview, locks }))));
+
+    expect(overviews[0]?.locks).toEqual({ count: 2, first: [reservation] });
+  });
+
   it('never replaces a file', () => {
     const path = record(SECONDS);
 

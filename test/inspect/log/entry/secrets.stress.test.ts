@@ -49,7 +49,7 @@ const SECRETS = {
 async function dumped(location: LogLocation, areMasked: boolean): Promise<string> {
   const rows = await collect(dumpLog(location, { secrets: new SecretMasker(areMasked) }));
   return rows
-    .map((row) => ('command' in row ? `${row.text}\n${Buffer.from(row.command, 'base64').toString()}` : ''))
+    .map((row) => ('text' in row ? `${row.text}\n${Buffer.from(row.command ?? '', 'base64').toString()}` : ''))
     .join('\n');
 }
 
