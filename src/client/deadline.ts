@@ -110,6 +110,9 @@ const NO_EFFECT_SUFFIXES = {
 /** A healthy cluster can miss a shorter timeout, so its error does not blame the nodes. */
 const CONCLUSIVE_TIMEOUT_MS = 100;
 
+/** The node in this process waits for its cluster, and the message says why. */
+export class NotReadyError extends RaftError {}
+
 /** Creates the error for a call that timed out. `lastError` is the reason for the last retry. */
 export function createDeadlineError(
   callKind: CallKind,
@@ -121,6 +124,8 @@ export function createDeadlineError(
   const isStaleRead = callKind === 'stale read';
   // A node did answer, but had no data yet.
   if (isStaleRead && lastError?.code === 'no-leader') return lastError;
+  if (lastError instanceof NotReadyError)
+    return new RaftError('no-leader', `${lastError.message}${NO_EFFECT_SUFFIXES[callKind]}`);
   const code = isStaleRead ? 'unreachable' : 'no-leader';
   const rejection = responseCounts?.rejection;
   const isWaitTooLong = rejection instanceof UnconfirmedClusterError && rejection.isAwaited;
