@@ -39,6 +39,9 @@ export type ConfigurationStatus = Json<ServiceConfiguration>;
 /** `NodeReport.waits` of a node that keeps running after its removal. */
 export const REMOVED_REASON = 'it was removed from the cluster';
 
+/** Begins the reason of a node that stays out, because its cluster was recovered without it. */
+export const SUPERSEDED_REASON = 'it keeps its data and does not vote, because its cluster was replaced by a recovery';
+
 /** The response to `GET /raft/stats`: a node's status, measurements and recent events. */
 export interface NodeReport {
   readonly status: NodeStatus;

@@ -1,7 +1,7 @@
 // Keeps the nodes of a cluster that a recovery gave up from running it beside the recovered one.
 
 import { NodeProbe } from '../../client/node-probe.ts';
-import type { NodeReport } from '../../client/protocol/schema.ts';
+import { type NodeReport, SUPERSEDED_REASON } from '../../client/protocol/schema.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
@@ -73,9 +73,9 @@ export async function stayOut(life: StartingNode, { self, memberUrls, successorU
   const { options, tls, signal, waitReason } = life;
   const rejoin = suggest('node rejoin', [{ 'data-dir': options.dataDir, server: successorUrl }]);
   waitReason.report(
-    `its cluster was replaced by a recovery, so it keeps its data and does not vote. To join the recovered cluster, stop it, and run: ${rejoin}`,
+    `${SUPERSEDED_REASON} at ${successorUrl}`,
     'warn',
-    `To go back to the old cluster instead, stop the recovered one at ${successorUrl} for good, and restart this node.`,
+    `To go back to the old cluster, stop the recovered one for good, and restart this node. To join the recovered one, stop this node, and run: ${rejoin}`,
   );
   life.onWaiting?.(waitReason);
   for (; !signal.aborted; await sleep(POLL_MS, signal)) {

@@ -193,6 +193,9 @@ function planOutsiders(
   const wereGivenUp = hosts.some((node) => formerMembers.some(({ url }) => url === node.url));
   return [
     ...heal(select(nodes, 'starting'), situation),
+    ...select(nodes, 'superseded').flatMap((node) =>
+      planStep([node], { action: 'rejoin', target: leader, stake: 'old-cluster' }),
+    ),
     ...withDirectory(nodes, 'pending').flatMap((node) => planStep([node], { action: 'finish', cause: 'rejoin' })),
     ...planCheck(unjoined, { check: 'former-member', directory: 'new' }),
     ...planStep(unjoined, { action: 'start' }),

@@ -34,6 +34,7 @@ export type Condition =
   /**
    * - `outdated`: it runs, but must rejoin before it can vote.
    * - `rebuilding`: it waits for a leader, to replace its damaged data.
+   * - `superseded`: it stays out, with data from before a recovery.
    * - `silent`, `unreachable`, `unresolved`: it may be running.
    * - `displaced`: something else listens at its address.
    * - `refusing`: it rejects this program's certificate or release.
@@ -45,6 +46,7 @@ export type Condition =
         | 'paused'
         | 'starting'
         | 'rebuilding'
+        | 'superseded'
         | 'silent'
         | 'unreachable'
         | 'unresolved'

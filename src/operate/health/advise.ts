@@ -1,5 +1,6 @@
 // Connects the planner with a diagnosis: gathers the facts from one poll, and files each step under its problem.
 
+import { SUPERSEDED_REASON } from '../../client/protocol/schema.ts';
 import { findPodName } from '../../lib/text/pods.ts';
 import { planSteps } from '../advice/planner.ts';
 import type { Pods } from '../advice/pod-wording.ts';
@@ -109,6 +110,7 @@ function classify(node: ObservedNode, { membershipSource, predecessor }: Observa
     case 'refused':
       return { type: 'stopped', directory: probeFailure.directory };
     case 'starting':
+      if (probeFailure.reason.includes(SUPERSEDED_REASON)) return { type: 'superseded' };
       return { type: probeFailure.isRebuilding === true ? 'rebuilding' : 'starting' };
     case 'forbidden':
       return { type: 'refusing' };

@@ -184,7 +184,9 @@ it('after a recovery, the steps bring the other hosts back, and never start the 
   if (!survivor || !returning || !away) throw new Error('There are three nodes');
   for (const node of cluster.nodes) await cluster.kill(node);
   expect(await raft(['recover', 'apply', survivor.dataDir])).toMatchObject({ code: 0 });
-  for (const node of [survivor, returning]) cluster.restart(node);
+  cluster.restart(survivor);
+  await eventually('the survivor leads', async () => (await fetch(`${survivor.url}/readyz`)).ok);
+  cluster.restart(returning);
   const server = cluster.nodes.map(({ url }) => url).join(',');
   const readStatus = async (): Promise<ClusterOverview> =>
     JSON.parse((await raft(['status', '--json', '--server', server])).stdout);
@@ -192,9 +194,9 @@ it('after a recovery, the steps bring the other hosts back, and never start the 
   const { problems, steps = [] } = await eventually('both nodes answer', async () => {
     const overview = await readStatus();
     const isSettled = overview.canWrite && overview.configuration?.phase === 'stable';
-    return isSettled && overview.problems.some(({ code }) => code === 'other-cluster') && overview;
+    return isSettled && overview.problems.some(({ message }) => message.includes('recovery')) && overview;
   });
-  expect(problems[0]?.message).toMatch(/The cluster of node1 was recovered from that of /);
+  expect(problems[0]?.message).toMatch(/does not vote, because its cluster was replaced by a recovery/);
   expect(steps.map(({ action, check, place }) => [check ?? action, place])).toEqual([
     ['rejoin', 'host'],
     ['former-member', 'here'],

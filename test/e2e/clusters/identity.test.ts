@@ -3,6 +3,7 @@ import { basename, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { eventually } from '../../support/eventually.ts';
+import { createInitialMember } from '../../support/initial-member.ts';
 import { RealCluster, type RealNode, shareCluster } from '../../support/real-cluster.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { raft, startRaft } from '../commands/runner.ts';
@@ -47,7 +48,9 @@ it('a node that has lost its data gets no vote, at any address, until it has rej
   await put(cluster, 'before');
   await remembered(cluster, [leader, other], lost);
   await cluster.kill(lost);
-  cluster.restartBlank(lost, ['--peers', cluster.peers]);
+  rmSync(lost.dataDir, { recursive: true });
+  await createInitialMember(lost.dataDir, lost.id, cluster.peers, (await cluster.client.status(leader.url)).clusterId);
+  cluster.restart(lost);
   await isOutdated(cluster, lost);
   await cluster.kill(lost);
 

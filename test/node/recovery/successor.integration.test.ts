@@ -8,7 +8,7 @@ import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
-const STAYS_OUT = /replaced by a recovery.* raft node rejoin/;
+const STAYS_OUT = /replaced by a recovery at http/;
 
 async function startCluster() {
   const directory = temporaryDirectory();
