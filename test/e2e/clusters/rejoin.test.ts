@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { requireCanRejoin } from '../../../src/node/recovery/rejoin.ts';
 import { eventually } from '../../support/eventually.ts';
+import { createInitialMember } from '../../support/initial-member.ts';
 import { RealCluster, type RealNode, withElectionTimeout } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { patient, raft, startInTest, unusedUrl } from '../commands/runner.ts';
@@ -127,13 +128,10 @@ async function findLeaderAndFollower(cluster: RealCluster): Promise<[RealNode, R
   return [leader, requirePresent(follower, 'a follower')];
 }
 
-/** Returns a data directory of a two-node cluster. The cluster ID derives from `--peers`, so it differs from `peer`'s. */
+/** Returns a data directory of a two-node cluster, whose ID differs from that of `peer`'s cluster. */
 async function bootstrapWithOtherPeers(node: RealNode, peer: RealNode): Promise<string> {
   const dataDir = temporaryDirectory();
   const peers = `${node.id}=${node.url},${peer.id}=${peer.url}`;
-  const started = startInTest(['node', 'run', '--data-dir', dataDir, '--id', node.id, '--peers', peers]);
-  await started.line(/listens on/);
-  started.child.kill('SIGTERM');
-  await started.ended;
+  await createInitialMember(dataDir, node.id, peers);
   return dataDir;
 }

@@ -52,12 +52,13 @@ it('a command sees the last change through a failover, an outage and a rollback,
 
   // The new watch begins after this write, so only the rollback itself can cause the run.
   await eventually('the run ends', () => !existsSync(join(watch.cwd, 'running')));
+  const { clusterId } = await cluster.client.status((await cluster.leader()).url);
   watch.child.kill('SIGSTOP');
   try {
     for (const node of cluster.nodes) await cluster.kill(node);
     for (const node of cluster.nodes) {
       rmSync(node.dataDir, { recursive: true });
-      cluster.restart(node, ['--peers', cluster.peers]);
+      cluster.restart(node, ['--peers', cluster.peers, '--cluster-id', clusterId]);
     }
     await raft(['kv', 'put', 'app/key', 'rollback', '--timeout', '60', '--server', (await cluster.leader()).url]);
   } finally {
