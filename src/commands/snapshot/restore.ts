@@ -13,7 +13,6 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { destinationDirectoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag, getMachineFlagValue } from '../../cli/flags/machine-flag.ts';
-import type { Output } from '../../cli/io/output.ts';
 import { paragraph, warning } from '../../cli/io/paragraph.ts';
 import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/suggest-start.ts';
 import { parsePeers } from '../../client/addresses.ts';
@@ -37,6 +36,8 @@ import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 
+const ADD_YES = 'To restore anyway, add --yes.';
+
 export class SnapshotRestore extends BaseCommand {
   static override summary = 'Restore a snapshot or backup as a new cluster, or roll back keys in a running one.';
 
@@ -45,8 +46,8 @@ export class SnapshotRestore extends BaseCommand {
 host, start the nodes, and restart the clients. For a local cluster, use raft cluster up --restore.
 
 With --prefix and --to, shows how the matching keys differ, and rolls them back in one transaction. This deletes keys
-that were created later. The exit code is 3 if an affected key changes during the restore. If you pass --prefix "" or
-the backup is from another cluster, a warning shows how many keys will be deleted.`;
+that were created later. The exit code is 3 if an affected key changes during the restore. --prefix "" needs --yes, and so
+does a backup from another cluster or from before a recovery.`;
 
   static override usage = [
     'snapshot restore FILE --peers ID=URL,… --output DIR [--at INDEX|TIME]',
@@ -83,6 +84,7 @@ the backup is from another cluster, a warning shows how many keys will be delete
       helpValue: 'CLUSTER',
     }),
     'dry-run': Flags.boolean({ description: 'Show the differences without changing anything.', dependsOn: ['to'] }),
+    yes: Flags.boolean({ description: 'Allow an empty prefix, or a backup from another cluster.', dependsOn: ['to'] }),
     tls: serverFlags.tls,
     ...timeoutFlags,
   };
@@ -119,14 +121,16 @@ the backup is from another cluster, a warning shows how many keys will be delete
     client: RaftClient,
     snapshot: Snapshot,
     comparison: KeyComparison,
-    { prefix, 'dry-run': isDryRun }: { readonly prefix: string | undefined; readonly 'dry-run': boolean },
+    { prefix, yes, 'dry-run': isDryRun }: Readonly<{ prefix: string | undefined; yes: boolean; 'dry-run': boolean }>,
   ): Promise<void> {
     const { changes, leasedKeys, hasMatchingKeys } = comparison;
     this.continueWithoutOutput();
     for (const change of changes) this.print(formatKeyDifference(change));
     if (leasedKeys.length > 0) this.print(`Skipped ${pluralize(leasedKeys.length, 'key')} with a lease.`);
-    this.note(formatMassDeleteWarning(comparison, prefix === ''));
     const transaction = buildRestoreTransaction(changes);
+    const risk = yes || changes.length === 0 ? undefined : describeMassRestore(comparison, prefix === '');
+    if (risk !== undefined && !isDryRun) throw createUsageError(`${risk} Nothing was changed.`, [ADD_YES]);
+    this.note(risk && [warning(risk), ADD_YES]);
     const writeResult =
       isDryRun || changes.length === 0
         ? undefined
@@ -190,13 +194,13 @@ function createNoTargetError(file: string): Error {
   ]);
 }
 
-/** Warns of an empty prefix (an unset shell variable) or a backup of another cluster: either can delete most keys. */
-function formatMassDeleteWarning({ changes, isOtherCluster }: KeyComparison, hasEmptyPrefix: boolean): Output {
+/** An empty prefix (an unset shell variable) or a backup of another cluster can delete most keys. */
+function describeMassRestore({ changes, isOtherCluster }: KeyComparison, hasEmptyPrefix: boolean): string | undefined {
   const reasons = [
     ...(hasEmptyPrefix ? ['The empty prefix selects all keys.'] : []),
-    ...(isOtherCluster ? ['This backup is from another cluster.'] : []),
+    ...(isOtherCluster ? ['This backup is from another cluster, or from before a recovery.'] : []),
   ];
   if (reasons.length === 0) return undefined;
   const deleteCount = changes.filter(({ restored }) => restored === null).length;
-  return warning(`${reasons.join(' ')} The restore will delete ${pluralize(deleteCount, 'key')}.`);
+  return `${reasons.join(' ')} The restore would delete ${pluralize(deleteCount, 'key')}, and write ${changes.length - deleteCount}.`;
 }

@@ -73,14 +73,36 @@ describe('a restore of keys', () => {
     expect(last).toEqual({ ...first, key: 'account/2000' });
   });
 
-  it('warns how many keys an empty prefix deletes, and names the time zone', async () => {
+  it('needs --yes for an empty prefix, and names the time zone', async () => {
     await put(['new/1', 'new/2'], '1');
+    const risk = /The empty prefix selects all keys\. The restore would delete 2 keys, and write \d+\./;
 
     expect(await restore('--prefix', '', '--to', url)).toMatchObject({
+      code: 2,
+      stdout: expect.stringContaining('new/2'),
+      stderr: expect.stringMatching(risk),
+    });
+    expect(await restore('--prefix', '', '--to', url, '--dry-run')).toMatchObject({
+      code: 0,
+      stderr: expect.stringMatching(risk),
+    });
+    expect(await restore('--prefix', '', '--to', url, '--yes')).toMatchObject({
       code: 0,
       stdout: expect.stringMatching(/Restored .* \([\d-]+ [\d:]+ \+02:00\), /),
-      stderr: 'Warning: The empty prefix selects all keys. The restore will delete 2 keys.\n',
+      stderr: '',
     });
+    expect(await restore('--prefix', '', '--to', url)).toMatchObject({ code: 0 });
+  });
+
+  it("needs --yes for another cluster's snapshot", async () => {
+    const other = await RealCluster.start(1);
+    await other.client.put('account/only-here', '1');
+    const args = ['--prefix', 'account/only', '--to', (await other.leader()).url];
+
+    expect(await restore(...args)).toMatchObject({ code: 2, stderr: expect.stringContaining('another cluster') });
+    expect(await other.client.get('account/only-here')).toBeDefined();
+    expect(await restore(...args, '--yes')).toMatchObject({ code: 0 });
+    expect(await other.client.get('account/only-here')).toBeUndefined();
   });
 });
 
