@@ -13,7 +13,6 @@ import * as stats from '../../src/cli/log/stats-lines.ts';
 import * as undelete from '../../src/cli/log/undelete-lines.ts';
 import * as config from '../../src/cli/members/config-report.ts';
 import * as tolerance from '../../src/cli/members/fault-tolerance.ts';
-import * as mistakes from '../../src/cli/members/mistakes.ts';
 import * as chaos from '../../src/cli/trials/chaos-report.ts';
 
 function pipe<Args extends unknown[]>(render: (...args: Args) => Output) {
@@ -24,7 +23,6 @@ function pipeIfPresent<Args extends unknown[]>(render: (...args: Args) => Output
   return (...args: Args) => renderOutput(render(...args)) || undefined;
 }
 
-export const describeLoneVoter = pipeIfPresent(mistakes.describeLoneVoter);
 export const describeVoterChange = pipeIfPresent(tolerance.describeVoterChange);
 export const renderChaosSummary = pipe(chaos.renderChaosSummary);
 export const renderClusterStatus = pipe(status.renderClusterStatus);

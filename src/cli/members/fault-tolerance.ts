@@ -66,8 +66,10 @@ export function suggestUndo({ view, members }: Change, localNodes: readonly Know
   const toArguments = (list: readonly Pick<MemberStatus, 'id' | 'url'>[]) =>
     list.map((member) => findLocalName(member) ?? `${member.id}=${member.url}`).sort(compareNaturally);
   const learner = toArguments(before.filter(({ part }) => part === 'learner'));
-  const restore = suggest('config set', [...toArguments(listVoters(view)), { learner }]);
   const changes = listChanges(view, members);
+  const addedVoters = selectChanges(changes, 'added').filter(({ role }) => role === 'voter');
+  const yes = 2 * addedVoters.length > members.voters.length;
+  const restore = suggest('config set', [...toArguments(listVoters(view)), { learner, yes }]);
   const removed = selectChanges(changes, 'removed');
   const exited = removed.filter((member) => !findLocalName(member));
   // `raft status` and a removed node's own output name this way back too.

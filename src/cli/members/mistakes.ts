@@ -47,21 +47,21 @@ function usesNetwork({ voters, learners }: Membership): boolean {
   return [...voters, ...learners].some(({ url }) => url && !isLoopbackUrl(url));
 }
 
-/** Warns if the only member that was named would replace most healthy voters. The user may have meant to add it. */
-export function describeLoneVoter(view: ClusterView, members: Membership, operand: string): Output {
-  if (members.voters.length + members.learners.length > 1) return undefined;
+/** Throws `usage` if most healthy voters would be removed. The user may have meant to add the `operands`. */
+export function rejectMassRemoval(view: ClusterView, members: Membership, operands: readonly string[]): void {
   const changes = listChanges(view, members);
   const removed = selectChanges(changes, 'removed');
-  const isNewVoter = selectChanges(changes, 'added').length > 0;
   const healthy = listHealthyVoters(view);
   const removedCount = healthy.filter(({ id }) => removed.some((change) => change.id === id)).length;
-  if (2 * removedCount <= healthy.length) return undefined;
-  return [
-    warning(
-      `This removes ${formatNames(removed, view)}, and leaves ${formatNames(members.voters, view)} as the only member.`,
-    ),
-    `To add a member instead: ${suggest('config add', [isNewVoter ? operand : 'NODE'])}`,
-  ];
+  if (2 * removedCount <= healthy.length) return;
+  const areAllNew = selectChanges(changes, 'added').length === operands.length;
+  throw createUsageError(
+    `This would remove ${formatNames(removed, view)}, and leave ${formatNames(members.voters, view)} to vote. Nothing was changed.`,
+    [
+      'To remove most of the healthy voters, add --yes.',
+      `To add members instead: ${suggest('config add', areAllNew ? operands : ['NODE'])}`,
+    ],
+  );
 }
 
 /** Says what to set `RAFT_SERVER` to, if a change has removed the last member that it leads to. */

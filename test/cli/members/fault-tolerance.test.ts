@@ -39,6 +39,8 @@ it('the undo for pods needs no host', () => {
 it('the undo restores learners too, and first rejoins the nodes that config set cannot start', () => {
   const local = [...'1239'].map((id) => ({ id, name: `n${id}`, url: `http://node-${id}` }));
   expect(suggestUndo(buildChange('123', '1'), local)).toBe('To undo this: raft config set n1 n2 n3 --learner n9');
+  expect(suggestUndo(buildChange('123', '45'), local)).toMatch(/ n1 n2 n3 --learner n9 --yes$/);
+  expect(suggestUndo(buildChange('123', '15'), local)).toMatch(/ n1 n2 n3 --learner n9$/);
   expect(suggestUndo(buildChange('124', '1'), local)).toMatch(
     /\(4\): raft node rejoin --data-dir DIR --server http:\/\/node-1\n.*raft config set 4=http:\/\/node-4 n1 n2 /,
   );

@@ -3,12 +3,16 @@ import { renderOutput } from '../../../src/cli/io/output.ts';
 import { rejectMissingLocalNodes } from '../../../src/cli/members/arguments.ts';
 import { renderChanges } from '../../../src/cli/members/change-report.ts';
 import { compareFaultTolerance, listStoppedNewVoters } from '../../../src/cli/members/fault-tolerance.ts';
-import { describeRetiredServers, listLoopbackWarnings, rejectLoopbackMove } from '../../../src/cli/members/mistakes.ts';
+import {
+  describeRetiredServers,
+  listLoopbackWarnings,
+  rejectLoopbackMove,
+  rejectMassRemoval,
+} from '../../../src/cli/members/mistakes.ts';
 import { buildClusterView } from '../../../src/client/admin/cluster-view.ts';
 import type { MemberStatus } from '../../../src/client/protocol/schema.ts';
 import { toRaftError } from '../../../src/lib/errors.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
-import { describeLoneVoter } from '../../support/piped.ts';
 import { member, statusOf } from '../statuses.ts';
 
 const at = (id: string, url = `http://node-${id}`) => ({ id: nodeId(id), url });
@@ -54,16 +58,23 @@ it('a loopback address is no mistake if it replaces another, or joins others', (
   expect(listLoopbackWarnings(mixed, toVoters(at('1', 'http://localhost:1'), at('2')))).toEqual([]);
 });
 
-it('one name is suspicious only if it replaces most of the healthy voters', () => {
-  const down = (id: string) => member(id, { isHeard: false });
-  const warns = (view: typeof three, ...ids: string[]) =>
-    describeLoneVoter(view, toVoters(...ids.map((id) => at(id))), 'x') !== undefined;
-  expect([warns(three, '1'), warns(three, '4'), warns(three, '1', '4')]).toEqual([true, true, false]);
-  expect(describeLoneVoter(three, toVoters(at('4')), 'x')).toContain('raft config add x');
-  expect(describeLoneVoter(three, toVoters(at('1')), 'x')).toContain('raft config add NODE');
-  expect(warns(createView(member('1'), member('2')), '1')).toBe(false);
-  expect(warns(createView(member('1'), member('2'), down('3')), '1')).toBe(false);
-  expect(warns(createView(member('1'), member('2'), member('3'), down('4'), down('5')), '1')).toBe(true);
+it.each([
+  ['123', '', '1', 'NODE'],
+  ['123', '', '4', '4'],
+  ['123', '', '456', '4 5 6'],
+  ['123', '', '14', 'NODE'],
+  ['123', '', '124', undefined],
+  ['12', '', '1', undefined],
+  ['123', '3', '1', undefined],
+  ['12345', '', '123', undefined],
+  ['12345', '', '12', 'NODE'],
+  ['12345', '45', '1', 'NODE'],
+])('voters %s with "%s" down are set to %s only if most healthy ones stay', (before, down, after, added) => {
+  const view = createView(...[...before].map((id) => member(id, { isHeard: !down.includes(id) })));
+  const set = () => rejectMassRemoval(view, toVoters(...[...after].map((id) => at(id))), [...after]);
+  const suggestions = [expect.stringContaining('--yes'), `To add members instead: raft config add ${added}`];
+  if (added === undefined) expect(set).not.toThrow();
+  else expect(set).toThrow(expect.objectContaining({ code: 'usage', suggestions }));
 });
 
 it('a dry run has a line for each kind of change, and counts the failures before and after', () => {

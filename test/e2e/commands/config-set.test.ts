@@ -2,7 +2,6 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
-import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { STEADY_LEADER } from '../../support/real-cluster.ts';
 import { TestCluster } from './cluster-runner.ts';
 import { patient, raft, startNode, startRaft, unusedUrl } from './runner.ts';
@@ -211,15 +210,12 @@ describe('raft config set', () => {
     expect((await cluster.run('log', 'inspect', leader)).stdout).toContain(`move ${follower} to ${moved};`);
   });
 
-  it('on a terminal, leaves time to cancel before one name replaces the other voters', async () => {
+  it.for(['', '--json', '--force'])('does not let one name replace the voters, with "%s"', async (flag) => {
     const before = await voters();
-    const terminal = new PtyTerminal(['config', 'set', 'reader', '--dir', cluster.dir], { columns: 200, rows: 24 });
-    onTestFinished(() => terminal.close());
 
-    expect(await terminal.shows(/Continuing in 4 seconds\. Press Ctrl-C to cancel/)).toContain('raft config add NODE');
-    terminal.type('\x03');
+    const { code, stdout, stderr } = await cluster.run('config', 'set', 'reader', ...(flag ? [flag] : []));
 
-    await terminal.shows(/Nothing was changed\./);
+    expect([code, stdout + stderr]).toEqual([2, expect.stringMatching(/would remove .* add --yes/s)]);
     expect(await voters()).toEqual(before);
   });
 });

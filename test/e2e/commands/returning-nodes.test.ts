@@ -122,7 +122,7 @@ it('a foreground cluster gets its nodes back, even if one exits again before the
   await using cluster = await TestCluster.create();
   const up = cluster.start('cluster', 'up', '-n', '3', '--base-port', cluster.basePort);
   await up.line(/^Ctrl-C stops/);
-  await change(cluster, 'config set node1', {});
+  await change(cluster, 'config set node1 --yes', {});
   await eventually('the removed nodes have exited', async () => (await cluster.pids()).length === 1);
   const waitForNode2 = `
     import { readFileSync } from 'node:fs';
@@ -146,7 +146,7 @@ it('a foreground cluster reports a removal even if no leader answers', async () 
   await cluster.do('kv put color blue');
   // Keep the supervisor from noticing the exit until the leader is paused.
   up.child.kill('SIGSTOP');
-  await change(cluster, 'config set node1', {});
+  await change(cluster, 'config set node1 --yes', {});
   await eventually('node2 has exited', async () => (await cluster.output('node2')).includes('node2 has stopped'));
   await cluster.do('cluster pause node1');
   up.child.kill('SIGCONT');
