@@ -13,6 +13,7 @@ import { warnOfClusterFile } from '../../operate/local/file-warnings.ts';
 import { type TargetCluster, toTargetCluster } from '../../operate/target-cluster.ts';
 import { printWarning } from '../io/paragraph.ts';
 import { getServerEnvVar, getTlsFilesFromEnv, type ServerFlags } from './cluster-flags.ts';
+import { readDefaultCluster, rejectTwoClusters } from './two-clusters.ts';
 
 type RequestFlags = ServerFlags & {
   readonly timeout?: number | undefined;
@@ -25,10 +26,13 @@ type Access = 'read' | 'change';
 
 /**
  * Finds the cluster by `--server`, `--dir`, `RAFT_SERVER` or the default directory. In a copy of a running cluster's
- * directory, it warns of a `read`, and refuses a `change`. Errors: `no-such-file`, `configuration`.
+ * directory, it warns of a `read`, and refuses a `change`. Errors: `no-such-file`, `configuration`, and `usage` for a
+ * `change` that could mean two clusters.
  */
 export async function findCluster(flags: RequestFlags, access: Access = 'change'): Promise<TargetCluster> {
   const cluster = await resolveCluster(flags);
+  if (access === 'change' && getServerEnvVar(flags) !== undefined)
+    await rejectTwoClusters(cluster.servers, await readDefaultCluster());
   const local = cluster.localCluster && { ...cluster.localCluster, credentials: cluster.credentials };
   if (local && access === 'change') await rejectShadowed(local, { timeoutMs: flags.timeout });
   else if (local && (await isShadowed(local, STATUS_TIMEOUT_MS)))
@@ -80,7 +84,7 @@ export function parseServerEnvVar(text: string, scheme: Scheme): readonly string
 /** Returns the environment variables that point a child process at the cluster in `flags`, if they name one. */
 export async function buildClusterEnvironment(flags: ServerFlags): Promise<NodeJS.ProcessEnv> {
   if ((flags.dir ?? flags.server ?? flags.tls) === undefined) return {};
-  const { servers, credentials } = await findCluster(flags);
+  const { servers, credentials } = await findCluster(flags, flags.dir === undefined ? 'read' : 'change');
   return { RAFT_SERVER: servers.join(','), RAFT_TLS: credentials?.files.map((file) => resolve(file)).join(',') };
 }
 

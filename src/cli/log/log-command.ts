@@ -22,7 +22,7 @@ import { addBackups } from './backup-flag.ts';
 import { chooseLog } from './choose-log.ts';
 import type { ChosenLog, LogUse, OpenedLog, SourceFlags } from './chosen-log.ts';
 import { findEtcdDatabase, findLog, isBackupDirectory, type ResolvedLog } from './find-log.ts';
-import { explainIgnoredServer } from './server-flags.ts';
+import { findServerFromEnv } from './server-flags.ts';
 import { chooseLogFinder } from './wal-dir-flag.ts';
 
 export const secretsFlags = {
@@ -49,13 +49,16 @@ export abstract class LogCommand extends BaseCommand {
     // Only a warning, because the clock that wrote the log may have been ahead.
     const future = explainFutureTime(this);
     if (future !== undefined) this.noteText([future.message, future.suggestions.map(this.advise)]);
+    if (!('server' in this.ctor.flags)) return;
+    const operands = this.tokens.flatMap(({ flag, words }) => (flag === undefined ? words : []));
+    const server = await findServerFromEnv(this.tokens, 'key' in this.ctor.args ? operands.slice(1) : operands);
+    if (server !== undefined) this.argv = ['--server', server, ...this.argv];
   }
 
   /** Decides where the log of a command that reads a single one comes from. Pass the result to `openLog`. */
   protected async chooseLog(argument: string | undefined, use: LogUse): Promise<ChosenLog> {
     if (use.flags.server !== undefined)
       return await (await import('./remote-log.ts')).chooseRemoteLog(argument, use, this.noteText);
-    this.noteText(await explainIgnoredServer(this.argv, { ...use, names: argument === undefined ? [] : [argument] }));
     const name = await chooseLog(argument, { ...use, note: this.note });
     if (!(await isBackupDirectory(name))) return { name, args: [name] };
     const { stageBackup } = await import('./stage-backup.ts');

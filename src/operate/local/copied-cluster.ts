@@ -54,7 +54,7 @@ export async function rejectShadowed(
   });
 }
 
-async function mayAnyNodeRun({ nodes }: Cluster): Promise<boolean> {
+export async function mayAnyNodeRun({ nodes }: Cluster): Promise<boolean> {
   // A lock that this user cannot read may be held.
   for (const { dataDir } of nodes) if (await isLockHeld(dataDir).catch(() => true)) return true;
   return false;
