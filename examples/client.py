@@ -36,6 +36,8 @@ class Raft:
         try:
             return urlopen(request, timeout=timeout, context=self.tls)
         except HTTPError as error:
+            if error.code == 422:  # The store has rejected the command. That is its result, also after a retry.
+                return error
             if error.code in (421, 500, 502, 503, 504):
                 raise
             if error.headers.get_content_type() == "application/json":
@@ -81,7 +83,7 @@ class Raft:
                 raise
             self.session = None
             return self.command(**command)
-        if not result["ok"]:  # The store's own errors have status 200.
+        if not result["ok"]:
             raise Refused(result["error"])
         return result
 

@@ -73,7 +73,7 @@ export interface RouteRequest {
   readonly isHeadRequest: boolean;
 }
 
-export interface StreamRequest extends Pick<RouteRequest, 'sender' | 'headers' | 'signal'> {
+export interface StreamRequest extends Pick<RouteRequest, 'sender' | 'headers' | 'query' | 'signal'> {
   /** The body as it arrives, with backpressure. */
   readonly chunks: AsyncIterable<Uint8Array>;
 }
@@ -97,7 +97,7 @@ export const NDJSON_CONTENT_TYPE = 'application/x-ndjson';
 /** The content type that Go's HTTP server, and therefore peterbourgon/raft, sends for text. */
 export const TEXT_CONTENT_TYPE = 'text/plain; charset=utf-8';
 
-const JSON_CONTENT_TYPE = 'application/json; charset=utf-8';
+export const JSON_CONTENT_TYPE = 'application/json; charset=utf-8';
 
 /** The role `null` means that anyone may call the route. */
 export function createGetRoute(path: string, role: Role | null, cost: RouteCost, handle: Route['handle']): Route {

@@ -64,9 +64,9 @@ function countSeries(route: StreamRoute, table: TrafficTable): StreamRoute {
   const handleStream: StreamRoute['handleStream'] = (request) => {
     const name = findClientName(request);
     if (name === undefined) return route.handleStream(request);
-    const { sender, headers, signal } = request;
+    const { sender, headers, query, signal } = request;
     const chunks = tap(request.chunks, ({ length }) => table.record(name, 'writes', 0, length));
-    const response = route.handleStream({ sender, headers, signal, chunks });
+    const response = route.handleStream({ sender, headers, query, signal, chunks });
     const record = (chunk: string | Uint8Array) =>
       table.record(name, 'writes', chunk.toString().split('\n').length - 1, Buffer.byteLength(chunk));
     return { ...response, chunks: tap(response.chunks, record) };

@@ -2,7 +2,6 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, LIST_ITEMS_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
-import { suggest } from '../../lib/text/suggestion.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import {
   buildErrorResponse,
@@ -32,16 +31,6 @@ type StoreResponse<Op extends KvRequest['op']> = Partial<KvResponse<Op>> | undef
 const NOT_FOUND = 404;
 const PRECONDITION_FAILED = 412;
 const NOT_MODIFIED = 304;
-
-/**
- * Query parameters (in lower case) that mean a condition or an expiry in Consul, etcd or our transactions. A write
- * rejects them: ignoring one would do more than the sender intended. It ignores others, such as `token` and `dc`.
- */
-const CONDITION_PARAMETER_PATTERN =
-  /^(cas|acquire|release|prev(exist|value|index)|conditions|value|index|exists|lock|if(-(index|exists|absent|lock))?)$/;
-const EXPIRY_PARAMETER_PATTERN = /^(ttl|ttlms|lease|ignore_lease)$/;
-/** These ask Consul or etcd to delete the keys under a key too. */
-const RECURSION_PARAMETER_PATTERN = /^(recurse|recursive|prefix)$/i;
 
 /** Creates the REST routes: `/kv/` lists items, and `/kv/KEY` is one item. The ETag is the index of its last write. */
 export function createItemRoutes(store: ItemStore): readonly FastPathRoute[] {
@@ -110,11 +99,9 @@ async function handleList(store: ItemStore, request: FastPathRequest): Promise<R
 /** Writes an item, or deletes it if the value is null. */
 async function handleWrite(store: ItemStore, request: FastPathRequest, value: string | null): Promise<RouteResponse> {
   const key = parseKey(request);
-  throwIfUnsupportedParameter(request.query);
   const condition = parseWritePrecondition(request.headers);
   if (condition.type === 'never') return buildPreconditionFailed(key, undefined, explainChangedEtag(request.headers));
   const command = buildWriteCommand(key, value, condition);
-  if (value === null) await throwIfKeysWouldRemain(store, request, key);
   const { index, storeResponse } = await store.sendCommand(request, command);
   const rejection = findRejectionResponse(key, command.op, storeResponse);
   if (rejection !== undefined) return rejection;
@@ -138,36 +125,6 @@ function findRejectionResponse(key: string, op: KvRequest['op'], storeResponse: 
     default:
       return undefined;
   }
-}
-
-function throwIfUnsupportedParameter(query: URLSearchParams): void {
-  for (const name of query.keys()) {
-    const isCondition = CONDITION_PARAMETER_PATTERN.test(name.toLowerCase());
-    if (!isCondition && !EXPIRY_PARAMETER_PATTERN.test(name.toLowerCase())) continue;
-    const advice = isCondition
-      ? `For a condition, send If-Match: "INDEX" or If-None-Match: *, or a transaction to ${PATHS.command}.`
-      : `For an expiry, send a transaction with "ttlMs" or "lease" to ${PATHS.command}.`;
-    throw new RaftError('bad-request', `The parameter "${name}" is not supported. Nothing was changed.`, {
-      suggestions: [advice],
-    });
-  }
-}
-
-/** A recursive delete of a key with nothing under it does what was asked, so it is accepted. */
-async function throwIfKeysWouldRemain(store: ItemStore, request: FastPathRequest, key: string): Promise<void> {
-  const [name] =
-    [...request.query].find(([name, value]) => RECURSION_PARAMETER_PATTERN.test(name) && !/^(false|0)$/i.test(value)) ??
-    [];
-  if (name === undefined) return;
-  const { items = [] } = await store.list(request, { op: 'list', prefix: key, limit: 1, after: key });
-  if (items.length === 0) return;
-  const message = `The parameter "${name}" is not supported, and other keys begin with "${key}". Nothing was changed.`;
-  throw new RaftError('bad-request', message, {
-    suggestions: [
-      suggest('kv delete', [{ prefix: key }]),
-      `Or list them at ${PATHS.items}?${new URLSearchParams({ prefix: key })}, and delete them in a transaction.`,
-    ],
-  });
 }
 
 /** A null `value` means a delete. */

@@ -18,6 +18,7 @@ import {
   createGetRoute,
   type FastPathRequest,
   type FastPathRoute,
+  JSON_CONTENT_TYPE,
   type Route,
   type RouteRequest,
   type RouteResponse,
@@ -26,7 +27,7 @@ import {
 } from '../../net/http/route.ts';
 import type { Validity } from '../../net/tls/validity.ts';
 import { createGetQuery } from '../../raft/kv/get-query.ts';
-import { explainResponse } from '../../raft/kv/invalid-field.ts';
+import { explainResponse, isRejection } from '../../raft/kv/invalid-field.ts';
 import { encodeKvRequest } from '../../raft/kv/protocol.ts';
 import { describeMismatch, isUserMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
 import { createNotReadyError } from '../../raft/runtime/validation.ts';
@@ -46,6 +47,7 @@ import { createBatchRoutes, createForwardedBatchRoute } from './batch-routes.ts'
 import { type CallerOptions, type CallerRequest, toCallerOptions } from './caller-options.ts';
 import { createCommandsRoute } from './commands-route.ts';
 import { createItemRoutes, type ItemStore } from './item-routes.ts';
+import { refuseUnknownNames } from './known-names.ts';
 import { METRICS_CONTENT_TYPE, renderPrometheusMetrics } from './metrics.ts';
 import { readPage } from './read-page.ts';
 import { createScopedStore, type GetStore, type StoreService } from './scoped-store.ts';
@@ -82,6 +84,8 @@ export interface ClientRoutesOptions {
 
 /** `isFrequent` lets a route use the fast path, which bypasses `node:http`. */
 const READ_ROUTE = { isFrequent: true, role: 'read', bodyBytesMax: SMALL_BODY_BYTES_MAX } as const;
+
+const UNPROCESSABLE_CONTENT = 422;
 
 export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRoute[] {
   const { service, node } = options;
@@ -136,7 +140,7 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
     })),
     createLivenessRoute(),
     createGetRoute(PATHS.ready, null, { kind: 'control' }, () => handleReadiness(options)),
-  ];
+  ].map(refuseUnknownNames);
 }
 
 function selectStore(
@@ -233,7 +237,7 @@ function handleCommand(
   request: FastPathRequest,
   { forwarded, caller, lacksAdmin }: CallerOptions,
   parsePlace: typeof parseSessionHeaders,
-  namesInvalidField = false,
+  showsRejection = false,
 ): Promise<RouteResponse> {
   // `place` is the command's session id and sequence number, by which retries are deduplicated.
   const place = parsePlace(request.headers);
@@ -245,8 +249,9 @@ function handleCommand(
   const options = { place, forwarded, caller, lacksAdmin };
   return service.command(request.body, options).then((result) => {
     // A forwarding node needs the replicated bytes, which it may pass on to the library or a stream.
-    const body = namesInvalidField && !forwarded ? explainResponse(result.response, request.body) : result.response;
-    return buildCommandResponse(result, body);
+    if (!showsRejection || forwarded || !isRejection(result.response)) return buildCommandResponse(result);
+    const body = explainResponse(result.response, request.body);
+    return { ...buildCommandResponse(result), status: UNPROCESSABLE_CONTENT, contentType: JSON_CONTENT_TYPE, body };
   }, throwCommandError);
 }
 
@@ -254,7 +259,7 @@ function throwCommandError(error: unknown): never {
   throw unwrapMachineError(error);
 }
 
-function buildCommandResponse({ index, term }: CommandResult, response: Uint8Array): RouteResponse {
+function buildCommandResponse({ index, term, response }: CommandResult): RouteResponse {
   const headers = { [HEADERS.index]: String(index), [HEADERS.term]: String(term) };
   return { status: 200, contentType: detectContentType(response), body: response, headers };
 }

@@ -11,6 +11,13 @@ type Finding = readonly [field: string, problem: string];
 /** Matches `bad-command` and `bad-key`, so that other responses need no parsing. */
 const INVALID_RESPONSE_PREFIX = encodeUtf8('{"ok":false,"error":{"code":"bad-');
 
+const REJECTION_PREFIX = encodeUtf8('{"ok":false');
+
+/** A failed condition is no rejection, but an answer. */
+export function isRejection(response: Uint8Array): boolean {
+  return startsWith(response, REJECTION_PREFIX);
+}
+
 /** Adds `field` and `detail` to the error for an invalid JSON command. Returns any other response as it is. */
 export function explainResponse(response: Uint8Array, command: Uint8Array): Uint8Array {
   const invalid = startsWith(response, INVALID_RESPONSE_PREFIX) && findInvalidField(COMMAND_SCHEMA, command);

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { createClient } from '../../../src/client/client.ts';
 import type { RaftClient } from '../../../src/client/client-types.ts';
 import { LIST_ITEMS_MAX } from '../../../src/lib/limits.ts';
-import { THIS_PROGRAM } from '../../support/real-cluster.ts';
+import { RealCluster, THIS_PROGRAM } from '../../support/real-cluster.ts';
 import { TestCluster } from './cluster-runner.ts';
 import { raft } from './runner.ts';
 

@@ -1,6 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, readdirSync, statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { createServer, get } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { join } from 'node:path';
@@ -8,8 +8,6 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { sum } from '../../../src/lib/math.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
-import { createCluster } from '../../../src/operate/local/cluster-file.ts';
-import { segmentName } from '../../inspect/temp-dir.ts';
 import { eventually } from '../../support/eventually.ts';
 import { latch } from '../../support/latch.ts';
 import { RealCluster, type RealNode, STEADY_LEADER, shareCluster } from '../../support/real-cluster.ts';

@@ -136,21 +136,14 @@ describe('a parameter of a write', () => {
       expect(errorIn(await ask('PUT', `/kv/color?${query}`, 'red'))).toEqual([400, 'bad-request']);
       expect(errorIn(await ask('DELETE', `/kv/color?${query}`))).toEqual([400, 'bad-request']);
     }
-    expect(await ask('GET', '/kv/color?index=1')).toEqual([200, '"1"', 'blue']);
+    expect(await ask('GET', '/kv/color')).toEqual([200, '"1"', 'blue']);
   });
 
-  it('is refused if it asks for a recursive delete, and keys would remain', async () => {
+  it('is ignored only if it begins with an underscore', async () => {
     const ask = await startStore();
-    for (const key of ['app/', 'app/name']) await ask('PUT', `/kv/${key}`, 'v');
-    for (const path of ['app/?recurse', 'app?recursive=true', 'app/?Prefix=1'])
-      expect(errorIn(await ask('DELETE', `/kv/${path}`))).toEqual([400, 'bad-request']);
-    for (const path of ['app/?recursive=false', 'app/name?recurse'])
-      expect((await ask('DELETE', `/kv/${path}`))[0]).toBe(200);
-  });
-
-  it('is ignored otherwise', async () => {
-    const ask = await startStore();
-    const [status] = await ask('PUT', '/kv/color?dc=a&token=t&flags=1&cascade=1&_=7', 'blue');
-    expect(status).toBe(200);
+    expect((await ask('PUT', '/kv/color?_=7&_=8&_cache', 'blue'))[0]).toBe(200);
+    expect(errorIn(await ask('DELETE', '/kv/color?recurse'))).toEqual([400, 'bad-request']);
+    expect(errorIn(await ask('DELETE', '/kv/color', 'if index 3'))).toEqual([400, 'bad-request']);
+    expect((await ask('DELETE', '/kv/color', '{}'))[0]).toBe(200);
   });
 });

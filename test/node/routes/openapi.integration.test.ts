@@ -3,6 +3,7 @@ import { pathToFileURL } from 'node:url';
 import { createClient } from '@hey-api/openapi-ts';
 import { Validator } from '@seriousme/openapi-schema-validator';
 import { Ajv } from 'ajv';
+import { request as sendRequest } from 'undici';
 import { expect, it, onTestFinished } from 'vitest';
 import type { RunningNode } from '../../../src/node/open-node.ts';
 import { addOpenApiRoute, renderOpenApiDocument } from '../../../src/node/routes/openapi/document.ts';
@@ -96,6 +97,11 @@ const REQUESTS: readonly (readonly [request: string, status: number, init?: Requ
   ['DELETE /kv/color', 200],
   ['POST /raft/command', 200, { body: 'put k v' }],
   ['POST /raft/command', 400],
+  ['POST /raft/command', 422, { body: '{"op":"put","key":"k","val":"v"}' }],
+  ['POST /raft/command', 422, { body: '{"op":"txn","changes":[],"lease":999}' }],
+  ['POST /raft/command', 200, { body: '{"op":"txn","conditions":[{"key":"k","exists":false}],"changes":[]}' }],
+  ['POST /raft/command', 200, { body: 'nonsense', headers: { 'raft-forwarded': '1' } }],
+  ['POST /raft/sessioncommand', 200, { body: 'nonsense', headers: { ...SESSION, 'raft-session': 'cd'.repeat(16) } }],
   ['POST /raft/sessioncommand', 200, { body: 'put k w', headers: SESSION }],
   ['POST /raft/sessioncommand', 400, { body: 'put k w' }],
   ['POST /raft/commands', 200, { body: 'get k\nput "a b" c\n' }],
@@ -161,6 +167,49 @@ it('a node answers each request as it says', async () => {
     return status === 200 || undefined;
   });
   expect([...answers.successes].toSorted()).toEqual(Object.keys(OPERATIONS).toSorted());
+});
+
+it('no request with an unknown parameter or field changes anything', async () => {
+  const node = await startStore('1');
+  const other = await startStore('2', node);
+  const self = { id: '1', url: node.url };
+  await fetch(`${node.url}/kv/k`, { method: 'PUT', body: 'v' });
+  const readLastIndex = async () => JSON.parse(await (await fetch(`${node.url}/raft/status`)).text()).lastIndex;
+  const lastIndex = await readLastIndex();
+  const bodies: Readonly<Record<string, object>> = {
+    setMembers: { voters: [self] },
+    setConfiguration: { peers: [self] },
+    transferLeadership: { target: '2' },
+    reserveStop: { id: '2', ttlMs: 1_000, owner: 'ann' },
+  };
+  const send = async (request: string, query: string, body?: object | string) => {
+    const [method = '', path = ''] = request.replace('{key}', 'k').split(' ');
+    const text = typeof body === 'object' ? JSON.stringify(body) : body;
+    // `fetch` sends no body with GET.
+    const response = await sendRequest(`${other.url}${path}${query}`, { method, body: text ?? null, headers: SESSION });
+    return [request, response.statusCode, await response.body.text()];
+  };
+
+  for (const [request, { id, body, tag }] of Object.entries(OPERATIONS)) {
+    const needsNoRole = id === 'getId' || (tag === 'monitoring' && id !== 'getMetrics');
+    const expectAnswer = (kind: string) =>
+      needsNoRole
+        ? [request, 200, expect.any(String)]
+        : [request, 400, expect.stringContaining(`Unknown ${kind} \\"dry_run\\"`)];
+    expect(await send(request, '?dry_run=true', bodies[id] ?? (body && 'put k w'))).toEqual(expectAnswer('parameter'));
+    // The other bodies are values, or commands that the state machine checks.
+    if (body === undefined || id in bodies)
+      expect(await send(request, '', { ...bodies[id], dry_run: true })).toEqual(expectAnswer('field'));
+  }
+
+  const nested = await send('POST /raft/configuration', '', { voters: [{ ...self, learner: true }] });
+  expect(nested[2]).toContain('Unknown field \\"learner\\". The known ones are id, url.');
+  expect((await send('GET /kv', '?prefix=a&prefix=k'))[2]).toContain('more than once');
+  expect((await send('GET /kv/{key}', '?prefix=k'))[2]).toContain('The known ones are consistency.');
+  expect(await readLastIndex()).toBe(lastIndex);
+  expect(await (await fetch(`${node.url}/kv/k`)).text()).toBe('v');
+  const forwarded = { method: 'POST', headers: { 'raft-forwarded': '1' }, body: '{"later":1}' };
+  expect((await fetch(`${node.url}/raft/upgrade`, forwarded)).status).toBe(200);
 });
 
 it('a generated client writes, reads, replaces and lists items, and sends a transaction', async () => {

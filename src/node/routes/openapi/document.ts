@@ -7,6 +7,7 @@ import { errorBody, SCHEMAS } from './schemas.ts';
 
 const API_DESCRIPTION =
   'Send requests to any node: a follower answers most reads itself, and forwards writes to the leader. ' +
+  'An unknown parameter or field gets 400, except on routes that need no role. ' +
   'Peer-to-peer endpoints are not listed. docs/reference/http.md has examples.';
 
 const TOKEN_DESCRIPTION =
@@ -69,7 +70,7 @@ function buildOperationObject(operation: Operation, { role }: AnyRoute): unknown
 }
 
 function buildResponsesObject(operation: Operation): unknown {
-  const { response, responseHeaders, errors, extraStatuses, errorContent } = operation;
+  const { response, responseHeaders, rejection, errors, extraStatuses, errorContent } = operation;
   const errorContentByType = { ...toJsonContent(errorBody), ...errorContent };
   const codes: readonly RaftErrorCode[] = ['not-permitted', ...errors];
   const statusDescriptions = codes.map((code) => {
@@ -87,6 +88,7 @@ function buildResponsesObject(operation: Operation): unknown {
       ...(responseHeaders && { headers: buildHeadersObject(responseHeaders) }),
       content: response,
     },
+    ...(rejection && { 422: { description: 'The store has rejected the command.', content: rejection } }),
     ...Object.fromEntries(
       Object.entries(descriptionsByStatus).map(([status, description]) => [
         status,

@@ -17,6 +17,8 @@ export interface Operation {
   /** The body of the 200 response. */
   readonly response: BodySchemas;
   readonly responseHeaders?: readonly string[];
+  /** The body of a 422 response, with which the store rejects a command. */
+  readonly rejection?: BodySchemas;
   /** The error codes that a client should expect. Each code determines its HTTP status. */
   readonly errors: readonly RaftErrorCode[];
   /** Descriptions of further status codes. All except 304 have an `ErrorBody`. */
@@ -146,8 +148,6 @@ const COMMON_COMMAND_FIELDS = {
   errors: WRITE_ERRORS,
 };
 
-const BAD_WRITE_DESCRIPTION = '`bad-request`. Also returned for unsupported query parameters, such as `cas` or `ttl`.';
-
 /** The client API by method and path. A parameter at the end of a path matches the entire rest of the path. */
 export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'GET /kv': {
@@ -199,7 +199,6 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     responseHeaders: ['ETag'],
     errors: WRITE_ERRORS,
     extraStatuses: {
-      400: BAD_WRITE_DESCRIPTION,
       412: 'The precondition failed. Nothing was written, unless a proxy sent the request twice.',
     },
   },
@@ -211,7 +210,6 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     response: toJsonContent(schemas.writeResult),
     errors: WRITE_ERRORS,
     extraStatuses: {
-      400: BAD_WRITE_DESCRIPTION,
       404: 'There is no such key.',
       412: 'The precondition failed. Nothing was deleted, unless a proxy sent the request twice.',
     },
@@ -221,6 +219,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     id: 'sendCommand',
     summary: 'Apply a command, and return the response of the state machine.',
     parameters: SESSION_PARAMETERS,
+    rejection: toJsonContent(schemas.storeResponse),
   },
   'POST /raft/sessioncommand': {
     ...COMMON_COMMAND_FIELDS,

@@ -113,5 +113,11 @@ async function callRoute(
   const chunks = (async function* () {
     yield body;
   })();
-  return route.handleStream({ headers, sender: createSender(headers), signal: NEVER_ABORTED, chunks });
+  return route.handleStream({
+    headers,
+    query: new URLSearchParams(),
+    sender: createSender(headers),
+    signal: NEVER_ABORTED,
+    chunks,
+  });
 }
