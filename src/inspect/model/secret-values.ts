@@ -33,7 +33,7 @@ const SECRET_TEXT_PATTERN = new RegExp(
     // A URL with a password, and `user:password@host` without a scheme.
     String.raw`://[^\s/:@]*:[^\s/@]+@|\w(?<!mailto):[^\s/@"']{1,256}@(?!sha256:)[\w([]`,
     // `name = value` in any syntax, also in JSON inside a JSON string, and `<name>value` in XML.
-    String.raw`${NAME}[\\"']{0,4}\s*[:=]\s*\\{0,3}["']?[^\s\\"']|${NAME}>[^\s<]`,
+    String.raw`${NAME}[\\"']{0,4}\s*[:=]\s*(?:(?<quote>\\{0,3}["'])(?!\k<quote>)\S|\\{0,3}[^\s\\"'])|${NAME}>[^\s<]`,
     // `--password value`, and the settings of Redis.
     String.raw`(?:--[\w-]{0,40}${NAME}|requirepass|masterauth) +[^\s-]`,
     // An HTTP header, Docker's login, a JSON Web Token, and the tokens of well-known services.

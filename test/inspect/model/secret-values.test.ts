@@ -12,6 +12,8 @@ it.each([
   'secret_key_base: x',
   '{"secretKey":"x"}',
   '{"cfg":"{\\"password\\":\\"x\\"}"}',
+  '{"password":"\\u003cx"}',
+  '{"password":"\\"x"}',
   '<password>x</password>',
   'root:x@tcp(db:3306)/shop',
   'postgres://u:x@db/shop',
@@ -35,6 +37,7 @@ it.each([
   'secretName: db',
   'bypass=true passes=3',
   '{"password":""}',
+  '{"cfg":"{\\"password\\":\\"\\"}"}',
   'http://db:5432/shop',
 ])('%s is not, unless its key says so', (value) => {
   expect([isSecret('/app/config', value), isSecret('/app/DbPassword', value)]).toEqual([false, true]);
