@@ -22,8 +22,8 @@ export async function readDenyFile(file: string): Promise<string> {
 }
 
 /** The comment in `old-job # left in May`. */
-const COMMENT_PATTERN = /#|\/\/|;/;
-const SEPARATORS = new RegExp(`${COMMENT_PATTERN.source}|,`, 'g');
+const COMMENT_PATTERN = /#|\/\//;
+const SEPARATORS = new RegExp(`${COMMENT_PATTERN.source}|[,;]`, 'g');
 
 export function parseDeniedLines(text: string): ReadonlySet<string> {
   const lines = text.split(/[\r\n\u0085\u2028\u2029]/).map(normalizeName);
@@ -38,10 +38,10 @@ export function listNamesInLine(line: string): readonly string[] {
   return [line, ...starts, ...listPlainParts(line)].map(normalizeName).filter((name) => name !== '');
 }
 
-/** Returns the names between the commas of a line, without its comment. */
+/** Returns the names between the commas or semicolons of a line, without its comment. */
 export function listPlainParts(line: string): readonly string[] {
   const [text = ''] = line.split(COMMENT_PATTERN, 1);
-  return text.split(',').flatMap((part) => part.trim() || []);
+  return text.split(/[,;]/).flatMap((part) => part.trim() || []);
 }
 
 /** Removes the differences that an editor does not show. */

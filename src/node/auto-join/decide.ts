@@ -112,6 +112,8 @@ export interface SeenCluster {
   readonly leader?: NodeStatus | undefined;
   /** Whether the logs of all its nodes that answered are empty. */
   readonly isUnformed?: boolean;
+  /** Why its nodes do not accept this node's certificate. */
+  readonly refusal?: string | undefined;
 }
 
 export function groupByCluster(answers: readonly Answer[]): readonly SeenCluster[] {
@@ -147,6 +149,8 @@ function waitToJoin({ state }: Volume, obstacle: string, advice?: string): Wait 
 
 function waitForLeader(volume: Volume, clusters: readonly SeenCluster[]): Wait {
   const { id, state } = volume;
+  const refusal = clusters.find((cluster) => cluster.refusal !== undefined)?.refusal;
+  if (refusal !== undefined) return waitToJoin(volume, 'the other nodes refuse its certificate', refusal);
   if (state === 'empty') return waitToJoin(volume, ...describeLeaderlessCluster(clusters));
   const recover = `If the other nodes cannot elect a leader, stop all nodes, copy their data directories to one host, and run: ${suggest('recover plan', ['DIRS'])}`;
   // A running node has no leader at every start of the cluster.

@@ -61,7 +61,8 @@ export async function findLeader(
     const view = await fetchClusterView({ servers, clusterId, localCluster: undefined, credentials }, 0);
     const statuses = view.answers.flatMap(({ status }) => status ?? []);
     const isUnformed = statuses.length > 0 && statuses.every(({ lastIndex }) => lastIndex === 0);
-    return { ...cluster, leader: view.leader, isUnformed };
+    const refusal = view.rejectionError?.code === 'not-permitted' ? view.rejectionError.message : undefined;
+    return { ...cluster, leader: view.leader, isUnformed, refusal };
   };
   const clusters = groupByCluster(await fetchAnswers(seeds, credentials, memberUrls));
   return chooseLeader(volume, await Promise.all(clusters.map(addLeader)), seeds);

@@ -5,7 +5,7 @@ import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import type { TlsOptions } from '../../net/http/tls-acceptor.ts';
 
 /**
- * The deny list is not replicated, so a new node without one would admit revoked clients. If the leader cannot be asked,
+ * The deny list is not replicated, so a new node without one, or with an empty one, would admit revoked clients. If the leader cannot be asked,
  * `servers` stand in for it. Errors: `configuration`, `unreachable`.
  */
 export async function requireDenyFileToJoin(
@@ -13,13 +13,14 @@ export async function requireDenyFileToJoin(
   { leaderUrl }: Pick<NodeStatus, 'leaderUrl'>,
   servers: readonly string[],
 ): Promise<void> {
-  if (tls === undefined || tls.denyList !== undefined) return;
+  if (tls === undefined || (tls.denyList?.summary.count ?? 0) > 0) return;
   const probe = new NodeProbe(tls.credentials);
   try {
     for (const url of leaderUrl === null ? servers : [leaderUrl, ...servers]) {
       const result = await probe.fetchReport(url, { timeoutMs: CLIENT_TIMEOUT_MS });
       if (result.type !== 'report') continue;
-      if (result.report.denyList === undefined) return;
+      const { denyList } = result.report;
+      if (denyList === undefined || (denyList.count === 0 && tls.denyList !== undefined)) return;
       throw new RaftError(
         'configuration',
         `The cluster has a deny list, so this node needs --deny-file (the option denyFile), with a copy of the file at ${url}.`,

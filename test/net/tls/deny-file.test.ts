@@ -48,3 +48,7 @@ it.each([
   expect(listNamesInLine(line)).toEqual(expect.arrayContaining(denied));
   expect(listNamesInLine(line).filter((name) => spared.includes(name))).toEqual([]);
 });
+
+it('denies both names around a semicolon', () => {
+  expect(listNamesInLine('bob; ann')).toEqual(expect.arrayContaining(['bob', 'ann']));
+});
