@@ -84,7 +84,7 @@ export function suggestUndo({ view, members }: Change, localNodes: readonly Know
   const rejoin = suggest('node rejoin', [
     { 'data-dir': 'DIR', server: members.voters.map(({ url }) => url).join(',') },
   ]);
-  return `To undo this, run on the host of each removed node (${names}): ${rejoin}\nThen restore the member list: ${restore}`;
+  return `To undo this, run on the host of each removed node that has exited (${names}): ${rejoin}\nThen restore the member list: ${restore}`;
 }
 
 function listVoters({ leader }: ClusterView): readonly MemberStatus[] {

@@ -164,7 +164,11 @@ function waitForLeader(volume: Volume, clusters: readonly SeenCluster[]): Wait {
 /** Explains the wait of an empty node. It advises no recovery, because a disk may just not be mounted. */
 function describeLeaderlessCluster(clusters: readonly SeenCluster[]): [obstacle: string, advice: string] {
   const ids = [...new Set(clusters.flatMap(({ nodes }) => nodes.map(({ id }) => `node ${id}`)))];
-  if (ids.length === 0) return ['it finds no leader and no other running member', NEW_HOSTS_ADVICE];
+  if (ids.length === 0)
+    return [
+      'it finds no leader and no other running member with data',
+      `If no node has data left, restore a backup, or stop all nodes and empty their directories again. ${NEW_HOSTS_ADVICE}`,
+    ];
   if (clusters.every(({ isUnformed }) => isUnformed))
     return [
       `${joinWithAnd(ids)} bootstrapped without it, but never had a leader. A new cluster needs all nodes on one release`,
@@ -208,10 +212,16 @@ function agreesWithPeers({ members }: NodeStatus, peers: readonly PeerAddress[])
   );
 }
 
+const NEW_ID_ADVICE = 'A recovery or a restore gives a cluster a new ID. To join that cluster, omit --cluster-id.';
+
 function waitForOwnCluster(volume: Volume, leader: NodeStatus): Wait {
   const { id, dataDir, clusterId, state } = volume;
   if (state === 'empty')
-    return waitToJoin(volume, `node ${leader.id} leads cluster ${leader.clusterId}, but --cluster-id is ${clusterId}`);
+    return waitToJoin(
+      volume,
+      `node ${leader.id} leads cluster ${leader.clusterId}, but --cluster-id is ${clusterId}`,
+      NEW_ID_ADVICE,
+    );
   const rejoin = suggest('node rejoin', [{ 'data-dir': dataDir, server: leader.leaderUrl ?? 'URL' }]);
   return waitToJoin(
     volume,

@@ -103,7 +103,7 @@ it('a removed node prints the command that adds it again', async () => {
     await node.line(/ listens on /);
     return node;
   };
-  const [, removed] = [await start('1'), await start('2')];
+  const [, removed] = await Promise.all([start('1'), start('2')]);
   const servers = ['--server', `${first},${second}`, '--timeout', '60'];
   expect(await raft(['config', 'remove', '2', '--force', ...servers])).toMatchObject({ code: 0 });
   const { code, stdout } = await removed.ended;
