@@ -180,6 +180,11 @@ it('a new node needs a deny file to join, and is denied as soon as it is removed
   await eventually('it says why it waits', () =>
     waiting.ready({ timeoutMs: 100 }).catch(({ message }: Error) => message.includes('--deny-file') || undefined),
   ).finally(waiting.stop);
+  const emptyFile = `${denyFile}-empty`;
+  writeFileSync(emptyFile, '');
+  writeFileSync(denyFile, 'bob\n');
+  await eventually('the list is read', async () => (await send('bob', STATUS)).status === 403 || undefined);
+  await expect(startNode({ ...second, join: first.url, denyFile: emptyFile })).rejects.toThrow('needs --deny-file');
   await using joined = await startNode({ ...second, join: first.url, denyFile });
 
   writeFileSync(denyFile, '2\nann\n');
