@@ -57,6 +57,11 @@ export async function isPrefixOfOtherKeys(client: RaftClient, prefix: string): P
 export async function readValueArgument(argument: string): Promise<string> {
   if (argument !== STDIO_PATH) return argument;
   const bytes = await readStandardInput();
+  // More often than not, the command before the pipe has failed.
+  if (bytes.length === 0)
+    throw createUsageError('Standard input is empty. Nothing was written.', [
+      "For an empty value, pass '' instead of -.",
+    ]);
   const text = tryDecodeUtf8(bytes);
   if (text !== undefined) return text;
   if (getEncoding(bytes) !== 'utf-8') throw createUsageError('Standard input is UTF-16.', [SAVE_AS_UTF8_SUGGESTION]);

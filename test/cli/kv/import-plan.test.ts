@@ -65,6 +65,8 @@ it.each([
   ['bytes, not 4098', JSON.stringify({ key: 'é'.repeat(2_049), value: '' })],
   ['is incomplete', '{"kvs":[{"key":"YQ==","value":""}],"more":true}'],
   ['has no values', '{"kvs":[{"key":"YQ=="}]}'],
+  ['"a": it has no "value"', '[{"key":"a","val":"b"}]'],
+  ['"a": it has no "value"', '[{"key":"b","value":"Yg=="},{"key":"a","value":null}]'],
   ['has a count but no keys', '{"header":{},"count":2}'],
   ['Item 2 is not an exported key: the export failed', '{"error":{"code":"no-leader"}}'],
   ['no string named "key"', '{"a":"1"}'],
@@ -112,7 +114,6 @@ it.each([
   ['[{"key":"a","value":"Mike"}]', '2)\x1e', /--format raft/],
   ['{"key":"a","value":"b","lease":"0x0"}', 'b', /^$/],
   ['{"key":"YQ==","mod_revision":1}', '', /No item has a value/],
-  ['[{"key":"a","val":"b"}]', '', /no "value"/],
   ['{"type":"item","key":"a","value":"b"}', 'b', /no header/],
   ['[{"key":"a","flags":0,"namespace":"x"},{"key":"b","flags":0}]', '', /are merged/],
 ])('reads %s as %j, with the warnings %s', (file, value, pattern) => {

@@ -141,3 +141,24 @@ describe('a transaction from flags', () => {
     });
   });
 });
+
+describe('nothing is no value', () => {
+  const run = (line: string, input: string) =>
+    raft([...line.split(' '), '--server', url, '--timeout', '60'], { input });
+
+  it.each(['kv put kept -', 'kv cas kept precious -'])('%s refuses empty input', async (line) => {
+    await client.put('kept', 'precious');
+
+    expect(await run(line, '')).toMatchObject({ code: 2, stderr: expect.stringContaining("pass ''") });
+    expect(await client.get('kept')).toBe('precious');
+    expect(await run(line.replace(/-$/, ''), '')).toMatchObject({ code: 0 });
+    expect(await client.get('kept')).toBe('');
+  });
+
+  it('several commands are not sent as one', async () => {
+    const ended = await run('command --file -', 'put motd hello\nput password hunter2\n');
+
+    expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining('raft command -') });
+    expect(await client.get('motd')).toBeUndefined();
+  });
+});
