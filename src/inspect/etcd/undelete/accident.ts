@@ -5,7 +5,7 @@ import type { Deletion, DeletionHistory } from './deletions.ts';
 import { findReleaseNamespace, isHelmRecordKey } from './helm.ts';
 import { isNamed } from './names.ts';
 import { formatObjectName, isContainer, isNamespace } from './object-key.ts';
-import { addRemark, findOmission, type UndeletePlan } from './plan.ts';
+import { addRemark, findOmission, type PlanRequest, planUndelete, type UndeletePlan } from './plan.ts';
 import { findCommonPrefix } from './ranges.ts';
 import { estimateTimeMs, getCause, isClose, listNearby, listRelated } from './related.ts';
 import type { Remark } from './remarks.ts';
@@ -32,10 +32,35 @@ interface Context {
 
 type RequestChange = Partial<UndeleteRequest>;
 
+/** Plans only the latest accident, unless `--since` or a name asks for more. An older deletion may be on purpose. */
+export function planAccident(history: DeletionHistory, selected: readonly Deletion[], request: PlanRequest) {
+  const whole = planUndelete(history, selected, request);
+  const older = request.since === undefined ? listOlder({ plan: whole, history, request }) : [];
+  if (older.length === 0) return whole;
+  const olderKeys = new Set(older.map(({ key }) => key));
+  const recent = selected.filter(({ key }) => !olderKeys.has(key));
+  const plan = planUndelete(history, recent, request);
+  const written = new Set(plan.written);
+  const leftOut = older.filter((each) => !written.has(each));
+  for (const deletion of leftOut) addRemark(plan, 'older-left-out', deletion);
+  const changes = [{ names: listNames(plan, leftOut) }, findTimeRange(history, leftOut)];
+  offer(
+    { plan, history, request },
+    'older-left-out',
+    changes.filter((each) => Object.keys(each).length > 0),
+    leftOut,
+  );
+  return plan;
+}
+
+function listChosen({ written, remarks }: UndeletePlan): readonly Deletion[] {
+  const needed = new Set(remarks.get('needed'));
+  return written.filter((each) => !needed.has(each));
+}
+
 export function reviewSelection(context: Context): void {
   const { written, remarks } = context.plan;
-  const needed = new Set(remarks.get('needed'));
-  const chosen = written.filter((each) => !needed.has(each));
+  const chosen = listChosen(context.plan);
   reviewOlderDeletions(context, chosen);
   reviewRepeatedDeletions(context, chosen);
   if (context.plan.format === 'kubectl') {
@@ -95,21 +120,27 @@ function offerRelated(context: Context, remark: Remark): void {
 }
 
 /** Takes the deletions after the last long pause for the accident. */
-function reviewOlderDeletions(context: Context, chosen: readonly Deletion[]): void {
-  const { plan, history, request } = context;
+function listOlder({ plan, history, request }: Context): readonly Deletion[] {
+  const chosen = listChosen(plan);
   // Helm deletes its records last, possibly after a long wait for hooks and pods.
   const causes = chosen.map(getCause).filter(({ key }) => !isHelmRecordKey(key));
   causes.sort((a, b) => a.start.latest - b.start.latest);
   const first = causes.findLast((each, i) => !isClose(history, causes[i - 1] ?? each, each)) ?? causes[0];
-  if (first === undefined) return;
+  if (first === undefined) return [];
   const isLongBefore = (cause: Deletion) => cause.start.latest < first.start.latest && !isClose(history, cause, first);
-  const isOlder = (each: Deletion) => isLongBefore(getCause(each)) && !isNamed(each, request.names);
-  const [older, recent] = [chosen.filter(isOlder), chosen.filter((each) => !isOlder(each))];
-  if (older.length === 0) return;
+  return chosen.filter((each) => isLongBefore(getCause(each)) && !isNamed(each, request.names));
+}
+
+/** `--since` may reach further back than the user thinks. */
+function reviewOlderDeletions(context: Context, chosen: readonly Deletion[]): void {
+  const { plan, history } = context;
+  const older = new Set(listOlder(context));
+  if (older.size === 0) return;
+  const recent = chosen.filter((each) => !older.has(each));
   for (const deletion of older) addRemark(plan, 'older', deletion);
   const { since } = findTimeRange(history, recent);
   const changes = since ? [{ since }, { since: new Date(since.getTime() + 1000) }] : [];
-  offer(context, 'older', [...changes, { names: listNames(plan, recent) }], recent, older);
+  offer(context, 'older', [...changes, { names: listNames(plan, recent) }], recent, [...older]);
 }
 
 function reviewRepeatedDeletions(context: Context, chosen: readonly Deletion[]): void {

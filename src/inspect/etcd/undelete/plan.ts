@@ -60,7 +60,7 @@ export interface UndeletePlan {
   readonly claimReplacements: string[];
 }
 
-type PlanRequest = UndeleteRequest & { readonly output: string };
+export type PlanRequest = UndeleteRequest & { readonly output: string };
 
 interface Document {
   readonly deletion: Deletion;

@@ -74,6 +74,7 @@ export const REMARKS = {
   related: 'Not selected: %.\nThey were deleted with a namespace, CRD, owner, release, lease or request.',
   'related-skipped':
     'Not selected, and usually skipped: %.\nThey were deleted too, but may be finished, or belong to an operator.',
+  'older-left-out': 'Left out: %.\nThey were deleted well before the others, perhaps on purpose.',
   older: 'Possibly unrelated: %.\nThey are in the file, but were deleted well before the others, perhaps on purpose.',
   'deleted-repeatedly':
     'Deleted more than once: %.\nThe file has the later values, which may be empty or regenerated replacements.\n--until or --earlier selects an earlier deletion.',
@@ -91,6 +92,7 @@ export const ALTERNATIVES: Partial<Record<Remark, { readonly intro: string; read
   'cluster-wide': { intro: 'To write them too:', label: 'cluster' },
   related: { intro: 'To select them:', label: 'related' },
   'related-skipped': { intro: 'To select them anyway:', label: 'skipped' },
+  'older-left-out': { intro: 'To write them too:', label: 'older' },
   older: { intro: 'To leave them out, use this instead:', label: 'recent' },
   'deleted-repeatedly': {
     intro: 'For the earlier values, remove these from the file, and write them to a second one:',

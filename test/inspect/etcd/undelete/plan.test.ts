@@ -1,9 +1,8 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { reviewSelection } from '../../../../src/inspect/etcd/undelete/accident.ts';
+import { planAccident, reviewSelection } from '../../../../src/inspect/etcd/undelete/accident.ts';
 import { readDeletions } from '../../../../src/inspect/etcd/undelete/deletions.ts';
-import { planUndelete } from '../../../../src/inspect/etcd/undelete/plan.ts';
 import { readSelected, type UndeleteRequest } from '../../../../src/inspect/etcd/undelete/select.ts';
 import type { ReplaySource } from '../../../../src/inspect/log/replay/log-replay.ts';
 import { EMPTY_BYTES, encodeUtf8 } from '../../../../src/lib/bytes.ts';
@@ -31,7 +30,7 @@ async function plan(entries: readonly object[], flags: Partial<UndeleteRequest> 
     (needsValue) => readDeletions(source as unknown as ReplaySource, needsValue),
     request,
   );
-  const result = planUndelete(history, selected, request);
+  const result = planAccident(history, selected, request);
   reviewSelection({ plan: result, history, request });
   const { written, remarks, alternatives, files, commands } = result;
   const text = [...(files.at(-1)?.chunks ?? [])].join('');
@@ -362,9 +361,16 @@ it.each([
   expect((await plan(entries, alternatives.get('deleted-repeatedly'))).text).toContain('original');
 });
 
-it('offers to leave out an older deletion, even if nothing was written in between', async () => {
+it('leaves out an older deletion, even if nothing was written in between, and offers it', async () => {
   const entries = [tick(100), ...createAndDelete(MAP_A), tick(400), ...createAndDelete(MAP_B)];
   const { written, remarks, alternatives } = await plan(entries);
+  expect([written, remarks]).toEqual([[MAP_B], { 'older-left-out': [MAP_A] }]);
+  expect((await plan(entries, alternatives.get('older-left-out'))).written).toEqual([MAP_A]);
+});
+
+it('offers to leave out an older deletion that --since includes', async () => {
+  const entries = [tick(100), ...createAndDelete(MAP_A), tick(400), ...createAndDelete(MAP_B)];
+  const { written, remarks, alternatives } = await plan(entries, { namespace: 'shop', since: new Date(0) });
   expect([written, remarks]).toEqual([[MAP_A, MAP_B], { older: [MAP_A] }]);
   expect((await plan(entries, alternatives.get('older'))).written).toEqual([MAP_B]);
 });
