@@ -60,7 +60,9 @@ export async function judgeWreck(trial: Trial, directory: string): Promise<Judge
   const last = findLastChanges(truth, truth.revision);
   const trueCount = [...last.values()].filter(isPut).length;
   const mustBeComplete = trial.log === 'intact' && (hasBackup || truth.isLogFromBirth);
-  const report = await salvage(inputs, { output, dropsDoubtful: false }).catch((error: Error) => error);
+  const report = await salvage(inputs, { output, dropsDoubtful: false, mayLackUsers: true }).catch(
+    (error: Error) => error,
+  );
   if (report instanceof Error) {
     const isRefusal = report.message.startsWith('No etcd keys') && !mustBeComplete && !existsSync(output);
     const counts = { undetectedCount: 0, exposedCount: 0, needlessDoubtCount: 0, trueCount };

@@ -29,7 +29,7 @@ export function unpackTornCopy(fixture: Buffer): TornCopy {
 export async function salvageTornCopy({ database, writes }: TornCopy, directory: string) {
   const [path, output] = [join(directory, 'torn.db'), join(directory, 'rescued.db')];
   writeFileSync(path, database);
-  const report = await salvage([await findRemains(path, path)], { output, dropsDoubtful: false });
+  const report = await salvage([await findRemains(path, path)], { output, dropsDoubtful: false, mayLackUsers: true });
   const records = ((await readBoltFile(output)).get('key') ?? []).flatMap(
     ({ value }) => ProtoMessage.decode(value) ?? [],
   );

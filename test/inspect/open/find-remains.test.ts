@@ -32,7 +32,7 @@ it('does not confirm the values of a database by that same database', async () =
   const countUnchecked = async (...paths: string[]) => {
     const inputs = await Promise.all(paths.map((path) => findRemains(path, path)));
     const output = join(temporaryDirectory(), 'rescued.db');
-    return (await salvage(inputs, { output, dropsDoubtful: false })).uncheckedCount;
+    return (await salvage(inputs, { output, dropsDoubtful: false, mayLackUsers: true })).uncheckedCount;
   };
   expect(await countUnchecked(`${member}/wal`)).toBe(16);
   expect(await countUnchecked(`${member}/wal`, `${member}/./snap/db`)).toBe(16);

@@ -2,7 +2,7 @@
 
 import { open } from 'node:fs/promises';
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
-import { RaftError } from '../../../lib/errors.ts';
+import { createUsageError, RaftError } from '../../../lib/errors.ts';
 import { createWriteError } from '../../../lib/fs-errors.ts';
 import { compareBigInts } from '../../../lib/math.ts';
 import { writeFileAtomic } from '../../../lib/sys/atomic-write.ts';
@@ -28,6 +28,8 @@ export interface SalvageOptions {
   readonly output: string;
   /** Whether to leave out the keys that may have been deleted. */
   readonly dropsDoubtful: boolean;
+  /** Whether to write a backup without authentication if the users and roles are lost. */
+  readonly mayLackUsers: boolean;
   /** Starts a phase, and returns the callback for its progress. */
   readonly beginPhase?: (label: 'Reading' | 'Writing') => OnProgress;
 }
@@ -80,11 +82,19 @@ export interface SalvageReport
   readonly replacedLeaseCount: number;
 }
 
-/** Errors: those of `gatherFindings`, and of writing a new file. */
+/** Errors: `usage`, those of `gatherFindings`, and of writing a new file. */
 export async function salvage(inputs: readonly Remains[], options: SalvageOptions): Promise<SalvageReport> {
   const { output, dropsDoubtful, beginPhase = () => () => {} } = options;
   using values = new ValueReader();
   const findings = await gatherFindings(inputs, { values, onProgress: beginPhase('Reading') });
+  if (findings.accounts === undefined && !options.mayLackUsers)
+    throw createUsageError(
+      'The users and roles are lost, so a restored cluster would have no authentication. Nothing was written.',
+      [
+        'To take them from another copy, name it too, or add --backup FILE.',
+        'If etcd had no users, as under Kubernetes, or you will create them again, add --without-users.',
+      ],
+    );
   const verdicts = [...findings.keys.values()].filter(({ exists }) => exists);
   verdicts.sort((a, b) => compareBigInts(a.record.position, b.record.position));
   const isDropped = ({ doubts, isDeletedInLog }: KeyVerdict) =>

@@ -29,7 +29,7 @@ beforeEach(() => {
 async function run(...names: string[]) {
   const output = getPath('out.db');
   const inputs = await Promise.all(names.map((name) => findRemains(getPath(name), name)));
-  const report = await salvage(inputs, { output, dropsDoubtful: false });
+  const report = await salvage(inputs, { output, dropsDoubtful: false, mayLackUsers: true });
   const records = (await readBoltFile(output)).get('key');
   const keys = records?.map(({ value }) => ProtoMessage.decode(value)?.getString(KeyValue.key));
   const text = renderSalvage(report, { output, report: '' });

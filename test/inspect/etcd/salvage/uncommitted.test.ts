@@ -14,7 +14,11 @@ const END_OF_TERM_2 = 1864;
 it('leaves out what a leader wrote without a majority', async () => {
   const [member, output] = [temporaryDirectory(), join(temporaryDirectory(), 'out.db')];
   writeFileSync(join(member, WAL), readFileSync(fixturePath(`etcd/deposed/wal/${WAL}`)).fill(0, END_OF_TERM_2));
-  const report = await salvage([await findRemains(member, member)], { output, dropsDoubtful: false });
+  const report = await salvage([await findRemains(member, member)], {
+    output,
+    dropsDoubtful: false,
+    mayLackUsers: true,
+  });
   expect(report.uncommitted.map(({ first, last }) => last - first + 1n)).toEqual([5n]);
   expect(report.certainCount).toBe(3);
   expect(readFileSync(output).includes('lost/')).toBe(false);
