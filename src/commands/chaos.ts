@@ -1,4 +1,6 @@
+import { resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
+import type { InferredFlags } from '@oclif/core/interfaces';
 import { BaseCommand, prose } from '../cli/base-command.ts';
 import { Recorder, recordingFileFlag } from '../cli/cluster/recording.ts';
 import { dirFlags, integerFlag, secondsFlag } from '../cli/flags/flags.ts';
@@ -10,6 +12,7 @@ import { writeNewFile } from '../cli/io/new-file.ts';
 import { hanging } from '../cli/io/paragraph.ts';
 import { canRedraw } from '../cli/io/terminal.ts';
 import { createChaosActions, renderChaosSummary } from '../cli/trials/chaos-report.ts';
+import { withScratchCluster } from '../cli/trials/scratch-cluster.ts';
 import { VIOLATION_EXIT_CODE } from '../cli/trials/simulation-report.ts';
 import { requirePresent } from '../lib/assert.ts';
 import { createUsageError, toRaftError } from '../lib/errors.ts';
@@ -43,7 +46,8 @@ code is 4 if a check fails, and 5 if a node exits unexpectedly or the cluster do
 the checks.
 
 Test keys start with chaos/, and are deleted if all checks pass. A state machine built with defineMachine gets random
-commands instead, which change its state permanently, and is checked against a replay of the log.`;
+commands instead, and is checked against a replay of the log. That test runs in an empty, temporary cluster of the same
+size, so your state stays as it is.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -71,15 +75,37 @@ commands instead, which change its state permanently, and is checked against a r
     ...dirFlags,
   };
 
+  readonly #stopController = new AbortController();
+
   async run(): Promise<void> {
     const { flags } = await this.parse(ChaosCommand);
     requireSignals('To pause nodes, raft chaos');
     const cluster = await requireHealthyCluster(await requireCluster(flags.dir));
-    const workload = await createMachineWorkload(cluster, flags.machine);
-    if (workload !== undefined && flags['lock-clients'])
+    const machineFile = flags.machine === undefined ? cluster.machineFile : resolve(flags.machine);
+    const type = await loadClusterType(cluster, flags.machine);
+    if (type.definition !== undefined && flags['lock-clients'])
       throw createUsageError('--lock-clients needs the key-value store.');
+    this.setSignalHandler(() => this.#stopController.abort());
+    this.continueWithoutOutput();
+    const testScratch = async (scratch: Cluster) => {
+      this.overrideClusterFlags({ dir: scratch.dir });
+      this.note(`Testing the machine in a temporary cluster: ${scratch.dir}`);
+      return await this.#test(scratch, await MachineWorkload.create(scratch, type), flags);
+    };
+    const { violation, recordingError } = await (type.definition === undefined
+      ? this.#test(cluster, undefined, flags)
+      : withScratchCluster({ ...cluster, machineFile }, this.#stopController.signal, testScratch));
+    if (violation !== null) this.exit(VIOLATION_EXIT_CODE[violation.kind]);
+    if (recordingError !== undefined) throw recordingError;
+  }
+
+  async #test(
+    cluster: Cluster,
+    workload: MachineWorkload | undefined,
+    flags: InferredFlags<typeof ChaosCommand.flags>,
+  ) {
     const durationMs = flags.duration ?? DEFAULT_DURATION_MS;
-    const stopController = new AbortController();
+    const stopController = this.#stopController;
     const recorder = new Recorder({ record: flags.record }, RECORDING_INTERVAL_MS);
     const faults: InjectedFault[] = [];
     const statusArea = process.stderr.isTTY && !this.jsonEnabled() ? new LiveArea(process.stderr) : undefined;
@@ -99,8 +125,6 @@ commands instead, which change its state permanently, and is checked against a r
         );
       },
     });
-    this.setSignalHandler(() => stopController.abort());
-    this.continueWithoutOutput();
     const statusTimer = setInterval(() => {
       const { elapsedMs, answered } = chaosRun.getProgress();
       const secondsLeft = Math.ceil((durationMs - elapsedMs) / 1_000);
@@ -135,22 +159,17 @@ commands instead, which change its state permanently, and is checked against a r
     this.printResult(report, () => renderChaosSummary(report, this.advise));
     const recordingError = await recordingErrorPromise;
     if (recordingError === undefined && flags.record !== undefined) this.note(recorder.renderSummary());
-    if (report.violation !== null) this.exit(VIOLATION_EXIT_CODE[report.violation.kind]);
-    if (recordingError !== undefined) throw recordingError;
+    return { violation: report.violation, recordingError };
   }
 }
 
-/** Creates the random commands for a machine from `defineMachine`. Returns undefined for the key-value store. */
-async function createMachineWorkload(
-  cluster: Cluster,
-  file = cluster.machineFile,
-): Promise<MachineWorkload | undefined> {
+async function loadClusterType(cluster: Cluster, file = cluster.machineFile) {
   if (file === undefined && cluster.machine !== 'kv')
     throw createUsageError(`Chaos needs the file of ${describeMachine(cluster.machine)}: add --machine FILE.`);
   const type = await loadMachine(file ?? 'kv');
   if (type.name !== cluster.machine)
     throw new WrongMachineError(`The cluster runs ${describeMismatch(cluster.machine, type.name)}.`);
-  return type.definition && (await MachineWorkload.create(cluster, type));
+  return type;
 }
 
 function parseHistoryPath(text: string): string {

@@ -52,7 +52,7 @@ export function renderChaosSummary(report: ChaosReport, render: Adviser = advice
       : [
           ...renderCommandCounts([commands]),
           ...(violation === null ? MACHINE_CHECK_LINES : []),
-          'Queries were not tested. The changes made by this test remain in the cluster.',
+          'Queries were not tested.',
         ]),
     describeLongestGap(longestGap),
   ];

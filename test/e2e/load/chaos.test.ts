@@ -1,4 +1,4 @@
-import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
@@ -140,11 +140,19 @@ it('chaos passes a defined machine, and catches a version of it that is not dete
   writeFileSync(randomFile, readFileSync(file, 'utf8').replace('next, payload)', 'next, Math.random())'));
   await own.run('cluster', 'up', '-n', '3', '--base-port', '0', '--detach', '--machine', file);
 
+  const readLastIndex = async () => (await own.leader()).lastIndex;
+  const lastIndex = await readLastIndex();
+
   const passed = await own.run('chaos', '--duration', '1');
   const failed = await own.run('chaos', '--duration', '1', '--machine', randomFile);
   const refused = await own.run('chaos', '--machine', 'kv');
 
   expect([passed.code, passed.stdout]).toEqual([0, expect.stringMatching(/add: [1-9].*Checked by replaying/s)]);
-  expect([failed.code, failed.stdout]).toEqual([4, expect.stringContaining('differs from a replay')]);
+  expect([failed.code, failed.stdout]).toEqual([4, expect.stringMatching(/differ/)]);
+  // Elections add an entry each, and a second of chaos hundreds.
+  expect(await readLastIndex()).toBeLessThan(lastIndex + 10);
+  const [passedDir = '', failedDir = ''] = [passed, failed].map(({ stderr }) => /cluster: (\S+)/.exec(stderr)?.[1]);
+  expect([passedDir, failedDir].map(existsSync)).toEqual([false, true]);
+  rmSync(failedDir, { recursive: true });
   expect(refused.stderr).toContain('runs the machine "queue", not the key-value store');
 });
