@@ -1,12 +1,14 @@
 // The record behind `--at-most-every`: a key that holds the time at which the last run got its lock.
 //
 // All times come from the leader, so the clients' clocks do not matter. The key's TTL alone would not do, because it
-// restarts with each new leader. It limits the delay if the recorded time came from a clock that was ahead.
+// restarts with each new leader. It only cleans up after a job that is no longer run.
 
 import type { RaftClient } from '../../client/client-types.ts';
 import type { Lock } from '../../client/coordination/types.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
+import { LEASE_TTL_MS_MAX } from '../../lib/limits.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
+import { DAY_MS } from '../../lib/time.ts';
 import { LAST_RUN_PREFIX } from '../../raft/model/lock.ts';
 
 type Store = Pick<RaftClient, 'get' | 'transaction'>;
@@ -15,19 +17,31 @@ export function formatLastRunKey(lockName: string): string {
   return `${LAST_RUN_PREFIX}${lockName}`;
 }
 
-/** Records a run that starts now. If the last one is less than `intervalMs` ago, returns its time instead. */
-export async function claimRun(store: Store, lock: Lock, intervalMs: number): Promise<number | undefined> {
+/** The record must outlast a run that takes longer than the interval, for those that wait for it. */
+const SLOW_RUN_MS_MAX = 7 * DAY_MS;
+
+/**
+ * Records a run that starts now. If the last one was less than `intervalMs` ago when the caller asked for the lock,
+ * `waitedMs` earlier, returns its time instead. So a slow run does not make those that waited for it due.
+ */
+export async function claimRun(
+  store: Store,
+  lock: Lock,
+  intervalMs: number,
+  waitedMs: number,
+): Promise<number | undefined> {
   const key = formatLastRunKey(lock.name);
   const record = await store.get(key);
   const lastRunMs = record === undefined ? Number.NEGATIVE_INFINITY : Date.parse(record);
   if (Number.isNaN(lastRunMs))
     throw createUsageError(`The value of ${JSON.stringify(key)} is not a time. Delete the key.`);
-  const isDue = lock.sinceMs - lastRunMs >= intervalMs;
+  const isDue = lock.sinceMs - waitedMs - lastRunMs >= intervalMs;
   // A time in the future is replaced too, or one wrong clock could postpone the job for years.
   if (isDue || lastRunMs > lock.sinceMs) {
     const changes = [{ op: 'put', key, value: formatUtcTime(lock.sinceMs) }] as const;
     const conditions = [{ lock: lock.name, token: lock.token }];
-    if (!(await store.transaction({ conditions, changes, ttlMs: intervalMs })).applied)
+    const ttlMs = Math.min(intervalMs + SLOW_RUN_MS_MAX, LEASE_TTL_MS_MAX);
+    if (!(await store.transaction({ conditions, changes, ttlMs })).applied)
       throw new RaftError('lease-lost', `The lock ${JSON.stringify(lock.name)} was lost. The command was not run.`);
   }
   return isDue ? undefined : lastRunMs;

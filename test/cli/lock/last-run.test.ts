@@ -15,8 +15,13 @@ function createStore(record?: string, applied = true) {
       return { applied: true, index: 1 } as const;
     },
   };
-  const runsAt = async (hour: number) =>
-    (await claimRun(store, { name: 'job', token: 1, sinceMs: hour * HOUR_MS } as Lock, 20 * HOUR_MS)) === undefined;
+  const runsAt = async (hour: number, waitedHours = 0) =>
+    (await claimRun(
+      store,
+      { name: 'job', token: 1, sinceMs: hour * HOUR_MS } as Lock,
+      20 * HOUR_MS,
+      waitedHours * HOUR_MS,
+    )) === undefined;
   return { runsAt };
 }
 
@@ -29,6 +34,11 @@ describe('--at-most-every', () => {
     const runs: number[] = [];
     for (const hour of attempts) if (await runsAt(hour)) runs.push(hour);
     expect(runs).toEqual(expected);
+  });
+
+  it('skips for a caller that has only waited out a slow run', async () => {
+    const { runsAt } = createStore();
+    expect([await runsAt(3), await runsAt(25, 22), await runsAt(28, 1)]).toEqual([true, false, true]);
   });
 
   it('runs nothing if the lock is lost, or the key holds something else', async () => {
