@@ -1,11 +1,12 @@
 import { linkSignals } from '../lib/abort.ts';
-import { createUsageError, toRaftError } from '../lib/errors.ts';
+import { createUsageError, RaftError } from '../lib/errors.ts';
 import { checkCall } from '../lib/sys/known-options.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import type { RaftClient } from './client-types.ts';
 import { isCausedByAbort, isTransientClusterError, OUTAGE_RETRY_MS } from './coordination/kv-connection.ts';
 import { ADVICE } from './option-names.ts';
 import type { WatchEvent } from './protocol/schema.ts';
+import { RollbackError } from './watch-rollback.ts';
 
 /**
  * Keeps one `Map` of the keys with a prefix current. Calls `onUpdate` with it after the first listing, and after each
@@ -32,6 +33,12 @@ export async function followPrefix(
   }
 }
 
+/** Whether a new watch can succeed after this error. It does not continue the old one, so read the keys again. */
+export function canWatchAgain(error: unknown): error is RaftError {
+  if (!(error instanceof RaftError)) return false;
+  return error instanceof RollbackError || error.code === 'compacted' || isTransientClusterError(error);
+}
+
 /** Yields the same map after each update. The consumer's errors do not reach a generator, so they are never retried. */
 async function* trackPrefix(client: RaftClient, prefix: string, signal: AbortSignal | undefined) {
   const values = new Map<string, string>();
@@ -39,7 +46,6 @@ async function* trackPrefix(client: RaftClient, prefix: string, signal: AbortSig
     const stop = new AbortController();
     const unlink = linkSignals(stop, signal);
     let batches: AsyncIterator<readonly WatchEvent[]> | undefined;
-    let hasListed = false;
     try {
       let onNotice = (): void => {};
       const started = new Promise<void>((resolve) => (onNotice = resolve));
@@ -53,7 +59,6 @@ async function* trackPrefix(client: RaftClient, prefix: string, signal: AbortSig
       await Promise.race([started, firstBatch]);
       stop.signal.throwIfAborted();
       const listing = await client.list(prefix, { signal: stop.signal });
-      hasListed = true;
       values.clear();
       for (const [key, value] of listing) values.set(key, value);
       yield values;
@@ -67,10 +72,7 @@ async function* trackPrefix(client: RaftClient, prefix: string, signal: AbortSig
       return;
     } catch (error) {
       if (stop.signal.aborted) return;
-      const { code } = toRaftError(error);
-      // A rollback and another cluster have the same code, but another cluster also fails the next attempt.
-      const needsListing = code === 'compacted' || (code === 'configuration' && hasListed);
-      if (!needsListing && !isTransientClusterError(error)) throw error;
+      if (!canWatchAgain(error)) throw error;
     } finally {
       stop.abort();
       unlink();

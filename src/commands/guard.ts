@@ -7,9 +7,9 @@ import { runWatchdog } from '../cli/lock/watchdog.ts';
 export class GuardCommand extends BaseCommand {
   static override hidden = true;
 
-  static override summary = 'Kill the command that raft lock runs if raft lock is killed or paused.';
+  static override summary = 'Kill the command that raft runs if raft is killed.';
 
-  static override description = 'For internal use by raft lock.';
+  static override description = 'For internal use by raft lock and raft kv watch.';
 
   static override examples = ['<%= config.bin %> <%= command.id %>'];
 

@@ -1,5 +1,6 @@
 // The watchdog process of `raft lock`, started as `raft guard`. If `raft lock` is itself killed or suspended, the
-// watchdog kills the job (the user's command and its descendants) before the lock expires.
+// watchdog kills the job (the user's command and its descendants) before the lock expires. `raft kv watch` uses it
+// too, without a deadline.
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';

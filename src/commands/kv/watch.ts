@@ -13,6 +13,7 @@ import { assertNever } from '../../lib/assert.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { formatJsonLine } from '../../lib/text/json-line.ts';
+import { quoteShellArg } from '../../lib/text/quote.ts';
 
 export class KvWatch extends BaseCommand {
   static override summary = 'Print changes to keys as they happen, or run a command.';
@@ -24,8 +25,8 @@ limits only how long the watch may take to start. The exit code is 3 if the hist
 
 With -- COMMAND after KEY or --prefix, runs the command once the watch has begun, and again after changes. Runs never
 overlap: changes during a run cause one more. A failed run is repeated after a pause that grows to 30s, or at the next
-change. The command reads the keys itself, and gets RAFT_SERVER, RAFT_TLS and signals as with raft lock. The exit code
-is 126 or 127 if the first run cannot start.`;
+change. The command reads the keys itself, and gets RAFT_SERVER, RAFT_TLS and signals as with raft lock. It ends with raft.
+Without --timeout, the watch waits for the cluster without end. The exit code is 126 or 127 if the first run cannot start.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> greeting',
@@ -38,6 +39,10 @@ is 126 or 127 if the first run cannot start.`;
 
   static override flags = {
     prefix: Flags.string({ description: 'Watch all keys with this prefix.', helpValue: 'PREFIX' }),
+    exact: Flags.boolean({
+      description: 'Take KEY as one key, even if it ends with a slash or follows --.',
+      exclusive: ['prefix'],
+    }),
     from: integerFlag({
       min: 1,
       max: INDEX_MAX,
@@ -50,10 +55,15 @@ is 126 or 127 if the first run cannot start.`;
 
   async run(): Promise<void> {
     const [ownArgv, argv] = splitOffCommand(this.tokens) ?? [this.argv, []];
+    if (argv.length === 0) rejectCommandWithoutKey(this.tokens);
     const { args, flags } = await this.parse(KvWatch, ownArgv);
     const { key } = args;
-    const { prefix = '', from, count: changeLimit } = flags;
+    const { prefix = '', from, count: changeLimit, timeout: timeoutMs } = flags;
     if (key !== undefined && flags.prefix !== undefined) throw createUsageError('Give a KEY or --prefix, not both.');
+    if (key?.endsWith('/') && !flags.exact)
+      throw createUsageError('This would watch one key that ends with a slash, and not the keys under it.', [
+        `To watch those, put --prefix before ${quoteShellArg(key)}. For the one key, add --exact.`,
+      ]);
     const target = key === undefined ? { prefix } : { key };
     const onNotice = (notice: WatchNotice): void => this.#printNotice(notice, target);
     if (argv.length > 0) {
@@ -63,7 +73,7 @@ is 126 or 127 if the first run cannot start.`;
       const command = { argv, extraEnv: await buildClusterEnvironment(flags), note: this.noteText };
       const run = (client: RaftClient) => {
         this.setSignalHandler(() => {});
-        return runOnChanges(client, { ...target, onNotice }, command);
+        return runOnChanges(client, { ...target, onNotice, ...(timeoutMs !== undefined && { timeoutMs }) }, command);
       };
       this.exit(await withReader(flags, run));
     }
@@ -110,4 +120,15 @@ function splitOffCommand(tokens: readonly Token[]): [ownArgv: string[], argv: st
   if (targetIndex === -1 || dashesIndex === -1) return undefined;
   const toWords = (part: readonly Token[]) => part.flatMap(({ words }) => words);
   return [toWords(tokens.slice(0, dashesIndex)), toWords(tokens.slice(dashesIndex + 1))];
+}
+
+/** Throws `usage` for `-- ./reload.sh`, which would wait for a key of that name. */
+function rejectCommandWithoutKey(tokens: readonly Token[]): void {
+  const dashesIndex = tokens.findIndex(({ flag }) => flag === '--');
+  const word = tokens[dashesIndex + 1]?.value;
+  const isPrinting = ['--count', '--from', '--json', '--exact'].some((flag) => hasFlag(tokens, flag));
+  if (dashesIndex === -1 || word === undefined || word.startsWith('-') || isPrinting) return;
+  throw createUsageError('Name what to watch before the --: a KEY, or --prefix PREFIX.', [
+    `For all keys, use --prefix ''. If ${quoteShellArg(word)} is the key, omit the --, or add --exact.`,
+  ]);
 }

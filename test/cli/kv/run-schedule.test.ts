@@ -2,16 +2,17 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RunSchedule } from '../../../src/cli/kv/run-schedule.ts';
 
-/** Each run takes 100 ms. The runs whose numbers `fails` selects fail. */
-function startSchedule(fails: (run: number) => boolean = () => false) {
+/** The runs whose numbers `fails` selects fail. */
+function startSchedule(fails: (run: number) => boolean = () => false, runMs = 100) {
   vi.useFakeTimers({ now: 0, toFake: ['setTimeout', 'clearTimeout', 'Date'] });
   onTestFinished(() => void vi.useRealTimers());
-  const schedule = new RunSchedule();
+  const onLongWait = vi.fn();
+  const schedule = new RunSchedule(onLongWait);
   const stop = new AbortController();
   const startTimes: number[] = [];
   const tryRun = async () => {
     const run = startTimes.push(Date.now());
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await new Promise((resolve) => setTimeout(resolve, runMs));
     return !fails(run);
   };
   const onEnd = vi.fn();
@@ -20,7 +21,7 @@ function startSchedule(fails: (run: number) => boolean = () => false) {
   const requestAt = async (...times: number[]) => {
     for (const ms of times) await advanceTo(ms).then(schedule.request);
   };
-  return { stop, startTimes, onEnd, advanceTo, requestAt };
+  return { stop, startTimes, onLongWait, onEnd, advanceTo, requestAt };
 }
 
 it('runs only on request, and merges the requests during a run into one more', async () => {
@@ -57,4 +58,13 @@ it.each([
   await advanceTo(600);
   expect(onEnd).toHaveBeenCalled();
   expect([startTimes, vi.getTimerCount()]).toEqual([[0], 0]);
+});
+
+it('says once that a request has waited long for a run, but not that a run is long', async () => {
+  const { onLongWait, advanceTo, requestAt } = startSchedule(undefined, 200_000);
+  await requestAt(0, 100_000, 110_000);
+  await advanceTo(129_000);
+  expect(onLongWait).not.toHaveBeenCalled();
+  await advanceTo(500_000);
+  expect(onLongWait.mock.calls).toEqual([[30_000]]);
 });

@@ -2,6 +2,7 @@ import { rmSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { eventually } from '../../support/eventually.ts';
+import { createInitialMember } from '../../support/initial-member.ts';
 import { RealCluster, STEADY_LEADER } from '../../support/real-cluster.ts';
 import { raft, startRaft, unusedUrl } from '../commands/runner.ts';
 
@@ -28,7 +29,11 @@ it('an initial member that is started with --join says that it has no vote, and 
   const [first, , last] = cluster.nodes;
   if (first === undefined || last === undefined) throw new Error('There are three');
   for (const node of cluster.nodes) await cluster.kill(node);
-  for (const node of cluster.nodes.slice(0, 2)) cluster.restartBlank(node, ['--peers', cluster.peers]);
+  for (const node of cluster.nodes.slice(0, 2)) {
+    rmSync(node.dataDir, { recursive: true });
+    await createInitialMember(node.dataDir, node.id, cluster.peers);
+    cluster.restart(node, ['--peers', cluster.peers]);
+  }
   await cluster.leader();
   cluster.restartBlank(last, ['--join', first.url]);
   const advice = /Stop it, then: raft (node rejoin .*)/;

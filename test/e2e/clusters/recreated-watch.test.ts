@@ -23,10 +23,18 @@ it('read-only watches fail if their cluster is recreated', async (context) => {
   });
   await Promise.all(watches.map((watch) => watch.next()));
 
+  const { clusterId } = await cluster.client.status((await cluster.leader()).url);
   for (const node of cluster.nodes) await cluster.kill(node);
   for (const node of cluster.nodes) {
     rmSync(node.dataDir, { recursive: true });
-    cluster.restart(node, ['--peers', cluster.peers, '--tls', join(authorityDir, `${node.name}.pem`)]);
+    cluster.restart(node, [
+      '--peers',
+      cluster.peers,
+      '--cluster-id',
+      clusterId,
+      '--tls',
+      join(authorityDir, `${node.name}.pem`),
+    ]);
   }
 
   for (const watch of watches) await expect(watch.next()).rejects.toThrow('was recreated or rolled back');

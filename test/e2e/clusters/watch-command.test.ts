@@ -1,11 +1,12 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { isRunning } from '../../../src/cli/lock/processes.ts';
 import { HISTORY_BYTES_MAX } from '../../../src/lib/limits.ts';
 import { eventually } from '../../support/eventually.ts';
 import { RealCluster, shareCluster, THIS_PROGRAM } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { raft, startRaft, unusedUrl } from '../commands/runner.ts';
+import { raft, startInTest, startRaft, unusedUrl } from '../commands/runner.ts';
 
 function startWatch(cluster: RealCluster, ...args: string[]) {
   const cwd = temporaryDirectory();
@@ -110,6 +111,34 @@ describe('with one node', () => {
     await Promise.all([watch.line(/^run 3$/), cluster.client.put('key', 'new')]);
   });
 
+  it('ends its command if it is killed, but not what an earlier run has left behind', async () => {
+    const cluster = getCluster();
+    const script = `[ -e first ] && { echo "second $$"; exec sleep 300; }
+      touch first; sleep 300 >/dev/null 2>&1 & echo "first $!"`;
+    const watch = startWatch(cluster, 'killed', '--', 'sh', '-c', script);
+    const readPid = async (run: string) => Number((await watch.line(new RegExp(`^${run} `))).split(' ')[1]);
+    const service = await readPid('first');
+    onTestFinished(() => void process.kill(service));
+    const [running] = await Promise.all([readPid('second'), cluster.client.put('killed', '1')]);
+
+    watch.child.kill('SIGKILL');
+
+    await eventually('the command ends', () => !isRunning(running));
+    expect(isRunning(service)).toBe(true);
+  });
+
+  it('waits for a cluster that has yet to start', async () => {
+    const cluster = getCluster();
+    const node = await cluster.leader();
+    await cluster.kill(node);
+    const watch = startInTest(['kv', 'watch', 'key', '--server', node.url, '--', 'echo', 'ran']);
+    await watch.line(/^Reconnecting: /);
+
+    cluster.restart(node);
+
+    expect(await watch.line(/^ran$/)).toBe('ran');
+  });
+
   it.each([
     ['./missing', 127],
     ['/dev/null', 126],
@@ -129,7 +158,31 @@ it.each(['--count=1', '--from=1', '--json'])('%s with a command is a usage error
   expect([code, stdout + stderr]).toEqual([2, expect.stringContaining('cannot be used with a command')]);
 });
 
-it('runs nothing if the watch cannot begin', async () => {
-  const ended = await raft(['kv', 'watch', 'key', '--server', await unusedUrl(), '--', 'echo', 'ran']);
+it('runs nothing if the watch cannot begin within --timeout', async () => {
+  const ended = await raft([
+    'kv',
+    'watch',
+    'key',
+    '--server',
+    await unusedUrl(),
+    '--timeout',
+    '1',
+    '--',
+    'echo',
+    'ran',
+  ]);
   expect(ended).toMatchObject({ code: 69, stdout: '' });
+});
+
+it.each([
+  ['app/', 2, 'put --prefix before app/'],
+  ['app/ -- true', 2, 'put --prefix before app/'],
+  ['-- ./reload.sh', 2, 'Name what to watch'],
+  ['-- sh reload.sh', 2, 'Name what to watch'],
+  ['--exact app/', 69, ''],
+  ['--exact -- key', 69, ''],
+  ['-- -key', 69, ''],
+])('kv watch %s exits with %i', async (line, code, text) => {
+  const ended = await raft(['kv', 'watch', '--server', await unusedUrl(), ...line.split(' ')]);
+  expect(ended).toMatchObject({ code, stderr: expect.stringContaining(text) });
 });

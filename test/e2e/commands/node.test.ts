@@ -104,7 +104,7 @@ it('a node says that it serves only once it has a quorum', async () => {
   const start = (id: string) =>
     startInTest(['node', 'run', '--id', id, '--data-dir', join(directory, `peer${id}`), '--peers', peers]);
   const first = start('1');
-  await first.line(/ listens on /);
+  await first.line(/needs a leader or all initial members/);
   expect((await fetch(`${urls[0]}/readyz`)).status).toBe(503);
   await Promise.all([first, start('2')].map(({ line }) => line(/ is ready to serve/)));
   first.child.kill('SIGTERM');

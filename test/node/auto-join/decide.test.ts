@@ -218,12 +218,12 @@ describe('a node that cannot bootstrap', () => {
       advice: expect.stringContaining('raft node rejoin'),
     });
   });
-});
 
-it.each(['empty', 'removed'] as const)('a node that is %s and is refused does not blame the cluster', (state) => {
-  const clusters = [{ ...leaderless('c', '1'), refusal: 'It is on the deny list.' }];
-  expect(chooseLeader(volumeOf(state), clusters, { peers: PEERS })).toMatchObject({
-    reason: expect.stringContaining('refuse its certificate'),
-    advice: 'It is on the deny list.',
+  it.each(['empty', 'removed'] as const)('a node that is %s and is refused does not blame the cluster', (state) => {
+    const clusters = [{ ...leaderless('c', '1'), refusal: 'It is on the deny list.' }];
+    expect(chooseLeader(volumeOf(state), clusters, { peers: PEERS })).toMatchObject({
+      reason: expect.stringContaining('refuse its certificate'),
+      advice: 'It is on the deny list.',
+    });
   });
 });
