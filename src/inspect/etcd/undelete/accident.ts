@@ -7,7 +7,7 @@ import { isNamed } from './names.ts';
 import { formatObjectName, isContainer, isNamespace } from './object-key.ts';
 import { addRemark, findOmission, type PlanRequest, planUndelete, type UndeletePlan } from './plan.ts';
 import { findCommonPrefix } from './ranges.ts';
-import { estimateTimeMs, getCause, isClose, listNearby, listRelated } from './related.ts';
+import { estimateTimeMs, getCause, isClose, isKnownClose, listNearby, listRelated } from './related.ts';
 import type { Remark } from './remarks.ts';
 import {
   chooseLastDeletions,
@@ -125,9 +125,10 @@ function listOlder({ plan, history, request }: Context): readonly Deletion[] {
   // Helm deletes its records last, possibly after a long wait for hooks and pods.
   const causes = chosen.map(getCause).filter(({ key }) => !isHelmRecordKey(key));
   causes.sort((a, b) => a.start.latest - b.start.latest);
-  const first = causes.findLast((each, i) => !isClose(history, causes[i - 1] ?? each, each)) ?? causes[0];
+  const first = causes.findLast((each, i) => !isKnownClose(history, causes[i - 1] ?? each, each)) ?? causes[0];
   if (first === undefined) return [];
-  const isLongBefore = (cause: Deletion) => cause.start.latest < first.start.latest && !isClose(history, cause, first);
+  const isLongBefore = (cause: Deletion) =>
+    cause.start.latest < first.start.latest && !isKnownClose(history, cause, first);
   return chosen.filter((each) => isLongBefore(getCause(each)) && !isNamed(each, request.names));
 }
 

@@ -67,3 +67,11 @@ export function isClose(history: DeletionHistory, a: Deletion, b: Deletion): boo
   if (aMs === undefined || bMs === undefined) return Math.abs(a.start.latest - b.start.latest) <= PAUSE_ENTRIES_MAX;
   return Math.abs(aMs - bMs) <= PAUSE_MS_MAX;
 }
+
+/** Two times that are only lower bounds may be equal although hours lie between them, so the entries decide too. */
+export function isKnownClose(history: DeletionHistory, a: Deletion, b: Deletion): boolean {
+  const isDated = ({ start }: Deletion) =>
+    start.timeMs !== undefined || history.times.estimateTime(BigInt(start.earliest))?.precision !== 'after';
+  const areEntriesClose = Math.abs(a.start.latest - b.start.latest) <= PAUSE_ENTRIES_MAX;
+  return isClose(history, a, b) && ((isDated(a) && isDated(b)) || areEntriesClose);
+}

@@ -368,6 +368,16 @@ it('leaves out an older deletion, even if nothing was written in between, and of
   expect((await plan(entries, alternatives.get('older-left-out'))).written).toEqual([MAP_A]);
 });
 
+it.each([
+  [50, [MAP_A, MAP_B]],
+  [150, [MAP_B]],
+])('goes by the %i entries between two deletions if their times are only lower bounds', async (count, expected) => {
+  const start = { effect: { changes: [], time: { timeMs: 1_000, precision: 'after' } } };
+  const others = Array.from({ length: count }, () => put('other', EMPTY_BYTES));
+  const entries = [start, ...createAndDelete(MAP_A), ...others, ...createAndDelete(MAP_B)];
+  expect((await plan(entries)).written).toEqual(expected);
+});
+
 it('offers to leave out an older deletion that --since includes', async () => {
   const entries = [tick(100), ...createAndDelete(MAP_A), tick(400), ...createAndDelete(MAP_B)];
   const { written, remarks, alternatives } = await plan(entries, { namespace: 'shop', since: new Date(0) });
