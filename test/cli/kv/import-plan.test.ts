@@ -66,7 +66,8 @@ it.each([
   ['is incomplete', '{"kvs":[{"key":"YQ==","value":""}],"more":true}'],
   ['has no values', '{"kvs":[{"key":"YQ=="}]}'],
   ['"a": it has no "value"', '[{"key":"a","val":"b"}]'],
-  ['"a": it has no "value"', '[{"key":"b","value":"Yg=="},{"key":"a","value":null}]'],
+  ['"a": it has no "value"', '[{"key":"b","value":"Yg=="},{"key":"a"}]'],
+  ['"a": it has no "value"', '[{"key":"a","flags":0,"val":"Yg=="}]'],
   ['has a count but no keys', '{"header":{},"count":2}'],
   ['Item 2 is not an exported key: the export failed', '{"error":{"code":"no-leader"}}'],
   ['no string named "key"', '{"a":"1"}'],
@@ -77,7 +78,7 @@ it.each([
   ['not known to be committed', '{"type":"state","items":0,"knownCommitted":false}'],
   ['value is binary', '{"type":"item","key":"b","value":null,"base64":"/w=="}'],
   ['it is binary', '{"type":"item","key":"b","value":"","keyBase64":"/w=="}'],
-  ['"default/x" and "default/y"', '[{"key":"b","namespace":"x"},{"key":"b","namespace":"y"}]'],
+  ['"default/x" and "default/y"', '[{"key":"b","flags":0,"namespace":"x"},{"key":"b","flags":0,"namespace":"y"}]'],
   ['ends too early at line 2', '{"key":"b","val'],
 ])('refuses a file: %s', (message, line) => {
   expect(() => plan(`{"key":"a","value":"1"}\n${line}`)).toThrow(message);

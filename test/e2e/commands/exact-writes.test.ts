@@ -155,6 +155,10 @@ describe('nothing is no value', () => {
     expect(await client.get('kept')).toBe('');
   });
 
+  it('a dash in a text command is not stored', async () => {
+    expect(await run('command put dash -', 'x')).toMatchObject({ code: 2, stderr: expect.stringContaining('kv put') });
+  });
+
   it('several commands are not sent as one', async () => {
     const ended = await run('command --file -', 'put motd hello\nput password hunter2\n');
 
