@@ -39,7 +39,7 @@ it('refuses a file that it could misread', async () => {
 it.each([
   ['old-job # left in May, ann says', ['old-job'], ['ann says', 'left in May']],
   ['old-job\t// left', ['old-job'], ['left']],
-  ['old-job;left', ['old-job'], ['left']],
+  ['old-job; ann', ['old-job', 'ann'], []],
   ['old-job, ann,bob,', ['old-job', 'ann', 'bob'], []],
   ['Li, Éva # left', ['Li, Éva', 'Li, Éva # left'], ['left']],
   ['team#1 # left', ['team#1'], ['1']],
@@ -47,8 +47,4 @@ it.each([
 ])('the line %j denies %j, but not %j', (line, denied, spared) => {
   expect(listNamesInLine(line)).toEqual(expect.arrayContaining(denied));
   expect(listNamesInLine(line).filter((name) => spared.includes(name))).toEqual([]);
-});
-
-it('denies both names around a semicolon', () => {
-  expect(listNamesInLine('bob; ann')).toEqual(expect.arrayContaining(['bob', 'ann']));
 });

@@ -175,7 +175,10 @@ describe('a node that cannot bootstrap', () => {
     expect(chooseLeader(volumeOf('empty'), [led('c', '1')], seeds).type).toBe('leader');
     expect(chooseLeader(volumeOf('empty'), [unrelated], seeds)).toMatchObject(waiting('other members than --peers'));
     expect(chooseLeader(volumeOf('empty', 'c'), [unrelated], seeds).type).toBe('leader');
-    expect(chooseLeader(volumeOf('empty', 'mine'), [led('c', '1')], seeds)).toEqual(waiting('--cluster-id is mine'));
+    expect(chooseLeader(volumeOf('empty', 'mine'), [led('c', '1')], seeds)).toEqual({
+      ...waiting('--cluster-id is mine'),
+      advice: expect.stringContaining('omit --cluster-id'),
+    });
   });
 
   it.each([

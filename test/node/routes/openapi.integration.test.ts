@@ -280,7 +280,7 @@ it('the store takes and answers each operation as described, also with its error
   ] as const;
   for (const [kind, request, code] of steps) {
     const { status, body } = await post(`${url}/raft/${kind.toLowerCase()}`, request);
-    expect([status, body.error?.code], request.op).toEqual([200, code]);
+    expect([status, body.error?.code], request.op).toEqual([code === undefined ? 200 : 422, code]);
     expect([matches(`Store${kind}`, request), matches('StoreResponse', body)], request.op).toEqual([true, true]);
   }
   expect(new Set(steps.map(([, { op }]) => op))).toEqual(new Set(Object.keys(REQUEST_SCHEMAS)));
@@ -315,7 +315,7 @@ it('any node names an invalid field, and the replicated response stays as it is'
       const stored = (await post(`${url}/raft/sessioncommand`, request, headers)).body.error;
       expect(stored).toEqual({ code: field === 'key' ? 'bad-key' : 'bad-command', message: expect.any(String) });
       const error = { ...stored, field, detail: expect.stringContaining(field) };
-      expect(named).toEqual({ status: 200, body: { ok: false, error } });
+      expect(named).toEqual({ status: 422, body: { ok: false, error } });
       expect(matches('StoreResponse', named.body)).toBe(true);
     }
   }
