@@ -21,11 +21,19 @@ export function readPeers(name: string, peers: readonly PeerAddress[]): readonly
   return peers.map((peer) => ({ ...peer, id: readNodeId(peer.id) }));
 }
 
+const MEMBERSHIP_FIELDS = ['voters', 'learners', 'expectIndex', 'isForced', 'isDryRun'];
+
 export function readMembershipRequest(request: MembershipRequest): MembershipRequest {
   // `learners` has no default, because an empty list removes all learners.
   if (request?.voters === undefined || request.learners === undefined)
     throw createUsageError('changeConfiguration needs both voters and learners. Nothing was changed.', [
       'List every member that should remain. Pass learners: [] if there are none.',
+    ]);
+  // Ignoring `dryRun`, as HTTP calls it, would make the change.
+  const unknown = Object.keys(request).find((name) => !MEMBERSHIP_FIELDS.includes(name));
+  if (unknown !== undefined)
+    throw createUsageError(`changeConfiguration has no field ${JSON.stringify(unknown)}. Nothing was changed.`, [
+      `Its fields are ${MEMBERSHIP_FIELDS.join(', ')}.`,
     ]);
   const index = readInteger('expectIndex', request.expectIndex);
   const expectIndex = index === undefined ? null : logIndex(index);

@@ -150,6 +150,7 @@ describe('an argument that plain JavaScript omits', () => {
     ['both voters and learners', () => server.changeConfiguration(untyped({ voters: [{ id: '1', url }] }))],
     ['both voters and learners', () => client.changeConfiguration(untyped({ voters: [{ id: '1', url }] }))],
     ['both voters and learners', () => server.changeConfiguration(nothing)],
+    ['no field "dryRun"', () => client.changeConfiguration(untyped({ voters: [], learners: [], dryRun: true }))],
     ['voters must be an array', () => server.changeConfiguration(untyped({ voters: [url], learners: [] }))],
     ['learners must be an array', () => server.changeConfiguration(untyped({ voters: [], learners: null }))],
     ['members must be an array', () => create({}).setConfiguration(nothing)],
