@@ -67,7 +67,7 @@ export function suggestUndo({ view, members }: Change, localNodes: readonly Know
     list.map((member) => findLocalName(member) ?? `${member.id}=${member.url}`).sort(compareNaturally);
   const learner = toArguments(before.filter(({ part }) => part === 'learner'));
   const changes = listChanges(view, members);
-  const addedVoters = selectChanges(changes, 'added').filter(({ role }) => role === 'voter');
+  const addedVoters = selectChanges(changes, 'added', 'promoted').filter(({ role }) => role === 'voter');
   const yes = 2 * addedVoters.length > members.voters.length;
   const restore = suggest('config set', [...toArguments(listVoters(view)), { learner, yes }]);
   const removed = selectChanges(changes, 'removed');

@@ -4,7 +4,7 @@
 import { type ClusterView, getNodeNameOrId } from '../../client/admin/cluster-view.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
 import type { MemberStatus } from '../../client/protocol/schema.ts';
-import { createUsageError } from '../../lib/errors.ts';
+import { createUsageError, type RaftError } from '../../lib/errors.ts';
 import { findNode } from '../../lib/find-node.ts';
 import { isLoopbackUrl } from '../../lib/node-url.ts';
 import { compareNaturally } from '../../lib/text/format.ts';
@@ -47,16 +47,19 @@ function usesNetwork({ voters, learners }: Membership): boolean {
   return [...voters, ...learners].some(({ url }) => url && !isLoopbackUrl(url));
 }
 
-/** Throws `usage` if most healthy voters would be removed. The user may have meant to add the `operands`. */
-export function rejectMassRemoval(view: ClusterView, members: Membership, operands: readonly string[]): void {
+/** Returns a refusal if most healthy voters would be removed or demoted. The user may have meant to add the `operands`. */
+export function findMassRemoval(
+  view: ClusterView,
+  members: Membership,
+  operands: readonly string[],
+): RaftError | undefined {
   const changes = listChanges(view, members);
-  const removed = selectChanges(changes, 'removed');
   const healthy = listHealthyVoters(view);
-  const removedCount = healthy.filter(({ id }) => removed.some((change) => change.id === id)).length;
-  if (2 * removedCount <= healthy.length) return;
+  const removed = healthy.filter(({ id }) => members.voters.every((voter) => voter.id !== id));
+  if (2 * removed.length <= healthy.length) return undefined;
   const areAllNew = selectChanges(changes, 'added').length === operands.length;
-  throw createUsageError(
-    `This would remove ${formatNames(removed, view)}, and leave ${formatNames(members.voters, view)} to vote. Nothing was changed.`,
+  return createUsageError(
+    `This would remove ${formatNames(removed, view)} from the voters, and leave ${formatNames(members.voters, view)} to vote. Nothing was changed.`,
     [
       'To remove most of the healthy voters, add --yes.',
       `To add members instead: ${suggest('config add', areAllNew ? operands : ['NODE'])}`,

@@ -5,9 +5,9 @@ import { renderChanges } from '../../../src/cli/members/change-report.ts';
 import { compareFaultTolerance, listStoppedNewVoters } from '../../../src/cli/members/fault-tolerance.ts';
 import {
   describeRetiredServers,
+  findMassRemoval,
   listLoopbackWarnings,
   rejectLoopbackMove,
-  rejectMassRemoval,
 } from '../../../src/cli/members/mistakes.ts';
 import { buildClusterView } from '../../../src/client/admin/cluster-view.ts';
 import type { MemberStatus } from '../../../src/client/protocol/schema.ts';
@@ -71,10 +71,14 @@ it.each([
   ['12345', '45', '1', 'NODE'],
 ])('voters %s with "%s" down are set to %s only if most healthy ones stay', (before, down, after, added) => {
   const view = createView(...[...before].map((id) => member(id, { isHeard: !down.includes(id) })));
-  const set = () => rejectMassRemoval(view, toVoters(...[...after].map((id) => at(id))), [...after]);
+  const refusal = findMassRemoval(view, toVoters(...[...after].map((id) => at(id))), [...after]);
   const suggestions = [expect.stringContaining('--yes'), `To add members instead: raft config add ${added}`];
-  if (added === undefined) expect(set).not.toThrow();
-  else expect(set).toThrow(expect.objectContaining({ code: 'usage', suggestions }));
+  if (added === undefined) expect(refusal).toBeUndefined();
+  else expect(refusal).toMatchObject({ code: 'usage', suggestions });
+});
+
+it('a demotion counts as a removal from the voters', () => {
+  expect(findMassRemoval(three, { voters: [at('1')], learners: [at('2'), at('3')] }, ['1'])).toBeDefined();
 });
 
 it('a dry run has a line for each kind of change, and counts the failures before and after', () => {

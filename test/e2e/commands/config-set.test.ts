@@ -210,6 +210,12 @@ describe('raft config set', () => {
     expect((await cluster.run('log', 'inspect', leader)).stdout).toContain(`move ${follower} to ${moved};`);
   });
 
+  it('says in a dry run that a change needs --yes', async () => {
+    const [leader = ''] = await voters();
+    const ended = await cluster.run('config', 'set', leader, '--dry-run');
+    expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining('needs --yes') });
+  });
+
   it.for(['', '--json', '--force'])('does not let one name replace the voters, with "%s"', async (flag) => {
     const before = await voters();
 
