@@ -32,7 +32,6 @@ it.for([
   'log state',
   'log blame where',
   'log diff',
-  'log verify',
 ])('%s does not guess between RAFT_SERVER and a running local cluster', async (line) => {
   const { code, stderr } = await run(line.replace('lock job', 'lock job --timeout 60'));
 
@@ -55,7 +54,8 @@ it('log commands read RAFT_SERVER where there is no local cluster', async () => 
 
   expect((await run('log state --value where', { cwd })).stdout.trim()).toBe('remote');
   expect((await run('log blame where', { cwd })).stdout).toContain('remote');
-  expect(await run('log verify', { cwd })).toMatchObject({ code: 2, stderr: expect.stringContaining("node's host") });
+  for (const options of [{ cwd }, {}])
+    expect(await run('log verify', options)).toMatchObject({ code: 2, stderr: expect.stringContaining("node's host") });
   expect(await run('log dump ./missing', { cwd })).toMatchObject({ code: 66 });
 });
 
@@ -78,8 +78,10 @@ it('a printed command names its cluster', async () => {
 });
 
 it('a stopped local cluster leaves the choice to RAFT_SERVER', async () => {
+  const server = (await local.node('node1')).url;
   await local.do('cluster down');
 
+  expect(await run('log state --value where', { server })).toMatchObject({ code: 69 });
   expect(await run('kv put later 1')).toMatchObject({ code: 0 });
   expect((await run('log state --value where')).stdout.trim()).toBe('remote');
 });
