@@ -10,6 +10,7 @@ import { checkDestination } from '../cli/io/check-path.ts';
 import { LiveArea } from '../cli/io/live-area.ts';
 import { writeNewFile } from '../cli/io/new-file.ts';
 import { hanging } from '../cli/io/paragraph.ts';
+import { getSignalExitCode } from '../cli/io/signals.ts';
 import { canRedraw } from '../cli/io/terminal.ts';
 import { createChaosActions, renderChaosSummary } from '../cli/trials/chaos-report.ts';
 import { withScratchCluster } from '../cli/trials/scratch-cluster.ts';
@@ -85,7 +86,11 @@ size, so your state stays as it is.`;
     const type = await loadClusterType(cluster, flags.machine);
     if (type.definition !== undefined && flags['lock-clients'])
       throw createUsageError('--lock-clients needs the key-value store.');
-    this.setSignalHandler(() => this.#stopController.abort());
+    let signalExitCode = 0;
+    this.setSignalHandler((name) => {
+      signalExitCode = getSignalExitCode(name);
+      this.#stopController.abort();
+    });
     this.continueWithoutOutput();
     const testScratch = async (scratch: Cluster) => {
       this.overrideClusterFlags({ dir: scratch.dir });
@@ -94,7 +99,10 @@ size, so your state stays as it is.`;
     };
     const { violation, recordingError } = await (type.definition === undefined
       ? this.#test(cluster, undefined, flags)
-      : withScratchCluster({ ...cluster, machineFile }, this.#stopController.signal, testScratch));
+      : withScratchCluster({ ...cluster, machineFile }, this.#stopController.signal, testScratch)
+    ).catch((error: unknown) =>
+      error === this.#stopController.signal.reason ? this.exit(signalExitCode) : Promise.reject(error),
+    );
     if (violation !== null) this.exit(VIOLATION_EXIT_CODE[violation.kind]);
     if (recordingError !== undefined) throw recordingError;
   }
