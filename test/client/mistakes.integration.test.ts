@@ -139,12 +139,12 @@ it('an error names the wrong value and the cure, and keeps its code', async () =
     client.transaction({ conditions: [{ key: 'c', exists: false }, condition], changes });
   const slips: [string, RegExp, () => unknown][] = [
     ['machine-error', /"a" .* not undefined.* exists: false/, () => check({ key: 'a', value: undefined })],
-    ['machine-error', /"a" must be a string, not 1\. .*stringify\(\)\.$/, () => check({ key: 'a', value: 1 })],
-    ['machine-error', /name of a lock .* not 7/, () => check({ lock: 7, token: 1 })],
+    ['machine-error', /"a" must be a string, not a number\. .*stringify\(\)\.$/, () => check({ key: 'a', value: 1 })],
+    ['machine-error', /name of a lock .* not a number/, () => check({ lock: 7, token: 1 })],
     ['machine-error', /changed twice\.$/, () => client.transaction({ changes: [...changes, ...changes] })],
     ['machine-error', /Write { conditions/, () => client.transaction({ changes: changes[0] })],
-    ['machine-error', /"port" must be a string, not 8080/, () => client.register('port', 8080)],
-    ['machine-error', /name must be a string, not 42/, () => client.lock(42)],
+    ['machine-error', /"port" must be a string, not a number/, () => client.register('port', 8080)],
+    ['machine-error', /name must be a string, not a number/, () => client.lock(42)],
     ['usage', /JSON\.stringify/, () => client.put('a', {})],
     ['usage', /controller\.signal/, () => client.get('a', { signal: new AbortController() })],
     ['usage', /controller\.signal/, () => client.lock('a', { signal: new AbortController() })],
