@@ -4,7 +4,7 @@ import { createUsageError } from '../lib/errors.ts';
 import { parseBaseUrls, requireHttps } from '../lib/node-url.ts';
 import { checkOptions } from '../lib/sys/known-options.ts';
 import type { ClientOptions, RaftClient } from './client-types.ts';
-import { HttpClient, type HttpClientOptions } from './http-client.ts';
+import { HttpClient } from './http-client.ts';
 import { OPTION_NAMES } from './option-names.ts';
 import { UndiciConnections } from './transport/undici-connections.ts';
 
@@ -30,6 +30,6 @@ export function createClient(options: ClientOptions): RaftClient {
 }
 
 /** For a node's own client: its address is still `http:` while its cluster moves to TLS. */
-export function createUncheckedClient(options: HttpClientOptions): RaftClient {
+export function createUncheckedClient(options: ClientOptions): RaftClient {
   return new HttpClient(options, (agents, credentials) => new UndiciConnections(agents, credentials));
 }
