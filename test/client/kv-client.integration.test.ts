@@ -60,7 +60,10 @@ describe('the key-value methods of a client', () => {
       client.delete(five),
       client.list(five),
     ].map((each) => each.catch((error: unknown) => error)))
-      expect(await call).toMatchObject({ code: 'usage', message: expect.stringContaining('must be a string, not 5') });
+      expect(await call).toMatchObject({
+        code: 'usage',
+        message: expect.stringContaining('must be a string, not a number'),
+      });
     expect(await client.get('n')).toBeUndefined();
   });
 

@@ -174,7 +174,9 @@ describe.concurrent('a cluster with TLS whose advertised addresses are out of re
       const { url, other, check } = await openLaptop(atEnd, getCluster(), 'a follower');
       const agents = new HttpAgents({}, new Credentials([join(authorityDir, 'ca.crt')]));
       atEnd(() => agents.destroy());
-      const body = encodeUtf8(JSON.stringify({ id: other.id, ttlMs: 60_000, owner: 'test' }));
+      const body = encodeUtf8(
+        JSON.stringify(path === '/raft/reserve' ? { id: other.id, ttlMs: 60_000, owner: 'test' } : {}),
+      );
       const post = async (role: 'read' | 'write' | 'admin', query: string) => {
         const token = CertificateAuthority.open(authorityDir).issueToken({ name: 'robot', role }, 1);
         const headers = { authorization: `Bearer ${token}` };

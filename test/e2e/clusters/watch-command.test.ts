@@ -128,7 +128,7 @@ describe('with one node', () => {
   });
 
   it('waits for a cluster that has yet to start', async () => {
-    const cluster = getCluster();
+    const cluster = await RealCluster.start(1);
     const node = await cluster.leader();
     await cluster.kill(node);
     const watch = startInTest(['kv', 'watch', 'key', '--server', node.url, '--', 'echo', 'ran']);

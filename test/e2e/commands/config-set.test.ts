@@ -73,7 +73,7 @@ describe('the members of a cluster', () => {
       [['promote', 'raeder'], 2, /\n {2}Did you mean reader\?\n/],
       [['set'], 2, /\n {2}Usage: raft config set MEMBER\.\.\.\n/],
       [['set', 'reader', 'reader'], 2, /^Error: reader is listed twice\. Nothing was changed\./],
-      [['set', 'reader', '--expect', '1'], 3, /^Error: The configuration has changed: its index is now \d+/],
+      [['set', 'reader', '--expect', '1', '--yes'], 3, /^Error: The configuration has changed: its index is now \d+/],
     ];
 
     for (const [args, code, sentence] of cases) {

@@ -64,17 +64,16 @@ describe('secrets in a log', () => {
   const log = fixturePath('etcd/kubernetes');
   const login = ['--from', '44', '--to', '44'];
 
-  it('are in exact output, with a note on standard error, unless it is masked', async () => {
+  it('are in exact output only with --secrets', async () => {
     const [exact, masked] = await Promise.all([
+      raft(['log', 'dump', log, ...login, '--secrets']),
       raft(['log', 'dump', log, ...login]),
-      raft(['log', 'dump', log, ...login, '--mask']),
     ]);
-    const text = ({ stdout }: { readonly stdout: string }) =>
-      Buffer.from(JSON.parse(stdout).command, 'base64').toString();
-    expect(text(exact)).toContain('GuTNjwMsDBvmtmAN');
-    expect(exact.stderr).toContain('--mask');
-    expect(text(masked)).toContain('(masked)');
-    expect(masked.stderr).toBe('');
+    expect(Buffer.from(JSON.parse(exact.stdout).command, 'base64').toString()).toContain('GuTNjwMsDBvmtmAN');
+    expect(exact.stderr).toBe('');
+    expect(JSON.parse(masked.stdout)).toMatchObject({ masked: true });
+    expect(JSON.parse(masked.stdout).command ?? null).toBeNull();
+    expect(masked.stderr).toContain('--secrets');
   });
 
   it('are masked for people', async () => {
@@ -82,7 +81,7 @@ describe('secrets in a log', () => {
     const [masked, shown] = await Promise.all([raft(acl), raft([...acl, '--secrets'])]);
     expect(masked.stdout).toContain('"ID":"(masked)"');
     expect(shown.stdout).toContain('"ID":"4a597a8e-');
-    expect([masked.stderr, shown.stderr]).toEqual(['', '']);
+    expect([masked.stderr, shown.stderr]).toEqual([expect.stringContaining('--secrets'), '']);
   });
 });
 

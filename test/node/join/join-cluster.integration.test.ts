@@ -100,7 +100,7 @@ async function startCluster(mode: Mode) {
     remove,
     servers,
     add: () => setLearners([], [...peers, { id: nodeId('3'), url: urls[2] }]),
-    fetchStale: () => fetch(`${urls[2]}/kv/key?stale=true`),
+    fetchStale: () => fetch(`${urls[2]}/kv/key?consistency=stale`),
   };
 }
 
