@@ -133,5 +133,10 @@ async function bootstrapWithOtherPeers(node: RealNode, peer: RealNode): Promise<
   const dataDir = temporaryDirectory();
   const peers = `${node.id}=${node.url},${peer.id}=${peer.url}`;
   await createInitialMember(dataDir, node.id, peers);
+  // A start saves the settings that `rejoin` reads.
+  const started = startInTest(['node', 'run', '--data-dir', dataDir, '--id', node.id, '--peers', peers]);
+  await started.line(/listens on/);
+  started.child.kill('SIGTERM');
+  await started.ended;
   return dataDir;
 }

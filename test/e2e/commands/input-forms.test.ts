@@ -57,14 +57,14 @@ describe('a value on the command line', () => {
   });
 });
 
-it('a file of several commands is sent as one, with a warning', async () => {
+it('a file of several commands is refused, with the command that sends each', async () => {
   const file = join(directory, 'several.txt');
   writeFileSync(file, 'put several 1\nput second 2');
   expect(await node.run('command', '--file', file)).toMatchObject({
-    code: 0,
-    stderr: expect.stringMatching(/one command[\s\S]*raft command - .*< \S+several.txt/),
+    code: 2,
+    stderr: expect.stringMatching(/raft command - .*< \S+several.txt/),
   });
-  expect((await node.run('kv', 'get', 'several')).stdout).toContain('1\nput second 2');
+  expect(JSON.parse((await node.run('query', 'get several')).stdout)).toMatchObject({ found: false });
 });
 
 it('the key-value store answers a query as text, and takes a command as words if that is unambiguous', async () => {
