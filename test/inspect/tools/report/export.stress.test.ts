@@ -82,7 +82,7 @@ describe('an export as a table', () => {
 
     expect(rows.map((row) => JSON.parse(row).expect)).toEqual(['old', '', null, null]);
     expect(inParquet.rows.map(({ expect }) => expect)).toEqual(['old', '', null, null]);
-    expect(lines.map((line) => line.split(',').at(-3))).toEqual(['expect', 'old', '""', '', '']);
+    expect(lines.map((line) => line.split(',').at(-4))).toEqual(['expect', 'old', '""', '', '']);
     expect(rows.map((row) => JSON.parse(row).op)).toEqual(['cas', 'cas', 'cas', 'put']);
   });
 
@@ -90,10 +90,10 @@ describe('an export as a table', () => {
     const csv = await table('csv', LOG, 'index < 4');
     expect(csv).toBe(
       [
-        'index,term,segment,offset,size,kind,session,sequence,op,key,value,text,command,expect,time,caller',
-        `1,1,x.log,0,17,noop,,,,,,,iVJBRlQNChoBAJ7sE5wBAAA=,,${TIME},`,
-        '2,1,x.log,41,52,command,,,put,"a,b","say ""hi""\nthere","{""op"":""put"",""key"":""a,b"",""value"":""say \\""hi\\""\\nthere""}",eyJvcCI6InB1dCIsImtleSI6ImEsYiIsInZhbHVlIjoic2F5IFwiaGlcIlxudGhlcmUifQ==,,,',
-        `3,2,x.log,117,68,session,${sessionOf(3)},4,put,empty,"",put empty ,iVJBRlQNChoDAwMDAwMDAwMDAwMDAwMDAwMEAAAAAAAAAAEAAAAAAAAAAAAAAAAAAAAAnuwTnAEAAHB1dCBlbXB0eSA=,,${TIME},`,
+        'index,term,segment,offset,size,kind,session,sequence,op,key,value,text,command,expect,time,caller,masked',
+        `1,1,x.log,0,17,noop,,,,,,,iVJBRlQNChoBAJ7sE5wBAAA=,,${TIME},,`,
+        '2,1,x.log,41,52,command,,,put,"a,b","say ""hi""\nthere","{""op"":""put"",""key"":""a,b"",""value"":""say \\""hi\\""\\nthere""}",eyJvcCI6InB1dCIsImtleSI6ImEsYiIsInZhbHVlIjoic2F5IFwiaGlcIlxudGhlcmUifQ==,,,,',
+        `3,2,x.log,117,68,session,${sessionOf(3)},4,put,empty,"",put empty ,iVJBRlQNChoDAwMDAwMDAwMDAwMDAwMDAwMEAAAAAAAAAAEAAAAAAAAAAAAAAAAAAAAAnuwTnAEAAHB1dCBlbXB0eSA=,,${TIME},,`,
         '',
       ].join('\n'),
     );
@@ -137,6 +137,7 @@ function asJson(row: Readonly<Record<string, unknown>>): unknown {
   assert(command instanceof Uint8Array, 'a command is bytes');
   return {
     ...row,
+    masked: row.masked ?? undefined,
     index: String(row.index),
     term: String(row.term),
     offset: Number(offset),
@@ -176,7 +177,19 @@ describe('an export as Parquet', () => {
     const { buffer } = concatBytes(await collect(exportParquet(location, noCount())));
     assert(buffer instanceof ArrayBuffer, 'bytes of their own');
     const { schema, num_rows } = parquetMetadata(buffer);
-    const optional = ['session', 'sequence', 'op', 'key', 'value', 'text', 'expect', 'time', 'caller'];
+    const optional = [
+      'session',
+      'sequence',
+      'op',
+      'key',
+      'value',
+      'text',
+      'command',
+      'expect',
+      'time',
+      'caller',
+      'masked',
+    ];
     expect(num_rows).toBe(0n);
     expect(
       schema.slice(1).map(({ name, type, converted_type, repetition_type }) => {
@@ -200,6 +213,7 @@ describe('an export as Parquet', () => {
       'expect BYTE_ARRAY UTF8',
       'time INT64 TIMESTAMP_MILLIS',
       'caller BYTE_ARRAY UTF8',
+      'masked BOOLEAN',
     ]);
   });
 
