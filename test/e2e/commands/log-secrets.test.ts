@@ -111,3 +111,21 @@ it('a Parquet export marks its masked rows too', async () => {
   expect(JSON.stringify(rows.map(({ value, text, command }) => [value, text, command]))).not.toContain('SECRETkvpass');
   expect(rows.find(({ key }) => key === 'app/db_password')).toMatchObject({ masked: true, value: null, command: null });
 });
+
+it.for([
+  ['app/db_password', true],
+  ['app/config', undefined],
+] as const)('blame and bisect mask %s only if it is a secret, and say so', async ([key, masked]) => {
+  const blame = await raft(['log', 'blame', key, CONSUL, '--json']);
+  const bisect = await raft(['log', 'bisect', CONSUL, '--when', `"${key}" in state`, '--json']);
+
+  const changes = [JSON.parse(blame.stdout.split('\n')[0] ?? ''), JSON.parse(bisect.stdout).change];
+  for (const change of changes) expect([change.masked, 'after' in change]).toEqual([masked, !masked]);
+  if (masked) for (const { stderr } of [blame, bisect]) expect(stderr).toContain('Masked 1 value.');
+});
+
+it('blame masks only the secret fields of a Kubernetes object', async () => {
+  const { stdout } = await raft(['log', 'blame', '/registry/configmaps/shop/settings', KUBERNETES]);
+
+  expect(stdout).toContain('timeout=30');
+});

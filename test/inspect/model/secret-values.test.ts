@@ -46,5 +46,6 @@ it.each([
 it('a name does not mask ciphertext, or all of a Kubernetes object', () => {
   const key = '/registry/serviceaccounts/kube-system/token-cleaner';
   expect(isSecret(key, 'k8s:enc:aescbc:v1:key1:x')).toBe(false);
+  expect(isSecret('/custom/a', '{"apiVersion":"v1","kind":"Secret","metadata":{}}')).toBe(true);
   expect(isSecret(key, '{"apiVersion":"v1","kind":"ServiceAccount","metadata":{}}')).toBe(false);
 });
