@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { DENY_FILE_BYTES_MAX } from '../../../src/lib/limits.ts';
-import { listNamesInLine, parseDeniedLines, readDenyFile } from '../../../src/net/tls/deny-file.ts';
+import { listNamesInLine, listPlainParts, parseDeniedLines, readDenyFile } from '../../../src/net/tls/deny-file.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 async function readNames(content: string | Buffer) {
@@ -47,4 +47,8 @@ it.each([
 ])('the line %j denies %j, but not %j', (line, denied, spared) => {
   expect(listNamesInLine(line)).toEqual(expect.arrayContaining(denied));
   expect(listNamesInLine(line).filter((name) => spared.includes(name))).toEqual([]);
+});
+
+it('a stray separator adds no name', () => {
+  expect(listPlainParts('ann, ;bob, # left')).toEqual(['ann', 'bob']);
 });
