@@ -153,6 +153,7 @@ it('chaos passes a defined machine, and catches a version of it that is not dete
   expect(await readLastIndex()).toBeLessThan(lastIndex + 10);
   const [passedDir = '', failedDir = ''] = [passed, failed].map(({ stderr }) => /cluster: (\S+)/.exec(stderr)?.[1]);
   expect([passedDir, failedDir].map(existsSync)).toEqual([false, true]);
+  expect((await raft(['kv', 'get', 'any', '--dir', failedDir, '--timeout', '1'])).code).toBe(69);
   rmSync(failedDir, { recursive: true });
   expect(refused.stderr).toContain('runs the machine "queue", not the key-value store');
 });

@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
 import { KeyValue, V2Request } from '../../../../src/inspect/etcd/format/messages.ts';
@@ -77,4 +77,12 @@ it('is not complete without the v2 keys', async () => {
   const request = encodeProtoMessage(V2Request, { id: 1n, method: Buffer.from('PUT'), path: Buffer.from('/1/a') });
   writeFileSync(getPath(FIRST_WAL), new WalWriter().begin().put(1, 1).entry(2, 1, request).state(1, 2).file());
   expect(await run('data')).toMatchObject({ isComplete: false, text: expect.stringContaining('has v2 keys') });
+});
+
+it('writes nothing if the users are lost, unless that is accepted', async () => {
+  rmSync(getPath(DATABASE));
+  const options = { output: getPath('out.db'), dropsDoubtful: false, mayLackUsers: false };
+
+  await expect(salvage([await findRemains(getPath('data'), 'data')], options)).rejects.toThrow('roles are lost');
+  expect(existsSync(options.output)).toBe(false);
 });
