@@ -19,7 +19,8 @@ export function complaintAbout(request: FuzzRequest, outcome: RawOutcome): strin
 
 function isAsExpected(response: RawResponse, { expected, isHead, mayBeStrange }: FuzzRequest): boolean {
   if (mayBeStrange === true && (response.status === 409 || response.status === 503)) return isClearError(response.body);
-  if (response.status >= 200 && response.status < 300) return allows(expected, response);
+  // 422 carries the answer of the store, which has codes of its own.
+  if ((response.status >= 200 && response.status < 300) || response.status === 422) return allows(expected, response);
   // A busy node may not get to it in time.
   if (expected.type === 'no') return response.status === 503 && isClearError(response.body);
   if (expected.type === 'malformed') {

@@ -226,7 +226,7 @@ describe('every printed command can be pasted', () => {
 
     const [add = ''] = commandsIn(await node.line(/waiting to be added/));
     await paste(add);
-    await paste(`raft config set node1 --learner 'my laptop' ${SERVER}`);
+    await paste(`raft config set node1 --learner 'my laptop' --yes ${SERVER}`);
     const [promote = ''] = commandsIn((await type(`raft leader transfer 'my laptop' ${SERVER}`)).output);
     await paste(promote);
     await paste(`raft config remove 'my laptop' ${DIR}`);
