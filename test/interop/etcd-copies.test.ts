@@ -193,7 +193,8 @@ async function checkState(trial: Trial): Promise<readonly string[]> {
 async function checkSalvage(trial: Trial): Promise<readonly string[]> {
   type Summary = { revision: number; complete: boolean; warnings: string[] };
   type Doubt = { key?: string; first?: number; last?: number | null };
-  const { code, rows } = await run<[Summary, ...Doubt[]]>(trial, ['salvage', 'copy', '--output', 'rescued.db']);
+  const args = ['salvage', 'copy', '--output', 'rescued.db', '--without-users'];
+  const { code, rows } = await run<[Summary, ...Doubt[]]>(trial, args);
   if (code !== 0) return [`salvage exits with ${code}`];
   const [{ revision, complete, warnings }, ...doubts] = rows;
   const etcd = await createEtcd(trial.context);

@@ -52,9 +52,9 @@ describe('raft log diff --keys', () => {
     ]);
   });
 
-  it('prints JSON for a prefix, with secrets unless they are masked', async () => {
+  it('prints JSON for a prefix, with secrets only if they are asked for', async () => {
     const args = 'm1@rev:8 m1 --prefix /registry/ --json';
-    const { stdout, stderr } = await diff(args);
+    const { stdout } = await diff(`${args} --secrets`);
     expect(
       stdout
         .trim()
@@ -64,8 +64,7 @@ describe('raft log diff --keys', () => {
       { type: 'difference', op: 'changed', before: { value: 'DUMMY-old' }, after: { value: 'DUMMY-new' } },
       { type: 'summary', before: { revision: 8 }, after: { revision: 14 }, added: 0, changed: 1 },
     ]);
-    expect(stderr).toContain('add --mask');
-    expect((await diff(`${args} --mask`)).stdout).toMatch(/^(?!.*DUMMY).*"changed":1/s);
+    expect((await diff(args)).stdout).toMatch(/^(?!.*DUMMY).*"changed":1/s);
   });
 
   it('reads a packed backup, and a file with an @ in its name', async () => {

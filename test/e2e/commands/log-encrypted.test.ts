@@ -66,14 +66,14 @@ it('undelete offers decryption, and keeps the ciphertext for etcdctl', async () 
 
 it('state shows a decrypted value only with --secrets', async () => {
   const state = (...args: readonly string[]) => raft(['log', 'state', BACKUP, ...KEYS, ...args]);
-  expect(jsonLines((await state('--prefix', SETTINGS, '--json')).stdout)[1]).toMatchObject({ value: '(masked)' });
+  expect(jsonLines((await state('--prefix', SETTINGS, '--json')).stdout)[1]).toMatchObject({ masked: true });
   expect(await state('--value', SETTINGS)).toMatchObject({ code: 2, stdout: '' });
   expect((await state('--prefix', SETTINGS, '--format', 'yaml', '--secrets')).stdout).toContain('color: turquoise');
 });
 
 it('blame shows decrypted values only with --secrets', async () => {
   const blame = async (...args: readonly string[]) => (await raft(['log', 'blame', ...args, BACKUP, ...KEYS])).stdout;
-  expect(jsonLines(await blame(SETTINGS, '--json'))).toMatchObject([{ change: 'created (masked)', after: '(masked)' }]);
+  expect(jsonLines(await blame(SETTINGS, '--json'))).toMatchObject([{ change: 'created (masked)', masked: true }]);
   expect(await blame(SECRET, '--secrets')).toContain(`${btoa('first-dummy')} -> ${btoa('second-dummy')}`);
 });
 

@@ -34,7 +34,7 @@ describe('a cluster of one node', () => {
     expect([swapped.code, failed.code, taken.code]).toEqual([0, 3, 3]);
     expect(JSON.parse(failed.stdout).error).toMatchObject({
       code: 'answered-no',
-      message: expect.stringContaining('"new"'),
+      message: expect.stringContaining('has another value'),
     });
     expect(stale.stdout).toBe('new');
     const deletion = JSON.parse(gone.stdout);

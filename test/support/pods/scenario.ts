@@ -22,8 +22,9 @@ const STEPS: Readonly<Record<string, () => Promise<void>>> = {
     assert.equal(set.replicas, 3);
     await createPods(0, 1);
     await set.create(2);
-    for (const ordinal of [0, 1, 2])
-      await expectWaiting(ordinal, /all initial members: https:..raft-2\S+ does not answer/);
+    for (const ordinal of [0, 1])
+      await expectWaiting(ordinal, /all initial members: node 3 at https:..raft-2\S+ does not answer/);
+    await expectWaiting(2, /all initial members: node 1 bootstraps first/);
     set.publishNames();
   },
   'up to five': () => createPods(3, 4),
@@ -36,7 +37,9 @@ const STEPS: Readonly<Record<string, () => Promise<void>>> = {
   },
   'up again onto the old volumes': async () => {
     await createPods(3, 4);
-    for (const ordinal of [3, 4]) await waitForLog(ordinal, /the old data is in .*before-rejoin-1/);
+    for (const ordinal of [3, 4]) await expectWaiting(ordinal, /it was removed from the cluster/);
+    for (const ordinal of [3, 4]) await set.loseVolume(ordinal);
+    await createPods(3, 4);
     await expectHealthy();
     await removeMembers('4', '5');
     await deletePods(3, 4);
