@@ -99,7 +99,10 @@ it('state and blame mark an object, and state also if only the database has the 
     undecodable: true,
     base64: encodeBase64(damaged),
   });
-  expect(await state('--value', key)).toMatchObject({ code: 0, stderr: expect.stringContaining('cannot decode') });
+  expect(await state('--value', key, '--secrets')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('cannot decode'),
+  });
   expect(await state('--format', 'yaml', '--secrets')).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(/^---\n# Kubernetes cannot decode this value\.\napiVersion: apps\/v1\n/),

@@ -59,7 +59,7 @@ it('shows how to write peers.json for a server of Nomad', async () => {
 it("offers no recovery from another cluster's database, and warns before showing its keys", async () => {
   const member = temporaryDirectory();
   cpSync(fixturePath('etcd/lagging/m3'), member, { recursive: true });
-  expect((await raft(['log', 'state', member])).stderr).toBe('');
+  expect((await raft(['log', 'state', member, '--secrets'])).stderr).toBe('');
   copyFileSync(fixturePath('etcd/kubernetes/member/snap/db'), join(member, 'member/snap/db'));
   const [alone, state] = await Promise.all([diff('--alone', member), raft(['log', 'state', member])]);
   expect(alone).toMatchObject({ code: 65, stdout: expect.stringContaining('no member in common with its log') });

@@ -88,7 +88,7 @@ async function loseTwoVolumes(): Promise<void> {
   await createPods(0, 1);
   for (const ordinal of [0, 1]) {
     await expectWaiting(ordinal, /it has no data, and its cluster has no leader/);
-    await waitForLog(ordinal, /its cluster has no leader.*raft recover plan/);
+    await waitForLog(ordinal, /its cluster has no leader.*Check that its disk is mounted/);
     assert(!existsSync(join(getDataDir(ordinal), 'node.json')));
   }
   assert.match((await set.exec('status')).output, /its cluster has no leader/);
