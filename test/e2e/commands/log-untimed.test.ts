@@ -51,5 +51,5 @@ it.each(['inspect', 'dump', 'export', 'stats'])(
 );
 
 it('does not mention the first configuration of Nomad, which never has a time', async () => {
-  expect((await raft(['log', 'inspect', fixturePath('nomad-server'), ...SINCE])).stderr).toBe('');
+  expect((await raft(['log', 'inspect', fixturePath('nomad-server'), '--secrets', ...SINCE])).stderr).toBe('');
 });

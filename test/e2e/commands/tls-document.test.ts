@@ -16,7 +16,7 @@ const GUIDE = readDocument('docs/guides/tls.md');
 
 /** The guide's command that adds a name to the deny file, for a file that needs no `sudo`. */
 function findDenyCommand(): string {
-  return `${requirePresent(/^(echo .*) \| sudo tee -a /m.exec(GUIDE)?.[1], 'the command that lists a name')} >> deny`;
+  return `${requirePresent(/^(printf .*) \| sudo tee -a /m.exec(GUIDE)?.[1], 'the command that lists a name')} >> deny`;
 }
 
 async function startTlsNode(cwd: string, host: string): Promise<RunningCommand> {
