@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
+import { createInitialMember } from '../../support/initial-member.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { raft } from './in-process.ts';
@@ -33,6 +34,7 @@ const template = join(temporaryDirectory(afterAll), 'node');
 
 beforeAll(async () => {
   ports = await reservePorts(3);
+  await createInitialMember(template, '1', listPeers());
   const node = run(template);
   await node.line(/ listens on /);
   node.child.kill('SIGTERM');
@@ -40,9 +42,12 @@ beforeAll(async () => {
   await rm(join(template, 'commit'), { force: true });
 });
 
+function listPeers(): string {
+  return ports.map((port, at) => `${at + 1}=http://127.0.0.1:${port}`).join(',');
+}
+
 function run(dataDir: string): RunningCommand {
-  const peers = ports.map((port, at) => `${at + 1}=http://127.0.0.1:${port}`).join(',');
-  return startRaft(['node', 'run', '--id', '1', '--data-dir', dataDir, '--peers', peers, '--keep-damaged']);
+  return startRaft(['node', 'run', '--id', '1', '--data-dir', dataDir, '--peers', listPeers(), '--keep-damaged']);
 }
 
 /** Whether a node starts on a data directory; it is stopped again. Else what it says. */
