@@ -30,6 +30,26 @@ export { withLock } from './client/with-lock.ts';
 export type { LeaderHint, RaftErrorOptions } from './lib/errors.ts';
 export { RaftError, type RaftErrorCode } from './lib/errors.ts';
 export type { Logger } from './lib/logger.ts';
+export {
+  type AllowUndefined,
+  type CommandContext,
+  type CommandHandlers,
+  defineMachine,
+  type HandlerInput,
+  type InputSchema,
+  type MachineDefinition,
+  type MachineUpgrade,
+  type QueryHandlers,
+  type SchemaResult,
+  type Synchronous,
+  type TimedMachineDefinition,
+} from './machines/defined/definition.ts';
+export { EchoMachine } from './machines/echo-machine.ts';
+// Public signatures name these types, but only the library implements them. Their members may change.
+export type { KvHistory } from './machines/kv/kv-history.ts';
+export { KvMachine } from './machines/kv/kv-machine.ts';
+export type { KvItem } from './machines/kv/kv-snapshot.ts';
+export type { LeaseTable } from './machines/kv/lease-table.ts';
 export type { ClientTlsOptions, CredentialsOptions, Identity } from './net/tls/credentials.ts';
 export { Credentials } from './net/tls/credentials.ts';
 export type { Caller, Role as CallerRole, Scope as CallerScope } from './net/tls/roles.ts';
@@ -50,26 +70,6 @@ export {
 export type { StartNodeOptions } from './node/start-options.ts';
 export { type TestMachine, type TestMachineOptions, testMachine } from './node/test-machine/test-machine.ts';
 export type { CoreEvent, LogConflict, Role } from './raft/core/effects.ts';
-export {
-  type AllowUndefined,
-  type CommandContext,
-  type CommandHandlers,
-  defineMachine,
-  type HandlerInput,
-  type InputSchema,
-  type MachineDefinition,
-  type MachineUpgrade,
-  type QueryHandlers,
-  type SchemaResult,
-  type Synchronous,
-  type TimedMachineDefinition,
-} from './raft/defined/definition.ts';
-// Public signatures name these types, but only the library implements them. Their members may change.
-export type { KvHistory } from './raft/kv/kv-history.ts';
-export { KvMachine } from './raft/kv/kv-machine.ts';
-export type { KvItem } from './raft/kv/kv-snapshot.ts';
-export type { LeaseTable } from './raft/kv/lease-table.ts';
-export { EchoMachine } from './raft/machine/echo-machine.ts';
 export {
   type LogIndex,
   logIndex,

@@ -10,7 +10,7 @@ const SOURCE_ROOT = join(import.meta.dirname, '../src');
 const LINES_MAX = 600;
 
 /** Rule 1. */
-const LAYERS = 'lib < net < logfmt < raft < client < node < inspect < operate < testing < cli < commands';
+const LAYERS = 'lib < net < logfmt < raft < machines < client < node < inspect < operate < testing < cli < commands';
 const FOLDERS = LAYERS.split(' < ');
 
 /** Rule 4. Folders of one layer do not import each other. */
@@ -22,8 +22,8 @@ const OUT_OF_REACH: Readonly<Record<string, RegExp>> = {
   'inspect/': /^(net|client|node)\//,
   'raft/model/': /^(?!lib\/|raft\/model\/|node:)/,
   'raft/core/': /^(?!lib\/|raft\/(model|core)\/|node:)/,
-  'raft/runtime/': /^(net|raft\/(storage|transport|kv|defined))\/|^node:(fs|net|https?|tls)\b/,
-  'raft/defined/': /^raft\/runtime\//,
+  'raft/runtime/': /^(net|raft\/(storage|transport))\/|^node:(fs|net|https?|tls)\b/,
+  'machines/': /^raft\/runtime\//,
   'operate/advice/': /^operate\/(?!advice\/)/,
 };
 
@@ -200,9 +200,8 @@ describe('the layering check', () => {
     ],
     ['storage in the core', { 'raft/core/x.ts': "import { a } from '../storage/y.ts';" }],
     ['the file system in the runtime', { 'raft/runtime/x.ts': "import { a } from 'node:fs/promises';" }],
-    ['the key-value store in the runtime', { 'raft/runtime/x.ts': "import { a } from '../kv/y.ts';" }],
-    ['a defined machine in the runtime', { 'raft/runtime/x.ts': "import { a } from '../defined/y.ts';" }],
-    ['the runtime in a defined machine', { 'raft/defined/x.ts': "import { a } from '../runtime/y.ts';" }],
+    ['a machine in the server', { 'raft/x.ts': "import type { a } from '../machines/kv/y.ts';" }],
+    ['the runtime in a machine', { 'machines/x.ts': "import { a } from '../raft/runtime/y.ts';" }],
     ['a health rule in the advice', { 'operate/advice/x.ts': "import { a } from '../health/y.ts';" }],
     ['the clock in pure code', { 'raft/core/x.ts': 'export const a = Date.now();' }],
     ['the current date in pure code', { 'lib/x.ts': 'export const a = new Date();' }],

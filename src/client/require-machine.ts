@@ -1,6 +1,6 @@
 import type { RaftError } from '../lib/errors.ts';
 import { suggest } from '../lib/text/suggestion.ts';
-import { canMachinesMix, describeMismatch, WrongMachineError } from '../raft/machine/machine-name.ts';
+import { canMachinesMix, describeMismatch, WrongMachineError } from '../raft/model/machine-name.ts';
 
 /** Throws `bad-request` if a request for the machine `expected` must not be sent to `actual`. */
 export function requireMachine(expected: string | undefined, actual: string | undefined): void {

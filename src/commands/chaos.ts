@@ -25,7 +25,7 @@ import type { Cluster } from '../operate/local/cluster-format.ts';
 import { watchCluster } from '../operate/monitor/watch-cluster.ts';
 import { type InjectedFault, withFaultEvents } from '../operate/recording/with-faults.ts';
 import { toTargetCluster } from '../operate/target-cluster.ts';
-import { describeMachine, describeMismatch, WrongMachineError } from '../raft/machine/machine-name.ts';
+import { describeMachine, describeMismatch, WrongMachineError } from '../raft/model/machine-name.ts';
 import { type ChaosReport, ChaosRun } from '../testing/chaos/chaos.ts';
 import { requireHealthyCluster } from '../testing/chaos/healthy-cluster.ts';
 import { MachineWorkload } from '../testing/chaos/machine-workload.ts';

@@ -7,3 +7,9 @@ export function runSteps<Result>(steps: Iterator<unknown, Result>): Result {
   while (step.done !== true) step = steps.next();
   return step.value;
 }
+
+/** For work that cannot be interrupted. It runs when the step is taken. */
+// biome-ignore lint/correctness/useYield: there is no point at which to pause.
+export function* toSingleStep<T>(work: () => T): Steps<T> {
+  return work();
+}

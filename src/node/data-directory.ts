@@ -5,17 +5,17 @@ import { RaftError, toRaftError } from '../lib/errors.ts';
 import { getSystemErrorCode, isPermissionModelError } from '../lib/fs-errors.ts';
 import { APPEND_BYTES_MAX, APPEND_ENTRIES_MAX, SMALL_BODY_BYTES_MAX } from '../lib/limits.ts';
 import { decodeIdentity, type NodeIdentity } from '../logfmt/identity.ts';
-import { findLogOwner } from '../raft/defined/protocol.ts';
+import { findLogOwner } from '../machines/defined/protocol.ts';
+import type { NodeId } from '../raft/model/brands.ts';
+import type { PeerAddress } from '../raft/model/configuration.ts';
+import { decodePayload } from '../raft/model/entry.ts';
 import {
   describeMismatch,
   isDefinedName,
   suggestMachine,
   UNNAMED_MACHINE,
   WrongMachineError,
-} from '../raft/machine/machine-name.ts';
-import type { NodeId } from '../raft/model/brands.ts';
-import type { PeerAddress } from '../raft/model/configuration.ts';
-import { decodePayload } from '../raft/model/entry.ts';
+} from '../raft/model/machine-name.ts';
 import type { OpenedStore } from '../raft/ports.ts';
 import { createSystemProcessTable } from '../raft/processes.ts';
 import type { Disk } from '../raft/storage/disk.ts';

@@ -3,8 +3,8 @@ import { ADVICE } from '../client/option-names.ts';
 import { makeInterruptible } from '../lib/abort.ts';
 import { readTimeoutMs } from '../lib/number-option.ts';
 import { CALL_OPTIONS, checkCall } from '../lib/sys/known-options.ts';
-import type { HandlerInput, UntypedDefinition } from '../raft/defined/definition.ts';
-import { decodeResponse, encodeCall } from '../raft/defined/protocol.ts';
+import type { HandlerInput, UntypedDefinition } from '../machines/defined/definition.ts';
+import { decodeResponse, encodeCall } from '../machines/defined/protocol.ts';
 import type { LocalCaller } from './local-caller.ts';
 
 /** The queries of a machine as streams of results. `timeoutMs` limits the wait for the first result, and for a waiting node. */

@@ -8,15 +8,15 @@ import { type HostPort, toHostPort } from '../client/addresses.ts';
 import { createUsageError, RaftError } from '../lib/errors.ts';
 import { isWildcardUrl } from '../lib/node-url.ts';
 import { suggest } from '../lib/text/suggestion.ts';
+import type { NodeId } from '../raft/model/brands.ts';
+import type { PeerAddress } from '../raft/model/configuration.ts';
 import {
   describeMismatch,
   isBuiltInName,
   MACHINE_NAMES,
   suggestMachine,
   WrongMachineError,
-} from '../raft/machine/machine-name.ts';
-import type { NodeId } from '../raft/model/brands.ts';
-import type { PeerAddress } from '../raft/model/configuration.ts';
+} from '../raft/model/machine-name.ts';
 import { DEFAULT_TIMING } from '../raft/model/timing.ts';
 import { LOG_DIRECTORY, NODE_FILE, STAGING_DIRECTORY } from '../raft/storage/layout.ts';
 import { isLoopback } from './host-addresses.ts';

@@ -7,7 +7,7 @@ import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { decodeEntries, encodeFrames } from '../../src/logfmt/frame.ts';
 import { decodeIdentity, encodeIdentity } from '../../src/logfmt/identity.ts';
 import { decodeCommitHint, decodeHardState } from '../../src/logfmt/records.ts';
-import { decodeDefinedSnapshot, encodeDefinedSnapshot } from '../../src/raft/defined/defined-snapshot.ts';
+import { decodeDefinedSnapshot, encodeDefinedSnapshot } from '../../src/machines/defined/defined-snapshot.ts';
 import { decodePayload } from '../../src/raft/model/entry.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { bytesOfHex, exampleIn, ROOT, readDocument, tableUnder } from './markdown.ts';

@@ -9,10 +9,11 @@ import { StateTimeline } from '../../src/inspect/tools/history/state-timeline.ts
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
-import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
-import { SessionMachine } from '../../src/raft/machine/session-machine.ts';
+import { KvMachine } from '../../src/machines/kv/kv-machine.ts';
+import { toMachine } from '../../src/machines/to-machine.ts';
 import { logIndex, term } from '../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../src/raft/model/configuration.ts';
+import { SessionMachine } from '../../src/raft/sessions/session-machine.ts';
 import { entriesOf } from './entries.ts';
 import { collect, segmentName, TempDir } from './temp-dir.ts';
 
@@ -20,7 +21,7 @@ const ENTRIES = entriesOf(Array.from({ length: 9 }, (_, i) => [1, `put key-${i %
 
 /** A data directory whose log starts at entry 5, with the state after entry 6. */
 async function compactedLog(dir: TempDir): Promise<LogLocation> {
-  const machine = new SessionMachine(new KvMachine());
+  const machine = new SessionMachine(toMachine(new KvMachine()));
   for (const { index, command } of ENTRIES.slice(0, 6)) machine.apply(index, command);
   const configuration = { index: logIndex(0), configuration: createConfiguration({ voters: [] }) };
   const info = { clusterId: 'cluster', index: logIndex(6), term: term(1), timeMs: null, configuration };

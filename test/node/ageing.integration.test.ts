@@ -12,7 +12,7 @@ import {
   startNode,
 } from '../../src/index.ts';
 import { SESSIONS_MAX } from '../../src/lib/limits.ts';
-import { KvHistory } from '../../src/raft/kv/kv-history.ts';
+import { KvHistory } from '../../src/machines/kv/kv-history.ts';
 import { eventually } from '../support/eventually.ts';
 import { measureHeap } from '../support/heap.ts';
 import { reservePorts } from '../support/reserve-ports.ts';

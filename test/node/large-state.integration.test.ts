@@ -1,16 +1,15 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createServer, defineMachine, KvMachine, LocalHub, localPeer, type StateMachine } from '../../src/index.ts';
-import { requirePresent } from '../../src/lib/assert.ts';
 import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { COMMAND_BYTES_MAX, LOG_PAGE_BYTES_MAX, SNAPSHOT_LOG_BYTES_MIN } from '../../src/lib/limits.ts';
 import { encodeFrames } from '../../src/logfmt/frame.ts';
 import { BLOCK_BYTES_MAX, encodeSnapshot, readSnapshot } from '../../src/logfmt/snapshot.ts';
+import type { DefinedMachine } from '../../src/machines/defined/defined-machine.ts';
+import { EchoMachine } from '../../src/machines/echo-machine.ts';
+import { toDefinedType } from '../../src/machines/machine-type.ts';
 import { handleWatch } from '../../src/node/routes/watch-route.ts';
-import { COMMAND_SET } from '../../src/raft/built-in-machine.ts';
 import { systemClock } from '../../src/raft/clock.ts';
-import { toDefinedType } from '../../src/raft/create-machine.ts';
-import { EchoMachine } from '../../src/raft/machine/echo-machine.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../src/raft/model/configuration.ts';
 import { createInitialPosition } from '../../src/raft/runtime/applier.ts';
@@ -162,12 +161,12 @@ describe('timers get their turn', () => {
       state: () => ({ numbers: Array.from({ length: 100_000 }, (_, i) => i) }),
       commands: { ignore() {} },
     });
-    const machine = toDefinedType(definition).create();
+    const machine = toDefinedType(definition).create() as DefinedMachine;
     const server = await startServer(machine);
     const turns = new Set<number>();
-    const hashValues = machine[COMMAND_SET]?.hashValues.bind(machine[COMMAND_SET]);
-    vi.spyOn(requirePresent(machine[COMMAND_SET], 'the commands'), 'hashValues').mockImplementationOnce(function* () {
-      const steps = requirePresent(hashValues, 'the hash')();
+    const hashValues = machine.hashValues.bind(machine);
+    vi.spyOn(machine, 'hashValues').mockImplementationOnce(function* () {
+      const steps = hashValues();
       for (let step = steps.next(); ; step = steps.next()) {
         turns.add(getTurn());
         if (step.done === true) return step.value;

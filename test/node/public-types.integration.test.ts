@@ -57,7 +57,7 @@ function listUnexportedTypes(): readonly string[] {
     const isMember = ts.isClassElement(node) || ts.isPropertySignature(node);
     if (
       isMember &&
-      ['[ATTACH]', '[LOCAL]', '[READ_TYPED]', '[REQUIRE_SCOPES]', '[SENDER]', '[STORED]'].includes(
+      ['[ESTIMATE_RESPONSE]', '[LOCAL]', '[READ_TYPED]', '[REQUIRE_SCOPES]', '[SENDER]', '[STORED]'].includes(
         node.name?.getText() ?? '',
       )
     )

@@ -16,9 +16,9 @@ import {
 } from '../../src/index.ts';
 import { loadSnapshot } from '../../src/inspect/log/snapshot-file.ts';
 import { requirePresent } from '../../src/lib/assert.ts';
+import { decodeDefinedSnapshot } from '../../src/machines/defined/defined-snapshot.ts';
 import { CertificateAuthority } from '../../src/net/tls/authority.ts';
-import { decodeDefinedSnapshot } from '../../src/raft/defined/defined-snapshot.ts';
-import { decodeSessionSnapshot } from '../../src/raft/machine/session-snapshot.ts';
+import { decodeSessionSnapshot } from '../../src/raft/sessions/session-snapshot.ts';
 import { raft } from '../e2e/commands/runner.ts';
 import { eventually } from '../support/eventually.ts';
 import { createInitialMember } from '../support/initial-member.ts';

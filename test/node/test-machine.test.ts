@@ -5,9 +5,10 @@ import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { defineMachine, logIndex, nodeId, testMachine } from '../../src/index.ts';
 import { DAY_MS } from '../../src/lib/time.ts';
 import { encodeSnapshot } from '../../src/logfmt/snapshot.ts';
-import { toDefinedType } from '../../src/raft/create-machine.ts';
-import { SessionMachine } from '../../src/raft/machine/session-machine.ts';
+import { toDefinedType } from '../../src/machines/machine-type.ts';
+import { toMachine } from '../../src/machines/to-machine.ts';
 import { createInitialPosition } from '../../src/raft/runtime/applier.ts';
+import { SessionMachine } from '../../src/raft/sessions/session-machine.ts';
 import { createExpire, defineHolds, findFirstDeadline } from '../support/holds.ts';
 import { seatsV1, seatsV2, seatsV3 } from '../support/seats.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -158,7 +159,7 @@ describe('a snapshot', () => {
 
 /** Saves version 1 with one order. */
 function saveSnapshot(): string {
-  const machine = new SessionMachine(toDefinedType(seatsV1).create());
+  const machine = new SessionMachine(toMachine(toDefinedType(seatsV1).create()));
   machine.apply(logIndex(1), Buffer.from('seats:enable buy clear'));
   machine.apply(logIndex(2), Buffer.from('seats.buy 6'), 2, 5_000);
   const voters = [{ id: nodeId('1'), url: null, incarnation: null }];

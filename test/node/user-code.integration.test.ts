@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { loadMachine } from '../../src/cli/flags/machine-flag.ts';
 import { createServer, httpPeer, httpTransport, KvMachine, type StateMachine, startNode } from '../../src/index.ts';
 import { createSafeLogger } from '../../src/lib/logger.ts';
-import { createResetter } from '../../src/node/machine-reuse.ts';
+import { createResetter } from '../../src/machines/plain/machine-reuse.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
 import { eventually } from '../support/eventually.ts';
 import { reservePorts } from '../support/reserve-ports.ts';

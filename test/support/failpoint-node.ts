@@ -5,10 +5,10 @@
  *   failpoint-node.ts ID PORT DATA_DIR CLUSTER_ID [PEERS]      PEERS is ID=URL,…; without it the node waits to be added
  */
 import { existsSync, readFileSync } from 'node:fs';
+import { KvMachine } from '../../src/machines/kv/kv-machine.ts';
 import { createSystemServer } from '../../src/node/create-server.ts';
 import { openDataDirectory, openDataDisk } from '../../src/node/data-directory.ts';
 import { HttpNetwork } from '../../src/node/http-network.ts';
-import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
 import { nodeId } from '../../src/raft/model/brands.ts';
 import type { Configuration } from '../../src/raft/model/configuration.ts';
 import { decodeConfigurationEntry, type Entry } from '../../src/raft/model/entry.ts';

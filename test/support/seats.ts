@@ -1,6 +1,6 @@
 // Three versions of one machine. That they compile without a cast is part of the test.
 
-import { defineMachine } from '../../src/raft/defined/definition.ts';
+import { defineMachine } from '../../src/machines/defined/definition.ts';
 
 export const seatsV1 = defineMachine({
   name: 'seats',

@@ -1,4 +1,4 @@
-import { defineMachine } from '../../src/raft/defined/definition.ts';
+import { defineMachine } from '../../src/machines/defined/definition.ts';
 
 const STANDARD = { name: 'standard' };
 

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { requirePresent } from '../../src/lib/assert.ts';
 import { type RaftErrorCode, toRaftError } from '../../src/lib/errors.ts';
 import { nextInteger, type Prng } from '../../src/lib/prng.ts';
-import { KvMachine } from '../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../src/machines/kv/kv-machine.ts';
 import { DEFAULT_TIMING, type Timing } from '../../src/raft/model/timing.ts';
 import type { Server } from '../../src/raft/server.ts';
 import { SimCluster, type SimClusterOptions } from '../../src/testing/sim/cluster.ts';

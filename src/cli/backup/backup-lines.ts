@@ -10,7 +10,7 @@ import type { BackupContents, RestorePoint } from '../../operate/backup/contents
 import type { BackupEvent } from '../../operate/backup/events.ts';
 import type { KeyDifference } from '../../operate/backup/restore-keys.ts';
 import type { BackupVerifyResult } from '../../operate/backup/verify.ts';
-import { describeMachine } from '../../raft/machine/machine-name.ts';
+import { describeMachine } from '../../raft/model/machine-name.ts';
 import type { Output } from '../io/output.ts';
 import { paragraph } from '../io/paragraph.ts';
 import { alignRight, type Column, table } from '../io/table.ts';

@@ -7,7 +7,7 @@ import type { LocalClusterStatus } from '../../operate/local/cluster-status.ts';
 import type { LaunchMode } from '../../operate/local/launch.ts';
 import { omitDefaultDir } from '../../operate/local/names.ts';
 import type { ReadyCluster } from '../../operate/local/readiness.ts';
-import { isBuiltInName, isDefinedName } from '../../raft/machine/machine-name.ts';
+import { isBuiltInName, isDefinedName } from '../../raft/model/machine-name.ts';
 import { INDEX_JUMP_NOTICE } from '../backup/snapshot-argument.ts';
 import { advice } from '../io/advice.ts';
 import type { Output } from '../io/output.ts';

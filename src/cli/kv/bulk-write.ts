@@ -4,7 +4,7 @@ import type { RaftClient } from '../../client/client-types.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { encodeKvRequest, type KvRequest } from '../../raft/kv/protocol.ts';
+import { encodeKvRequest, type KvRequest } from '../../machines/kv/protocol.ts';
 import type { Condition, Write } from '../../raft/model/transaction.ts';
 import { addSuggestions } from '../failure.ts';
 import { ProgressBar } from '../io/progress-bar.ts';

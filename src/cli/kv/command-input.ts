@@ -6,7 +6,7 @@ import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { describeInvalidJson } from '../../lib/text/error-place.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
-import { parseCommandInput } from '../../raft/kv/normalize-command.ts';
+import { parseCommandInput } from '../../machines/kv/normalize-command.ts';
 
 const POLL_MS = 100;
 const LINE_FEED = 0x0a;

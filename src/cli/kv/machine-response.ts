@@ -6,7 +6,7 @@ import { findKvErrorMessage } from '../../client/kv-response.ts';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
-import { isDefinedName, UNNAMED_MACHINE } from '../../raft/machine/machine-name.ts';
+import { isDefinedName, UNNAMED_MACHINE } from '../../raft/model/machine-name.ts';
 
 /** Throws `machine-error` if the response is an error. */
 export function throwIfRejected(client: RaftClient, response: Uint8Array, kind: 'command' | 'query'): void {

@@ -7,7 +7,7 @@ import { INDEX_MAX } from '../../lib/limits.ts';
 import { describeInvalidJson } from '../../lib/text/error-place.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
-import { parseTxn } from '../../raft/kv/txn-command.ts';
+import { parseTxn } from '../../machines/kv/txn-command.ts';
 import type { Condition, Transaction, Write } from '../../raft/model/transaction.ts';
 import { parseWholeNumber } from '../flags/parse-values.ts';
 import { peekAtInput } from '../io/standard-input.ts';

@@ -3,8 +3,8 @@
 import { Writable } from 'node:stream';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import type { LogLocation } from '../../inspect/log/locate.ts';
-import type { MachineType } from '../../raft/create-machine.ts';
-import { describeMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import type { MachineType } from '../../machines/machine-type.ts';
+import { describeMachine, WrongMachineError } from '../../raft/model/machine-name.ts';
 import { createMachineFlag, loadMachine, redirectConsole } from '../flags/machine-flag.ts';
 
 export const replayMachineFlag = {

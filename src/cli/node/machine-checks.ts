@@ -6,9 +6,9 @@ import {
   requireMachineArgument,
   requireSameMachine,
 } from '../../operate/local/cluster-machine.ts';
-import { canOwnSnapshot, describeMismatch, isBuiltInName, WrongMachineError } from '../../raft/machine/machine-name.ts';
-import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
+import { canOwnSnapshot, describeMismatch, isBuiltInName, WrongMachineError } from '../../raft/model/machine-name.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
+import { getSnapshotMachineName } from '../../raft/sessions/session-snapshot.ts';
 import { loadMachine } from '../flags/machine-flag.ts';
 
 /** Loads a value of `--machine`, to learn the machine's name. Errors: `usage`. */

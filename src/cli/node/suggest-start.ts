@@ -8,7 +8,7 @@ import { isLoopback } from '../../node/host-addresses.ts';
 import { getDefaultHeartbeatMs, type NodeFlags } from '../../node/node-settings.ts';
 import type { NodeOptions } from '../../node/open-node.ts';
 import type { EverySetting } from '../../node/startup-settings.ts';
-import { MACHINE_NAMES } from '../../raft/machine/machine-name.ts';
+import { MACHINE_NAMES } from '../../raft/model/machine-name.ts';
 import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 import { resolveCaDirectory } from './certificates.ts';
 import type { RunFlags } from './run-plan.ts';

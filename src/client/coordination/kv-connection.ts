@@ -1,5 +1,5 @@
 import { isError, RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
-import type { KvRequest, KvResponse } from '../../raft/kv/protocol.ts';
+import type { KvRequest, KvResponse } from '../../machines/kv/protocol.ts';
 import type { Clock } from '../../raft/ports.ts';
 import type { RequestCallOptions } from '../client-types.ts';
 

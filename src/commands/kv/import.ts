@@ -11,8 +11,8 @@ import { planImport } from '../../cli/kv/import-plan.ts';
 import { readJsonDocuments } from '../../cli/kv/json-documents.ts';
 import { TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { requireAccess } from '../../machines/kv/scope.ts';
 import type { Caller } from '../../net/tls/roles.ts';
-import { requireAccess } from '../../raft/kv/scope.ts';
 
 export class KvImport extends BaseCommand {
   static override summary = 'Import keys that were exported from raft, etcd or Consul.';

@@ -43,8 +43,8 @@ import { readStateFileKeys } from '../../inspect/open/state-file.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import type { MachineType } from '../../raft/create-machine.ts';
-import { describeMachine } from '../../raft/machine/machine-name.ts';
+import type { MachineType } from '../../machines/machine-type.ts';
+import { describeMachine } from '../../raft/model/machine-name.ts';
 
 export class LogState extends LogCommand {
   static override summary = 'Show the keys and values as of an index or a time.';

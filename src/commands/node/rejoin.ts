@@ -30,7 +30,7 @@ import { getLocalCertificatePath, isTlsNode } from '../../operate/local/cluster-
 import { startAndJoin } from '../../operate/local/join-node.ts';
 import { stopNodes } from '../../operate/local/stop-nodes.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
-import { isBuiltInName } from '../../raft/machine/machine-name.ts';
+import { isBuiltInName } from '../../raft/model/machine-name.ts';
 import { createSystemProcessTable } from '../../raft/processes.ts';
 import { readLiveLock } from '../../raft/storage/lock.ts';
 import { NodeRun } from './run.ts';

@@ -8,7 +8,7 @@ import { span } from '../../cli/tui/screen/line.ts';
 import { computeSnapshotStats, type SnapshotStats } from '../../inspect/tools/report/snapshot-stats.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { describeMachine } from '../../raft/machine/machine-name.ts';
+import { describeMachine } from '../../raft/model/machine-name.ts';
 
 const PREFIX_COLUMNS: readonly Column[] = [{ title: 'prefix' }, ...alignRight('keys', 'size')];
 

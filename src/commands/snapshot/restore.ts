@@ -32,9 +32,9 @@ import {
   type KeyComparison,
   sendRestoreTransaction,
 } from '../../operate/backup/restore-keys.ts';
-import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
+import { getSnapshotMachineName } from '../../raft/sessions/session-snapshot.ts';
 
 const ADD_YES = 'To restore anyway, add --yes.';
 

@@ -4,7 +4,8 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { tryParseJson } from '../../lib/json.ts';
 import { computeJsonChecksum } from '../../logfmt/json-file.ts';
-import { findLogOwner } from '../../raft/defined/protocol.ts';
+import { findLogOwner } from '../../machines/defined/protocol.ts';
+import { decodePayload } from '../../raft/model/entry.ts';
 import {
   canMachinesMix,
   describeMachine,
@@ -12,10 +13,9 @@ import {
   isUserMachine,
   UNNAMED_MACHINE,
   WrongMachineError,
-} from '../../raft/machine/machine-name.ts';
-import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
-import { decodePayload } from '../../raft/model/entry.ts';
+} from '../../raft/model/machine-name.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
+import { getSnapshotMachineName } from '../../raft/sessions/session-snapshot.ts';
 import { parseKvPayload } from './entry/expression/entry-values.ts';
 import { getDataDirectory, type LogLocation } from './locate.ts';
 import { readLog } from './read-log.ts';

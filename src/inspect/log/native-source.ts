@@ -1,7 +1,7 @@
 import { basename, resolve } from 'node:path';
 import { requirePresent } from '../../lib/assert.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { listOperations } from '../../raft/kv/operations.ts';
+import { listOperations } from '../../machines/kv/operations.ts';
 import { OLD_DATA_PREFIX } from '../../raft/storage/layout.ts';
 import type { EntryWrites, KeyWrite, LogEntry, WritesExtractor } from '../model/foreign-entry.ts';
 import { readCommitHint } from './commit-hint.ts';

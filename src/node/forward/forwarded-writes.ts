@@ -10,8 +10,8 @@ import {
 } from '../../lib/limits.ts';
 import { sum } from '../../lib/math.ts';
 import type { Clock } from '../../raft/ports.ts';
-import { Waiters, type WaitLimits } from '../../raft/runtime/waiting.ts';
 import type { ClientCommand, CommandResult } from '../../raft/service.ts';
+import { Waiters, type WaitLimits } from '../../raft/waiting.ts';
 
 /** After a proxy has refused a batch, the leader behind it gets none for this long. */
 const REFUSAL_PAUSE_MS = 10_000;

@@ -6,7 +6,7 @@ import { collectStatuses, type ServerReport } from '../../client/survey.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { repeatUntil } from '../../lib/sys/repeat-until.ts';
-import { canMachinesMix, describeMachine, suggestMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import { canMachinesMix, describeMachine, suggestMachine, WrongMachineError } from '../../raft/model/machine-name.ts';
 
 const RETRY_DELAY_MS = 500;
 

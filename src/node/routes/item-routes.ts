@@ -2,6 +2,8 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, LIST_ITEMS_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
+import type { IndexedValue } from '../../machines/kv/get-query.ts';
+import type { KvRequest, KvResponse } from '../../machines/kv/protocol.ts';
 import { PATHS } from '../../net/http/paths.ts';
 import {
   buildErrorResponse,
@@ -11,8 +13,6 @@ import {
   type RouteResponse,
   TEXT_CONTENT_TYPE,
 } from '../../net/http/route.ts';
-import type { IndexedValue } from '../../raft/kv/get-query.ts';
-import type { KvRequest, KvResponse } from '../../raft/kv/protocol.ts';
 import type { IndexedPage, ListQuery } from './read-page.ts';
 
 /** Runs the key-value commands and queries of HTTP requests, and returns the parsed JSON responses. */

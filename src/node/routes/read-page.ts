@@ -1,5 +1,5 @@
+import { encodeKvRequest, type KvRequest, type KvResponse } from '../../machines/kv/protocol.ts';
 import { tryParseJsonBytes } from '../../net/http/json.ts';
-import { encodeKvRequest, type KvRequest, type KvResponse } from '../../raft/kv/protocol.ts';
 import { type Consistency, type QueryOptions, READ_TYPED } from '../../raft/service.ts';
 import type { StoreService } from './scoped-store.ts';
 

@@ -10,6 +10,9 @@ import type { NodeReport, NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, READY_TIMEOUT_MS, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { createGetQuery } from '../../machines/kv/get-query.ts';
+import { explainResponse, isRejection } from '../../machines/kv/invalid-field.ts';
+import { encodeKvRequest } from '../../machines/kv/protocol.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import {
@@ -26,10 +29,7 @@ import {
   toErrorBody,
 } from '../../net/http/route.ts';
 import type { Validity } from '../../net/tls/validity.ts';
-import { createGetQuery } from '../../raft/kv/get-query.ts';
-import { explainResponse, isRejection } from '../../raft/kv/invalid-field.ts';
-import { encodeKvRequest } from '../../raft/kv/protocol.ts';
-import { describeMismatch, isUserMachine, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import { describeMismatch, isUserMachine, WrongMachineError } from '../../raft/model/machine-name.ts';
 import { createNotReadyError } from '../../raft/runtime/validation.ts';
 import {
   type CommandResult,

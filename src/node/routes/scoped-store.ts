@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { assert } from '../../lib/assert.ts';
-import { confineCommand, confineQuery, requireAccess, type ScopedCaller } from '../../raft/kv/scope.ts';
+import { confineCommand, confineQuery, requireAccess, type ScopedCaller } from '../../machines/kv/scope.ts';
 import { decodeSessionId, type SessionPlace } from '../../raft/model/session-command.ts';
 import { type ClientCommand, type RaftService, READ_TYPED } from '../../raft/service.ts';
 import type { CallerRequest } from './caller-options.ts';

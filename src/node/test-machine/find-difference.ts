@@ -1,7 +1,7 @@
 import { requirePresent } from '../../lib/assert.ts';
 import { isObjectOrArray } from '../../lib/json.ts';
-import { type Cursor, END, formatPath, openObject } from '../../raft/defined/state-tokens.ts';
-import { classifyObject } from '../../raft/defined/value-json.ts';
+import { type Cursor, END, formatPath, openObject } from '../../machines/defined/state-tokens.ts';
+import { classifyObject } from '../../machines/defined/value-json.ts';
 
 /**
  * Returns the path of the first difference between two storable values, such as `state.jobs.get(7).owner`. Order

@@ -1,6 +1,6 @@
 import { RaftError } from '../../lib/errors.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
-import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
+import { getSnapshotMachineName } from '../../raft/sessions/session-snapshot.ts';
 import {
   type BackupListing,
   getLastBackupIndex,

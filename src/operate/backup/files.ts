@@ -15,10 +15,10 @@ import { type AtomicWriteOptions, writeFileAtomic } from '../../lib/sys/atomic-w
 import { renameWhenFree } from '../../lib/sys/platform/files.ts';
 import { decodeEntries, encodeFrames } from '../../logfmt/frame.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
-import { describeMachine } from '../../raft/machine/machine-name.ts';
-import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { decodePayload, type Entry, getPayloadTime } from '../../raft/model/entry.ts';
+import { describeMachine } from '../../raft/model/machine-name.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
+import { getSnapshotMachineName } from '../../raft/sessions/session-snapshot.ts';
 import {
   type BackupSnapshotFile,
   type EntriesFile,

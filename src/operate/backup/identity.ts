@@ -5,16 +5,16 @@ import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { isInPod } from '../../lib/sys/container.ts';
 import { POD_GUIDES } from '../../lib/text/pods.ts';
-import type { MachineType } from '../../raft/create-machine.ts';
+import type { MachineType } from '../../machines/machine-type.ts';
+import { LEVEL_MAX } from '../../raft/model/level.ts';
 import {
   canMachinesMix,
   canOwnSnapshot,
   describeMachine,
   describeMismatch,
   WrongMachineError,
-} from '../../raft/machine/machine-name.ts';
-import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
-import { LEVEL_MAX } from '../../raft/model/level.ts';
+} from '../../raft/model/machine-name.ts';
+import { getSnapshotMachineName } from '../../raft/sessions/session-snapshot.ts';
 import { getIncarnationMarkerPath, listBackup } from './directory.ts';
 import { type ClusterLogPosition, readBackupSnapshot, returnIfDamagedOrMissing, writeMarker } from './files.ts';
 

@@ -8,11 +8,11 @@ import { COMMAND_BYTES_MAX, TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import { sum } from '../../lib/math.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
-import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../raft/kv/kv-snapshot.ts';
-import { describeMachine, isDefinedName, WrongMachineError } from '../../raft/machine/machine-name.ts';
-import { decodeSessionSnapshot, getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
+import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../machines/kv/kv-snapshot.ts';
+import { describeMachine, isDefinedName, WrongMachineError } from '../../raft/model/machine-name.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
+import { decodeSessionSnapshot, getSnapshotMachineName } from '../../raft/sessions/session-snapshot.ts';
 import type { TargetCluster } from '../target-cluster.ts';
 
 /** A key whose value differs between the cluster (`now`) and a snapshot (`restored`). Null means absent. */

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { syncDirectory } from '../../lib/sys/atomic-write.ts';
 import { renameWhenFree } from '../../lib/sys/platform/files.ts';
-import type { MachineType } from '../../raft/create-machine.ts';
+import type { MachineType } from '../../machines/machine-type.ts';
 import {
   type BackupListing,
   type BackupSnapshotFile,

@@ -6,9 +6,9 @@ import { makeDirectories } from '../../lib/sys/owner.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import type { MachineType } from '../../raft/create-machine.ts';
-import { WrongMachineError } from '../../raft/machine/machine-name.ts';
+import type { MachineType } from '../../machines/machine-type.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
+import { WrongMachineError } from '../../raft/model/machine-name.ts';
 import type { TargetCluster } from '../target-cluster.ts';
 import {
   type BackupListing,

@@ -6,8 +6,8 @@ import { TimeSearch } from '../../inspect/log/replay/time-search.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { formatZonedTime } from '../../lib/sys/format-time.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import type { MachineType } from '../../raft/create-machine.ts';
-import { WrongMachineError } from '../../raft/machine/machine-name.ts';
+import type { MachineType } from '../../machines/machine-type.ts';
+import { WrongMachineError } from '../../raft/model/machine-name.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import {
   type BackupListing,

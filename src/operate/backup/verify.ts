@@ -1,6 +1,6 @@
 import type { RaftError } from '../../lib/errors.ts';
-import type { MachineType } from '../../raft/create-machine.ts';
-import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
+import type { MachineType } from '../../machines/machine-type.ts';
+import { getSnapshotMachineName } from '../../raft/sessions/session-snapshot.ts';
 import { type BackupContents, type RestorePoint, toRestorePoint } from './contents.ts';
 import {
   type BackupListing,

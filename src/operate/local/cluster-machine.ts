@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { describeMachine, isBuiltInName, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import { describeMachine, isBuiltInName, WrongMachineError } from '../../raft/model/machine-name.ts';
 import { editCluster } from './cluster-file.ts';
 import type { Cluster } from './cluster-format.ts';
 

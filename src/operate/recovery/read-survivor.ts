@@ -17,13 +17,13 @@ import { findOutdatedReporter } from '../../logfmt/outdated-record.ts';
 import { decodePeers, type PeerRecord } from '../../logfmt/peers-record.ts';
 import { type Decoded, decodeHardState, type HardStateRecord } from '../../logfmt/records.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
+import { findLogOwner } from '../../machines/defined/protocol.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
-import { findLogOwner } from '../../raft/defined/protocol.ts';
-import { getSnapshotMachineName } from '../../raft/machine/session-snapshot.ts';
 import { logIndex, type NodeId } from '../../raft/model/brands.ts';
 import { type Configuration, listAllMembers, type Member } from '../../raft/model/configuration.ts';
 import { decodePayload } from '../../raft/model/entry.ts';
 import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
+import { getSnapshotMachineName } from '../../raft/sessions/session-snapshot.ts';
 import {
   listOldDataDirectories,
   NODE_FILE,

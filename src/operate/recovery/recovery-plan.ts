@@ -6,7 +6,7 @@ import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { compareBigInts, maxBigInt, minBigInt } from '../../lib/math.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { canMachinesMix, describeMachine, isDefinedName, WrongMachineError } from '../../raft/machine/machine-name.ts';
+import { canMachinesMix, describeMachine, isDefinedName, WrongMachineError } from '../../raft/model/machine-name.ts';
 import { listKnownMembers, readPredecessorIn, type Survivor } from './read-survivor.ts';
 import { type LeftOutDirectory, type NamedDirectory, readSurvivors } from './read-survivors.ts';
 import { readUnnamed } from './read-unnamed.ts';

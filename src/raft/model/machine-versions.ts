@@ -59,3 +59,9 @@ export function hasCommands(code: MachineCode, version: number, names: readonly 
 function toggleNames(names: readonly string[], toggled: readonly string[]): readonly string[] {
   return [...names.filter((name) => !toggled.includes(name)), ...toggled.filter((name) => !names.includes(name))];
 }
+
+/** A version of a defined machine, and the names of some of its commands. */
+export interface VersionedCommands {
+  readonly version: number;
+  readonly names: readonly string[];
+}

@@ -2,25 +2,32 @@ import { RaftError, toRaftError } from '../../lib/errors.ts';
 import type { Reader } from '../../lib/fair-queue.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { TurnQueue } from '../../lib/turn-queue.ts';
-import type { MachineService } from '../built-in-machine.ts';
 import { isSelfCurrentVoter, isSelfMember } from '../core/extensions/own-membership.ts';
 import { hasCompleteData } from '../core/safeguards/abstention.ts';
 import type { CoreView } from '../core/state.ts';
-import type { SessionMachine } from '../machine/session-machine.ts';
+import type { MachineService } from '../machine-service.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
 import type { Clock, Connection, LocalIdentity, ReadIndexAnswer } from '../ports.ts';
+import { getLeaderHint } from '../rejection-errors.ts';
 import type { RequestOptions, StateSnapshot, TypedQuery } from '../service.ts';
-import type { StateMachine } from '../state-machine.ts';
+import type { SessionMachine } from '../sessions/session-machine.ts';
+import {
+  pollUntil,
+  startDeadline,
+  toReader,
+  toWaitLimits,
+  Waiters,
+  type WaitLimits,
+  withDeadline,
+} from '../waiting.ts';
 import type { Applier } from './applier.ts';
 import type { CoreDriver } from './core-driver.ts';
 import { createUnconfirmedReadError, type FollowerReads } from './follower-reads.ts';
 import { ForwardedReads } from './forwarded-reads.ts';
 import { createSteppedDownError, type LeaderRouter, type RetryState } from './leader-router.ts';
 import type { PendingRequests } from './pending-requests.ts';
-import { getLeaderHint } from './rejection-errors.ts';
 import type { SharedReads } from './shared-reads.ts';
 import { createNoKnownLeaderError, createNotReadyError } from './validation.ts';
-import { pollUntil, startDeadline, toReader, toWaitLimits, Waiters, type WaitLimits, withDeadline } from './waiting.ts';
 
 export interface ClientReadsDeps {
   readonly queries: TurnQueue;
@@ -31,8 +38,6 @@ export interface ClientReadsDeps {
   readonly connection: Connection;
   readonly self: LocalIdentity;
   readonly machine: SessionMachine;
-  /** The machine that `machine` wraps. */
-  readonly queriedMachine: Pick<StateMachine, 'query'>;
   readonly pending: PendingRequests;
   readonly clock: Clock;
   readonly machineService: Pick<MachineService, 'mayFollowersAnswer'>;
@@ -76,14 +81,14 @@ export class ClientReads {
 
   /** Runs a linearizable query. Concurrent queries share one read index, and are encoded only to be forwarded. */
   readTyped<T>(query: TypedQuery<T>, options: RequestOptions): Promise<T> {
-    const { core, sharedReads, queries, clock, machineService, queriedMachine } = this.#deps;
+    const { core, sharedReads, queries, clock, machineService, machine } = this.#deps;
     if (core.role !== 'leader' && machineService.mayFollowersAnswer && options.forwarded !== true)
       return this.#readAsFollower(query, options);
     if (core.role !== 'leader' || hasOwnLimits(options))
       return this.readAtLeader(query.encode(), options).then(query.decode);
     const reader = toReader(options, clock);
     return sharedReads.join().then(
-      () => queries.run(() => query.run(queriedMachine), reader, query.countBytes),
+      () => queries.run(() => query.run(machine.inner), reader, query.countBytes),
       (error: unknown) => {
         if (toRaftError(error).code !== 'not-leader' || options.forwarded === true) throw error;
         return this.#readUnshared(query.encode(), options, { expectsLeaderChange: true }).then(query.decode);
@@ -92,11 +97,11 @@ export class ClientReads {
   }
 
   #readAsFollower<T>(query: TypedQuery<T>, options: RequestOptions): Promise<T> {
-    const { followerReads, queries, clock, queriedMachine } = this.#deps;
+    const { followerReads, queries, clock, machine } = this.#deps;
     const reader = toReader(options, clock);
     const getLimits = hasOwnLimits(options) ? startDeadline(options, this.#deps) : undefined;
     return followerReads.catchUp(getLimits?.()).then((mayAnswer) => {
-      if (mayAnswer) return queries.run(() => query.run(queriedMachine), reader, query.countBytes);
+      if (mayAnswer) return queries.run(() => query.run(machine.inner), reader, query.countBytes);
       const timeLeft = getLimits && { timeoutMs: getLimits().timeoutMs };
       return this.readAtLeader(query.encode(), { ...options, ...timeLeft }).then(query.decode);
     });
@@ -197,14 +202,15 @@ export class ClientReads {
     await applier.waitUntilApplied(await this.readIndex(options), this.#toWaitLimits(options));
     // Read the last applied log position and take the snapshot with no `await` in between, so that they match.
     const { position } = applier;
-    const state = machine.snapshot();
-    if (state === undefined) {
+    const snapshot = machine.takeSnapshot();
+    if (snapshot === undefined) {
       throw new RaftError('unsupported', 'The state machine of this cluster does not support snapshots.', {
         suggestions: ['Add snapshot() and restore() to it.'],
       });
     }
     const info = { clusterId: self.clusterId, ...position };
-    return { info, state: machine.isSnapshotBlocking ? await applier.copyBlockingSnapshot(state) : state };
+    const { chunks, read } = snapshot;
+    return { info, state: read === 'freely' ? chunks : await applier.copyBlockingSnapshot(chunks) };
   }
 
   #toWaitLimits(options: RequestOptions): WaitLimits {

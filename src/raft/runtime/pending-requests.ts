@@ -1,15 +1,16 @@
 import { assertNever } from '../../lib/assert.ts';
 import { createApplyError, type LeaderHint, RaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
+import type { ApplyError } from '../apply-error.ts';
 import type { Outcome } from '../core/effects.ts';
-import type { ApplyError } from '../machine/apply-error.ts';
-import { type ApplyResult, createSessionRefusalError } from '../machine/session-machine.ts';
 import type { LogIndex } from '../model/brands.ts';
 import type { Clock } from '../ports.ts';
+import { createChangeRejectionError, createRejectionError, createTransferRejectionError } from '../rejection-errors.ts';
 import type { CommandResult, MembershipResult, TransferResult } from '../service.ts';
-import { createChangeRejectionError, createRejectionError, createTransferRejectionError } from './rejection-errors.ts';
+import { createSessionRefusalError } from '../sessions/session-machine.ts';
+import type { ApplyResult } from '../sessions/session-table.ts';
+import { Waiters, type WaitLimits } from '../waiting.ts';
 import type { StatsRecorder } from './telemetry/stats-recorder.ts';
-import { Waiters, type WaitLimits } from './waiting.ts';
 
 interface CommittedCommand {
   readonly index: LogIndex;

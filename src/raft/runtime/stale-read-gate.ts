@@ -4,9 +4,9 @@ import type { CoreView } from '../core/state.ts';
 import { INDEX_ZERO, type LogIndex, logIndex } from '../model/brands.ts';
 import type { Clock } from '../ports.ts';
 import { type RequestOptions, SENDER } from '../service.ts';
+import { pollUntil, toWaitLimits } from '../waiting.ts';
 import type { Applier } from './applier.ts';
 import type { CoreDriver } from './core-driver.ts';
-import { pollUntil, toWaitLimits } from './waiting.ts';
 
 interface StaleReadGateDeps {
   readonly core: CoreView;

@@ -1,8 +1,8 @@
 // Decides whether to accept messages from another node, based on its hello (the handshake header sent with each
 // message). An `incarnation` identifies a node's data directory, and a `run` identifies one process started on it.
 
-import { canMachinesMix, UNNAMED_MACHINE } from '../machine/machine-name.ts';
 import type { Member } from '../model/configuration.ts';
+import { canMachinesMix, UNNAMED_MACHINE } from '../model/machine-name.ts';
 import { isReleaseTooOld, PEER_VERSION_MIN } from '../model/peer-release.ts';
 import type { Hello, RememberedPeer } from '../ports.ts';
 

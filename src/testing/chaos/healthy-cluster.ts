@@ -8,7 +8,7 @@ import { suggest } from '../../lib/text/suggestion.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { pollUntil } from '../../operate/local/poll-until.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
-import { isDefinedName } from '../../raft/machine/machine-name.ts';
+import { isDefinedName } from '../../raft/model/machine-name.ts';
 import { describeReportedDivergence } from '../check/reported-divergence.ts';
 
 /** With fewer than three voters, a quorum needs all of them, so no node could fail. */

@@ -7,13 +7,14 @@ import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
+import type { MachineType } from '../../machines/machine-type.ts';
+import { toMachine } from '../../machines/to-machine.ts';
 import { BackupSource } from '../../operate/backup/source.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
-import type { MachineType } from '../../raft/create-machine.ts';
-import { decodeSessionSnapshot } from '../../raft/machine/session-snapshot.ts';
 import type { Entry } from '../../raft/model/entry.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
+import { decodeSessionSnapshot } from '../../raft/sessions/session-snapshot.ts';
 import { type CommandVerdict, checkCommands, type SentCommand } from '../check/command-replay.ts';
 import { CommandSampler, TRIAL_COMMAND_COUNT } from '../check/command-sampler.ts';
 import { type ChaosClientOptions, NOT_APPLIED_CODES, REQUEST_TIMEOUT_MS } from './client.ts';
@@ -42,7 +43,7 @@ export class MachineWorkload {
     // Try the machine's samples and its `restore` now, so that a mistake in them is reported before the first fault.
     const trialSampler = new CommandSampler(definition);
     for (let i = 0; i < TRIAL_COMMAND_COUNT; i++) trialSampler.draw(Math.random);
-    type.create().restore?.(decodeSessionSnapshot(snapshot.state).machineSnapshot, snapshot.info.index);
+    void toMachine(type.create()).restore(decodeSessionSnapshot(snapshot.state).machineSnapshot, snapshot.info.index);
     this.sampler = new CommandSampler(definition);
     this.#cluster = cluster;
     this.#machineType = type;

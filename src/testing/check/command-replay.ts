@@ -1,8 +1,9 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
-import type { MachineType } from '../../raft/create-machine.ts';
-import { SessionMachine } from '../../raft/machine/session-machine.ts';
+import type { MachineType } from '../../machines/machine-type.ts';
+import { toMachine } from '../../machines/to-machine.ts';
 import { decodePayload, type Entry } from '../../raft/model/entry.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
+import { SessionMachine } from '../../raft/sessions/session-machine.ts';
 
 /** A command of a client. Commands that certainly had no effect are not recorded. */
 export interface SentCommand {
@@ -66,13 +67,13 @@ export function checkCommands(type: MachineType, evidence: CommandEvidence): Com
 }
 
 function replayCommands(type: MachineType, { start, entries, ends }: CommandEvidence) {
-  const machine = new SessionMachine(type.create());
+  const machine = new SessionMachine(toMachine(type.create()));
   const applied = new Map<number, Record<'command' | 'response' | 'session', string>>();
   const differingNodes = new Set(ends.keys());
   const compareNodes = (index: number) => {
     for (const [name, { info, state }] of ends) {
       if (info.index !== index) continue;
-      const nodeMachine = new SessionMachine(type.create());
+      const nodeMachine = new SessionMachine(toMachine(type.create()));
       void nodeMachine.restore(state, info.index);
       if (nodeMachine.hashValues() === machine.hashValues()) differingNodes.delete(name);
     }

@@ -1,9 +1,9 @@
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, getErrorMessage } from '../../lib/errors.ts';
 import { findOwnValue, isRecord } from '../../lib/json.ts';
-import { DefinedMachine } from '../../raft/defined/defined-machine.ts';
-import { listVersions, type UntypedDefinition } from '../../raft/defined/definition.ts';
-import { encodeCall, getCallName, parseCall, parseInput } from '../../raft/defined/protocol.ts';
+import { DefinedMachine } from '../../machines/defined/defined-machine.ts';
+import { listVersions, type UntypedDefinition } from '../../machines/defined/definition.ts';
+import { encodeCall, getCallName, parseCall, parseInput } from '../../machines/defined/protocol.ts';
 
 const DRAWS_MAX = 1_000;
 

@@ -1,6 +1,6 @@
 import { createPrng, nextChance, nextInteger, type Prng, pickRandom } from '../../lib/prng.ts';
+import type { HistoryLimits } from '../../machines/kv/kv-history.ts';
 import type { CoreLimits } from '../../raft/core/options.ts';
-import type { HistoryLimits } from '../../raft/kv/kv-history.ts';
 import type { Timing } from '../../raft/model/timing.ts';
 import type { SimClusterOptions } from './cluster.ts';
 

@@ -8,7 +8,7 @@ import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { sum } from '../../lib/math.ts';
 import { createPrng, nextChance, nextUint32, type Prng, pickRandom } from '../../lib/prng.ts';
 import { NO_MORE_FAULTS } from '../../operate/health/event-kind.ts';
-import type { BuiltInMachine } from '../../raft/built-in-machine.ts';
+import type { StateMachine } from '../../raft/state-machine.ts';
 import type { CommandCounts } from '../check/command-sampler.ts';
 import { History } from '../check/history.ts';
 import { checkLinearizability } from '../check/linearizability.ts';
@@ -284,7 +284,7 @@ class Simulation implements LivenessContext {
     };
   }
 
-  #createMachine(release: number, node: SimNode): BuiltInMachine {
+  #createMachine(release: number, node: SimNode): StateMachine {
     if (this.#machine === undefined) return createReleaseMachine(release, this.#config.watchHistoryLimits);
     return createUserMachine(
       release === OLD_RELEASE ? (this.#oldMachine ?? this.#machine) : this.#machine,

@@ -1,6 +1,6 @@
 // The defined machine that some seeds run in place of the key-value store, to test upgrades between its versions.
 
-import { defineMachine } from '../../raft/defined/definition.ts';
+import { defineMachine } from '../../machines/defined/definition.ts';
 import { toDefinedModule, type UserMachineModule } from './user-machine.ts';
 
 const first = defineMachine({

@@ -3,7 +3,7 @@ import { BulkWrite, type Put } from '../../../src/cli/kv/bulk-write.ts';
 import { fitIntoStore } from '../../../src/cli/kv/import-capacity.ts';
 import type { RaftClient } from '../../../src/client/client-types.ts';
 import { COMMAND_BYTES_MAX } from '../../../src/lib/limits.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
 import { LEVEL_MAX } from '../../../src/raft/model/level.ts';
 

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
 import { createPrng, nextChance, pickRandom } from '../../../src/lib/prng.ts';
+import { canBeQuery, OPERATIONS } from '../../../src/machines/kv/operations.ts';
 import { PATHS } from '../../../src/net/http/paths.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
 import type { Caller } from '../../../src/net/tls/roles.ts';
 import { createClientRoutes } from '../../../src/node/routes/routes.ts';
-import { canBeQuery, OPERATIONS } from '../../../src/raft/kv/operations.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { createPeerRoutes } from '../../../src/raft/transport/http-wire.ts';
 import { fakeService } from '../../raft/transport/nodes.ts';

@@ -5,7 +5,7 @@ import { buildSessionHeaders } from '../../../src/client/protocol/command-header
 import { sendHttpRequest } from '../../../src/client/transport/http-request.ts';
 import { COMMAND_BYTES_MAX, CONNECTIONS_MAX, SESSIONS_MAX } from '../../../src/lib/limits.ts';
 import { HttpAgents } from '../../../src/net/http/agents.ts';
-import { sessionId } from '../../raft/machine/sessions.ts';
+import { sessionId } from '../../raft/sessions/sessions.ts';
 import { RealCluster, type RealNode, shareCluster } from '../../support/real-cluster.ts';
 
 /** Requests that are under way at a time. */

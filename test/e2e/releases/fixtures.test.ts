@@ -11,7 +11,7 @@ import { DATA_SETS, RELEASE_LEVELS, RELEASES } from './stored-data.ts';
 const SINGLE_FILES = {
   '0.3.0-machines.tar.br': 'node/changed-code.integration.test.ts',
   '0.4.0-migration.tar.br': 'node/migration.integration.test.ts',
-  '0.4.0-session-table.json': 'raft/machine/session-table.test.ts',
+  '0.4.0-session-table.json': 'raft/sessions/session-table.test.ts',
   '0.7.0-interrupted.tar.br': 'e2e/commands/interrupted-replacement.test.ts',
   '0.13.0-interrupted.tar.br': 'e2e/commands/interrupted-replacement.test.ts',
 };

@@ -15,7 +15,7 @@ import { nodeId } from '../../../src/raft/model/brands.ts';
 import { encodePayload } from '../../../src/raft/model/entry.ts';
 import { DEFAULT_TIMING, deriveTimeouts } from '../../../src/raft/model/timing.ts';
 import { SimClock } from '../../../src/testing/sim/world/clock.ts';
-import { sessionId } from '../../raft/machine/sessions.ts';
+import { sessionId } from '../../raft/sessions/sessions.ts';
 import { calmCluster, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
 
 const NOT_FOUND = { type: 'answered', status: 404, headers: {} } as const;

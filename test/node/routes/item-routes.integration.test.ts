@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { COMMAND_BYTES_MAX, KEY_BYTES_MAX } from '../../../src/lib/limits.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { logIndex, term } from '../../../src/raft/model/brands.ts';
 import { closeAfterEach, fakeService, identity, startNode } from '../../raft/transport/nodes.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { readPage } from '../../../src/node/routes/read-page.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
 import { READ_TYPED } from '../../../src/raft/service.ts';
 import { fakeService } from '../../raft/transport/nodes.ts';

@@ -7,6 +7,9 @@ import { loadSnapshotArgument } from '../../../src/cli/backup/snapshot-argument.
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../../src/logfmt/snapshot.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
+import { buildRestoredState } from '../../../src/machines/kv/kv-snapshot.ts';
+import { toMachine } from '../../../src/machines/to-machine.ts';
 import {
   type BackupListing,
   getBackupSnapshotPath,
@@ -25,14 +28,12 @@ import { readResumePoint } from '../../../src/operate/backup/resume-point.ts';
 import { type ClockReadings, Retention } from '../../../src/operate/backup/retention.ts';
 import { findBackupIndexAt, restoreStateAt } from '../../../src/operate/backup/state-at.ts';
 import { verifyBackup } from '../../../src/operate/backup/verify.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
-import { buildRestoredState } from '../../../src/raft/kv/kv-snapshot.ts';
-import { SessionMachine } from '../../../src/raft/machine/session-machine.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../../src/raft/model/configuration.ts';
 import { encodePayload } from '../../../src/raft/model/entry.ts';
 import { LEASE_LEVEL } from '../../../src/raft/model/level.ts';
 import { decodeSessionId } from '../../../src/raft/model/session-command.ts';
+import { SessionMachine } from '../../../src/raft/sessions/session-machine.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const HOUR_MS = 3_600_000;
@@ -84,7 +85,7 @@ async function restored(at: number | Date): Promise<string> {
       at instanceof Date ? await findBackupIndexAt(backup, +at) : at,
     );
     const kv = new KvMachine();
-    void new SessionMachine(kv).restore(state, info.index);
+    void new SessionMachine(toMachine(kv)).restore(state, info.index);
     return String(kv.items.get('n')?.value);
   };
   return await restore().catch((error) => error.code);
@@ -112,7 +113,7 @@ function flipByte(path: string): void {
 beforeEach(async () => {
   dir = temporaryDirectory();
   store = new KvMachine();
-  machine = new SessionMachine(store);
+  machine = new SessionMachine(toMachine(store));
   position = { clusterId: 'ours', index: 0, term: 1 };
   write();
   await saveSnapshot();

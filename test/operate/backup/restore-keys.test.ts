@@ -1,14 +1,15 @@
 import { expect, it } from 'vitest';
 import { concatBytes, encodeUtf8 } from '../../../src/lib/bytes.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
+import { toMachine } from '../../../src/machines/to-machine.ts';
 import { compareKeys } from '../../../src/operate/backup/restore-keys.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
-import { SessionMachine } from '../../../src/raft/machine/session-machine.ts';
 import { INDEX_ZERO, logIndex, term } from '../../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../../src/raft/model/configuration.ts';
 import type { Snapshot } from '../../../src/raft/model/snapshot.ts';
+import { SessionMachine } from '../../../src/raft/sessions/session-machine.ts';
 
 function stateAfter(commands: readonly string[], clusterId = 'a'): Snapshot {
-  const machine = new SessionMachine(new KvMachine());
+  const machine = new SessionMachine(toMachine(new KvMachine()));
   for (const [i, command] of commands.entries()) machine.apply(logIndex(i + 1), encodeUtf8(command));
   const configuration = { index: INDEX_ZERO, configuration: createConfiguration({ voters: [] }) };
   const info = { clusterId, index: logIndex(commands.length), term: term(1), timeMs: null, configuration };

@@ -2,11 +2,11 @@
 
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { createPrng, nextInteger, type Prng } from '../../../src/lib/prng.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
 import { buildObservation, type ProbeResult } from '../../../src/operate/health/observation.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { planPeerProbes } from '../../../src/operate/health/peer-probes.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { toMembershipRequest } from '../../../src/testing/sim/clients/operator.ts';
 import { SimCluster, type SimClusterOptions } from '../../../src/testing/sim/cluster.ts';
 import { formatIncarnation, getNodeStatus, type SimNode } from '../../../src/testing/sim/node.ts';

@@ -2,10 +2,10 @@
 
 import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import type { ClusterOverview, Problem, ProblemCode } from '../../../src/operate/health/overview.ts';
 import { recoverNode } from '../../../src/operate/recovery/recover-node.ts';
 import { planRecovery } from '../../../src/operate/recovery/recovery-plan.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { LEVEL_MAX } from '../../../src/raft/model/level.ts';
 import { toMembershipRequest } from '../../../src/testing/sim/clients/operator.ts';
 import { getNodeStatus, type SimNode } from '../../../src/testing/sim/node.ts';

@@ -6,13 +6,14 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { concatBytes, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { toRaftError } from '../../../src/lib/errors.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
+import { toMachine } from '../../../src/machines/to-machine.ts';
 import { bootstrapFromSurvivor, seedStoreWithSnapshot } from '../../../src/operate/recovery/bootstrap-cluster.ts';
 import { readSurvivor, type Survivor } from '../../../src/operate/recovery/read-survivor.ts';
 import { restoreNodes } from '../../../src/operate/recovery/restore-nodes.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
-import { SessionMachine } from '../../../src/raft/machine/session-machine.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../../src/raft/model/configuration.ts';
+import { SessionMachine } from '../../../src/raft/sessions/session-machine.ts';
 import type { Disk } from '../../../src/raft/storage/disk.ts';
 import { createDiskError } from '../../../src/raft/storage/disk-error.ts';
 import { openSubdirectory } from '../../../src/raft/storage/disk-path.ts';
@@ -36,7 +37,7 @@ const configuration = {
 };
 const SNAPSHOT = {
   info: { clusterId: 'cluster-a', index: logIndex(7), term: term(1), timeMs: null, configuration },
-  state: concatBytes([...requirePresent(new SessionMachine(new KvMachine()).snapshot(), 'a snapshot')]),
+  state: concatBytes([...requirePresent(new SessionMachine(toMachine(new KvMachine())).snapshot(), 'a snapshot')]),
   bytes: 0,
 };
 

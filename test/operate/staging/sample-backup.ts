@@ -2,13 +2,14 @@ import { Readable } from 'node:stream';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../../src/logfmt/snapshot.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
+import { toMachine } from '../../../src/machines/to-machine.ts';
 import { getBackupSnapshotPath, getEntriesPath, getGapMarkerPath } from '../../../src/operate/backup/directory.ts';
 import { writeBackupSnapshot, writeEntriesFile, writeMarker } from '../../../src/operate/backup/files.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
-import { SessionMachine } from '../../../src/raft/machine/session-machine.ts';
 import { INDEX_ZERO, logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../../src/raft/model/configuration.ts';
 import { type Entry, encodePayload } from '../../../src/raft/model/entry.ts';
+import { SessionMachine } from '../../../src/raft/sessions/session-machine.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const toTimeMs = (index: number) => Date.UTC(2020, 0, 1, 0, index);
@@ -17,7 +18,7 @@ export const toSampleTime = (index: number) => new Date(toTimeMs(index)).toISOSt
 /** A backup that begins with a snapshot at index 1. Entry N sets the key `n` to N, at minute N. */
 export class SampleBackup {
   readonly dir = temporaryDirectory();
-  readonly #machine = new SessionMachine(new KvMachine());
+  readonly #machine = new SessionMachine(toMachine(new KvMachine()));
   #position = { clusterId: 'ours', index: INDEX_ZERO, term: term(1) };
 
   static async create(): Promise<SampleBackup> {

@@ -1,18 +1,19 @@
 import { expect, it, vi } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-import type { BuiltInMachine } from '../../../src/raft/built-in-machine.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
-import { EchoMachine } from '../../../src/raft/machine/echo-machine.ts';
-import { SessionMachine } from '../../../src/raft/machine/session-machine.ts';
+import { EchoMachine } from '../../../src/machines/echo-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
+import { toMachine } from '../../../src/machines/to-machine.ts';
 import { type LogIndex, logIndex, term } from '../../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../../src/raft/model/configuration.ts';
 import { type Entry, encodePayload } from '../../../src/raft/model/entry.ts';
 import { Applier, createInitialPosition } from '../../../src/raft/runtime/applier.ts';
+import { SessionMachine } from '../../../src/raft/sessions/session-machine.ts';
+import type { StateMachine } from '../../../src/raft/state-machine.ts';
 import { SimClock } from '../../../src/testing/sim/world/clock.ts';
 import { UNUSED_SNAPSHOTS, UNUSED_STORE, unused } from '../../support/unused-store.ts';
 
 /** An applier whose log store gives its entries when the test says so. */
-function slowApplier(machine: BuiltInMachine = new EchoMachine()) {
+function slowApplier(machine: StateMachine = new EchoMachine()) {
   const clock = new SimClock();
   const applied: LogIndex[] = [];
   let give: (entries: readonly Entry[]) => void = () => expect.unreachable('nothing is being read');
@@ -24,9 +25,9 @@ function slowApplier(machine: BuiltInMachine = new EchoMachine()) {
     {
       store: { ...UNUSED_STORE, read },
       snapshots: UNUSED_SNAPSHOTS,
-      machine: new SessionMachine(machine),
+      machine: new SessionMachine(toMachine(machine)),
       clock,
-      stateHashes: { onStateChanged: () => {}, onEntryApplied: () => {} },
+      check: { onEntryApplied: () => {}, onBatchApplied: () => {}, onSnapshotRestored: () => {} },
       startPosition: createInitialPosition(createConfiguration({ voters: [] })),
     },
     {

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { toRaftError } from '../../../src/lib/errors.ts';
-import { MachineGuard } from '../../../src/raft/machine/machine-guard.ts';
+import { PlainAdapter } from '../../../src/machines/plain/plain-adapter.ts';
 import { decodeSessionId } from '../../../src/raft/model/session-command.ts';
 import { SENDER } from '../../../src/raft/service.ts';
 import type { SimNode } from '../../../src/testing/sim/node.ts';
@@ -16,7 +16,7 @@ async function start() {
     catchUp = resolve;
   });
   // Applying takes no simulated time, and the simulator drops a machine's own promise.
-  const spy = vi.spyOn(MachineGuard.prototype, 'restore').mockReturnValue(restored);
+  const spy = vi.spyOn(PlainAdapter.prototype, 'restore').mockReturnValue(restored);
   onTestFinished(() => spy.mockRestore());
   const createMachine = () => ({
     apply: () => COMMAND,

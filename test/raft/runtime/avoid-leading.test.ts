@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { DEFAULT_TIMING } from '../../../src/raft/model/timing.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import type { SimNode } from '../../../src/testing/sim/node.ts';

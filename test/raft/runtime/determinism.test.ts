@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { toDefinedType } from '../../../src/raft/create-machine.ts';
-import { decodeResponse } from '../../../src/raft/defined/protocol.ts';
+import { decodeResponse } from '../../../src/machines/defined/protocol.ts';
+import { toDefinedType } from '../../../src/machines/machine-type.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
 import { LOCAL } from '../../../src/raft/service.ts';
 import { toMembershipRequest } from '../../../src/testing/sim/clients/operator.ts';
@@ -24,9 +24,8 @@ async function startShop(codes: Code[] = [{}], { snapshotLogBytesMin = 2 ** 24, 
     limits: { segmentBytesMax: 1_024, segmentFillBytes: 1_024 },
     snapshotLogBytesMin,
     log: (_node, text) => lines.push(text),
-    // `hash` keeps the simulator from reading the state after each command: the nodes must notice trouble themselves.
-    createMachine: (_release, { id }) =>
-      Object.assign(toDefinedType(defineShop(codes[Number(id) - 1])).create(), { hash: () => 0 }),
+    skipsStateHash: true,
+    createMachine: (_release, { id }) => toDefinedType(defineShop(codes[Number(id) - 1])).create(),
   });
   const node = requirePresent(cluster.nodes[0], 'a node');
   let workMs = 0;
@@ -73,6 +72,16 @@ async function startShop(codes: Code[] = [{}], { snapshotLogBytesMin = 2 ** 24, 
     crash(code?: Code) {
       cluster.kill(node);
       return start(code);
+    },
+    /** Returns why the node stops. */
+    async crashAndFail(code: Code) {
+      cluster.kill(node);
+      codes[0] = code;
+      cluster.start(node);
+      return await outcomeOf(
+        cluster,
+        serverOf(node).stopped.then((reason) => reason?.message),
+      );
     },
     getStats: () => serverOf(node).stats(),
     countSnapshots: () => [...node.disk.copyFiles().keys()].filter((path) => path.endsWith('.snapshot')).length,

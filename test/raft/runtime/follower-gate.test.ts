@@ -1,13 +1,13 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8, toBytes } from '../../../src/lib/bytes.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { PATHS } from '../../../src/net/http/paths.ts';
 import { createSender } from '../../../src/net/http/sender.ts';
 import { createClientRoutes } from '../../../src/node/routes/routes.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
 import { INDEX_ZERO, logIndex, TERM_ZERO } from '../../../src/raft/model/brands.ts';
 import { PeerRequests } from '../../../src/raft/runtime/peer-requests.ts';
-import { StateHashes } from '../../../src/raft/runtime/telemetry/state-hashes.ts';
 import { LOCAL } from '../../../src/raft/service.ts';
+import { StateHashes } from '../../../src/raft/state-hashes.ts';
 import { PeerTransport } from '../../../src/raft/transport/peer-transport.ts';
 import { RemoteBatch } from '../../../src/testing/sim/clients/batch.ts';
 import { toMembershipRequest } from '../../../src/testing/sim/clients/operator.ts';

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
 import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { type CommandOptions, type QueryOptions, SENDER } from '../../../src/raft/service.ts';
 import type { SimClusterOptions } from '../../../src/testing/sim/cluster.ts';
 import { calmCluster, nextLeader, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
-import { sessionId } from '../machine/sessions.ts';
+import { sessionId } from '../sessions/sessions.ts';
 
 class OwnQueries extends KvMachine {
   override query(query: Uint8Array) {

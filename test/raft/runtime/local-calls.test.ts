@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { decodeSessionId } from '../../../src/raft/model/session-command.ts';
 import { DEFAULT_TIMING } from '../../../src/raft/model/timing.ts';
 import { LOCAL, type RequestOptions } from '../../../src/raft/service.ts';

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { NO_UPGRADES } from '../../../src/raft/machine-service.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import type { PeerRelease } from '../../../src/raft/model/peer-release.ts';
 import { identifyMembers } from '../../../src/raft/runtime/membership.ts';
@@ -11,7 +12,7 @@ function addNode(release: PeerRelease, level: number) {
     core: restoredCore({ size: 1, entries: 1 }),
     connection: { transport: {}, identify: async () => ({ ...identity, id: '2', ...release }) },
     self: { ...identity, id: '1' },
-    clusterLevel: { current: level },
+    clusterLevel: { current: level, upgrades: NO_UPGRADES },
   };
   const request = {
     voters: [{ id: nodeId('2'), url: 'http://node-2' }],

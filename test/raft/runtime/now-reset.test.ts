@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { DAY_MS } from '../../../src/lib/time.ts';
-import { toDefinedType } from '../../../src/raft/create-machine.ts';
+import { toDefinedType } from '../../../src/machines/machine-type.ts';
 import { MACHINE_VERSION_LEVEL } from '../../../src/raft/model/level.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { seatsV1 } from '../../support/seats.ts';

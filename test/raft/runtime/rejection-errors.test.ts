@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { nodeId } from '../../../src/raft/model/brands.ts';
-import { createChangeRejectionError } from '../../../src/raft/runtime/rejection-errors.ts';
+import { createChangeRejectionError } from '../../../src/raft/rejection-errors.ts';
 
 it('a change of members that needs a voter which is silent counts voters in the words of one and of several', () => {
   const silent = [nodeId('7')];

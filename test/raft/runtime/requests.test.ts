@@ -3,10 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { RaftError, type RaftErrorCode } from '../../../src/lib/errors.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../src/lib/limits.ts';
 import { TurnQueue } from '../../../src/lib/turn-queue.ts';
+import { EchoMachine } from '../../../src/machines/echo-machine.ts';
+import { toMachine } from '../../../src/machines/to-machine.ts';
 import type { Outcome } from '../../../src/raft/core/effects.ts';
 import { step } from '../../../src/raft/core/step.ts';
-import { EchoMachine } from '../../../src/raft/machine/echo-machine.ts';
-import { SessionMachine } from '../../../src/raft/machine/session-machine.ts';
+import { NO_UPGRADES } from '../../../src/raft/machine-service.ts';
 import { logIndex, type NodeId, nodeId, term } from '../../../src/raft/model/brands.ts';
 import type { SessionPlace } from '../../../src/raft/model/session-command.ts';
 import type { Forwarder } from '../../../src/raft/ports.ts';
@@ -18,10 +19,11 @@ import { LeaderRouter } from '../../../src/raft/runtime/leader-router.ts';
 import { PendingRequests } from '../../../src/raft/runtime/pending-requests.ts';
 import { StatsRecorder } from '../../../src/raft/runtime/telemetry/stats-recorder.ts';
 import type { CommandOptions } from '../../../src/raft/service.ts';
+import { SessionMachine } from '../../../src/raft/sessions/session-machine.ts';
 import { SimClock } from '../../../src/testing/sim/world/clock.ts';
 import { restoredCore } from '../../support/restored-core.ts';
 import { UNUSED_SNAPSHOTS, UNUSED_STORE, unused } from '../../support/unused-store.ts';
-import { sessionId } from '../machine/sessions.ts';
+import { sessionId } from '../sessions/sessions.ts';
 
 const PLACE: SessionPlace = { session: sessionId(1), sequence: 1, acknowledgedBelow: 1, openedAt: 0 };
 
@@ -34,7 +36,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
   const core = restoredCore({ size: 3, entries: 0 });
   core.leaderId = nodeId('2');
   const recorder = new StatsRecorder(clock, () => null);
-  const machine = new SessionMachine(new EchoMachine());
+  const machine = new SessionMachine(toMachine(new EchoMachine()));
   const handlers = {
     onEntryApplied: unused,
     onBatchApplied: unused,
@@ -88,7 +90,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
         snapshots: UNUSED_SNAPSHOTS,
         machine,
         clock,
-        stateHashes: { onStateChanged: () => {}, onEntryApplied: () => {} },
+        check: { onEntryApplied: () => {}, onBatchApplied: () => {}, onSnapshotRestored: () => {} },
         startPosition: createInitialPosition(core.options.configuration),
       },
       handlers,
@@ -97,16 +99,16 @@ function follower(...answers: readonly LeaderAnswer[]) {
     self: { id: nodeId('1'), clusterId: 'cluster', incarnation: 'incarnation' },
     pending,
     clusterLevel: {
-      migration: undefined,
+      upgrades: NO_UPGRADES,
       supportsCommand: () => true,
       requireSupport: async () => {},
     },
-    queriedMachine: new EchoMachine(),
     followerReads: { catchUp: unused },
     machineService: {
       mayFollowersAnswer: false,
       needsScreening: () => false,
       screen: unused,
+      estimateResponseBytes: () => 0,
     },
     sharedReads: { join: unused },
     stateBytesMax: 1,

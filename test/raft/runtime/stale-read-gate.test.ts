@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
 import { StaleReadGate } from '../../../src/raft/runtime/stale-read-gate.ts';
 import { SENDER } from '../../../src/raft/service.ts';

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
 import { STORED } from '../../../src/raft/service.ts';
 import { SegmentedLog } from '../../../src/raft/storage/segmented-log.ts';

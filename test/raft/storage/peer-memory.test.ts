@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { decodePeers, encodePeers } from '../../../src/logfmt/peers-record.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import { DiskPeerMemory } from '../../../src/raft/storage/peer-memory.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';

@@ -1,11 +1,12 @@
 import { expect, it } from 'vitest';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { toDefinedType } from '../../../src/raft/create-machine.ts';
-import { SessionMachine } from '../../../src/raft/machine/session-machine.ts';
+import { toDefinedType } from '../../../src/machines/machine-type.ts';
+import { toMachine } from '../../../src/machines/to-machine.ts';
 import { logIndex, term } from '../../../src/raft/model/brands.ts';
 import { encodePayload } from '../../../src/raft/model/entry.ts';
 import { decodeSessionId } from '../../../src/raft/model/session-command.ts';
 import type { Snapshot } from '../../../src/raft/model/snapshot.ts';
+import { SessionMachine } from '../../../src/raft/sessions/session-machine.ts';
 import { checkCommands, type SentCommand } from '../../../src/testing/check/command-replay.ts';
 import { queue } from '../../support/queue-machine.ts';
 
@@ -14,7 +15,7 @@ const ADD = 'queue.add "mail"';
 /** Runs a node on one `add` for each sequence number, and returns what a client that got every response would know. */
 function runNode(sequences: readonly number[], definition: object = queue) {
   const type = toDefinedType(definition);
-  const machine = new SessionMachine(type.create());
+  const machine = new SessionMachine(toMachine(type.create()));
   const takeSnapshot = (index: number) =>
     ({ info: { index }, state: concatBytes([...(machine.snapshot() ?? [])]) }) as Snapshot;
   const start = takeSnapshot(0);

@@ -4,7 +4,7 @@ import { createPrng, nextInteger } from '../../../src/lib/prng.ts';
 import type { SessionPlace } from '../../../src/raft/model/session-command.ts';
 import type { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { getNodeStatus, type SimNode } from '../../../src/testing/sim/node.ts';
-import { sessionId } from '../../raft/machine/sessions.ts';
+import { sessionId } from '../../raft/sessions/sessions.ts';
 import { seeds } from '../../support/scale.ts';
 import { pause, runUntil, unreliableCluster, valueAt } from '../../support/sim-scenario.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { toDefinedType } from '../../../src/raft/create-machine.ts';
-import { defineMachine } from '../../../src/raft/defined/definition.ts';
+import { defineMachine } from '../../../src/machines/defined/definition.ts';
+import { toDefinedType } from '../../../src/machines/machine-type.ts';
 import { CommandSampler } from '../../../src/testing/check/command-sampler.ts';
 import { simulate } from '../../../src/testing/sim/simulation.ts';
 import { createExpire, defineHolds, findFirstDeadline, type HoldsState } from '../../support/holds.ts';

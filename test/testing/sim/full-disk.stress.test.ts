@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { toRaftError } from '../../../src/lib/errors.ts';
 import { createPrng, nextInteger, type Prng } from '../../../src/lib/prng.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import type { SimNode } from '../../../src/testing/sim/node.ts';
 import { seeds } from '../../support/scale.ts';

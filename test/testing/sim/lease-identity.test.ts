@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { SimCoordinator } from '../../../src/testing/sim/clients/coordinator.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import type { SimNode } from '../../../src/testing/sim/node.ts';

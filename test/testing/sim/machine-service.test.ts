@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { EchoMachine } from '../../../src/raft/machine/echo-machine.ts';
+import { EchoMachine } from '../../../src/machines/echo-machine.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { nextLeader, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
 

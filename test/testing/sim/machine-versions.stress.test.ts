@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { toDefinedType } from '../../../src/raft/create-machine.ts';
-import { decodeResponse } from '../../../src/raft/defined/protocol.ts';
+import { decodeResponse } from '../../../src/machines/defined/protocol.ts';
+import { toDefinedType } from '../../../src/machines/machine-type.ts';
 import { decodeSessionId, type SessionPlace } from '../../../src/raft/model/session-command.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { getNodeStatus, type SimNode } from '../../../src/testing/sim/node.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import type { SimNode } from '../../../src/testing/sim/node.ts';
 import { nextLeader, outcomeOf, runUntil, serverOf } from '../../support/sim-scenario.ts';

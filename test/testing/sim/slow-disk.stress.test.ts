@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { nextLeader, serverOf } from '../../support/sim-scenario.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { createPrng, nextInteger } from '../../../src/lib/prng.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { getNodeStatus } from '../../../src/testing/sim/node.ts';
 import { nextLeader, outcomeOf, serverOf } from '../../support/sim-scenario.ts';

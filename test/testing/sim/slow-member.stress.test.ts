@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import { getNodeStatus } from '../../../src/testing/sim/node.ts';
 import { nextLeader, outcomeOf, runUntil, serverOf, valueAt } from '../../support/sim-scenario.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { createPrng, nextInteger } from '../../../src/lib/prng.ts';
-import { KvMachine } from '../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import type { Disk } from '../../../src/raft/storage/disk.ts';
 import { LOG_DIRECTORY, SNAPSHOT_DIRECTORY } from '../../../src/raft/storage/layout.ts';
 import { SnapshotFiles } from '../../../src/raft/storage/snapshots.ts';

@@ -14,7 +14,7 @@ import {
   type KeyHistoryResult,
 } from '../../../inspect/tools/history/key-history-loader.ts';
 import type { SuggestedArgs } from '../../../lib/text/suggestion.ts';
-import { listAccesses } from '../../../raft/kv/operations.ts';
+import { listAccesses } from '../../../machines/kv/operations.ts';
 import type { LiveLog } from '../../log/live-log.ts';
 import { formatObject, formatUndeleteCommand } from './etcd-text.ts';
 import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';

@@ -14,7 +14,7 @@ import { RaftError, toRaftError } from '../../../lib/errors.ts';
 import { INDEX_MAX } from '../../../lib/limits.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';
 import type { SuggestedFlags } from '../../../lib/text/suggestion.ts';
-import type { MachineType } from '../../../raft/create-machine.ts';
+import type { MachineType } from '../../../machines/machine-type.ts';
 import { parseTime } from '../../flags/time-flag.ts';
 import { type FollowedNode, findLocalNode } from '../../log/followed-node.ts';
 import type { LiveLog } from '../../log/live-log.ts';

@@ -3,7 +3,7 @@ import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { SEARCH_TEXT_CHARACTERS_MAX } from '../../../lib/limits.ts';
 import { pluralize, pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
-import type { KvCommand } from '../../../raft/kv/protocol.ts';
+import type { KvCommand } from '../../../machines/kv/protocol.ts';
 import type { Configuration, Member } from '../../../raft/model/configuration.ts';
 import { parseReservationName } from '../../../raft/model/lock.ts';
 import { describeCondition, type Transaction } from '../../../raft/model/transaction.ts';

@@ -1,7 +1,7 @@
 // Accessors for entries of both native logs (this project's) and foreign logs (etcd, Consul, Nomad, Vault).
 
 import { FRAME_HEADER_BYTES } from '../../../logfmt/frame.ts';
-import type { KvCommand } from '../../../raft/kv/protocol.ts';
+import type { KvCommand } from '../../../machines/kv/protocol.ts';
 import { decodeCallerName, decodePayload, type Payload, type PayloadKind } from '../../../raft/model/entry.ts';
 import type { EntryContent, ForeignPayload, RequestedChange } from '../../model/foreign-entry.ts';
 

@@ -1,7 +1,7 @@
 // Filters the entries of a log by index, term, time, kind, `--grep` and `--where`.
 
 import { getErrorMessage, RaftError } from '../../../lib/errors.ts';
-import { listOperations } from '../../../raft/kv/operations.ts';
+import { listOperations } from '../../../machines/kv/operations.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
 import type { TimeHint } from '../../model/foreign-replay.ts';
 import type { LogTimes, TimedIndexRange } from '../foreign/log-times.ts';

@@ -1,5 +1,5 @@
 import { formatLocalTime } from '../../../lib/sys/format-time.ts';
-import type { LeaseTable } from '../../../raft/kv/lease-table.ts';
+import type { LeaseTable } from '../../../machines/kv/lease-table.ts';
 import type { LockHolder } from '../../../raft/model/lock.ts';
 
 /** A change of the holder of one lock slot. An undefined holder means that the slot is free. */

@@ -1,7 +1,7 @@
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { isObjectOrArray } from '../../../lib/json.ts';
-import type { MachineType } from '../../../raft/create-machine.ts';
+import type { MachineType } from '../../../machines/machine-type.ts';
 import { EntryVariables } from '../../log/entry/expression/entry-values.ts';
 import { Expression, type ExpressionContext } from '../../log/entry/expression/expression.ts';
 import { type InspectRow, maskItemSecrets, type OutputRowOptions, toInspectRow } from '../../log/entry/output-rows.ts';

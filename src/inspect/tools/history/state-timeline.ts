@@ -1,6 +1,6 @@
 import { getErrorMessage, RaftError } from '../../../lib/errors.ts';
 import { INSPECTOR_STATE_BYTES_MAX } from '../../../lib/limits.ts';
-import type { MachineType } from '../../../raft/create-machine.ts';
+import type { MachineType } from '../../../machines/machine-type.ts';
 import { decodePayload } from '../../../raft/model/entry.ts';
 import { parseKvPayload } from '../../log/entry/expression/entry-values.ts';
 import { RunLengthColumn } from '../../log/index/columns.ts';

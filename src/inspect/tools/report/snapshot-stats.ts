@@ -1,9 +1,10 @@
-import { KvMachine } from '../../../raft/kv/kv-machine.ts';
-import { findSnapshotMachine } from '../../../raft/machine/machine-name.ts';
-import { SessionMachine } from '../../../raft/machine/session-machine.ts';
-import { decodeSessionSnapshot } from '../../../raft/machine/session-snapshot.ts';
+import { KvMachine } from '../../../machines/kv/kv-machine.ts';
+import { toMachine } from '../../../machines/to-machine.ts';
 import { listAllMembers } from '../../../raft/model/configuration.ts';
+import { findSnapshotMachine } from '../../../raft/model/machine-name.ts';
 import type { Snapshot } from '../../../raft/model/snapshot.ts';
+import { SessionMachine } from '../../../raft/sessions/session-machine.ts';
+import { decodeSessionSnapshot } from '../../../raft/sessions/session-snapshot.ts';
 import { addToBoundedTally, getKeyPrefix, listGroupsBySize, type Tally } from '../../model/tally.ts';
 import type { GroupStats } from './stats.ts';
 
@@ -59,7 +60,7 @@ function findMachineName(state: Uint8Array): string | null {
 function restoreKvItems(state: Uint8Array, index: Snapshot['info']['index']): KvMachine['items'] | undefined {
   const kv = new KvMachine();
   try {
-    void new SessionMachine(kv).restore(state, index);
+    void new SessionMachine(toMachine(kv)).restore(state, index);
     return kv.items;
   } catch {
     return undefined;

@@ -1,7 +1,7 @@
 import type { RaftErrorCode } from '../../../lib/errors.ts';
+import { COMMAND_SCHEMA, QUERY_SCHEMA } from '../../../machines/kv/request-schemas.ts';
 import { HEADERS } from '../../../net/http/paths.ts';
 import { NDJSON_CONTENT_TYPE } from '../../../net/http/route.ts';
-import { COMMAND_SCHEMA, QUERY_SCHEMA } from '../../../raft/kv/request-schemas.ts';
 import { bytes, enumeration, integer, type Schema, string } from './schema-builders.ts';
 import * as schemas from './schemas.ts';
 

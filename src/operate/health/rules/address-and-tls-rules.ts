@@ -15,7 +15,7 @@ import {
   OWN_AUTHORITY_PREFIX,
   RENEW_AUTHORITY_SUGGESTION,
 } from '../../../net/tls/validity.ts';
-import { isUserMachine } from '../../../raft/machine/machine-name.ts';
+import { isUserMachine } from '../../../raft/model/machine-name.ts';
 import { type Finding, formatNodeNames, PLANNED_STEPS, type Suggestion } from '../finding.ts';
 import { isTunnelled, mayBeLinkFailure } from '../indirect-nodes.ts';
 import {

@@ -2,7 +2,7 @@ import { formatDuration } from '../../../lib/text/format.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
 import { suggestFinishUpgrade } from '../../../lib/text/upgrade-advice.ts';
 import { DAY_MS, MINUTE_MS } from '../../../lib/time.ts';
-import { formatNowReset } from '../../../raft/defined/protocol.ts';
+import { formatNowReset } from '../../../machines/defined/protocol.ts';
 import { MACHINE_VERSION_LEVEL } from '../../../raft/model/level.ts';
 import { type Finding, formatNodeNames, type Suggestion } from '../finding.ts';
 import type { Observation, ObservedNode } from '../observation.ts';

@@ -1,6 +1,6 @@
 // Health rules for members that run different state machines, and for the timers of a defined machine.
 
-import { canMachinesMix, describeMachine, UNNAMED_MACHINE } from '../../../raft/machine/machine-name.ts';
+import { canMachinesMix, describeMachine, UNNAMED_MACHINE } from '../../../raft/model/machine-name.ts';
 import type { TimerProblem } from '../../../raft/stats.ts';
 import { type Finding, formatNodeNames } from '../finding.ts';
 import { isRunning, listMemberNodes, type Observation, type ObservedNode } from '../observation.ts';

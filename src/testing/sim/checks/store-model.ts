@@ -1,6 +1,6 @@
 import { assertNever } from '../../../lib/assert.ts';
 import { decodeUtf8 } from '../../../lib/bytes.ts';
-import type { KvCommand, TxnCommand } from '../../../raft/kv/protocol.ts';
+import type { KvCommand, TxnCommand } from '../../../machines/kv/protocol.ts';
 import type { Condition } from '../../../raft/model/transaction.ts';
 import { getSimCommandLevel } from '../faults/releases.ts';
 import type { AppliedCommand } from '../node.ts';

@@ -1,11 +1,11 @@
 import { encodeUtf8, startsWith } from '../../../lib/bytes.ts';
 import { nextChance, nextInteger, type Prng } from '../../../lib/prng.ts';
-import type { BuiltInMachine } from '../../../raft/built-in-machine.ts';
-import { getRequiredLevel } from '../../../raft/kv/kv-command.ts';
-import { type HistoryLimits, KvHistory } from '../../../raft/kv/kv-history.ts';
-import { KvMachine } from '../../../raft/kv/kv-machine.ts';
+import { getRequiredLevel } from '../../../machines/kv/kv-command.ts';
+import { type HistoryLimits, KvHistory } from '../../../machines/kv/kv-history.ts';
+import { KvMachine } from '../../../machines/kv/kv-machine.ts';
 import type { LogIndex } from '../../../raft/model/brands.ts';
 import { LEVEL_MAX } from '../../../raft/model/level.ts';
+import type { StateMachine } from '../../../raft/state-machine.ts';
 
 /**
  * The two releases of a simulated upgrade. Each is identified by the highest feature level (version of the rules for
@@ -48,7 +48,7 @@ function translateSetToPut(command: Uint8Array): Uint8Array {
   return put;
 }
 
-export function createReleaseMachine(release: number, historyLimits?: Partial<HistoryLimits>): BuiltInMachine {
+export function createReleaseMachine(release: number, historyLimits?: Partial<HistoryLimits>): StateMachine {
   const history = new KvHistory(historyLimits);
   return release < NEXT_RELEASE ? new KvMachine(history) : new NextKvMachine(history);
 }

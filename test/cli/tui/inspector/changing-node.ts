@@ -3,10 +3,11 @@ import { join } from 'node:path';
 import { createPrng, nextInteger, pickRandom } from '../../../../src/lib/prng.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../../../src/logfmt/snapshot.ts';
-import { KvMachine } from '../../../../src/raft/kv/kv-machine.ts';
-import { SessionMachine } from '../../../../src/raft/machine/session-machine.ts';
+import { KvMachine } from '../../../../src/machines/kv/kv-machine.ts';
+import { toMachine } from '../../../../src/machines/to-machine.ts';
 import { logIndex, nodeId } from '../../../../src/raft/model/brands.ts';
 import { createInitialPosition } from '../../../../src/raft/runtime/applier.ts';
+import { SessionMachine } from '../../../../src/raft/sessions/session-machine.ts';
 import { entriesOf } from '../../../inspect/entries.ts';
 import { segmentName } from '../../../inspect/temp-dir.ts';
 import { writeCommitIndex } from '../../../support/node-files.ts';
@@ -39,7 +40,7 @@ export function createChangingNode(directory: string, seed: number) {
   };
   const snapshot = async () => {
     await commit();
-    const machine = new SessionMachine(new KvMachine());
+    const machine = new SessionMachine(toMachine(new KvMachine()));
     for (const { index, command } of entries.slice(0, committed)) machine.apply(index, command);
     const voters = [{ id: nodeId('1'), url: null, incarnation: null }];
     const position = createInitialPosition({ voters, oldVoters: null, learners: [] });

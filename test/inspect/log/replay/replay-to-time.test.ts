@@ -4,10 +4,11 @@ import { startReplayToTime } from '../../../../src/inspect/log/replay/replay-to-
 import { concatBytes } from '../../../../src/lib/bytes.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { encodeSnapshot } from '../../../../src/logfmt/snapshot.ts';
-import { KvMachine } from '../../../../src/raft/kv/kv-machine.ts';
-import { SessionMachine } from '../../../../src/raft/machine/session-machine.ts';
+import { KvMachine } from '../../../../src/machines/kv/kv-machine.ts';
+import { toMachine } from '../../../../src/machines/to-machine.ts';
 import { logIndex, term } from '../../../../src/raft/model/brands.ts';
 import { createConfiguration } from '../../../../src/raft/model/configuration.ts';
+import { SessionMachine } from '../../../../src/raft/sessions/session-machine.ts';
 import { type Content, entriesOf, NOOP } from '../../entries.ts';
 import { segmentName, TempDir } from '../../temp-dir.ts';
 
@@ -60,7 +61,7 @@ describe('the state at a time', () => {
 
   it('is known from the time of the snapshot on', async () => {
     await using dir = await TempDir.make();
-    const machine = new SessionMachine(new KvMachine());
+    const machine = new SessionMachine(toMachine(new KvMachine()));
     const configuration = { index: logIndex(0), configuration: createConfiguration({ voters: [] }) };
     const position = { index: logIndex(6), term: term(1), timeMs: at(10).getTime() };
     const info = { clusterId: 'cluster', ...position, configuration };

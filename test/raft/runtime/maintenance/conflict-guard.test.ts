@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { encodeUtf8 } from '../../../../src/lib/bytes.ts';
 import { DISK_RESERVE_BYTES } from '../../../../src/lib/limits.ts';
-import { KvMachine } from '../../../../src/raft/kv/kv-machine.ts';
+import { KvMachine } from '../../../../src/machines/kv/kv-machine.ts';
 import { SimCluster } from '../../../../src/testing/sim/cluster.ts';
 import type { SimNode } from '../../../../src/testing/sim/node.ts';
 import { nextLeader, outcomeOf, serverOf, valueAt } from '../../../support/sim-scenario.ts';

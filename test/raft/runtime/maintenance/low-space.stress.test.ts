@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { requirePresent } from '../../../../src/lib/assert.ts';
 import { DISK_FLOOR_BYTES, DISK_RESERVE_BYTES } from '../../../../src/lib/limits.ts';
-import { toDefinedType } from '../../../../src/raft/create-machine.ts';
-import { defineMachine } from '../../../../src/raft/defined/definition.ts';
-import { encodeCall } from '../../../../src/raft/defined/protocol.ts';
-import { KvMachine } from '../../../../src/raft/kv/kv-machine.ts';
+import { defineMachine } from '../../../../src/machines/defined/definition.ts';
+import { encodeCall } from '../../../../src/machines/defined/protocol.ts';
+import { KvMachine } from '../../../../src/machines/kv/kv-machine.ts';
+import { toDefinedType } from '../../../../src/machines/machine-type.ts';
 import { SimCluster } from '../../../../src/testing/sim/cluster.ts';
 import type { SimNode } from '../../../../src/testing/sim/node.ts';
 import { nextLeader, outcomeOf, serverOf } from '../../../support/sim-scenario.ts';

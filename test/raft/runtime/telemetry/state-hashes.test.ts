@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { KvMachine } from '../../../../src/raft/kv/kv-machine.ts';
-import { SessionMachine } from '../../../../src/raft/machine/session-machine.ts';
+import { KvMachine } from '../../../../src/machines/kv/kv-machine.ts';
+import { toMachine } from '../../../../src/machines/to-machine.ts';
 import { logIndex } from '../../../../src/raft/model/brands.ts';
-import { StateHashes } from '../../../../src/raft/runtime/telemetry/state-hashes.ts';
+import { StateHashes } from '../../../../src/raft/state-hashes.ts';
 import { helloOf } from '../../transport/hellos.ts';
 
 /** A node whose state has the hash 7 at each interval, up to `intervals`. */
@@ -46,7 +46,7 @@ describe('the states of two nodes that differ', () => {
 describe('a store', () => {
   /** An empty store, whose hash is 0. */
   function createStore(lastApplied: number, machine = new KvMachine()): StateHashes {
-    const hashes = new StateHashes(new SessionMachine(machine), { info: () => {}, warn: () => {} });
+    const hashes = new StateHashes(toMachine(machine), { info: () => {}, warn: () => {} });
     for (let index = 1; index <= lastApplied; index++) hashes.onEntryApplied(logIndex(index));
     return hashes;
   }

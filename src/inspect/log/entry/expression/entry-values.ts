@@ -2,9 +2,9 @@
 // etcd, Consul, Nomad or Vault; a native one from this project.
 
 import { formatUtcTime } from '../../../../lib/sys/format-time.ts';
-import { findCommandHead } from '../../../../raft/defined/protocol.ts';
-import { parseKvCommandAtLevel } from '../../../../raft/kv/format-1-command.ts';
-import type { KvCommand } from '../../../../raft/kv/protocol.ts';
+import { findCommandHead } from '../../../../machines/defined/protocol.ts';
+import { parseKvCommandAtLevel } from '../../../../machines/kv/format-1-command.ts';
+import type { KvCommand } from '../../../../machines/kv/protocol.ts';
 import { getEntryFeatureLevel } from '../../../../raft/model/entry.ts';
 import { LEVEL_MAX } from '../../../../raft/model/level.ts';
 import {

@@ -1,0 +1,93 @@
+// The snapshot of a defined machine, as JSON lines. The first line is a header. The state follows as a flat list of
+// tokens (see `state-tokens.ts`), split over as many lines as needed.
+
+import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
+import { createOtherVersionError } from '../../lib/errors.ts';
+import { tryParseJson } from '../../lib/json.ts';
+import type { VersionedCommands } from '../../raft/model/machine-versions.ts';
+import type { OnSparseArray } from './sparse-arrays.ts';
+import { createDamagedStateError, StateBuilder } from './state-builder.ts';
+import { generateTokens, type Token } from './state-tokens.ts';
+
+const FORMAT_NAME = 'raft-machine';
+/** 0.3.0 reads only the plain format, so it is written whenever it can hold the content. */
+const PLAIN_FORMAT = 1;
+const VERSIONED_FORMAT = 2;
+const LINE_FEED = 0x0a;
+
+/**
+ * A line ends once its tokens weigh this much. A token weighs `TOKEN_WEIGHT` plus the length of its text. This rule is
+ * part of the format: backups of release 0.3.0 hold hashes of snapshots, which a replay must reproduce.
+ */
+const LINE_WEIGHT = 64 * 1024;
+const TOKEN_WEIGHT = 16;
+
+/** Everything that a defined machine replicates. */
+export interface DefinedState {
+  readonly machineName: string;
+  /** The highest timestamp of all applied commands. */
+  readonly nowMs: number;
+  readonly enabledCommands: readonly string[];
+  /** The version of the machine; 1 if absent. */
+  readonly version?: number;
+  /** See `CommandSet.prepared`. */
+  readonly prepared?: VersionedCommands | undefined;
+  readonly state: unknown;
+}
+
+/** Reads the state lazily: the state must not change until the caller has consumed the last line. */
+export function* encodeDefinedSnapshot(content: DefinedState, onSparse?: OnSparseArray): Generator<Uint8Array, void> {
+  const { machineName, nowMs, enabledCommands, version = 1, prepared } = content;
+  yield encodeLine(
+    version === 1 && prepared === undefined
+      ? [FORMAT_NAME, PLAIN_FORMAT, machineName, nowMs, enabledCommands]
+      : [FORMAT_NAME, VERSIONED_FORMAT, machineName, nowMs, enabledCommands, { version, prepared }],
+  );
+  let line: Token[] = [];
+  let weight = 0;
+  for (const token of generateTokens(content.state, 'state', onSparse)) {
+    line.push(token);
+    const text = Array.isArray(token) ? token[1] : token;
+    weight += TOKEN_WEIGHT + (typeof text === 'string' ? text.length : 0);
+    if (weight < LINE_WEIGHT) continue;
+    yield encodeLine(line);
+    line = [];
+    weight = 0;
+  }
+  if (line.length > 0) yield encodeLine(line);
+}
+
+function encodeLine(items: readonly unknown[]): Uint8Array {
+  return encodeUtf8(`${JSON.stringify(items)}\n`);
+}
+
+/** Works without the machine's definition. Errors: `damaged`, `unsupported`. */
+export function decodeDefinedSnapshot(snapshot: Uint8Array): DefinedState {
+  const headerEnd = snapshot.indexOf(LINE_FEED) + 1;
+  const [format, formatVersion, machineName, nowMs, enabledCommands, versions] = parseLine(
+    snapshot.subarray(0, headerEnd),
+  );
+  if (format === FORMAT_NAME && formatVersion !== PLAIN_FORMAT && formatVersion !== VERSIONED_FORMAT)
+    throw createOtherVersionError(`Could not read a state of version ${String(formatVersion)}`);
+  if (format !== FORMAT_NAME || !Array.isArray(enabledCommands)) throw createDamagedStateError('it has no header');
+  const { version, prepared } = formatVersion === PLAIN_FORMAT ? { version: 1 } : Object(versions);
+  if (!Number.isInteger(version)) throw createDamagedStateError('its header has no version');
+  const state = decodeState(snapshot.subarray(headerEnd));
+  return { machineName: String(machineName), nowMs: Number(nowMs), enabledCommands, version, prepared, state };
+}
+
+function decodeState(lines: Uint8Array): unknown {
+  const builder = new StateBuilder();
+  for (let start = 0; start < lines.length; ) {
+    const end = lines.indexOf(LINE_FEED, start) + 1 || lines.length;
+    for (const token of parseLine(lines.subarray(start, end))) builder.add(token);
+    start = end;
+  }
+  return builder.finish();
+}
+
+function parseLine(line: Uint8Array): readonly Token[] {
+  const items = tryParseJson(decodeUtf8(line));
+  if (!Array.isArray(items)) throw createDamagedStateError('a line is not a JSON array');
+  return items;
+}

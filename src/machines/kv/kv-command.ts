@@ -1,0 +1,224 @@
+// Parses the commands of the key-value store. The rules depend on the cluster's feature level (`level`), a number in
+// the log that makes all nodes apply an entry the same way, whatever release they run.
+
+import { encodeUtf8, startsWith, tryDecodeUtf8 } from '../../lib/bytes.ts';
+import { isValidCallerName } from '../../lib/caller-name.ts';
+import { isRecord, tryParseJson } from '../../lib/json.ts';
+import { LIST_ITEMS_MAX } from '../../lib/limits.ts';
+import { LEASE_LEVEL, LEVEL_MAX, REPLACE_LEVEL, SCOPE_LEVEL } from '../../raft/model/level.ts';
+import {
+  type CommandFields,
+  checkKeyLength,
+  hasOnlyFields,
+  type ParseResult,
+  rejectCommand,
+} from './command-fields.ts';
+import { parseLeaseCommand, parseLeaseQuery } from './lease-command.ts';
+import { listOperations, OPERATIONS } from './operations.ts';
+import type { KvCommand, LeaseCommand, LeaseQuery, LeaseUse, TxnCommand } from './protocol.ts';
+import { parseTxn } from './txn-command.ts';
+
+export type ParsedKvCommand = ParseResult<KvCommand>;
+
+/** This error message is part of the replicated response, so the text for each level must never change. */
+function describeValidCommands(level: number): string {
+  const addedOps = listOperations((each) => each.level > 0 && each.level <= level).map((op) => `, ${op}`);
+  return (
+    'expected "put KEY VALUE", "get KEY", "delete KEY", or JSON such as {"op":"put","key":"k","value":"v"} ' +
+    `with op put, get, delete, cas${addedOps.join('')} or list`
+  );
+}
+
+/** Returns the cluster feature level that a command requires; 0 for an invalid command. */
+export function getRequiredLevel(bytes: Uint8Array): number {
+  if (bytes[0] !== OPENING_BRACE || startsWith(bytes, JSON_PUT_PREFIX)) return 0;
+  const parsed = parseKvCommand(bytes);
+  if (!parsed.ok) return 0;
+  return 'scopedCaller' in parsed.command ? SCOPE_LEVEL : OPERATIONS[parsed.command.op].level;
+}
+
+const TEXT_PUT_PREFIX = encodeUtf8('put ');
+
+/**
+ * Whether a command begins like a put, and so cannot be a lease operation. This holds even if a second "op" field
+ * overrides the first: the command still has a "key", which no lease operation accepts.
+ */
+export function startsLikePut(bytes: Uint8Array): boolean {
+  return startsWith(bytes, JSON_PUT_PREFIX) || startsWith(bytes, TEXT_PUT_PREFIX);
+}
+
+const JSON_GET_PREFIX = encodeUtf8('{"op":"get",');
+
+/** Returns undefined unless the query is about leases or locks. Queries never enter the log, so they need no level. */
+export function tryParseLeaseQuery(bytes: Uint8Array): ParseResult<LeaseQuery> | undefined {
+  const text = startsWith(bytes, JSON_GET_PREFIX) ? undefined : tryDecodeUtf8(bytes);
+  if (text === undefined || !JSON_START_PATTERN.test(text)) return undefined;
+  const fields = tryParseJson(text);
+  return isRecord(fields) ? parseLeaseUse(fields, LEVEL_MAX, parseLeaseQuery) : undefined;
+}
+
+/** Parses a command in JSON or text form (`put KEY VALUE`). Never throws, and is deterministic. */
+export function parseKvCommand(bytes: Uint8Array, level = LEVEL_MAX): ParsedKvCommand {
+  const put = bytes.length <= FAST_PUT_BYTES_MAX ? tryParsePlainPut(bytes) : undefined;
+  if (put !== undefined) return validateKey(put);
+  const text = tryDecodeUtf8(bytes);
+  if (text === undefined) return rejectCommand('the command is not UTF-8');
+  if (!JSON_START_PATTERN.test(text)) return parseTextCommand(text, level);
+  const fields = tryParseJson(text);
+  if (!isRecord(fields)) return rejectCommand('the command begins with { but is not valid JSON');
+  return parseJsonCommand(fields, level);
+}
+
+const JSON_START_PATTERN = /^\s*\{/;
+
+/** Above this size, `JSON.parse` is faster than `tryParsePlainPut`. */
+const FAST_PUT_BYTES_MAX = 512;
+
+const OPENING_BRACE = 0x7b;
+const JSON_PUT_PREFIX = encodeUtf8('{"op":"put","key":"');
+const JSON_PUT_MIDDLE = encodeUtf8('","value":"');
+const JSON_PUT_SUFFIX = encodeUtf8('"}');
+
+/**
+ * Fast path: parses a put exactly as `JSON.stringify` writes it, in ASCII and without escapes; returns undefined for
+ * anything else. It takes half the time of `JSON.parse`, and such puts are by far the most frequent commands.
+ */
+function tryParsePlainPut(bytes: Uint8Array): Extract<KvCommand, { op: 'put' }> | undefined {
+  if (!startsWith(bytes, JSON_PUT_PREFIX)) return undefined;
+  const keyEnd = findPlainTextEnd(bytes, JSON_PUT_PREFIX.length);
+  if (!startsWith(bytes, JSON_PUT_MIDDLE, keyEnd)) return undefined;
+  const valueStart = keyEnd + JSON_PUT_MIDDLE.length;
+  const valueEnd = findPlainTextEnd(bytes, valueStart);
+  if (!startsWith(bytes, JSON_PUT_SUFFIX, valueEnd) || bytes.length !== valueEnd + JSON_PUT_SUFFIX.length)
+    return undefined;
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  return {
+    op: 'put',
+    key: buffer.toString('latin1', JSON_PUT_PREFIX.length, keyEnd),
+    value: buffer.toString('latin1', valueStart, valueEnd),
+  };
+}
+
+/** Returns the position of the first quote, backslash or byte outside printable ASCII at or after `start`. */
+function findPlainTextEnd(bytes: Uint8Array, start: number): number {
+  for (let end = start; ; end++) {
+    const byte = bytes[end];
+    if (byte === undefined || byte < 0x20 || byte > 0x7e || byte === 0x22 || byte === 0x5c) return end;
+  }
+}
+
+/** If a command is longer than this, its key is copied: a string slice would keep the entire command in memory. */
+const KEY_COPY_THRESHOLD_LENGTH = 256;
+
+function copyString(text: string): string {
+  return Buffer.from(text).toString();
+}
+
+/** Parses `put KEY VALUE`, `get KEY` or `delete KEY`. Ignores one trailing line break, as `echo` adds. */
+function parseTextCommand(text: string, level: number): ParsedKvCommand {
+  const match = /^(put|get|delete) (\S+)/.exec(text);
+  if (match === null) return rejectCommand(describeValidCommands(level));
+  const [opAndKey, op, key = ''] = match;
+  const rest = stripLineBreak(text.slice(opAndKey.length));
+  if (op === 'put' && rest.startsWith(' '))
+    return validateKey({
+      op,
+      key: text.length > KEY_COPY_THRESHOLD_LENGTH ? copyString(key) : key,
+      value: rest.slice(1),
+    });
+  if ((op === 'get' || op === 'delete') && rest === '') return validateKey({ op, key });
+  return rejectCommand(describeValidCommands(level));
+}
+
+/** Removes one trailing line break. A regular expression would try to match at every position of a long value. */
+function stripLineBreak(text: string): string {
+  if (text.endsWith('\r\n')) return text.slice(0, -2);
+  return text.endsWith('\n') ? text.slice(0, -1) : text;
+}
+
+function parseJsonCommand(fields: CommandFields, level: number): ParsedKvCommand {
+  const { op, key, value } = fields;
+  switch (op) {
+    case 'put':
+      if (!hasOnlyFields(fields, ['op', 'key', 'value']) || typeof key !== 'string' || typeof value !== 'string') {
+        return rejectCommand('put takes a text "key" and a text "value", and nothing else');
+      }
+      return validateKey({ op, key, value });
+    case 'get':
+    case 'delete':
+      if (!hasOnlyFields(fields, ['op', 'key']) || typeof key !== 'string') {
+        return rejectCommand(`${op} takes a text "key", and nothing else`);
+      }
+      return validateKey({ op, key });
+    case 'cas':
+      return parseCas(fields, key, value);
+    case 'list':
+      return parseList(fields);
+    case 'replace':
+      return level < REPLACE_LEVEL ? rejectCommand(describeValidCommands(level)) : parseReplace(fields, key, value);
+    default:
+      if (level < LEASE_LEVEL) return rejectCommand(describeValidCommands(level));
+      return (
+        parseLeaseUse<TxnCommand | LeaseCommand>(fields, level, op === 'txn' ? parseTxn : parseLeaseCommand) ??
+        rejectCommand(describeValidCommands(level))
+      );
+  }
+}
+
+/** Adds `scopedCaller` to what `parse` accepts. Below its level, it is an unknown field like any other. */
+function parseLeaseUse<Request extends LeaseUse>(
+  fields: CommandFields,
+  level: number,
+  parse: (fields: CommandFields) => ParseResult<Request> | undefined,
+): ParseResult<Request> | undefined {
+  const { scopedCaller } = fields;
+  if (level < SCOPE_LEVEL || typeof scopedCaller !== 'string' || !isValidCallerName(scopedCaller)) return parse(fields);
+  const { scopedCaller: _, ...otherFields } = fields;
+  const parsed = parse(otherFields);
+  return parsed?.ok === true ? { ok: true, command: { ...parsed.command, scopedCaller } } : parsed;
+}
+
+function parseCas(fields: CommandFields, key: unknown, value: unknown): ParsedKvCommand {
+  const expect = fields.expect;
+  const hasKeyAndValue = typeof key === 'string' && typeof value === 'string';
+  if (
+    !hasOnlyFields(fields, ['op', 'key', 'expect', 'value']) ||
+    !hasKeyAndValue ||
+    (typeof expect !== 'string' && expect !== null)
+  ) {
+    return rejectCommand('cas takes a text "key", "expect" (a text, or null for an absent key) and a text "value"');
+  }
+  return validateKey({ op: 'cas', key, expect, value });
+}
+
+function parseReplace(fields: CommandFields, key: unknown, value: unknown): ParsedKvCommand {
+  const index = fields.index;
+  const hasKeyAndValue = typeof key === 'string' && (typeof value === 'string' || value === null);
+  const isIndexValid = index === null || (Number.isSafeInteger(index) && Number(index) > 0);
+  if (!hasOnlyFields(fields, ['op', 'key', 'index', 'value']) || !hasKeyAndValue || !isIndexValid)
+    return rejectCommand(
+      'replace takes a text "key", "index" (of the item, or null for any) and "value" (a text, or null to delete it)',
+    );
+  return validateKey({ op: 'replace', key, index: index === null ? null : Number(index), value });
+}
+
+function parseList(fields: CommandFields): ParsedKvCommand {
+  const prefix = fields.prefix ?? '';
+  const limit = fields.limit ?? LIST_ITEMS_MAX;
+  const after = fields.after ?? null;
+  if (
+    !hasOnlyFields(fields, ['op', 'prefix', 'limit', 'after']) ||
+    typeof prefix !== 'string' ||
+    typeof limit !== 'number' ||
+    !Number.isInteger(limit) ||
+    limit < 1 ||
+    (typeof after !== 'string' && after !== null)
+  ) {
+    return rejectCommand('list takes an optional text "prefix", positive integer "limit" and text "after"');
+  }
+  return { ok: true, command: { op: 'list', prefix, limit: Math.min(limit, LIST_ITEMS_MAX), after } };
+}
+
+function validateKey(command: Extract<KvCommand, { key: string }>): ParsedKvCommand {
+  return checkKeyLength(command.key) ?? { ok: true, command };
+}

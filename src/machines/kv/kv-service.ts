@@ -1,0 +1,77 @@
+import { RaftError } from '../../lib/errors.ts';
+import { STATS_LOCKS_MAX } from '../../lib/limits.ts';
+import type { MachineHost, MachineService } from '../../raft/machine-service.ts';
+import type { Consistency, QueryOptions } from '../../raft/service.ts';
+import { startsLikePut, tryParseLeaseQuery } from './kv-command.ts';
+import { LeaseExpiry } from './lease-expiry.ts';
+import { findLease, type LeaseStore } from './lease-table.ts';
+import { LockWaiters } from './lock-waits.ts';
+import { ReservationGuard, StopReservations } from './reservations.ts';
+
+/**
+ * Creates the parts of the key-value store that are not replicated: lease expiry, requests that wait for a lock, and
+ * the granting of stop reservations (locks that permit the planned stop of a node).
+ */
+export function createKvService(
+  machine: LeaseStore,
+  host: MachineHost,
+): Omit<MachineService, 'upgrades' | 'mayFollowersAnswer' | 'supportsScopes' | 'estimateResponseBytes'> {
+  const deps = { ...host, machine };
+  const leaseExpiry = new LeaseExpiry(deps);
+  const lockWaits = new LockWaiters(deps);
+  const reservations = new StopReservations(deps);
+  const reservationGuard = new ReservationGuard(deps);
+
+  /**
+   * Implements `RaftService.query`. Lease renewals and waits for a lock are queries too. They are handled here because
+   * they need a clock, which a state machine must not use. Only the leader times leases.
+   */
+  async function executeQuery(query: Uint8Array, consistency: Consistency, options: QueryOptions): Promise<Uint8Array> {
+    const parsed = tryParseLeaseQuery(query);
+    const leaseQuery = parsed?.ok === true ? parsed.command : undefined;
+    if (leaseQuery?.op === 'renew') {
+      if (options.isReadOnly === true) throw new RaftError('not-permitted', 'Renewing a lease needs the role write.');
+      if (consistency === 'stale') throw new RaftError('bad-request', 'A stale query cannot renew a lease.');
+      // Only an admin may renew the lease of a stop reservation.
+      if (options.lacksAdmin === true) await reservationGuard.checkLeaseAccess(leaseQuery.leases, options);
+      const mayRenew = (id: number) => findLease(machine.leaseTable, id, leaseQuery.scopedCaller) !== undefined;
+      return await host.readAtLeader(query, options, (term) =>
+        leaseExpiry.renew(leaseQuery.leases.filter(mayRenew), term),
+      );
+    }
+    // A `lease` query asks whether a lease holds its lock. The contacted node waits for that; the leader does not wait
+    // again for a forwarded query.
+    if (leaseQuery?.op === 'lease' && options.forwarded !== true)
+      await lockWaits.waitWhileQueued(leaseQuery.lease, leaseQuery.waitMs, leaseQuery.scopedCaller);
+    if (consistency === 'stale') return await host.readStale(query, options);
+    return await (leaseQuery?.op === 'lease' ? host.readAtLeader(query, options) : host.read(query, options));
+  }
+
+  return {
+    applied: (index) => leaseExpiry.onEntryApplied(index),
+    progressed: () => {
+      lockWaits.wakeDequeued();
+      leaseExpiry.syncWithLeadership();
+    },
+    // A snapshot has replaced the leases, so drop their timers. On a leader, `syncWithLeadership` starts new ones.
+    replaced: () => leaseExpiry.stop(),
+    maintain: () => reservations.releaseFulfilled(),
+    query: executeQuery,
+    // `screen` stops non-admin clients from changing reservations. A put cannot change one, so it skips the check.
+    needsScreening: (command) => !startsLikePut(command),
+    screen: (command, options) => reservationGuard.screen(command, options),
+    reserveStop: (request, options) => reservations.reserve(request, options),
+    listReservedIds: () => reservations.listReservedIds(),
+    getStats: () => {
+      const { leaseTable } = machine;
+      return {
+        leases: leaseTable.leases.size,
+        locks: { count: leaseTable.lockCount, first: leaseTable.locks(STATS_LOCKS_MAX) },
+      };
+    },
+    stop: () => {
+      leaseExpiry.stop();
+      lockWaits.stop();
+    },
+  };
+}

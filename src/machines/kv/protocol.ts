@@ -1,0 +1,137 @@
+/**
+ * The JSON protocol of the key-value store: its commands, queries and responses. Commands are persisted in the log,
+ * and responses in the sessions of a snapshot, so both formats must stay compatible.
+ */
+
+import { encodeUtf8 } from '../../lib/bytes.ts';
+import type { LeaseTimes, LockHolder, LockState } from '../../raft/model/lock.ts';
+import type { Condition, Transaction } from '../../raft/model/transaction.ts';
+
+export type KvCommand =
+  | { readonly op: 'put'; readonly key: string; readonly value: string }
+  | { readonly op: 'get'; readonly key: string }
+  | { readonly op: 'delete'; readonly key: string }
+  /** Writes `value` if the current value is `expect`, or, if `expect` is null, if the key does not exist. */
+  | { readonly op: 'cas'; readonly key: string; readonly expect: string | null; readonly value: string }
+  /**
+   * Replaces an item if it was last written at `index`; a null `index` matches any existing item. A null `value`
+   * deletes the item. Requires cluster feature level 1: see `getRequiredLevel`.
+   */
+  | { readonly op: 'replace'; readonly key: string; readonly index: number | null; readonly value: string | null }
+  /** Lists keys that begin with `prefix`. For the next page, `after` is the last key of the previous one. */
+  | { readonly op: 'list'; readonly prefix: string; readonly limit: number; readonly after: string | null }
+  | TxnCommand
+  | LeaseCommand;
+
+/** A request that can create or use leases. */
+export interface LeaseUse {
+  /**
+   * The name of a caller with a scoped credential, which the receiving node adds. A new lease then belongs to that name,
+   * and no other lease exists for the request. Requires `SCOPE_LEVEL`.
+   */
+  readonly scopedCaller?: string;
+}
+
+export interface TxnCommand extends Transaction, LeaseUse {
+  readonly op: 'txn';
+  readonly conditions: readonly Condition[];
+}
+
+/** A command that creates or removes a lease. A lease's id is the index of the entry that created it. */
+export type LeaseCommand = LeaseUse &
+  (
+    | { readonly op: 'grant'; readonly ttlMs: number }
+    | LockCommand
+    /**
+     * Removes a lease. A client sends `release`; the leader sends `expire`. The optional `lock` names the lease's lock
+     * for people who read the log. If `lock` is given and is not the lease's lock, the command does nothing.
+     */
+    | { readonly op: 'release' | 'expire'; readonly lease: number; readonly lock?: string | undefined }
+  );
+
+/**
+ * Creates a lease that acquires a lock. `slots` is how many leases can hold the lock at once. If all slots are taken,
+ * the lease joins the lock's queue if `wait` is true; otherwise no lease is created.
+ */
+export interface LockCommand extends LeaseUse {
+  readonly op: 'lock';
+  readonly lock: string;
+  readonly owner: string;
+  readonly ttlMs: number;
+  readonly slots: number;
+  readonly wait: boolean;
+}
+
+export type LeaseQuery = LeaseUse &
+  /** Reports which of the leases no longer exist. The leader resets the TTL of the others: see `LeaseExpiry`. */
+  (
+    | { readonly op: 'renew'; readonly leases: readonly number[] }
+    /** Reports whether a lease holds its lock. While the lease is queued, the response waits up to `waitMs`. */
+    | { readonly op: 'lease'; readonly lease: number; readonly waitMs: number }
+    /** Lists the locks whose names begin with `prefix`. `after` is the last name of the previous page. */
+    | { readonly op: 'locks'; readonly prefix: string; readonly after: string }
+  );
+
+/** A command or query before parsing, when a `lock` command may still omit `slots` (default: 1). */
+export type KvRequest = KvCommand | LeaseQuery | Omit<LockCommand, 'slots'>;
+
+/** Encodes a request with its fields in the given order. Fields that are undefined are left out. */
+export function encodeKvRequest(request: KvRequest): Uint8Array {
+  return encodeUtf8(JSON.stringify(request));
+}
+
+/** The store's response to an operation that it has accepted. */
+export type KvResponse<Op extends KvRequest['op'] = KvRequest['op']> = { readonly ok: true } & ResponseFields[Op];
+
+interface ResponseFields {
+  readonly put: { readonly index: number };
+  readonly get: { readonly found: false } | ({ readonly found: true } & Omit<KvListItem, 'key'>);
+  readonly delete: { readonly found: boolean };
+  /** After a mismatch, `value` is the current one, if the key exists. */
+  readonly cas:
+    | { readonly swapped: true; readonly index: number }
+    | { readonly swapped: false; readonly found: boolean; readonly value?: string };
+  /** After a mismatch, `value` and `index` are those of the current item, if the key exists. */
+  readonly replace:
+    | { readonly replaced: true; readonly index: number }
+    | { readonly replaced: false; readonly found: boolean; readonly value?: string; readonly index?: number };
+  readonly list: { readonly items: readonly KvListItem[]; readonly more: boolean };
+  /** `failed` contains the positions of the conditions that do not hold. */
+  readonly txn:
+    | { readonly applied: true; readonly index: number }
+    | { readonly applied: false; readonly failed: readonly number[] };
+  readonly grant: { readonly lease: number };
+  /** `holder` is set if the lock was acquired. Otherwise `taken` shows the holders, and `lease` is set if queued. */
+  readonly lock: { readonly lease?: number; readonly holder?: LockHolder | undefined; readonly taken?: LockState };
+  readonly release: { readonly found: boolean };
+  readonly expire: { readonly found: boolean };
+  /** `ended` lists the leases that no longer exist. `times` is in request order. */
+  readonly renew: { readonly ended: readonly number[]; readonly times: readonly LeaseTimes[] };
+  readonly lease: {
+    readonly found: boolean;
+    readonly holder?: LockHolder | undefined;
+    // When the lease was created, if known.
+    readonly beganMs?: number | undefined;
+  };
+  readonly locks: { readonly locks: readonly LockState[]; readonly more: boolean };
+}
+
+export interface KvListItem {
+  readonly key: string;
+  readonly value: string;
+  /** The index of the entry that wrote the value. */
+  readonly index: number;
+  readonly lease?: number | undefined;
+}
+
+/** The store's response to a command that it rejects. Such a command changes nothing. */
+export interface KvErrorResponse {
+  readonly ok: false;
+  readonly error: KvProblem;
+}
+
+/** `lease-full`: the lease would have too many keys. `other-slots`: the lock is held with another number of slots. */
+export interface KvProblem {
+  readonly code: 'bad-command' | 'bad-key' | 'no-lease' | 'lease-full' | 'other-slots';
+  readonly message: string;
+}
