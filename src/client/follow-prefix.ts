@@ -21,11 +21,11 @@ export async function followPrefix(
   prefix: string,
   onUpdate: (values: Map<string, string>) => unknown,
   options?: { readonly signal?: AbortSignal },
-  ...extra: never[]
 ): Promise<void> {
   if (typeof prefix !== 'string' || typeof onUpdate !== 'function')
     throw createUsageError(`followPrefix needs a string and a function. ${ADVICE.followPrefix}`);
-  const signal = checkCall('followPrefix', [onUpdate, options, ...extra], ['signal'], ADVICE.followPrefix)?.signal;
+  checkCall('followPrefix', arguments, 3, ['signal'], ADVICE.followPrefix);
+  const signal = options?.signal;
   try {
     for await (const values of trackPrefix(client, prefix, signal)) await onUpdate(values);
   } catch (error) {

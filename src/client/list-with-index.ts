@@ -18,10 +18,10 @@ export async function listWithIndex(
   prefix = '',
   options?: CallOptions,
 ): Promise<{ readonly values: Map<string, string>; readonly index: number }> {
-  const limits = checkCall('listWithIndex', [prefix, options]);
+  checkCall('listWithIndex', arguments, 2);
   // The response to a query has no index. But a linearizable read reflects whatever any node has applied before it.
-  const index = await (client as Partial<HttpClient>).fetchAppliedIndex?.(limits);
+  const index = await (client as Partial<HttpClient>).fetchAppliedIndex?.(options);
   if (index === undefined)
     throw createUsageError("listWithIndex needs the result of createClient, or a node's client.");
-  return { values: await client.list(prefix, limits), index };
+  return { values: await client.list(prefix, options), index };
 }

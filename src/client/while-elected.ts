@@ -22,14 +22,13 @@ export async function whileElected(
   name: string,
   task: (signal: AbortSignal, lock: Lock) => unknown,
   options?: ElectOptions,
-  ...extra: never[]
 ): Promise<void> {
   if (typeof task !== 'function') throw createUsageError(`whileElected got no function to run. ${ADVICE.whileElected}`);
   const known = ['ttlMs', 'owner', 'signal', 'onWait'];
-  const electOptions = checkCall('whileElected', [task, options, ...extra], known, ADVICE.whileElected);
-  const signal = electOptions?.signal;
+  checkCall('whileElected', arguments, 3, known, ADVICE.whileElected);
+  const signal = options?.signal;
   while (!signal?.aborted) {
-    const lock = await client.elect(name, electOptions).catch((error: unknown) => {
+    const lock = await client.elect(name, options).catch((error: unknown) => {
       // `elect` waits for a node that stops, so this code means that the signal aborted or the client was closed.
       if (toRaftError(error).code !== 'stopping') throw error;
     });

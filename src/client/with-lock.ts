@@ -19,23 +19,22 @@ export async function withLock<Result>(
   names: string | readonly string[],
   work: (signal: AbortSignal, locks: readonly [Lock, ...Lock[]]) => Result,
   options?: LockOptions,
-  ...extra: never[]
 ): Promise<Awaited<Result>> {
   if (typeof work !== 'function') throw createUsageError(`withLock got no function to run. ${ADVICE.withLock}`);
-  const lockOptions = checkCall('withLock', [work, options, ...extra], OPTION_NAMES.lock, ADVICE.withLock);
+  checkCall('withLock', arguments, 3, OPTION_NAMES.lock, ADVICE.withLock);
   const sortedNames = typeof names === 'object' ? [...new Set(names)].sort() : [names];
   if (sortedNames.length === 0) throw createUsageError('withLock needs the name of at least one lock.');
-  const waitMs = readNumber('waitMs', lockOptions?.waitMs);
+  const waitMs = readNumber('waitMs', options?.waitMs);
   const startMs = performance.now();
   const stop = new AbortController();
-  const unlinks = [linkSignals(stop, lockOptions?.signal)];
+  const unlinks = [linkSignals(stop, options?.signal)];
   const locks: Lock[] = [];
   try {
     for (const name of sortedNames) {
       const remainingMs = waitMs && Math.max(0, Math.ceil(waitMs - (performance.now() - startMs)));
       // The loss of an earlier lock cancels this wait, and is then the error to report.
       const lock = await client
-        .lock(name, { ...lockOptions, waitMs: remainingMs, signal: stop.signal })
+        .lock(name, { ...options, waitMs: remainingMs, signal: stop.signal })
         .catch((error: unknown) => Promise.reject(findLoss(locks) ?? error));
       locks.push(lock);
       unlinks.push(linkSignals(stop, lock.signal));

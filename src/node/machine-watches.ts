@@ -23,13 +23,9 @@ export function createMachineWatches(
   return Object.fromEntries(
     Object.keys(queries).map((name) => [
       name,
-      (input: unknown, options?: CallOptions, extra?: unknown) => {
-        checkCall(
-          `watch.${name}`,
-          [input, options, extra],
-          CALL_OPTIONS,
-          `${ADVICE.machine} Read it with "for await".`,
-        );
+      (...args: [input: unknown, options?: CallOptions]) => {
+        checkCall(`watch.${name}`, args, 1, CALL_OPTIONS, `${ADVICE.machine} Read it with "for await".`);
+        const [input, options] = args;
         return watchQuery(caller, encodeCall(machine, name, input), options);
       },
     ]),

@@ -1,3 +1,4 @@
+import { runInNewContext } from 'node:vm';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import queue from '../../examples/queue/queue.ts';
 import {
@@ -6,7 +7,6 @@ import {
   createServer,
   httpTransport,
   listWithIndex,
-  localPeer,
   RaftError,
   startNode,
   testMachine,
@@ -15,22 +15,21 @@ import { reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const GUESS: object = { ttl: 5_000 };
-const PATIENT_GUESS = { ...GUESS, timeoutMs: 60_000 };
 
-function recordWarnings(): () => string[] {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
-  return () => warn.mock.calls.map(([message]) => String(message)).filter((text) => text.includes(' ignores '));
+async function expectRefusal(call: () => unknown, pattern: RegExp | string) {
+  await expect((async () => call())()).rejects.toMatchObject({
+    code: 'usage',
+    message: expect.stringMatching(pattern),
+  });
 }
 
-const toWarning = (owner: string) => expect.stringContaining(`${owner} ignores the key "ttl".`);
-
-it('each call of a client warns once of an unknown option, and succeeds', async () => {
-  const getWarnings = recordWarnings();
-  await using node = await startNode({ dataDir: temporaryDirectory(), listen: '127.0.0.1:0', ...GUESS });
-  using client = createClient({ servers: node.url, ...PATIENT_GUESS });
+it('each call of a client refuses an unknown option, and sends nothing', async () => {
+  await using node = await startNode({ dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
+  using client = createClient({ servers: node.url, timeoutMs: 60_000 });
+  const { index } = await client.put('first', '1');
   const calls = {
-    ready: () => node.ready(PATIENT_GUESS),
+    createClient: () => createClient({ servers: node.url, ...GUESS }),
+    ready: () => node.ready(GUESS),
     put: () => client.put('a', '1', GUESS),
     get: () => client.get('a', GUESS),
     list: () => client.list('', GUESS),
@@ -44,90 +43,69 @@ it('each call of a client warns once of an unknown option, and succeeds', async 
     leader: () => client.leader(GUESS),
     finishUpgrade: () => client.finishUpgrade(GUESS),
     watch: () => client.watch({ key: 'a', ...GUESS }),
-    lease: async () => (await client.lease(GUESS)).release(),
-    register: async () => (await client.register('a', '1', { onChange() {}, ...GUESS })).release(),
-    elect: async () => (await client.elect('a', GUESS)).release(),
-    lock: async () => (await client.lock('a', GUESS)).release(),
+    lease: () => client.lease(GUESS),
+    register: () => client.register('a', '1', GUESS),
+    elect: () => client.elect('a', GUESS),
+    lock: () => client.lock('a', GUESS),
   };
 
-  for (const call of Object.values(calls)) for (let i = 0; i < 2; i++) await call();
+  for (const [name, call] of Object.entries(calls)) await expectRefusal(call, `^${name} has no option "ttl"`);
 
-  expect(getWarnings()).toEqual(['startNode', 'The client', ...Object.keys(calls)].map(toWarning));
-  expect(getWarnings().at(-1)).toContain('Did you mean "ttlMs"?');
+  await expectRefusal(calls.lock, 'Did you mean "ttlMs"');
+  expect(node.status().lastIndex).toBeLessThanOrEqual(index + 1);
+  expect([...(await client.list()).keys()]).toEqual(['first']);
 });
 
-it('a defined machine and a server warn of an unknown option', async () => {
-  const getWarnings = recordWarnings();
+it('a defined machine and a server refuse an unknown option, and a second input', async () => {
   await using node = await startNode({ machine: queue, dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
   using client = connect(queue, { servers: node.url });
-  await client.commands.add('mail', PATIENT_GUESS);
-  await node.queries.waiting(undefined, PATIENT_GUESS);
-  const server = createServer({ id: '1', dataDir: temporaryDirectory(), apply: (_, command) => command, ...GUESS });
+  const options = { id: '1', dataDir: temporaryDirectory(), apply: () => new Uint8Array() };
+  const server = createServer(options);
   onTestFinished(() => server.stop());
-  await httpTransport(server, { port: 0, ...GUESS });
-  server.setConfiguration([localPeer(server)]);
-  await server.start();
-  // The server may not lead yet.
-  await server.ready(GUESS).catch(() => {});
 
-  expect(getWarnings()).toEqual(['add', 'waiting', 'createServer', 'httpTransport', 'Server.ready'].map(toWarning));
+  await expectRefusal(() => client.commands.add('mail', GUESS), '^add has no option');
+  await expectRefusal(() => node.queries.waiting(undefined, GUESS), '^waiting has no option');
+  await expectRefusal(() => createServer({ ...options, ...GUESS }), '^createServer has no option');
+  await expectRefusal(() => httpTransport(server, { port: 0, ...GUESS }), '^httpTransport has no option');
+  await expectRefusal(() => server.ready(GUESS), '^Server.ready has no option');
+  for (const { commands } of [Object(node), Object(client), Object(testMachine(queue))])
+    for (const second of [0, 5, 'urgent', ['other']])
+      await expectRefusal(() => commands.add('mail', second), 'one input');
+  await expectRefusal(() => Object(node).commands.add('mail', {}, 1), 'too many arguments');
+  await expectRefusal(() => Object(node).watch.waiting(undefined, () => {}), 'for await');
+  expect(await node.commands.add('mail', { timeoutMs: 60_000 })).toBe(1);
 });
 
-it('an argument in the wrong place gets one warning with a cure, and changes nothing', async () => {
-  const getWarnings = recordWarnings();
+it('an argument in the wrong place is refused with a cure, and changes nothing', async () => {
   await using node = await startNode({ dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
   using typed = createClient({ servers: node.url, timeoutMs: 60_000 });
   const client = Object(typed);
   const [work, signal] = [vi.fn(), AbortSignal.abort()];
   const slips: [RegExp, () => unknown][] = [
     [/^put .*"ttlMs".* transaction\(/, () => client.put('a', '1', { ttlMs: 1 })],
-    [/^put ignores the string .* transaction\(/, () => client.put('a', '2', 'secret', 60)],
-    [/^put ignores the Date /, () => client.put('a', '3', new Date())],
-    [/^get ignores the AbortSignal .*signal }/, () => client.get('a', signal)],
-    [/^delete ignores the Array /, () => client.delete('b', ['a'])],
-    [/^list ignores the function .* result/, () => client.list('', work)],
-    [/^query ignores the number .*{ signal }/, () => client.query('get a', 5_000)],
-    [/^lease ignores the number .*{ ttlMs }/, () => client.lease(60_000)],
-    [/^lock .*"timeoutMs".* waitMs/, async () => (await client.lock('a', { timeoutMs: 1 })).release()],
-    [/^lock .* options.* withLock\(client, name, work\)/, async () => (await client.lock('a', work)).release()],
-    [/^lock .* extra .* withLock/, async () => (await client.lock('a', {}, work)).release()],
-    [/^elect .* whileElected\(client, name, task\)/, async () => (await client.elect('a', work)).release()],
-    [/^locks ignores the object /, () => client.locks('', { signal })],
-    [/^statusAll ignores the object /, () => client.statusAll({ signal })],
-    [/^watch ignores the function .*for await/, () => client.watch({ key: 'a' }, work)],
-    [/^watchBatches ignores the object .*signal }/, () => client.watchBatches({ key: 'a' }, { signal })],
-    [/^whileLeader ignores the object /, () => Object(node).whileLeader(() => {}, { signal })],
-    [/^add ignores the number .* one object/, () => Object(testMachine(queue)).commands.add('mail', 5)],
+    [/^put (?!.*secret).* type string.* transaction\(/, () => client.put('a', '2', 'secret', 60)],
+    [/^put .* type Date/, () => client.put('a', '3', new Date())],
+    [/^get .* type AbortSignal.*signal }/, () => client.get('a', signal)],
+    [/^delete .* type Array/, () => client.delete('b', ['a'])],
+    [/^list .* type function/, () => client.list('', work)],
+    [/^query .* type number/, () => client.query('get a', 5_000)],
+    [/^lease .* type number.*{ ttlMs }/, () => client.lease(60_000)],
+    [/^lock .*"timeoutMs".* waitMs/, () => client.lock('a', { timeoutMs: 1 })],
+    [/^lock .* options.* withLock\(client, name, work\)/, () => client.lock('a', work)],
+    [/^lock got too many .* withLock/, () => client.lock('a', {}, work)],
+    [/^elect .* whileElected\(client, name, task\)/, () => client.elect('a', work)],
+    [/^locks got too many/, () => client.locks('', { signal })],
+    [/^statusAll got too many/, () => client.statusAll({ signal })],
+    [/^watch got too many .*for await/, () => client.watch({ key: 'a' }, work)],
+    [/^watchBatches got too many .*signal }/, () => client.watchBatches({ key: 'a' }, { signal })],
+    [/^whileLeader got too many/, () => Object(node).whileLeader(work, { signal })],
   ];
 
-  for (const [, slip] of slips) for (let i = 0; i < 2; i++) await slip();
+  for (const [pattern, slip] of slips) await expectRefusal(slip, pattern);
 
-  expect(getWarnings()).toEqual(slips.map(([pattern]) => expect.stringMatching(pattern)));
-  expect(String(getWarnings())).not.toContain('secret');
   expect(work).not.toHaveBeenCalled();
-  expect(await typed.get('a')).toBe('3');
-});
-
-it('a call may be the callback of map or forEach, but a second input warns', async () => {
-  const getWarnings = recordWarnings();
-  await using node = await startNode({ machine: queue, dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
-  await node.ready({ timeoutMs: 60_000 });
-  await using store = await startNode({ dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
-  using client = createClient({ servers: store.url, timeoutMs: 60_000 });
-  const { get, list, delete: remove, locks } = Object(client);
-  const [names, calls] = [['a', 'b'], [] as unknown[]];
-  for (const call of [get, list, remove, locks, node.commands.add, testMachine(queue).commands.add])
-    for (const items of [names, new Set(names), new Map(names.entries())])
-      items.forEach((...args: unknown[]) => void calls.push(call.apply(client, args)));
-  await Promise.all([...calls, get.call(client, 'a', false, null)]);
-  expect(getWarnings()).toEqual([]);
-
-  await Object(node).commands.add('mail', 'urgent');
-  await Object(node).queries.waiting('mail', 0, ['other']);
-  await Object(node)
-    .watch.waiting(undefined, () => {})
-    .return();
-  expect(getWarnings().map((text) => text.split(' ')[0])).toEqual(['add', 'waiting', 'watch.waiting']);
+  for (const options of [false, null, Object.create(null), runInNewContext('({})'), { ttl: undefined }])
+    expect(await client.get('a', options, undefined)).toBeUndefined();
 });
 
 it('an error names the wrong value and the cure, and keeps its code', async () => {
@@ -188,18 +166,4 @@ it('an error from another copy of the library is recognized by its name', async 
   const error = await copy.startNode({}).catch((reason: unknown) => reason);
   expect(error).not.toBeInstanceOf(RaftError);
   expect(error).toMatchObject({ name: 'RaftError', code: 'usage' });
-});
-
-it('a call as the callback of Array.from or map gets no warning, but another number does', async () => {
-  const getWarnings = recordWarnings();
-  await using node = await startNode({ dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
-  using typed = createClient({ servers: node.url, timeoutMs: 60_000 });
-  const client = Object(typed);
-  await Promise.all(Array.from(new Set(['a', 'b', 'c']), client.list, client));
-  const leases = await Promise.all([{ ttlMs: 5_000 }].map(client.lease, client));
-  await Object(leases[0]).release();
-  expect(getWarnings()).toEqual([]);
-
-  await client.list('a', 2);
-  expect(getWarnings()).toEqual([expect.stringMatching(/^list ignores the number/)]);
 });

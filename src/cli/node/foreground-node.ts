@@ -55,7 +55,6 @@ export async function runForegroundNode(flags: RunFlags, host: Host): Promise<vo
     command: ['raft node run', ...host.argv.map(quoteShellArg)].join(' '),
   });
   if (plaintextWarning !== undefined) logger.warn(plaintextWarning);
-  for (const warning of machine?.warnings ?? []) logger.warn(warning);
   for (const name of host.unknownVariables) logger.warn(`${name} is not a setting, and is ignored.`);
   const stopController = new AbortController();
   void host.waitForStopRequest().then((reason) => {

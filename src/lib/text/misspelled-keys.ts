@@ -2,20 +2,16 @@ import { distance as editDistance } from 'fastest-levenshtein';
 
 /** Returns a warning for each key that nearly matches a known one. Programs may keep other keys in the same object. */
 export function listMisspelledKeys(object: object, knownKeys: readonly string[], owner: string): string[] {
-  return Object.keys(object)
-    .filter((key) => !knownKeys.includes(key) && findMeantKey(key, object, knownKeys) !== undefined)
-    .map((key) => describeUnknownKey(key, object, knownKeys, owner));
+  return Object.keys(object).flatMap((key) => {
+    const suggestion = knownKeys.includes(key) ? undefined : suggestKey(key, object, knownKeys);
+    return suggestion === undefined ? [] : `${owner} ignores the key ${JSON.stringify(key)}. ${suggestion}`;
+  });
 }
 
-export function describeUnknownKey(
-  key: string,
-  object: object,
-  knownKeys: readonly string[],
-  owner: string,
-  advice = '',
-): string {
+/** Returns a question if `key`, an unknown key of `object`, nearly matches a known one. */
+export function suggestKey(key: string, object: object, knownKeys: readonly string[]): string | undefined {
   const meant = findMeantKey(key, object, knownKeys);
-  return `${owner} ignores the key ${JSON.stringify(key)}. ${meant === undefined ? advice : `Did you mean "${meant}"?`}`.trimEnd();
+  return meant && `Did you mean "${meant}"?`;
 }
 
 function findMeantKey(key: string, object: object, knownKeys: readonly string[]): string | undefined {

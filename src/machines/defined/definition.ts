@@ -1,6 +1,7 @@
 import { RaftError } from '../../lib/errors.ts';
 import { isRecord } from '../../lib/json.ts';
 import { COMMAND_NAMES_LENGTH_MAX } from '../../lib/limits.ts';
+import { suggestKey } from '../../lib/text/misspelled-keys.ts';
 import { isDefinedName } from '../../raft/model/machine-name.ts';
 import { buildMachineCode, type MachineCode } from '../../raft/model/machine-versions.ts';
 import { NAME_PATTERN } from './protocol.ts';
@@ -212,14 +213,33 @@ export function summarizeCode(definition: UntypedDefinition): MachineCode {
   );
 }
 
+const KEYS = 'name version previous migrate state commands queries timers schemas samples querySamples'.split(' ');
+
+const PART_NO_OPS = [
+  ['schema', 'a schema that accepts any input'],
+  ['timer', '() => undefined'],
+] as const;
+
 /** Checks the shape, not a class: a `--machine` file imports its own copy of this package, so `instanceof` fails. */
 export function assertDefinition(definition: unknown): asserts definition is UntypedDefinition {
-  const problem = findProblem(definition) ?? findLengthProblem(definition as UntypedDefinition);
-  if (problem !== undefined) throw new RaftError('usage', `The definition of the machine is invalid: ${problem}.`);
+  const problem =
+    findProblem(definition) ??
+    findDroppedPart(definition as UntypedDefinition) ??
+    findLengthProblem(definition as UntypedDefinition);
+  if (problem !== undefined)
+    throw new RaftError(
+      'usage',
+      `The definition of the machine is invalid: ${problem}${problem.endsWith('?') ? '' : '.'}`,
+    );
 }
 
 function findProblem(definition: unknown): string | undefined {
   if (!isRecord(definition)) return 'it is not an object';
+  const unknownKey = Object.keys(definition).find((key) => !KEYS.includes(key) && definition[key] !== undefined);
+  if (unknownKey !== undefined) {
+    const suggestion = suggestKey(unknownKey, definition, KEYS) ?? `The keys are ${KEYS.join(', ')}`;
+    return `it has the unknown key ${JSON.stringify(unknownKey)}. ${suggestion}`;
+  }
   const { name, state, commands, queries = {}, schemas = {}, samples = {}, querySamples = {} } = definition;
   if (typeof name !== 'string' || !NAME_PATTERN.test(name)) return describeInvalidName(name);
   if (!isDefinedName(name)) return `the name "${name}" is reserved`;
@@ -266,6 +286,17 @@ function findVersionProblem(definition: Record<string, unknown>): string | undef
     return `it would run the migrate of version ${previousVersion} again. Write a new one, or set migrate: undefined`;
   const problem = findProblem(previous);
   return problem && `in version ${previousVersion}, ${problem}`;
+}
+
+/** A version inherits nothing, so a command that it keeps would silently lose its schema or timer. */
+function findDroppedPart(newest: UntypedDefinition): string | undefined {
+  for (const command of Object.keys(newest.commands))
+    for (const [part, noOp] of PART_NO_OPS) {
+      const last = listVersions(newest).findLast((each) => Object.hasOwn(each[`${part}s`] ?? {}, command));
+      if (last !== undefined && last !== newest)
+        return `it keeps the command ${command}, but drops the ${part} that it has in version ${getVersion(last)}. Repeat ${part}s.${command}, or set it to ${noOp} to drop it on purpose`;
+    }
+  return undefined;
 }
 
 function findLengthProblem(definition: UntypedDefinition): string | undefined {

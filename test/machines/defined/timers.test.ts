@@ -329,7 +329,7 @@ describe('during an upgrade', () => {
   it('a timer ends with its version', async () => {
     const { hold, run, deploy, finishUpgrade, countEntries } = await startHolds(v1);
     await hold(20_000, 'a');
-    await deploy(defineMachine({ ...v2, commands: v1.commands }));
+    await deploy(defineMachine({ ...v2, commands: v1.commands, timers: { expire: () => undefined } }));
     await finishUpgrade();
     await run(20_000);
     expect(countEntries()).toBe(0);

@@ -7,7 +7,8 @@ import type { SimNode } from '../../../src/testing/sim/node.ts';
 import { nextLeader, outcomeOf, serverOf, valueAt } from '../../support/sim-scenario.ts';
 
 /** Both clients use the same names and times, so only the cluster can tell their leases apart. */
-const OPTIONS = { ttlMs: 20_000, owner: 'same' } as const;
+const TTL = { ttlMs: 20_000 } as const;
+const OPTIONS = { ...TTL, owner: 'same' } as const;
 const RENEWAL_MS = 5_000;
 
 let cluster: SimCluster;
@@ -124,14 +125,14 @@ describe('in a cluster that was set up again', () => {
   });
 
   it('no key is attached to the lease of another client', async () => {
-    const { id } = await result(ann.lease(OPTIONS));
-    expect(await replaceData(() => result(bob.lease(OPTIONS)))).toMatchObject({ id });
+    const { id } = await result(ann.lease(TTL));
+    expect(await replaceData(() => result(bob.lease(TTL)))).toMatchObject({ id });
     expect(await outcomeOf(cluster, ann.transaction({ changes: [put('k')], lease: id }))).toBe('lease-lost');
   });
 
   it('a registration is written again, and leaves the key of another client alone', async () => {
-    const registration = await result(ann.register('ann', 'v', OPTIONS));
-    await replaceData(() => result(bob.register('bob', 'v', OPTIONS)));
+    const registration = await result(ann.register('ann', 'v', TTL));
+    await replaceData(() => result(bob.register('bob', 'v', TTL)));
     await run(RENEWAL_MS);
     expect(await valueAt(node, 'ann')).toBe('v');
     await result(registration.release());
@@ -139,9 +140,9 @@ describe('in a cluster that was set up again', () => {
   });
 
   it('a client does not release its new lease in place of its old one', async () => {
-    const old = await result(ann.lease(OPTIONS));
+    const old = await result(ann.lease(TTL));
     await replaceData(async () => {});
-    expect(await result(ann.lease(OPTIONS))).toMatchObject({ id: old.id });
+    expect(await result(ann.lease(TTL))).toMatchObject({ id: old.id });
     expect(old.signal.aborted).toBe(true);
     await result(old.release());
     expect(serverOf(node).stats().leases).toBe(1);
@@ -149,7 +150,7 @@ describe('in a cluster that was set up again', () => {
 });
 
 it('a rollback keeps the leases of the copy, and takes away a lock that was granted after it', async () => {
-  const lease = await result(ann.lease(OPTIONS));
+  const lease = await result(ann.lease(TTL));
   const first = await result(bob.lock('job', OPTIONS));
   const waiting = ann.lock('job', OPTIONS);
   await run(100);
@@ -163,7 +164,7 @@ it('a rollback keeps the leases of the copy, and takes away a lock that was gran
 });
 
 it('leases, locks and waiters outlast a restart from a snapshot', async () => {
-  const lease = await result(ann.lease(OPTIONS));
+  const lease = await result(ann.lease(TTL));
   const first = await result(bob.lock('job', OPTIONS));
   const waiting = ann.lock('job', OPTIONS);
   for (let n = 0; n < 10; n++) await result(bob.transaction({ changes: [put('k', 'v'.repeat(5_000))] }));
