@@ -271,12 +271,10 @@ describe('timers', () => {
 
 describe('a schema', () => {
   const createTestSubject = (convert: (input: { name: string }) => unknown) => {
-    const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    onTestFinished(() => emitWarning.mockRestore());
     const schema = { '~standard': { validate: (input: unknown) => ({ value: convert(Object(input)) }) } };
     const echo = (_: object, input: { name: string }) => input;
-    const machine = { name: 'm', state: () => ({}), commands: { a: echo, b: echo }, schemas: { a: schema, b: schema } };
-    return { ...testMachine(machine), listWarnings: () => emitWarning.mock.calls.map(([message]) => message) };
+    const machine = { name: 'm', state: () => ({}), commands: { a: echo }, schemas: { a: schema } };
+    return testMachine(machine);
   };
 
   it.for<[string, (input: { name: string }) => unknown]>([
@@ -284,14 +282,9 @@ describe('a schema', () => {
     ['trims in place', (input) => Object.assign(input, { name: input.name.trim() })],
     ['drops a field', ({ name }) => ({ name })],
     ['adds a default', (input) => ({ ...input, plan: 'free' })],
-  ])('that %s causes one warning for each command, which gets the input as it was sent', async ([, convert]) => {
-    const { commands, listWarnings } = createTestSubject(convert);
+  ])('that %s refuses the call', async ([, convert]) => {
     const input = { name: ' ann ', isAdmin: true };
-    expect([await commands.a(input), await commands.a(input), await commands.b(input)]).toEqual([input, input, input]);
-    expect(listWarnings()).toEqual([
-      expect.stringMatching(/^The schema of m\.a changed an input.*z\.strictObject/),
-      expect.stringContaining('The schema of m.b'),
-    ]);
+    await expect(createTestSubject(convert).commands.a(input)).rejects.toThrow(/or change "(name|isAdmin|plan)"/);
   });
 
   it('may accept an input with any result that has no issues', async () => {
@@ -299,13 +292,10 @@ describe('a schema', () => {
     expect(await testMachine(machine).commands.buy(1)).toBe(1);
   });
 
-  it('that returns an equal copy causes no warning', async () => {
-    const { commands, listWarnings } = createTestSubject((input) =>
-      Object.fromEntries(Object.entries(input).reverse()),
-    );
+  it('that returns an equal copy accepts the call', async () => {
+    const { commands } = createTestSubject((input) => Object.fromEntries(Object.entries(input).reverse()));
     const input = { name: 'ann', at: new Date(5), tags: new Set(['a']), bytes: Buffer.from('x'), n: Number.NaN };
-    await commands.a(input);
-    expect(listWarnings()).toEqual([]);
+    expect(await commands.a(input)).toMatchObject({ name: 'ann' });
   });
 });
 
