@@ -299,13 +299,9 @@ describe('a schema', () => {
   });
 });
 
-it('warns of a field that a forgotten migrate would have added', () => {
-  const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => emitWarning.mockRestore());
-  testMachine(seatsV2);
-  expect(emitWarning).not.toHaveBeenCalled();
-  testMachine(Object.assign({ ...seatsV2 }, { migrate: undefined }));
-  expect(emitWarning).toHaveBeenCalledWith(expect.stringContaining('lacks "credit" of state()'), 'RaftWarning');
+it('refuses a version whose forgotten migrate would have added a field', () => {
+  expect(() => testMachine(seatsV2)).not.toThrow();
+  expect(() => testMachine(Object.assign({ ...seatsV2 }, { migrate: undefined }))).toThrow('lacks the key "credit"');
 });
 
 it.each<[string, number, object, (state: never, n: number) => unknown]>([

@@ -16,7 +16,7 @@ export type RunFlags = { readonly 'data-dir': string } & Pick<
   Pick<NodeOptions, 'moved'> &
   Optional<'machine' | 'deny-file' | 'cluster-id' | 'output-file' | 'network-file', string> &
   Optional<'join' | 'tls' | 'allowed-hosts', readonly string[]> &
-  Optional<'election-timeout-ms' | 'heartbeat-ms', number> &
+  Optional<'election-timeout-ms' | 'heartbeat-ms' | 'accept-replay', number> &
   Optional<'auto-join' | 'learner' | 'standby' | 'established' | 'keep-damaged', boolean> &
   Optional<'identity-from-hostname' | 'supervised', boolean> &
   Optional<'avoid-leading' | 'no-avoid-leading' | 'no-deny-file' | 'no-quick-http', boolean> & {
@@ -47,6 +47,7 @@ export function planNodeRun(
       networkFile: flags['network-file'],
       quickHttp: !flags['no-quick-http'],
       moved: flags.moved,
+      acceptReplay: flags['accept-replay'],
       // With `--established`, an empty data directory means data loss, unless a saved `join` is still unfinished.
       blankDirectory: flags.established && saved?.join === undefined ? 'refuse' : 'initialize',
     },

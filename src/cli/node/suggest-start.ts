@@ -19,7 +19,7 @@ export const OTHER_FLAGS_REASON = 'add any other flags that it had, such as --de
 /** The flags that a printed join command leaves out on purpose. */
 type OmittedFlag =
   // A join replaces these ways to start.
-  | ('peers' | 'auto-join' | 'established' | 'cluster-id' | 'moved')
+  | ('peers' | 'auto-join' | 'established' | 'cluster-id' | 'moved' | 'accept-replay')
   // The settings already show their effect.
   | ('identity-from-hostname' | 'no-deny-file' | 'no-avoid-leading')
   // Only `raft cluster` and tests pass these.

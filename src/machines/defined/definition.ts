@@ -1,3 +1,4 @@
+import { isBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { isRecord } from '../../lib/json.ts';
 import { COMMAND_NAMES_LENGTH_MAX } from '../../lib/limits.ts';
@@ -307,4 +308,10 @@ function findLengthProblem(definition: UntypedDefinition): string | undefined {
 
 function describeInvalidName(name: unknown): string {
   return `the name ${JSON.stringify(name)} must begin with a letter, and have at most 64 letters, digits, - and _`;
+}
+
+/** Lists the top-level keys that `state()` gives a value. */
+export function listStateKeys(definition: UntypedDefinition): readonly string[] {
+  const initial = definition.state();
+  return isRecord(initial) && !isBytes(initial) ? Object.keys(initial).filter((key) => initial[key] !== undefined) : [];
 }

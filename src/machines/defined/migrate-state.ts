@@ -7,7 +7,7 @@ import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { hashInteger, INITIAL_HASH } from '../../lib/hash.ts';
 import { runSteps, type Steps } from '../../lib/steps.ts';
 import { describeMachine } from '../../raft/model/machine-name.ts';
-import { getVersion, listVersions, type UntypedDefinition } from './definition.ts';
+import { getVersion, listStateKeys, listVersions, type UntypedDefinition } from './definition.ts';
 import { prepareLossCheck } from './lost-collections.ts';
 import type { OnSparseArray } from './sparse-arrays.ts';
 import { StateBuilder } from './state-builder.ts';
@@ -54,7 +54,11 @@ export function* migrateState(
     return result;
   }
   try {
-    if (versions.length === 0) return yield* encodeInSteps(state, onSparse);
+    const requireKeys = mode === 'committed' ? undefined : prepareKeyCheck(state, from, target);
+    if (versions.length === 0) {
+      requireKeys?.(state);
+      return yield* encodeInSteps(state, onSparse);
+    }
     const hashes = { first: INITIAL_HASH, second: INITIAL_HASH };
     const addTo = (run: keyof typeof hashes) => (token: Token) => {
       hashes[run] = hashInteger(hashes[run], hashToken(token));
@@ -62,6 +66,7 @@ export function* migrateState(
     // Only a hash of the first result is kept, so that the two are never in memory together.
     if (isTrial) yield* visitTokens(yield* runMigrations(), onSparse, addTo('first'));
     const migrated = yield* copyInSteps(yield* runMigrations(), onSparse, isTrial ? addTo('second') : undefined);
+    requireKeys?.(migrated);
     if (hashes.first === hashes.second) return createLoader(migrated);
     throw new Error(
       'two runs of migrate gave different states. Look for a random value, the clock, or a variable outside the state.',
@@ -70,6 +75,18 @@ export function* migrateState(
     const message = `Could not migrate ${describeMachine(target.name)} to version ${getVersion(current)}: ${getErrorMessage(cause)}`;
     throw new RaftError('machine-error', message, { cause });
   }
+}
+
+/** Returns a check that throws if a result lacks a key of `state()`. One that a command had deleted may stay away. */
+function prepareKeyCheck(old: unknown, from: number, target: UntypedDefinition): (result: unknown) => void {
+  const source = listVersions(target).find((each) => getVersion(each) === from) ?? target;
+  const deleted = listStateKeys(source).filter((key) => !Object.hasOwn(Object(old), key));
+  const required = listStateKeys(target).filter((key) => !deleted.includes(key));
+  return (result) => {
+    const missing = required.find((key) => !Object.hasOwn(Object(result), key));
+    if (missing !== undefined)
+      throw new Error(`the new state lacks the key ${JSON.stringify(missing)} of state(). Let migrate set it.`);
+  };
 }
 
 /** A closure inside `migrateState` would keep the old state alive. */

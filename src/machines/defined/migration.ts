@@ -42,7 +42,8 @@ export class Migration {
   get holdsCommands(): boolean {
     const { core, getLastApplied, commandSet } = this.#deps;
     if (core.role !== 'leader') return false;
-    if (this.#isPreparing || commandSet.prepared !== undefined) return true;
+    // If the replay stops this node, the previous code must find no command that was meant for this one.
+    if (this.#isPreparing || commandSet.prepared !== undefined || this.#deps.isReplaying()) return true;
     // The entries of earlier terms may end with a `prepare`.
     return getLastApplied() < core.termStartIndex && commandSet.version < getNewestVersion(commandSet.code);
   }

@@ -19,6 +19,8 @@ export const BOOTSTRAP_LEVEL_FILE = 'bootstrap-level';
 export const STARTUP_FILE = 'startup.json';
 /** Hashes of a defined machine's results, against which a replay is checked. */
 export const HASHES_FILE = 'hashes';
+/** The top-level keys of a defined machine's initial state, for the version in effect. Release 0.13.0 ignores it. */
+export const STATE_KEYS_FILE = 'state-keys';
 /** Present in a new data directory until its join is finished. */
 export const JOINING_FILE = 'joining';
 /** The token with which an empty volume takes part in a bootstrap. An empty file means that it has been used. */
@@ -55,6 +57,7 @@ export const ROOT_FILES: readonly string[] = [
   BOOTSTRAP_LEVEL_FILE,
   STARTUP_FILE,
   HASHES_FILE,
+  STATE_KEYS_FILE,
   JOINING_FILE,
   TOKEN_FILE,
   ROSTER_FILE,

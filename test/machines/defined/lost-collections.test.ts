@@ -16,6 +16,10 @@ const defineV2 = (migrate: Case[1]) => ({
   state: () => ({ ...state(), sales: new Map(), extra: new Map() }),
 });
 
+function pickKeys(all: object, wanted: object): object {
+  return Object.fromEntries(Object.entries(all).filter(([key]) => key in wanted));
+}
+
 function prepare(definition: { version: number }): DefinedMachine {
   const machine = new DefinedMachine(toDefinedType(definition).definition);
   machine.apply(logIndex(1), Buffer.from('m:enable run'));
@@ -51,12 +55,13 @@ it.each<Case>([
   ['a reset', (old) => ({ ...old, sold: new Map() })],
   ['a removal', ({ none }) => ({ none })],
 ])('accepts %s', (_name, migrate) => {
-  expect(() => runSteps(prepare(defineV2(migrate)).tryMigration())).not.toThrow();
+  const v2 = { ...defineV2(migrate), state: () => pickKeys(defineV2(migrate).state(), migrate(state())) };
+  expect(() => runSteps(prepare(v2).tryMigration())).not.toThrow();
 });
 
 it('warns in a test that has no entries to lose', () => {
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   onTestFinished(() => warn.mockRestore());
-  testMachine(defineV2((old) => ({ ...old, none: { ...old.none } })));
+  testMachine({ ...defineV2((old) => ({ ...old, none: { ...old.none } })), state });
   expect(warn.mock.calls.join()).toContain('state.none is {}');
 });

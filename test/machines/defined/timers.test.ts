@@ -355,14 +355,12 @@ describe('during an upgrade', () => {
     expect(cluster.applied.map(({ command }) => decodeUtf8(command)).at(-1)).toContain('sweep');
   });
 
-  it('each node warns of a field that the migration did not add', async () => {
-    const { lines, hold, run, deploy, finishUpgrade } = await startHolds(v1);
+  it('a migration that does not add a field is not committed', async () => {
+    const { cluster, hold, deploy, finishUpgrade } = await startHolds(v1);
     await hold(0, 'a');
     await deploy({ ...v2, state: () => ({ ...v1.state(), total: 0 }), migrate: (old: unknown) => old });
-    await finishUpgrade();
-    await hold(0, 'b');
-    await run(1_000);
-    expect(lines.filter((line) => line.includes('lacks the field "total"'))).toHaveLength(3);
+    expect(await finishUpgrade()).not.toMatchObject({ machineVersion: 2 });
+    expect(cluster.applied.filter(({ command }) => decodeUtf8(command).includes(':version'))).toEqual([]);
   });
 
   it('the timer of an added command waits until all members have the command', async () => {

@@ -78,10 +78,7 @@ async function startShop(codes: Code[] = [{}], { snapshotLogBytesMin = 2 ** 24, 
       cluster.kill(node);
       codes[0] = code;
       cluster.start(node);
-      return await outcomeOf(
-        cluster,
-        serverOf(node).stopped.then((reason) => reason?.message),
-      );
+      return await outcomeOf(cluster, serverOf(node).stopped.then((reason) => reason?.message));
     },
     getStats: () => serverOf(node).stats(),
     countSnapshots: () => [...node.disk.copyFiles().keys()].filter((path) => path.endsWith('.snapshot')).length,
@@ -161,13 +158,14 @@ describe('a machine without a version', () => {
 describe('a new field in state()', () => {
   const listWarnings = (lines: readonly string[]) => lines.filter((line) => line.includes('lacks the field'));
 
-  it.each([false, true])('is named when a snapshot lacks it (with a version: %s)', async (statesVersion) => {
+  it.each([false, true])('stops the node (with a version: %s)', async (statesVersion) => {
     const shop = await startShop([{ statesVersion }]);
     await shop.send('buy 1');
     await shop.restart({ statesVersion, fields: { note: undefined } });
     expect(listWarnings(shop.lines)).toEqual([]);
-    expect(await shop.restart({ statesVersion, fields: { credit: 0 } })).toBe(10);
-    expect(listWarnings(shop.lines)).toEqual([expect.stringMatching(/field "credit" .* migrate/)]);
+    await shop.stop();
+    expect(await shop.crashAndFail({ statesVersion, fields: { credit: 0 } })).toContain('other top-level keys');
+    expect(await shop.crash({ statesVersion })).toBe(10);
   });
 
   it("is named when a leader's snapshot lacks it", async () => {
@@ -211,9 +209,9 @@ describe('a clean stop', () => {
     await outcomeOf(shop.cluster, serverOf(last).stop());
     codes[2] = changed;
     shop.cluster.start(last);
-    await shop.wait(5_000);
-    expect(serverOf(last).stats().replayMismatch).toMatchObject({ isInSnapshot: false });
-    expect(await shop.restart()).toBe(50);
+    expect(await outcomeOf(shop.cluster, serverOf(last).stopped)).toMatchObject({ code: 'configuration' });
+    await shop.stop();
+    expect(await shop.crashAndFail({})).toContain('--accept-replay');
   });
 
   it('keeps the preceding snapshot, in case the new one gets damaged', async () => {
@@ -272,52 +270,44 @@ describe('a clean stop', () => {
 });
 
 describe('a replay after a crash', () => {
-  it('is reported across restarts if it answers differently, until the old code is back', async () => {
-    const shop = await startShop();
+  it('stops the node if it answers differently, and leaves the data to the old code', async () => {
+    const shop = await startShop([{}], { snapshotLogBytesMin: 2_000 });
     await shop.send('buy 1');
     await shop.restart();
     await shop.send('buy 5');
-    expect(await shop.crash({ limit: 4 })).toBe(10);
-    await shop.send('buy 1', 200);
-    await shop.restart({ limit: 4 });
-    expect(shop.getStats().replayMismatch).toMatchObject({ isInSnapshot: false });
-    expect(shop.lines.filter((line) => line.includes('different results'))).toHaveLength(2);
-
-    expect(await shop.restart()).toBe(2_060);
-    expect(shop.getStats().replayMismatch).toBeUndefined();
-    expect(await shop.restart({ limit: 4 })).toBe(2_060);
+    for (let attempt = 0; attempt < 2; attempt++) {
+      expect(await shop.crashAndFail({ limit: 4 })).toMatch(/^A replay of entries .* random values/);
+      expect(shop.countSnapshots()).toBe(1);
+    }
+    expect(await shop.crash()).toBe(60);
     expect(shop.getStats().replayMismatch).toBeUndefined();
   });
 
   it.each([
     ['a small state, at once', 'open "a"', 0],
     ['a large state, after a pause', 'fill', 3_000],
-  ])('is reported if only the state differs: %s', async (_name, command, pauseMs) => {
+  ])('stops the node if only the state differs: %s', async (_name, command, pauseMs) => {
     const shop = await startShop();
     await shop.send(command);
     await shop.send('buy 5');
     await shop.wait(pauseMs);
-    await shop.crash({ price: 11 });
-    await shop.wait(100);
-    expect(shop.getStats().replayMismatch).toBeDefined();
-    expect(await shop.restart()).toBe(50);
-    await shop.wait(100);
-    expect(shop.getStats().replayMismatch).toBeUndefined();
+    expect(await shop.crashAndFail({ price: 11 })).toContain('different results');
+    expect(await shop.crash()).toBe(50);
   });
 
-  it('stays reported after a regular snapshot, until the owner deletes the hashes', async () => {
-    const shop = await startShop([{}], { snapshotLogBytesMin: 2_000 });
+  it('only reports a mismatch that 0.13.0 has recorded, until the old code is back', async () => {
+    const shop = await startShop();
     await shop.send('buy 5');
-    await shop.crash({ limit: 4 });
-    await shop.send('buy 1', 100);
-    await shop.restart({ limit: 4 });
-    expect(shop.getStats().replayMismatch).toMatchObject({ isInSnapshot: true });
-    await shop.stop();
-    shop.cluster.replaceDiskFiles(
-      shop.node,
-      new Map([...shop.node.disk.copyFiles()].filter(([path]) => path !== 'hashes')),
-    );
-    await shop.start({ limit: 4 });
+    shop.cluster.kill(shop.node);
+    // That release copied the window that had failed into the first slot.
+    const files = new Map(shop.node.disk.copyFiles());
+    const hashes = Uint8Array.from(requirePresent(files.get('hashes'), 'the hashes'));
+    shop.cluster.replaceDiskFiles(shop.node, files.set('hashes', hashes.copyWithin(0, 64, 96)));
+
+    expect(await shop.start({ limit: 4 })).toBe(0);
+    await shop.send('buy 1');
+    expect(shop.getStats().replayMismatch).toMatchObject({ isInSnapshot: false });
+    expect(await shop.restart()).toBe(60);
     expect(shop.getStats().replayMismatch).toBeUndefined();
   });
 
@@ -335,8 +325,7 @@ describe('a replay after a crash', () => {
     await shop.wait(100);
     expect(shop.countSnapshots()).toBe(1);
     await shop.send('buy 5');
-    await shop.crash({ limit: 4 });
-    expect(shop.getStats().replayMismatch?.after).toBeGreaterThan(30);
+    expect(await shop.crashAndFail({ limit: 4 })).toMatch(/entries 3\d to/);
   });
 
   it('lets other work run between slow commands', async () => {

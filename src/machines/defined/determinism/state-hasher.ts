@@ -1,3 +1,4 @@
+import { runSteps } from '../../../lib/steps.ts';
 import { toRaftError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { Clock } from '../../../raft/ports.ts';
@@ -55,14 +56,14 @@ export class StateHasher {
     // A node that replays or catches up passes many periods in a moment.
     if (!isNewPeriod || this.#deps.clock.nowMs() - this.#periodHashAtMs < this.#periodMs / 2) return;
     this.#periodHashAtMs = this.#deps.clock.nowMs();
-    void this.hash(entry, reader);
+    void this.#hash(entry, reader);
   }
 
   onIdle(entry: EntryPosition, reader: StateReader): void {
     const nowMs = this.#deps.clock.nowMs();
     if (entry.index === this.#hashedIndex || nowMs - this.#idleHashAtMs < this.#periodMs / 2) return;
     this.#idleHashAtMs = nowMs;
-    void this.hash(entry, reader);
+    void this.#hash(entry, reader);
   }
 
   /** Hashes the state at once, if that takes a single step and the budget allows it. */
@@ -74,14 +75,26 @@ export class StateHasher {
       const step = commandSet.hashValues().next();
       if (step.done === true) onHashed(step.value);
     } catch {
-      // `hash` reports a state that cannot be saved.
+      // `#hash` reports a state that cannot be saved.
     }
     const pauseMs = (clock.nowMs() - startedAtMs) / CHEAP_TIME_SHARE;
     this.#cheapHashDueMs = Math.max(this.#cheapHashDueMs, startedAtMs - CHEAP_SAVING_MS_MAX) + pauseMs;
   }
 
+  /** Lets nothing else run meanwhile, so that no read sees a state before it has been compared. */
+  hashNow(entry: EntryPosition): void {
+    let hash: number | undefined;
+    try {
+      hash = runSteps(this.#deps.commandSet.hashValues());
+      this.#hashedIndex = entry.index;
+    } catch {
+      // The state could be saved in the first run, so this is a difference too.
+    }
+    this.#onHashed(entry, hash);
+  }
+
   /** `entry` must be the last applied one. Never rejects. */
-  async hash(entry: EntryPosition, reader: StateReader): Promise<void> {
+  async #hash(entry: EntryPosition, reader: StateReader): Promise<void> {
     const { index } = entry;
     // Until the log's first command, the state is that of whichever version this node's code has.
     if (index === this.#hashedIndex || this.#deps.commandSet.enabled.size === 0) return;
