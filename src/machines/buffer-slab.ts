@@ -22,13 +22,6 @@ export function decodeKeptBuffer(base64: string): Buffer {
   return buffer.subarray(0, buffer.write(base64, 'base64'));
 }
 
-/** Copies bytes into such memory. The copy is a `Buffer` only if `bytes` is one. */
-export function copyKeptBytes(bytes: Uint8Array): Uint8Array {
-  const buffer = allocate(bytes.length);
-  buffer.set(bytes);
-  return Buffer.isBuffer(bytes) ? buffer : new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);
-}
-
 function allocate(size: number): Buffer {
   if (size >= SLAB_BYTES / 2) return Buffer.alloc(size);
   const slab = reserveSlab(size);

@@ -17,14 +17,15 @@ export interface StateMachine {
   /** Whether a command can grow the state. A cluster that is low on memory or disk space rejects such commands. */
   canGrow?(command: Uint8Array): boolean;
   /**
-   * Serializes the entire state, as one buffer or in chunks of any size. Applying pauses while a generator is read.
-   * Any other result above 32 MiB is read while commands are applied, so they must not modify it. A state machine
-   * without `snapshot` and `restore` replays its entire log at each start.
+   * Serializes the entire state, as one buffer or in chunks of any size. The node copies the result, or pauses applying
+   * until it has read it. A state machine without `snapshot` and `restore` replays its entire log at each start.
    */
   snapshot?(): Uint8Array | Iterable<Uint8Array>;
+  /** Declares that no later command or `restore` changes what `snapshot` has returned, so it needs no copy or pause. */
+  readonly hasImmutableSnapshots?: boolean;
   /**
    * Replaces the state with one from `snapshot`, which was taken after the entry at `index`. It may be `async`: the
-   * node awaits it, so it must not wait for the node. Any other result is ignored.
+   * node awaits it, so it must not wait for the node. It must set the state, not return it.
    */
   restore?(snapshot: Uint8Array, index: LogIndex): void;
   /**

@@ -52,31 +52,79 @@ it.each([Buffer.from('abc'), Uint8Array.of(1, 2, 3), Buffer.alloc(5_000, 1)])(
   },
 );
 
-it('packs small commands that a machine keeps into shared memory', () => {
-  const memories = new Set<unknown>();
-  const { guard } = createGuard({ apply: (_: number, command: Uint8Array) => memories.add(command.buffer) });
-  for (let i = 0; i < 256; i++) guard.apply(INDEX, new Uint8Array(32), 0, 0);
-  expect(memories.size).toBeLessThanOrEqual(2);
+it('gives each command a buffer of its own', () => {
+  const sizes: number[] = [];
+  const { guard } = createGuard({ apply: (_: number, command: Uint8Array) => sizes.push(command.buffer.byteLength) });
+  for (const command of [new Uint8Array(32), Buffer.from('abc')]) guard.apply(INDEX, command, 0, 0);
+  expect(sizes).toEqual([32, 3]);
 });
 
-it('trusts a large snapshot, unless it comes from a generator', () => {
-  expect([...(createGuard({ snapshot: () => LARGE }).guard.snapshot()?.chunks ?? [])][0] === LARGE).toBe(true);
-  function* generate() {
-    yield LARGE;
-  }
-  const pauses = [() => [LARGE].values(), () => generate()].map((snapshot) => {
-    const { guard } = createGuard({ snapshot });
-    const taken = guard.snapshot();
-    const chunks = taken?.chunks ?? [];
-    const pausesAtFirst = taken?.read === 'paused';
-    expect(Buffer.concat([...chunks]).length).toBe(LARGE.length);
-    return [pausesAtFirst, taken?.read === 'paused'];
-  });
-  expect(pauses).toEqual([
-    [true, false],
-    [true, true],
-  ]);
+it.each([
+  ['bytes', () => LARGE, 2 ** 40, 'freely'],
+  ['bytes that do not fit twice', () => LARGE, 2 ** 20, 'paused'],
+  ['an iterator', () => [LARGE].values(), 2 ** 40, 'paused'],
+])('copies a large snapshot of %s, or pauses for it, unless it is immutable', (_, snapshot, freeBytes, read) => {
+  using _spy = vi.spyOn(process, 'availableMemory').mockReturnValue(freeBytes);
+  const taken = createGuard({ snapshot }).guard.snapshot();
+  const chunks = [...(taken?.chunks ?? [])];
+  expect([taken?.read, Buffer.concat(chunks).length]).toEqual([read, LARGE.length]);
+  expect(chunks.some(({ buffer }) => buffer === LARGE.buffer)).toBe(false);
+
+  const declared = createGuard({ snapshot, hasImmutableSnapshots: true }).guard.snapshot();
+  expect([declared?.read, [...(declared?.chunks ?? [])][0] === LARGE]).toEqual(['freely', true]);
 });
+
+it('logs a long pause with its remedy', () => {
+  const { guard, timers, warn } = createGuard({ snapshot: () => [state, state].values() });
+  for (const _ of guard.snapshot()?.chunks ?? []) for (const timer of timers) timer();
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('hasImmutableSnapshots'));
+  expect(timers.size).toBe(0);
+});
+
+it('refuses a restore that returns its state instead of setting it', async () => {
+  const returning = createGuard({ restore: (bytes: Uint8Array) => bytes }).guard;
+  expect(() => returning.restore(Uint8Array.of(2), INDEX)).toThrow('restore failed: it returned a value');
+  expect(returning.restore(Uint8Array.of(1), INDEX)).toBeUndefined();
+  const promising = createGuard({ restore: async (bytes: Uint8Array) => bytes }).guard;
+  await expect(promising.restore(Uint8Array.of(2), INDEX)).rejects.toThrow('it returned a value');
+
+  let bytes: Uint8Array = Uint8Array.of(1);
+  const setting = createGuard({ snapshot: () => bytes, restore: (each: Uint8Array) => (bytes = each) }).guard;
+  expect(setting.restore(Uint8Array.of(2), INDEX)).toBeUndefined();
+});
+
+it('refuses a subclass of the store that would lose data', () => {
+  class Short extends KvMachine {
+    override apply(index: typeof INDEX, command: Uint8Array) {
+      return super.apply(index, command);
+    }
+  }
+  class Complete extends KvMachine {
+    override apply(...args: Parameters<KvMachine['apply']>) {
+      return super.apply(...args);
+    }
+  }
+  class Adding extends KvMachine {
+    override snapshot() {
+      return [...super.snapshot(), Uint8Array.of(1)];
+    }
+  }
+  const [put, seeded] = [Buffer.from('put a 1'), new Complete()];
+  seeded.apply(INDEX, put);
+
+  expect(() => toMachine(new Short()).apply(INDEX, put, 4, 1)).toThrow('apply of this subclass');
+  expect(() => toMachine(seeded).apply(INDEX, put, 4, 1)).not.toThrow();
+  expect(() => toMachine(new Adding())).toThrow('but not restore');
+});
+
+it.each(['not JSON', 'null', '{"from":0,"to":7,"amount":1}', '{"from":0,"to":1,"amount":-1}', '{"from":"length"}'])(
+  'the example machine refuses %s',
+  async (command) => {
+    const bank = (await import(new URL('../../examples/bank-machine.js', import.meta.url).href)).createMachine();
+    const responses = [bank.apply(INDEX, Buffer.from(command)), bank.query()];
+    expect(responses.map((bytes) => Buffer.from(bytes).toString())).toEqual(['"invalid"', '[100,100,100]']);
+  },
+);
 
 it("does not pause for the store's own snapshot", () => {
   const machine = new SessionMachine(toMachine(new (class extends KvMachine {})()));

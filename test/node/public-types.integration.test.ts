@@ -57,7 +57,7 @@ function listUnexportedTypes(): readonly string[] {
     const isMember = ts.isClassElement(node) || ts.isPropertySignature(node);
     if (
       isMember &&
-      ['[ESTIMATE_RESPONSE]', '[LOCAL]', '[READ_TYPED]', '[REQUIRE_SCOPES]', '[SENDER]', '[STORED]'].includes(
+      ['[ESTIMATE_RESPONSE]', '[TAKE_SHORT_CALL]', '[RESUME]', '[LOCAL]', '[READ_TYPED]', '[REQUIRE_SCOPES]', '[SENDER]', '[STORED]'].includes(
         node.name?.getText() ?? '',
       )
     )

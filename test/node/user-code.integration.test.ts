@@ -14,10 +14,9 @@ const PATIENT = { timeoutMs: 60_000 };
 const createEcho = (): StateMachine => ({ apply: (_index, command) => command, query: (query) => query });
 
 function plan() {
-  const warnings: string[] = [];
-  const logger = { info: () => {}, warn: (message: string) => void warnings.push(message) };
+  const logger = { info: () => {}, warn: () => {} };
   const options = { dataDir: temporaryDirectory(), listen: '127.0.0.1:0', logger, onFailure: () => {} };
-  return { options, listReuses: () => warnings.filter((warning) => warning.includes('an earlier start')) };
+  return { options };
 }
 
 async function startServer(apply: StateMachine, { dataDir, logger } = plan().options) {
@@ -143,24 +142,29 @@ describe('stop', () => {
 
 describe('a machine object', () => {
   const shared = createEcho();
-  it.each([createEcho(), new KvMachine(), () => shared])('gets a warning at its second start (%#)', async (machine) => {
-    const { options, listReuses } = plan();
+  it.each([createEcho(), new KvMachine()])('is refused at its second start (%#)', async (machine) => {
+    const { options } = plan();
     await (await startNode({ machine, ...options })).stop();
-    expect(listReuses()).toEqual([]);
-    await (await startNode({ machine, ...options })).stop();
-    expect(listReuses()).toEqual([expect.stringContaining('machine: () => new MyMachine()')]);
+    await expect(startNode({ machine, ...options })).rejects.toThrow('machine: () => new MyMachine()');
   });
 
-  it('gets none after a failed start, and one from createServer', async () => {
-    const { options, listReuses } = plan();
+  it('may come from a factory again', async () => {
+    const { options } = plan();
+    await (await startNode({ machine: () => shared, ...options })).stop();
+    await using node = await startNode({ machine: () => shared, ...options });
+    expect(Buffer.from((await node.client.command('x', PATIENT)).response).toString()).toBe('x');
+  });
+
+  it('is accepted after a failed start, and refused by createServer after a run', async () => {
+    const { options } = plan();
     const machine = createEcho();
     await using other = await startNode(plan().options);
     const listen = new URL(other.url).host;
     await expect(startNode({ machine, ...options, listen })).rejects.toMatchObject({ code: 'address-in-use' });
     await (await startNode({ machine, ...options })).stop();
-    expect(listReuses()).toEqual([]);
-    await startServer(machine, { ...options, dataDir: temporaryDirectory() });
-    expect(listReuses()).toEqual([expect.stringContaining('createServer')]);
+    await expect(startServer(machine, { ...options, dataDir: temporaryDirectory() })).rejects.toThrow(
+      'createServer got',
+    );
   });
 
   it('is reset to its first state each time', async () => {
@@ -202,7 +206,6 @@ describe('a machine object', () => {
       'it has applied the log after the reset',
       () => counter.state !== initialState && counter.state[0] === 3,
     );
-    expect(plans[2]?.listReuses()).toEqual([]);
   });
 });
 

@@ -26,7 +26,8 @@ import type {
   TxnCommand,
 } from './protocol.ts';
 
-/** The key of a method for `StoreAdapter`. It is an optional symbol, so that it is no part of the public type. */
+/** The keys of the methods for `StoreAdapter`. They are optional symbols, and so no part of the public type. */
+export const TAKE_SHORT_CALL = Symbol('take short call');
 export const ESTIMATE_RESPONSE = Symbol('estimate response');
 
 /** The estimated memory of an item, excluding its key and value, as measured with a million items. */
@@ -85,6 +86,7 @@ export class KvMachine implements StateMachine {
   /** The sum of the hashes of all items, so that their order does not matter. */
   #itemsHash = 0;
   readonly #history: KvHistory;
+  #hasLackedArguments = false;
 
   /** Pass a `history` to change its limits. */
   constructor(history = new KvHistory()) {
@@ -110,6 +112,13 @@ export class KvMachine implements StateMachine {
 
   get changes(): ChangeHistory {
     return this.#history;
+  }
+
+  /** Whether `apply` has been called without its level and time since the last call of this method. */
+  [TAKE_SHORT_CALL]?(): boolean {
+    const hasLacked = this.#hasLackedArguments;
+    this.#hasLackedArguments = false;
+    return hasLacked;
   }
 
   /** A conditional write that fails returns the current value, and a read can be sent as a command. */
@@ -143,10 +152,11 @@ export class KvMachine implements StateMachine {
   }
 
   /** Applies a command by the rules of the cluster's feature `level`. `timeMs` is the timestamp of its entry. */
-  apply(index: LogIndex, command: Uint8Array, level = 0, timeMs = 0): Uint8Array {
+  apply(index: LogIndex, command: Uint8Array, level = 0, timeMs?: number): Uint8Array {
+    if (timeMs === undefined) this.#hasLackedArguments = true;
     const parsed = parseKvCommandAtLevel(command, level);
     if (!parsed.ok) return encodeJson(toRejectionResponse(parsed.problem));
-    if (parsed.command.op !== 'put') return encodeJson(this.#execute(index, parsed.command, timeMs));
+    if (parsed.command.op !== 'put') return encodeJson(this.#execute(index, parsed.command, timeMs ?? 0));
     this.#write(parsed.command.key, parsed.command.value, index);
     return encodePutResponse(index);
   }

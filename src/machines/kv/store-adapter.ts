@@ -1,11 +1,14 @@
+import { WrongMachineError } from '../../raft/model/machine-name.ts';
+import { createUsageError } from '../../lib/errors.ts';
+import { areBytesEqual, concatBytes } from '../../lib/bytes.ts';
 import { type Steps, toSingleStep } from '../../lib/steps.ts';
 import type { Machine, MachineSnapshot } from '../../raft/machine.ts';
 import { type MachineHost, type MachineService, NO_UPGRADES } from '../../raft/machine-service.ts';
 import type { LogIndex } from '../../raft/model/brands.ts';
 import { createHashCheck, type StateCheck, type StateCheckDeps } from '../../raft/state-check.ts';
-import type { ChangeHistory, StateMachine } from '../../raft/state-machine.ts';
-import { type GuardedNode, PlainAdapter } from '../plain/plain-adapter.ts';
-import { ESTIMATE_RESPONSE, KvMachine } from './kv-machine.ts';
+import type { ChangeHistory } from '../../raft/state-machine.ts';
+import { type GuardedNode, PlainAdapter, tryCopyState } from '../plain/plain-adapter.ts';
+import { ESTIMATE_RESPONSE, KvMachine, TAKE_SHORT_CALL } from './kv-machine.ts';
 import { createKvService } from './kv-service.ts';
 
 /** Runs the key-value store. A method that a subclass overrides is a user's code, and is called like a plain machine's. */
@@ -26,6 +29,10 @@ export class StoreAdapter implements Machine {
     this.#plain = new PlainAdapter(store, node);
     this.#overridesApply = this.#overrides('apply');
     this.isHashCheap = !this.#overrides('hash');
+    if (this.#overrides('snapshot') && !this.#overrides('restore') && !writesOwnFormat(store))
+      throw createUsageError(
+        "This subclass of KvMachine changes what snapshot returns, but not restore, so it could not load its own data.",
+      );
   }
 
   /** The items, if a query may read them directly. */
@@ -62,7 +69,14 @@ export class StoreAdapter implements Machine {
   }
 
   apply(index: LogIndex, command: Uint8Array, level: number, timeMs: number): unknown {
-    return (this.#overridesApply ? this.#plain : this.#store).apply(index, command, level, timeMs);
+    if (!this.#overridesApply) return this.#store.apply(index, command, level, timeMs);
+    this.#store[TAKE_SHORT_CALL]?.();
+    const response = this.#plain.apply(index, command, level, timeMs);
+    if (!this.#store[TAKE_SHORT_CALL]?.()) return response;
+    throw new WrongMachineError(
+      'The apply of this subclass of KvMachine passes on too few arguments, so it would drop transactions, leases and locks.',
+      ['Write apply(...args) { return super.apply(...args); }, or pass on all four arguments.'],
+    );
   }
 
   query(query: Uint8Array): Uint8Array {
@@ -102,7 +116,13 @@ export class StoreAdapter implements Machine {
     };
   }
 
-  #overrides(method: keyof StateMachine): boolean {
+  #overrides(method: keyof KvMachine): boolean {
     return this.#store[method] !== KvMachine.prototype[method];
   }
+}
+
+/** An override may only pass the store's snapshot on, for example to log it. */
+function writesOwnFormat(store: KvMachine): boolean {
+  const bytes = tryCopyState(store);
+  return bytes === undefined || areBytesEqual(bytes, concatBytes([...KvMachine.prototype.snapshot.call(store)]));
 }

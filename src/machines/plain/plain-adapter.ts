@@ -1,6 +1,8 @@
 // The one place that calls a plain machine's methods, and those that a subclass of the store overrides. They may be
 // plain JavaScript, so bytes are copied in both directions, results are checked, and every failure names its method.
 
+import { getCopyBudgetBytes } from '../../lib/sys/copy-budget.ts';
+import { sum } from '../../lib/math.ts';
 import { types } from 'node:util';
 import { concatBytes, isBytes } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
@@ -15,12 +17,12 @@ import type { Clock } from '../../raft/ports.ts';
 import { createHashCheck, type StateCheck, type StateCheckDeps } from '../../raft/state-check.ts';
 import { hashSnapshot } from '../../raft/state-hashes.ts';
 import type { ChangeHistory, StateMachine } from '../../raft/state-machine.ts';
-import { copyKeptBytes } from '../buffer-slab.ts';
 import { STORE_SNAPSHOTS } from '../kv/kv-snapshot.ts';
 
-/** Larger snapshots are trusted, except from a generator: a copy or a pause would hurt correct programs. */
-const GUARDED_SNAPSHOT_BYTES_MAX = 32 * 1024 * 1024;
 const COPIED_CHUNK_BYTES_MAX = 64 * 1024;
+const LONG_PAUSE_MS = 1_000;
+/** A snapshot up to this size shows that the state is small enough to save it around a `restore`. */
+const CHECKED_RESTORE_BYTES_MAX = 1024 * 1024;
 const SLOW_RESTORE_MS = 5_000;
 
 /** What a node does without the result of each method. */
@@ -59,8 +61,7 @@ export class PlainAdapter implements Machine {
   readonly #reportedMethods = new Set<string>();
   #isRestoring = false;
   #isTooLargeToHash = false;
-  /** The size of the last snapshot, as far as it is known. */
-  #snapshotBytes = 0;
+  #hasApplied = false;
 
   constructor(machine: StateMachine, node: GuardedNode | undefined) {
     this.#machine = machine;
@@ -112,7 +113,8 @@ export class PlainAdapter implements Machine {
   }
 
   apply(index: LogIndex, command: Uint8Array, level: number, timeMs: number): unknown {
-    const response = this.#machine.apply(index, copyKeptBytes(command), level, timeMs);
+    this.#hasApplied = true;
+    const response = this.#machine.apply(index, copyBytes(command), level, timeMs);
     return isBytes(response) ? copyBytes(response) : response;
   }
 
@@ -144,29 +146,40 @@ export class PlainAdapter implements Machine {
       if (chunks === undefined) return this.#warnOnce('snapshot', createResultError(chunks));
       if (STORE_SNAPSHOTS.has(chunks)) return { chunks, read: 'freely' };
       if (typeof chunks === 'string' || !(Symbol.iterator in Object(chunks))) throw createResultError(chunks);
-      if (Array.isArray(chunks)) return { chunks: this.#captureChunks(chunks.map(toChunk)), read: 'freely' };
-      const iterator = chunks[Symbol.iterator]();
-      const pauses = () => types.isGeneratorObject(iterator) || this.#snapshotBytes <= GUARDED_SNAPSHOT_BYTES_MAX;
-      return {
-        chunks: this.#copyChunks({ [Symbol.iterator]: () => iterator }),
-        get read() {
-          return pauses() ? 'paused' : 'freely';
-        },
-      };
+      const list = Array.isArray(chunks) ? chunks.map(toChunk) : undefined;
+      if (this.#machine.hasImmutableSnapshots === true) return { chunks: this.#checkChunks(list ?? chunks), read: 'freely' };
+      if (list !== undefined && sum(list.map(({ length }) => length)) <= getCopyBudgetBytes())
+        return { chunks: this.#checkChunks(list.map((chunk) => copyBytes(chunk))), read: 'freely' };
+      const cause = list === undefined ? 'is a generator or another iterator' : 'is too large to copy';
+      return { chunks: this.#copyWhilePaused(this.#checkChunks(list ?? chunks), cause), read: 'paused' };
     } catch (error) {
       throw this.#reportSnapshotError(error);
     }
   }
 
   restore(snapshot: Uint8Array, index: LogIndex): Promise<void> | undefined {
-    this.#snapshotBytes = snapshot.length;
+    const isChecked = !this.#hasApplied || snapshot.length <= CHECKED_RESTORE_BYTES_MAX;
+    const [before, wanted] = isChecked ? [this.#peekState(), hashSnapshot([snapshot])] : [];
+    // An arrow function that sets the state returns it too, so the result alone proves nothing.
+    const requireSet = (result: unknown) => {
+      if (result !== undefined && before !== undefined && before !== wanted && this.#peekState() === before)
+        throw new Error('it returned a value, but did not change the state. It must set the state itself');
+    };
     try {
       const result: unknown = this.#machine.restore?.(snapshot, index);
       if (types.isGeneratorObject(result)) throw new Error('it is a generator, so none of its code has run');
-      return typeof Object(result).then === 'function' ? this.#awaitRestore(result) : undefined;
+      if (typeof Object(result).then === 'function') return this.#awaitRestore(Promise.resolve(result).then(requireSet));
+      requireSet(result);
+      return undefined;
     } catch (error) {
       throw new MethodError('restore', error);
     }
+  }
+
+  /** Returns a hash of the state, if it is small. Before its first `restore`, a machine may be unable to save one. */
+  #peekState(): number | undefined {
+    const chunks = tryCopyState(this.#machine, CHECKED_RESTORE_BYTES_MAX);
+    return chunks && hashSnapshot([chunks]);
   }
 
   hash(): number | undefined {
@@ -218,32 +231,30 @@ export class PlainAdapter implements Machine {
     }
   }
 
-  #captureChunks(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
-    this.#onSnapshotRead(chunks.reduce((bytes, chunk) => bytes + chunk.length, 0));
-    return this.#snapshotBytes <= GUARDED_SNAPSHOT_BYTES_MAX ? [concatBytes(chunks)] : chunks;
-  }
-
-  /** An iterator may fill the same buffer again. A large chunk is copied piece by piece, which needs little memory. */
-  *#copyChunks(chunks: Iterable<unknown>): Generator<Uint8Array> {
-    let bytes = 0;
+  *#checkChunks(chunks: Iterable<unknown>): Generator<Uint8Array> {
     try {
-      for (const value of chunks) {
-        const chunk = toChunk(value);
-        bytes += chunk.length;
-        this.#snapshotBytes = Math.max(this.#snapshotBytes, bytes);
-        for (let start = 0; start < chunk.length; start += COPIED_CHUNK_BYTES_MAX)
-          yield copyBytes(chunk, start, start + COPIED_CHUNK_BYTES_MAX);
-      }
+      for (const value of chunks) yield toChunk(value);
     } catch (error) {
       throw this.#reportSnapshotError(error);
     }
-    this.#onSnapshotRead(bytes);
-  }
-
-  #onSnapshotRead(bytes: number): void {
-    this.#snapshotBytes = bytes;
     // The state may become unsavable again much later, and the log must not then grow in silence.
     this.#reportedMethods.delete('snapshot');
+  }
+
+  /** An iterator may fill the same buffer again. A large chunk is copied piece by piece, which needs little memory. */
+  *#copyWhilePaused(chunks: Iterable<Uint8Array>, cause: string): Generator<Uint8Array> {
+    const cancelWarning = this.#node?.clock.after(LONG_PAUSE_MS, () =>
+      this.#node?.logger.warn(
+        `No command has been applied for over a second, because the machine's snapshot ${cause}. If later commands cannot change what it returns, set hasImmutableSnapshots: true on the machine.`,
+      ),
+    );
+    try {
+      for (const chunk of chunks)
+        for (let start = 0; start < chunk.length; start += COPIED_CHUNK_BYTES_MAX)
+          yield copyBytes(chunk, start, start + COPIED_CHUNK_BYTES_MAX);
+    } finally {
+      cancelWarning?.();
+    }
   }
 
   #reportSnapshotError(error: unknown): MethodError {
@@ -256,6 +267,25 @@ export class PlainAdapter implements Machine {
     this.#reportedMethods.add(method);
     const reason = getErrorMessage(error).replace(/\.$/, '');
     this.#node?.logger.warn(`The machine's ${method} failed: ${reason}. ${CONSEQUENCES[method]}`);
+  }
+}
+
+/** Returns undefined if `snapshot` fails, or gives more than `bytesMax`. A node reports that when it needs a snapshot. */
+export function tryCopyState(machine: StateMachine, bytesMax = Infinity): Uint8Array | undefined {
+  try {
+    const state = machine.snapshot?.();
+    if (typeof state === 'string' || !state?.[Symbol.iterator]) throw createResultError(state);
+    const chunks: Uint8Array[] = [];
+    let bytes = 0;
+    for (const value of isBytes(state) ? [state] : state) {
+      const chunk = toChunk(value);
+      bytes += chunk.length;
+      if (bytes > bytesMax) return undefined;
+      chunks.push(copyBytes(chunk));
+    }
+    return concatBytes(chunks);
+  } catch {
+    return undefined;
   }
 }
 

@@ -9,7 +9,7 @@ import type { MachineService } from '../machine-service.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
 import type { Clock, Connection, LocalIdentity, ReadIndexAnswer } from '../ports.ts';
 import { getLeaderHint } from '../rejection-errors.ts';
-import type { RequestOptions, StateSnapshot, TypedQuery } from '../service.ts';
+import { RESUME, SENDER, type RequestOptions, type StateSnapshot, type TypedQuery } from '../service.ts';
 import type { SessionMachine } from '../sessions/session-machine.ts';
 import {
   pollUntil,
@@ -210,7 +210,10 @@ export class ClientReads {
     }
     const info = { clusterId: self.clusterId, ...position };
     const { chunks, read } = snapshot;
-    return { info, state: read === 'freely' ? chunks : await applier.copyBlockingSnapshot(chunks) };
+    if (read === 'freely') return { info, state: chunks };
+    // A remote client gives up unless the bytes start to arrive. The program may keep its snapshot for any time.
+    if (options[SENDER] !== undefined) return { info, state: chunks, [RESUME]: applier.pause() };
+    return { info, state: await applier.copyBlockingSnapshot(chunks) };
   }
 
   #toWaitLimits(options: RequestOptions): WaitLimits {

@@ -127,12 +127,7 @@ export class SessionMachine {
   takeSnapshot(): MachineSnapshot | undefined {
     const snapshot = this.canSnapshot ? this.inner.snapshot() : undefined;
     if (snapshot === undefined) return undefined;
-    return {
-      chunks: concatSnapshotParts(encodeSessions(this.#table.exportState()), snapshot.chunks),
-      get read() {
-        return snapshot.read;
-      },
-    };
+    return { ...snapshot, chunks: concatSnapshotParts(encodeSessions(this.#table.exportState()), snapshot.chunks) };
   }
 
   /** For a caller that applies nothing until it has read the chunks. */

@@ -1,0 +1,34 @@
+import { expect, it, vi } from 'vitest';
+import { startNode } from '../../src/index.ts';
+import { eventually } from '../support/eventually.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+
+const PATIENT = { timeoutMs: 60_000 };
+
+it('a download starts before its snapshot is complete, and its pause ends with its connection', async () => {
+  let [isEndless, hasEnded] = [false, false];
+  function* snapshot() {
+    try {
+      while (isEndless) yield new Uint8Array(65_536);
+    } finally {
+      hasEnded = isEndless;
+    }
+  }
+  const machine = { apply: () => Uint8Array.of(1), query: () => Uint8Array.of(1), hash: () => 1, snapshot, restore() {} };
+  const logger = { info() {}, warn() {} };
+  await using node = await startNode({ machine, dataDir: temporaryDirectory(), listen: '127.0.0.1:0', logger });
+  await node.client.command('x', PATIENT);
+  using _spy = vi.spyOn(process, 'availableMemory').mockReturnValue(0);
+  isEndless = true;
+
+  const responses = await Promise.all([1, 2].map(() => fetch(`${node.url}/raft/snapshot`)));
+  const { lastApplied } = node.status();
+  const write = node.client.command('x', PATIENT);
+  await eventually('the write is committed', () => node.status().commitIndex > lastApplied);
+  await responses[0]?.body?.cancel();
+  await eventually('one snapshot is given up', () => hasEnded);
+  expect(node.status().lastApplied).toBe(lastApplied);
+  await responses[1]?.body?.cancel();
+
+  expect((await write).index).toBeGreaterThan(lastApplied);
+});
