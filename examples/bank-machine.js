@@ -7,7 +7,9 @@ function parseTransfer(command, balances) {
   try {
     const { from, to, amount } = decode(command);
     const isAccount = (account) => Number.isInteger(account) && account in balances;
-    return isAccount(from) && isAccount(to) && Number.isSafeInteger(amount) && amount >= 0 ? { from, to, amount } : null;
+    return isAccount(from) && isAccount(to) && Number.isSafeInteger(amount) && amount >= 0
+      ? { from, to, amount }
+      : null;
   } catch {
     return null;
   }

@@ -13,9 +13,9 @@ import {
 } from '../../src/lib/limits.ts';
 import type { KvMachine } from '../../src/machines/kv/kv-machine.ts';
 import { encodeKvRequest, type KvRequest, type TxnCommand } from '../../src/machines/kv/protocol.ts';
-import type { SessionMachine } from '../../src/raft/sessions/session-machine.ts';
 import { logIndex, type SessionId, term } from '../../src/raft/model/brands.ts';
 import { LEASE_LEVEL } from '../../src/raft/model/level.ts';
+import type { SessionMachine } from '../../src/raft/sessions/session-machine.ts';
 
 export interface Store {
   readonly kv: KvMachine;

@@ -60,12 +60,15 @@ it('a new key in state() is accepted through the variable', async () => {
   expect(await withdraw(dataDir, changed)).toBe(67);
 });
 
-it.each([undefined, (old: object) => ({ ...old })])('an upgrade that omits a new key fails its trial (%#)', async (migrate) => {
-  const [dataDir, previous] = [temporaryDirectory(), defineBank(1)];
-  await withdraw(dataDir, previous);
-  const machine = Object({ ...defineBank(1, { count: 0 }), version: 2, previous, migrate });
-  await using node = await startNode({ machine, dataDir, listen: '127.0.0.1:0', logger: { info() {}, warn() {} } });
-  await node.ready(PATIENT);
+it.each([undefined, (old: object) => ({ ...old })])(
+  'an upgrade that omits a new key fails its trial (%#)',
+  async (migrate) => {
+    const [dataDir, previous] = [temporaryDirectory(), defineBank(1)];
+    await withdraw(dataDir, previous);
+    const machine = Object({ ...defineBank(1, { count: 0 }), version: 2, previous, migrate });
+    await using node = await startNode({ machine, dataDir, listen: '127.0.0.1:0', logger: { info() {}, warn() {} } });
+    await node.ready(PATIENT);
 
-  await expect(node.finishUpgrade()).rejects.toThrow('lacks the key "count"');
-});
+    await expect(node.finishUpgrade()).rejects.toThrow('lacks the key "count"');
+  },
+);

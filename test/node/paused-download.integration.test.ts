@@ -14,7 +14,13 @@ it('a download starts before its snapshot is complete, and its pause ends with i
       hasEnded = isEndless;
     }
   }
-  const machine = { apply: () => Uint8Array.of(1), query: () => Uint8Array.of(1), hash: () => 1, snapshot, restore() {} };
+  const machine = {
+    apply: () => Uint8Array.of(1),
+    query: () => Uint8Array.of(1),
+    hash: () => 1,
+    snapshot,
+    restore() {},
+  };
   const logger = { info() {}, warn() {} };
   await using node = await startNode({ machine, dataDir: temporaryDirectory(), listen: '127.0.0.1:0', logger });
   await node.client.command('x', PATIENT);

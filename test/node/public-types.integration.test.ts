@@ -57,9 +57,16 @@ function listUnexportedTypes(): readonly string[] {
     const isMember = ts.isClassElement(node) || ts.isPropertySignature(node);
     if (
       isMember &&
-      ['[ESTIMATE_RESPONSE]', '[TAKE_SHORT_CALL]', '[RESUME]', '[LOCAL]', '[READ_TYPED]', '[REQUIRE_SCOPES]', '[SENDER]', '[STORED]'].includes(
-        node.name?.getText() ?? '',
-      )
+      [
+        '[ESTIMATE_RESPONSE]',
+        '[TAKE_SHORT_CALL]',
+        '[RESUME]',
+        '[LOCAL]',
+        '[READ_TYPED]',
+        '[REQUIRE_SCOPES]',
+        '[SENDER]',
+        '[STORED]',
+      ].includes(node.name?.getText() ?? '')
     )
       return;
     const symbol = ts.isIdentifier(node) ? checker.getSymbolAtLocation(node) : undefined;

@@ -13,7 +13,15 @@ const GROUPS: Readonly<Record<string, readonly [string, ...string[]]>> = {
   ETCD: ['wal-dir', 'backup', 'audit-log', 'encryption-config'],
   MEMBERSHIP: ['auto-join', 'learner', 'standby', 'moved', 'identity-from-hostname', 'cluster-id', 'established'],
   SECURITY: ['accept-plain', 'tls', 'insecure', 'allowed-hosts', 'deny-file', 'no-deny-file'],
-  TUNING: ['heartbeat-ms', 'election-timeout-ms', 'avoid-leading', 'no-avoid-leading', 'keep-damaged', 'accept-replay', 'no-quick-http'],
+  TUNING: [
+    'heartbeat-ms',
+    'election-timeout-ms',
+    'avoid-leading',
+    'no-avoid-leading',
+    'keep-damaged',
+    'accept-replay',
+    'no-quick-http',
+  ],
   CONNECTION: ['server', 'dir', 'tls', 'timeout', 'cacert', 'cert', 'key', 'user'],
   GLOBAL: ['json'],
 };

@@ -1,10 +1,10 @@
-import { WrongMachineError } from '../../raft/model/machine-name.ts';
-import { createUsageError } from '../../lib/errors.ts';
 import { areBytesEqual, concatBytes } from '../../lib/bytes.ts';
+import { createUsageError } from '../../lib/errors.ts';
 import { type Steps, toSingleStep } from '../../lib/steps.ts';
 import type { Machine, MachineSnapshot } from '../../raft/machine.ts';
 import { type MachineHost, type MachineService, NO_UPGRADES } from '../../raft/machine-service.ts';
 import type { LogIndex } from '../../raft/model/brands.ts';
+import { WrongMachineError } from '../../raft/model/machine-name.ts';
 import { createHashCheck, type StateCheck, type StateCheckDeps } from '../../raft/state-check.ts';
 import type { ChangeHistory } from '../../raft/state-machine.ts';
 import { type GuardedNode, PlainAdapter, tryCopyState } from '../plain/plain-adapter.ts';
@@ -31,7 +31,7 @@ export class StoreAdapter implements Machine {
     this.isHashCheap = !this.#overrides('hash');
     if (this.#overrides('snapshot') && !this.#overrides('restore') && !writesOwnFormat(store))
       throw createUsageError(
-        "This subclass of KvMachine changes what snapshot returns, but not restore, so it could not load its own data.",
+        'This subclass of KvMachine changes what snapshot returns, but not restore, so it could not load its own data.',
       );
   }
 

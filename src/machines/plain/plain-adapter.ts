@@ -1,13 +1,13 @@
 // The one place that calls a plain machine's methods, and those that a subclass of the store overrides. They may be
 // plain JavaScript, so bytes are copied in both directions, results are checked, and every failure names its method.
 
-import { getCopyBudgetBytes } from '../../lib/sys/copy-budget.ts';
-import { sum } from '../../lib/math.ts';
 import { types } from 'node:util';
 import { concatBytes, isBytes } from '../../lib/bytes.ts';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { sum } from '../../lib/math.ts';
 import { type Steps, toSingleStep } from '../../lib/steps.ts';
+import { getCopyBudgetBytes } from '../../lib/sys/copy-budget.ts';
 import { MethodError } from '../../raft/apply-error.ts';
 import type { Machine, MachineSnapshot } from '../../raft/machine.ts';
 import { createDefaultService } from '../../raft/machine-service.ts';
@@ -147,7 +147,8 @@ export class PlainAdapter implements Machine {
       if (STORE_SNAPSHOTS.has(chunks)) return { chunks, read: 'freely' };
       if (typeof chunks === 'string' || !(Symbol.iterator in Object(chunks))) throw createResultError(chunks);
       const list = Array.isArray(chunks) ? chunks.map(toChunk) : undefined;
-      if (this.#machine.hasImmutableSnapshots === true) return { chunks: this.#checkChunks(list ?? chunks), read: 'freely' };
+      if (this.#machine.hasImmutableSnapshots === true)
+        return { chunks: this.#checkChunks(list ?? chunks), read: 'freely' };
       if (list !== undefined && sum(list.map(({ length }) => length)) <= getCopyBudgetBytes())
         return { chunks: this.#checkChunks(list.map((chunk) => copyBytes(chunk))), read: 'freely' };
       const cause = list === undefined ? 'is a generator or another iterator' : 'is too large to copy';
@@ -168,7 +169,8 @@ export class PlainAdapter implements Machine {
     try {
       const result: unknown = this.#machine.restore?.(snapshot, index);
       if (types.isGeneratorObject(result)) throw new Error('it is a generator, so none of its code has run');
-      if (typeof Object(result).then === 'function') return this.#awaitRestore(Promise.resolve(result).then(requireSet));
+      if (typeof Object(result).then === 'function')
+        return this.#awaitRestore(Promise.resolve(result).then(requireSet));
       requireSet(result);
       return undefined;
     } catch (error) {

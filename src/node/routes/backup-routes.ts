@@ -1,9 +1,9 @@
-import { getCopyBudgetBytes } from '../../lib/sys/copy-budget.ts';
 import { PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { setImmediate } from 'node:timers/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
+import { getCopyBudgetBytes } from '../../lib/sys/copy-budget.ts';
 import { encodeFrames } from '../../logfmt/frame.ts';
 import { BLOCK_BYTES_MAX, encodeSnapshot } from '../../logfmt/snapshot.ts';
 import { HEADERS } from '../../net/http/paths.ts';

@@ -9,7 +9,7 @@ import type { MachineService } from '../machine-service.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
 import type { Clock, Connection, LocalIdentity, ReadIndexAnswer } from '../ports.ts';
 import { getLeaderHint } from '../rejection-errors.ts';
-import { RESUME, SENDER, type RequestOptions, type StateSnapshot, type TypedQuery } from '../service.ts';
+import { RESUME, type RequestOptions, SENDER, type StateSnapshot, type TypedQuery } from '../service.ts';
 import type { SessionMachine } from '../sessions/session-machine.ts';
 import {
   pollUntil,

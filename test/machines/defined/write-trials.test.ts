@@ -11,7 +11,7 @@ type State = { jobs: number[] };
 function start(jobs = [2, 1]) {
   const fail = () => expect.unreachable('refused');
   const commands = {
-    stamp: () => [Date.now(), new Date().getTime(), new Date(7).getTime(), new Date() instanceof Date],
+    stamp: () => [Date.now(), new Date().getUTCSeconds(), new Date(7).getTime(), new Date() instanceof Date],
     halfDone: (state: State) => state.jobs.push(3) && fail(),
     refuse: fail,
   };
@@ -26,7 +26,7 @@ function start(jobs = [2, 1]) {
 
 it("Date gives a command its entry's time, and the real one afterwards", () => {
   const { apply } = start();
-  expect(decodeResponse(apply('stamp'))).toEqual([5_000, 5_000, 7, true]);
+  expect(decodeResponse(apply('stamp'))).toEqual([5_000, 5, 7, true]);
   apply('refuse');
   expect(Date.now()).toBeGreaterThan(5_000);
 });

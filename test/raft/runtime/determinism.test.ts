@@ -78,7 +78,10 @@ async function startShop(codes: Code[] = [{}], { snapshotLogBytesMin = 2 ** 24, 
       cluster.kill(node);
       codes[0] = code;
       cluster.start(node);
-      return await outcomeOf(cluster, serverOf(node).stopped.then((reason) => reason?.message));
+      return await outcomeOf(
+        cluster,
+        serverOf(node).stopped.then((reason) => reason?.message),
+      );
     },
     getStats: () => serverOf(node).stats(),
     countSnapshots: () => [...node.disk.copyFiles().keys()].filter((path) => path.endsWith('.snapshot')).length,
@@ -211,7 +214,7 @@ describe('a clean stop', () => {
     shop.cluster.start(last);
     expect(await outcomeOf(shop.cluster, serverOf(last).stopped)).toMatchObject({ code: 'configuration' });
     await shop.stop();
-    expect(await shop.crashAndFail({})).toContain('--accept-replay');
+    expect(await shop.crashAndFail({})).toContain('gave different results');
   });
 
   it('keeps the preceding snapshot, in case the new one gets damaged', async () => {

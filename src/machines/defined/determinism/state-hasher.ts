@@ -1,6 +1,6 @@
-import { runSteps } from '../../../lib/steps.ts';
 import { toRaftError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
+import { runSteps } from '../../../lib/steps.ts';
 import type { Clock } from '../../../raft/ports.ts';
 import type { EntryPosition, StateReader } from '../../../raft/state-check.ts';
 import type { UnsavableState } from '../../../raft/stats.ts';
