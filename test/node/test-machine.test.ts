@@ -42,7 +42,10 @@ describe('a correct machine', () => {
     await holds.commands.hold(5);
     expect([holds.state.until.getTime(), holds.now, Date.now()]).toEqual([1_605, 1_600, 1_007]);
     expect(() => holds.advance(-1)).toThrow(failure('0 or more'));
-    await expect(createSubject(() => Date.now()).commands.run()).rejects.toEqual(failure('calls Date.now()'));
+    const clock = createSubject(() => Date.now());
+    clock.advance(9);
+    expect(await clock.commands.run()).toBe(1_016);
+    await expect(clock.queries.run()).rejects.toEqual(failure('calls Date.now()'));
   });
 
   it('may store constants and cycles', async () => {
@@ -61,7 +64,6 @@ describe('a correct machine', () => {
 
 describe('a mistake', () => {
   it.for<[string, () => unknown]>([
-    ['Date.now()', () => Date.now()],
     ['new Date()', () => new Date()],
     ['Date()', () => Date()],
     ['Math.random()', () => Math.random()],

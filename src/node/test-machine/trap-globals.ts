@@ -2,6 +2,7 @@ import crypto from 'node:crypto';
 // Deno has no named export `syncBuiltinESMExports`, and would refuse to load the library.
 import nodeModule from 'node:module';
 import { performance as nodePerformance } from 'node:perf_hooks';
+import { readCommandClock } from '../../machines/defined/command-clock.ts';
 
 /** A use of the clock or of random numbers. */
 export interface ForbiddenCall {
@@ -39,7 +40,7 @@ export function trapGlobals(report: (call: ForbiddenCall) => void, includesImpor
       reportCall(name, trap);
       return Reflect.apply(target, receiver, args);
     };
-  const now = new Proxy(Date.now, { apply: createTrap('Date.now()') });
+  const now = Date.now === readCommandClock ? Date.now : new Proxy(Date.now, { apply: createTrap('Date.now()') });
   // Leave the real `Date` alone: test runners use it to timestamp a handler's `console.log`.
   const trappedDate = new Proxy(Date, {
     get: (target, key) => (key === 'now' ? now : Reflect.get(target, key)),

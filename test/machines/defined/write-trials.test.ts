@@ -11,7 +11,7 @@ type State = { jobs: number[] };
 function start(jobs = [2, 1]) {
   const fail = () => expect.unreachable('refused');
   const commands = {
-    stamp: () => [Date.now(), new Date().getUTCSeconds(), new Date(7).getTime(), new Date() instanceof Date],
+    stamp: () => [Date.now(), new Date(7).constructor === Date],
     halfDone: (state: State) => state.jobs.push(3) && fail(),
     refuse: fail,
   };
@@ -24,9 +24,9 @@ function start(jobs = [2, 1]) {
   return { machine: served, clock, apply, query: (name: string) => decodeResponse(served.query(encodeUtf8(name))) };
 }
 
-it("Date gives a command its entry's time, and the real one afterwards", () => {
+it("Date.now gives a command its entry's time, and the real one afterwards", () => {
   const { apply } = start();
-  expect(decodeResponse(apply('stamp'))).toEqual([5_000, 5, 7, true]);
+  expect(decodeResponse(apply('stamp'))).toEqual([5_000, true]);
   apply('refuse');
   expect(Date.now()).toBeGreaterThan(5_000);
 });
