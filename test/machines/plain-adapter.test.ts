@@ -91,6 +91,10 @@ it('refuses a restore that returns its state instead of setting it', async () =>
   let bytes: Uint8Array = Uint8Array.of(1);
   const setting = createGuard({ snapshot: () => bytes, restore: (each: Uint8Array) => (bytes = each) }).guard;
   expect(setting.restore(Uint8Array.of(2), INDEX)).toBeUndefined();
+
+  // An older format can hold the same state.
+  const queue = { ...PLAIN, jobs: [], restore: (): unknown => (queue.jobs = []) };
+  expect(toMachine(queue).restore(Uint8Array.of(2), INDEX)).toBeUndefined();
 });
 
 it('refuses a subclass of the store that would lose data', () => {

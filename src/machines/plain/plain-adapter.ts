@@ -163,8 +163,9 @@ export class PlainAdapter implements Machine {
     const [before, wanted] = isChecked ? [this.#peekState(), hashSnapshot([snapshot])] : [];
     // An arrow function that sets the state returns it too, so the result alone proves nothing.
     const requireSet = (result: unknown) => {
-      if (result !== undefined && before !== undefined && before !== wanted && this.#peekState() === before)
-        throw new Error('it returned a value, but did not change the state. It must set the state itself');
+      if (result === undefined || before === undefined || before === wanted) return;
+      if (this.#peekState() === before && !Object.values(this.#machine).includes(result))
+        throw new Error('it returned a value, but did not change the state. Let it set the state, and return nothing');
     };
     try {
       const result: unknown = this.#machine.restore?.(snapshot, index);
