@@ -60,7 +60,7 @@ function listUnexportedTypes(): readonly string[] {
       [
         '[ESTIMATE_RESPONSE]',
         '[TAKE_SHORT_CALL]',
-        '[RESUME]',
+        '[PAUSE]',
         '[LOCAL]',
         '[READ_TYPED]',
         '[REQUIRE_SCOPES]',

@@ -1,5 +1,5 @@
+import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
 import { setImmediate } from 'node:timers/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
@@ -9,31 +9,44 @@ import { BLOCK_BYTES_MAX, encodeSnapshot } from '../../logfmt/snapshot.ts';
 import { HEADERS } from '../../net/http/paths.ts';
 import type { RouteCost, RouteRequest, RouteResponse, StreamedRouteResponse } from '../../net/http/route.ts';
 import { logIndex } from '../../raft/model/brands.ts';
-import { type RaftService, RESUME, type RequestOptions } from '../../raft/service.ts';
+import { PAUSE, type RaftService, type RequestOptions } from '../../raft/service.ts';
 
 /** A download holds a view of the state until it ends. */
 export const SNAPSHOT_COST: RouteCost = { kind: 'read', reservedBytes: 32 * 1024 * 1024 };
 /** Decoded entries are larger than their frames. */
 export const LOG_PAGE_COST: RouteCost = { kind: 'read', reservedBytes: 4 * LOG_PAGE_BYTES_MAX };
 
+/** How long applying stays paused for a client, once no more of the snapshot fits into memory. */
+const CLIENT_WAIT_MS = 5_000;
+
 /** `GET /raft/snapshot` returns a snapshot file that includes every command acknowledged before the request. */
 export async function handleSnapshot(service: RaftService, options: RequestOptions): Promise<StreamedRouteResponse> {
-  const { info, state, [RESUME]: resume } = await service.snapshot(options);
-  const blocks = encodeSnapshot(info, state);
-  const chunks = resume === undefined ? blocks : readAhead(blocks, resume, options.signal);
-  return { status: 200, contentType: 'application/octet-stream', chunks };
+  const { info, state, [PAUSE]: pause } = await service.snapshot(options);
+  const response = { status: 200, contentType: 'application/octet-stream', chunks: encodeSnapshot(info, state) };
+  if (pause === undefined) return response;
+  const budgetBytes = pause.isCopiedAtAnySize ? Number.MAX_SAFE_INTEGER : getCopyBudgetBytes();
+  const buffer = new PassThrough({ objectMode: true, readableHighWaterMark: Math.ceil(budgetBytes / BLOCK_BYTES_MAX) });
+  // The reader of `buffer` gets the error.
+  buffer.on('error', () => {});
+  void readAhead(response.chunks, buffer, options.signal)
+    .catch((error: Error) => buffer.destroy(error))
+    .finally(pause.resume);
+  return { ...response, chunks: buffer };
 }
 
-/** Reads ahead of the client as far as memory allows, so that the pause seldom depends on it. Then calls `onRead`. */
-function readAhead(blocks: Iterable<Uint8Array>, onRead: () => void, signal: AbortSignal | undefined) {
-  const readableHighWaterMark = Math.ceil(getCopyBudgetBytes() / BLOCK_BYTES_MAX);
-  const buffer = new PassThrough({ objectMode: true, readableHighWaterMark });
-  async function* takeTurns() {
-    for (const block of blocks) yield await setImmediate(block);
+/** Reads ahead of the client, so that a slow one cannot prolong the pause. Throws `too-large` if it would. */
+async function readAhead(blocks: Iterable<Uint8Array>, buffer: PassThrough, signal: AbortSignal | undefined) {
+  let deadline: AbortSignal | undefined;
+  for (const block of blocks) {
+    if (buffer.write(block)) await setImmediate();
+    else {
+      deadline ??= AbortSignal.timeout(CLIENT_WAIT_MS);
+      await once(buffer, 'drain', { signal: AbortSignal.any([deadline, signal ?? deadline]) }).catch(() => {});
+    }
+    if (signal?.aborted || buffer.destroyed) throw new RaftError('stopping', 'The download was given up.');
+    if (deadline?.aborted) throw new RaftError('too-large', 'The client is too slow for a snapshot of this size.');
   }
-  // The reader of `buffer` gets any error.
-  pipeline(takeTurns(), buffer, { signal }).then(onRead, onRead);
-  return buffer;
+  buffer.end();
 }
 
 /** `GET /raft/log?from=INDEX` returns committed entries in the on-disk format of the log. */

@@ -9,7 +9,7 @@ import type { MachineService } from '../machine-service.ts';
 import { type LogIndex, logIndex, type NodeId, type Term } from '../model/brands.ts';
 import type { Clock, Connection, LocalIdentity, ReadIndexAnswer } from '../ports.ts';
 import { getLeaderHint } from '../rejection-errors.ts';
-import { RESUME, type RequestOptions, SENDER, type StateSnapshot, type TypedQuery } from '../service.ts';
+import { PAUSE, type RequestOptions, SENDER, type StateSnapshot, type TypedQuery } from '../service.ts';
 import type { SessionMachine } from '../sessions/session-machine.ts';
 import {
   pollUntil,
@@ -212,7 +212,8 @@ export class ClientReads {
     const { chunks, read } = snapshot;
     if (read === 'freely') return { info, state: chunks };
     // A remote client gives up unless the bytes start to arrive. The program may keep its snapshot for any time.
-    if (options[SENDER] !== undefined) return { info, state: chunks, [RESUME]: applier.pause() };
+    if (options[SENDER] !== undefined)
+      return { info, state: chunks, [PAUSE]: { isCopiedAtAnySize: read === 'copied', resume: applier.pause() } };
     return { info, state: await applier.copyBlockingSnapshot(chunks) };
   }
 
