@@ -159,7 +159,10 @@ describe('an upgrade', () => {
 
   it('accepts a new input once it is finished, even on a follower that has not heard of that', async () => {
     const first = { ...seatsV1, schemas: allowOnly(6) };
-    const { call, finish, getFollower } = await startRollout({ ...seatsV2, previous: first }, first);
+    const { call, finish, getFollower } = await startRollout(
+      { ...seatsV2, previous: first, schemas: allowOnly(1) },
+      first,
+    );
     expect(await call('buy 1', undefined, getFollower())).toBe('bad-request');
     await finish();
     expect(getNodeStatus(getFollower())?.machineVersion).toBe(1);
