@@ -27,7 +27,7 @@ it.each([1, 2, 3])('passes the queue with seed %i, and counts what throws or is 
 });
 
 it.each([
-  ['the time', () => Date.now(), /has a different state/],
+  ['the time', () => new Date(), /has a different state/],
   ['a random number', () => Math.random(), /has a different state/],
   ['a class instance', () => new (class Job {})(), /queue\.add.* cannot be saved: state\.jobs.*: A value of type Job/],
 ])('reports a machine that stores %s', async (_, createValue, detail) => {
