@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { RaftError } from '../../lib/errors.ts';
 import { LOG_PAGE_BYTES_MAX } from '../../lib/limits.ts';
 import { getCopyBudgetBytes } from '../../lib/sys/copy-budget.ts';
@@ -16,6 +16,8 @@ export const SNAPSHOT_COST: RouteCost = { kind: 'read', reservedBytes: 32 * 1024
 /** Decoded entries are larger than their frames. */
 export const LOG_PAGE_COST: RouteCost = { kind: 'read', reservedBytes: 4 * LOG_PAGE_BYTES_MAX };
 
+/** Once the response has begun, an error can only cut it short. So it waits this long for one. */
+const ERROR_WAIT_MS = 500;
 /** How long applying stays paused for a client, once no more of the snapshot fits into memory. */
 const CLIENT_WAIT_MS = 5_000;
 
@@ -28,9 +30,9 @@ export async function handleSnapshot(service: RaftService, options: RequestOptio
   const buffer = new PassThrough({ objectMode: true, readableHighWaterMark: Math.ceil(budgetBytes / BLOCK_BYTES_MAX) });
   // The reader of `buffer` gets the error.
   buffer.on('error', () => {});
-  void readAhead(response.chunks, buffer, options.signal)
-    .catch((error: Error) => buffer.destroy(error))
-    .finally(pause.resume);
+  const reading = readAhead(response.chunks, buffer, options.signal).finally(pause.resume);
+  reading.catch((error: Error) => buffer.destroy(error));
+  await Promise.race([reading, setTimeout(ERROR_WAIT_MS, undefined, { ref: false })]);
   return { ...response, chunks: buffer };
 }
 
