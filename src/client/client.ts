@@ -20,7 +20,7 @@ import { UndiciConnections } from './transport/undici-connections.ts';
  * ```
  */
 export function createClient(options: ClientOptions): RaftClient {
-  checkOptions('createClient', options, OPTION_NAMES.client);
+  checkOptions('createClient', options, OPTION_NAMES.client, "Write createClient({ servers: 'http://HOST:PORT' }).");
   if (options?.credentials != null && typeof options.credentials.agent !== 'function')
     throw createUsageError(
       `credentials must be new Credentials([file]), but has the type ${typeof options.credentials}.`,

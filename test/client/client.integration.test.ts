@@ -455,7 +455,11 @@ describe('a client', () => {
     expect(await client.leader()).toMatchObject({ id: next.id });
   });
 
-  it.each([undefined, 'http://127.0.0.1:7600', {}, { servers: [] }, { servers: ' ' }])(
+  it('says how to pass an address that came alone', () => {
+    expect(() => Reflect.apply(createClient, undefined, ['127.0.0.1:1'])).toThrow('Write createClient({ servers');
+  });
+
+  it.each([undefined, {}, { servers: [] }, { servers: ' ' }])(
     'needs at least one server, and says how to name it: %j',
     (options) => {
       const create = () => Reflect.apply(createClient, undefined, [options]);
