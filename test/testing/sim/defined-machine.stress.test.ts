@@ -54,7 +54,7 @@ it.each([
   expect(violation?.detail).toBe(`the query line.list "${wantedDesk}" changes the state`);
 });
 
-it.each([1, 2])('runs timers with seed %i, and the nodes agree', async (seed) => {
+it.each([2, 3])('runs timers with seed %i, and the nodes agree', async (seed) => {
   // No client can send `expire`, because its schema refuses the sample.
   const validate = (input: unknown) => (input === undefined ? {} : { issues: [{ message: 'no input' }] });
   const holds = defineHolds();
