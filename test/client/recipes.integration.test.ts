@@ -268,11 +268,9 @@ describe('a mistaken call', () => {
     },
   );
 
-  it.each([withLock, whileElected, followPrefix])('of %o warns of a signal after its options', async (recipe) => {
-    const warnings = collectWarnings();
-    await Object(recipe)(noClient, 'a', mustNotRun, {}, AbortSignal.abort()).catch(() => {});
-    await eventually('it has warned', () =>
-      warnings.some((text) => text.startsWith(`${recipe.name} ignores the AbortSignal`)),
+  it.each([withLock, whileElected, followPrefix])('of %o refuses a signal after its options', async (recipe) => {
+    await expect(Object(recipe)(noClient, 'a', mustNotRun, {}, AbortSignal.abort())).rejects.toThrow(
+      `${recipe.name} got too many arguments`,
     );
   });
 });

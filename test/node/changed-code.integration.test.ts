@@ -21,7 +21,7 @@ async function prepareNode(dataDir = temporaryDirectory(), port?: number) {
   const alarms: string[] = [];
   const logger = { info() {}, warn: (text: string) => void (/differ/.test(text) && alarms.push(text)) };
   const start = async (machine = defineShop()) => {
-    const node = await startNode({ machine, dataDir, listen, electionTimeoutMs: 50, logger });
+    const node = await startNode({ machine, dataDir, listen, electionTimeoutMs: 50, logger, onFailure() {} });
     onTestFinished(node.stop);
     return node;
   };
@@ -92,22 +92,6 @@ it('opens the data of a machine of 0.3.0 without an alarm', async () => {
   expect(alarms).toEqual([]);
 });
 
-it('names a field that a version adds without a migration', async () => {
-  const [dataDir, listen] = [temporaryDirectory(), `127.0.0.1:${await reservePorts(1)}`];
-  const warnings: string[] = [];
-  const options = { dataDir, listen, logger: { info() {}, warn: (text: string) => void warnings.push(text) } };
-  const previous = defineShop();
-  await using first = await startNode({ ...options, machine: previous });
-  await first.commands.buy(1, PATIENT);
-  await first.stop();
-  const machine = { ...defineShop({ fields: { credit: 0 } }), version: 2, previous };
-  await using second = await startNode({ ...options, machine });
-  const listWarnings = () => warnings.filter((text) => text.includes('"credit"'));
-  expect(listWarnings()).toEqual([]);
-  await second.finishUpgrade(PATIENT);
-  expect(listWarnings()).toHaveLength(1);
-});
-
 it('a backup survives a constant, but not changed code', async ({ signal }) => {
   const node = await (await prepareNode()).start();
   const dir = temporaryDirectory();
@@ -132,16 +116,15 @@ it('a backup of 0.3.0 survives a constant, but not changed code', async () => {
 });
 
 it.each([
-  { hasSnapshot: true, revenue: 50, alarmCount: 0 },
-  { hasSnapshot: false, revenue: 0, alarmCount: 1 },
-])('a recovery with changed code keeps the past or reports it: %o', async ({ hasSnapshot, revenue, alarmCount }) => {
-  const { start, dataDir, alarms } = await prepareNode();
+  { hasSnapshot: true, outcome: 50 },
+  { hasSnapshot: false, outcome: expect.stringContaining('gave different results') },
+])('a recovery with changed code keeps the past or stops (%#)', async ({ hasSnapshot, outcome }) => {
+  const { start, dataDir } = await prepareNode();
   const node = await start();
   await node.commands.buy(5, PATIENT);
   await node.stop();
   if (!hasSnapshot) rmSync(join(dataDir, 'snapshots'), { recursive: true });
   await recoverNode(await readSurvivor('node', dataDir), 'recovered', '0');
-  const recovered = await start(defineShop({ limit: 4 }));
-  expect(await recovered.queries.revenue(undefined, PATIENT)).toBe(revenue);
-  expect(alarms).toHaveLength(alarmCount);
+  const reading = start(defineShop({ limit: 4 })).then(({ queries }) => queries.revenue(undefined, PATIENT));
+  expect(await reading.catch(({ message }) => message)).toEqual(outcome);
 });

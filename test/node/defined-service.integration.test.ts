@@ -27,18 +27,14 @@ it('the gauges show the version in effect beside the newest', async () => {
   expect(await readGauges()).toEqual(['raft_machine_version 2', 'raft_machine_newest_version 2']);
 });
 
-it('a node warns once of a schema that changes its input', async () => {
-  const { options, warnings } = createOptions();
+it('a node refuses a call whose input the schema would change', async () => {
+  const { options } = createOptions();
   const round = { '~standard': { validate: (input: unknown) => ({ value: Math.round(Number(input)) }) } };
   const node = await startNode({ ...options, machine: defineMachine({ ...seatsV1, schemas: { buy: round } }) });
   onTestFinished(() => node.stop());
-  const listWarnings = () => warnings.filter((message) => message.includes('schema'));
 
-  await node.commands.buy(1, PATIENT);
-  expect(listWarnings()).toEqual([]);
-  await node.commands.buy(1.5, PATIENT);
-  await node.commands.buy(2.5, PATIENT);
-  expect(listWarnings()).toEqual([expect.stringContaining('The schema of seats.buy changed an input')]);
+  expect(await node.commands.buy(1, PATIENT)).toBe(1);
+  await expect(node.commands.buy(1.5, PATIENT)).rejects.toThrow('a schema may only validate');
 });
 
 it('a restarted node meets the deadline of its previous run', async () => {

@@ -39,10 +39,10 @@ class Faulty {
 
   constructor(machine: StateMachine, from: number) {
     const apply = machine.apply.bind(machine);
-    machine.apply = (index: LogIndex, command: Uint8Array) => {
-      if (this.index > 0 || index < from) return apply(index, command);
+    machine.apply = (index: LogIndex, command: Uint8Array, ...rest: []) => {
+      if (this.index > 0 || index < from) return apply(index, command, ...rest);
       this.index = index;
-      return apply(index, Buffer.from('put odd one'));
+      return apply(index, Buffer.from('put odd one'), ...rest);
     };
     this.machine = machine;
   }

@@ -76,7 +76,7 @@ describe('memory', () => {
     await eventually('a snapshot is saved', async () => lines.find((line) => line.startsWith('saved a snapshot')));
     await first.stop();
 
-    await startServer(machine, dataDir);
+    await startServer({ ...machine }, dataDir);
     expect(await isCollected(loaded)).toBe(true);
   });
 

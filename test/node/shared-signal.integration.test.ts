@@ -65,20 +65,21 @@ it('locks and watches leave nothing on a shared signal, and all of them end when
   const { controller, options, expectUntouched } = shareSignal();
   const { client, stop } = await startNode({ dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
   onTestFinished(stop);
+  const { signal } = options;
   const { index } = await client.put('key', 'value', options);
   const watchOnce = async (from: number) => {
     for await (const change of client.watch({ key: 'key', from, ...options })) return change.index;
     return 'ended';
   };
 
-  await runMany(async () => (await client.lock('lock', options)).release());
+  await runMany(async () => (await client.lock('lock', { signal })).release());
   await runMany(() => watchOnce(index));
   expectUntouched();
 
   await client.lock('lock');
   let waitingCount = 0;
   const locks = runMany(() =>
-    client.lock('lock', { ...options, onWait: () => waitingCount++ }).catch(({ code }) => code),
+    client.lock('lock', { signal, onWait: () => waitingCount++ }).catch(({ code }) => code),
   );
   const watches = runMany(() => watchOnce(index + 1));
   await eventually('all requests wait for the lock', () => waitingCount === CALLS || undefined);
