@@ -30,7 +30,7 @@ const NEXT: Plugin = {
         return { contents, loader: 'ts' };
       });
     change(/src\/raft\/model\/level\.ts$/, /LEVEL_MAX = (\d+)/, (_, level) => `LEVEL_MAX = ${Number(level) + 1}`);
-    change(/src\/raft\/machine\/echo-machine\.ts$/, /export class EchoMachine .*$/s, () => SHOUTING_ECHO);
+    change(/src\/machines\/echo-machine\.ts$/, /export class EchoMachine .*$/s, () => SHOUTING_ECHO);
   },
 };
 
