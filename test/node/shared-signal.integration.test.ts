@@ -78,9 +78,7 @@ it('locks and watches leave nothing on a shared signal, and all of them end when
 
   await client.lock('lock');
   let waitingCount = 0;
-  const locks = runMany(() =>
-    client.lock('lock', { signal, onWait: () => waitingCount++ }).catch(({ code }) => code),
-  );
+  const locks = runMany(() => client.lock('lock', { signal, onWait: () => waitingCount++ }).catch(({ code }) => code));
   const watches = runMany(() => watchOnce(index + 1));
   await eventually('all requests wait for the lock', () => waitingCount === CALLS || undefined);
   controller.abort();
