@@ -5,9 +5,11 @@ import { compareSurfaces, currentSurface, readRecordedSurface } from './surface.
 const REMOVED =
   /\b(logTimeMs|dialect|mayBeOriginal|phases|refusal|areStrangers|partAt|committedAtMost)\b|^raft log (verify .*\.kind|diff .* key unknown)$/;
 /** Members of the ports, which only the library implements. */
-const REQUIRED = /\.(openStore|open)\(\)<0>\.[\w.]+ is now required$/;
+const REQUIRED = /\.(openStore|open)\(\)<0>\.[\w.]+ is (now|new, and) required$/;
+/** The manual leaves `ServerOptions` to the library. The recipes only warned of a fifth argument. */
+const INTERNAL = /^(ServerOptions|new Server\(0\))\.machine\.|^(followPrefix|whileElected|withLock)\(4\) is missing$/;
 
 it('everything that programs could rely on in the last release is still there', async () => {
   const missing = compareSurfaces(readRecordedSurface(), await currentSurface());
-  expect(missing.filter((sentence) => !REMOVED.test(sentence) && !REQUIRED.test(sentence))).toEqual([]);
+  expect(missing.filter((sentence) => ![REMOVED, REQUIRED, INTERNAL].some((each) => each.test(sentence)))).toEqual([]);
 });
