@@ -92,6 +92,9 @@ it('refuses a restore that returns its state instead of setting it', async () =>
   const setting = createGuard({ snapshot: () => bytes, restore: (each: Uint8Array) => (bytes = each) }).guard;
   expect(setting.restore(Uint8Array.of(2), INDEX)).toBeUndefined();
 
+  const counter = { ...PLAIN, step: 2, restore: (bytes: Uint8Array) => bytes[0] };
+  expect(() => toMachine(counter).restore(Uint8Array.of(2), INDEX)).toThrow('it returned a value');
+
   // An older format can hold the same state.
   const queue = { ...PLAIN, jobs: [], restore: (): unknown => (queue.jobs = []) };
   expect(toMachine(queue).restore(Uint8Array.of(2), INDEX)).toBeUndefined();

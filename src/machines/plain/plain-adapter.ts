@@ -164,7 +164,8 @@ export class PlainAdapter implements Machine {
     // An arrow function that sets the state returns it too, so the result alone proves nothing.
     const requireSet = (result: unknown) => {
       if (result === undefined || before === undefined || before === wanted) return;
-      if (this.#peekState() === before && !Object.values(this.#machine).includes(result))
+      const isKept = typeof result === 'object' && result !== null && Object.values(this.#machine).includes(result);
+      if (!isKept && this.#peekState() === before)
         throw new Error('it returned a value, but did not change the state. Let it set the state, and return nothing');
     };
     try {
