@@ -121,7 +121,7 @@ export function createClientRoutes(options: ClientRoutesOptions): readonly AnyRo
       audit.record(
         request.sender,
         () => 'download a snapshot',
-        () => handleSnapshot(service, toOptionsWithSignal(request)),
+        () => handleSnapshot(service, toOptionsWithSignal(request), options.logger),
       ),
     ),
     createGetRoute(PATHS.log, 'read', LOG_PAGE_COST, (request) =>

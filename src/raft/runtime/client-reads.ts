@@ -30,6 +30,7 @@ import type { SharedReads } from './shared-reads.ts';
 import { createNoKnownLeaderError, createNotReadyError } from './validation.ts';
 
 export interface ClientReadsDeps {
+  readonly dataDir?: string | undefined;
   readonly queries: TurnQueue;
   readonly core: CoreView;
   readonly driver: CoreDriver;
@@ -213,7 +214,7 @@ export class ClientReads {
     if (read === 'freely') return { info, state: chunks };
     // A remote client gives up unless the bytes start to arrive. The program may keep its snapshot for any time.
     if (options[SENDER] !== undefined)
-      return { info, state: chunks, [PAUSE]: { isCopiedAtAnySize: read === 'copied', resume: applier.pause() } };
+      return { info, state: chunks, [PAUSE]: { dataDir: this.#deps.dataDir, resume: applier.pause() } };
     return { info, state: await applier.copyBlockingSnapshot(chunks) };
   }
 
