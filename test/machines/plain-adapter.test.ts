@@ -116,12 +116,18 @@ it('refuses a subclass of the store that would lose data', () => {
       return [...super.snapshot(), Uint8Array.of(1)];
     }
   }
+  class Removing extends Adding {
+    override restore(bytes: Uint8Array, index: typeof INDEX) {
+      return super.restore(bytes.subarray(0, -1), index);
+    }
+  }
   const [put, seeded] = [Buffer.from('put a 1'), new Complete()];
   seeded.apply(INDEX, put);
 
   expect(() => toMachine(new Short()).apply(INDEX, put, 4, 1)).toThrow('apply of this subclass');
   expect(() => toMachine(seeded).apply(INDEX, put, 4, 1)).not.toThrow();
   expect(() => toMachine(new Adding())).toThrow('but not restore');
+  expect(() => toMachine(new Removing())).not.toThrow();
 });
 
 it.each(['not JSON', 'null', '{"from":0,"to":7,"amount":1}', '{"from":0,"to":1,"amount":-1}', '{"from":"length"}'])(
