@@ -1,3 +1,4 @@
+import type { Transaction } from '../raft/model/transaction.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type {
@@ -54,6 +55,13 @@ export interface ReadOptions extends CallOptions {
   readonly consistency?: Consistency;
 }
 
+export interface PutOptions extends CallOptions, Omit<Transaction, 'changes'> {}
+
+export interface ListOptions extends ReadOptions {
+  /** Reads at most this many keys. Default: all. */
+  readonly limit?: number | undefined;
+}
+
 export interface QueryOptions extends ReadOptions, RequestCallOptions {}
 
 export interface Leader {
@@ -67,8 +75,11 @@ export interface Leader {
 export interface RaftClient extends Coordination {
   /** Reads a key of the key-value store; undefined if it does not exist. Errors: `usage`, and those of `query`. */
   get(key: string, options?: ReadOptions): Promise<string | undefined>;
-  /** Writes a key, and resolves with the index of the log entry. Errors: `usage`, and those of `command`. */
-  put(key: string, value: string, options?: CallOptions): Promise<{ readonly index: number }>;
+  /**
+   * Writes a key, and resolves with the index of the log entry. `ttlMs`, `lease` and `conditions` work as in a
+   * transaction. Errors: `usage`, `answered-no` if a condition fails, and those of `transaction`.
+   */
+  put(key: string, value: string, options?: PutOptions): Promise<{ readonly index: number }>;
   /** Deletes a key, and resolves with whether it existed. Errors: `usage`, and those of `command`. */
   delete(key: string, options?: CallOptions): Promise<boolean>;
   /**
@@ -76,7 +87,7 @@ export interface RaftClient extends Coordination {
    * each page. Each page is read atomically, but the list is not, so it may show only part of a concurrent transaction.
    * A key that does not change during the call is always included. Errors: those of `get`.
    */
-  list(prefix?: string, options?: ReadOptions): Promise<Map<string, string>>;
+  list(prefix?: string, options?: ListOptions): Promise<Map<string, string>>;
   /**
    * Sends a command to the cluster and resolves with the response of the state machine. Text is sent as UTF-8. The
    * client retries until it has a response or the timeout expires. Its session ensures that the command is applied at

@@ -1,6 +1,6 @@
 import { LIST_ITEMS_MAX } from '../lib/limits.ts';
 import { getField } from '../net/http/json.ts';
-import type { QueryOptions, RaftClient } from './client-types.ts';
+import type { ListOptions, QueryOptions, RaftClient } from './client-types.ts';
 import { createNotKvStoreError, parseKvResponse } from './kv-response.ts';
 
 export interface KvListItem {
@@ -12,15 +12,14 @@ export interface KvListItem {
   readonly lease?: number;
 }
 
-export interface ListOptions extends QueryOptions {
+interface ListRequest extends QueryOptions, ListOptions {
   readonly prefix: string;
-  readonly limit?: number | undefined;
 }
 
 /** Yields the items whose keys start with `prefix`, in key order, fetching one page at a time. */
 export async function* listKvItems(
   client: Pick<RaftClient, 'query'>,
-  { prefix, limit = Number.POSITIVE_INFINITY, ...options }: ListOptions,
+  { prefix, limit = Number.POSITIVE_INFINITY, ...options }: ListRequest,
 ): AsyncGenerator<KvListItem, void> {
   let lastKey: string | undefined;
   for (let remaining = limit; remaining > 0; ) {

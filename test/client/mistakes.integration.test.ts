@@ -82,8 +82,8 @@ it('an argument in the wrong place is refused with a cure, and changes nothing',
   const client = Object(typed);
   const [work, signal] = [vi.fn(), AbortSignal.abort()];
   const slips: [RegExp, () => unknown][] = [
-    [/^put .*"ttlMs".* transaction\(/, () => client.put('a', '1', { ttlMs: 1 })],
-    [/^put (?!.*secret).* type string.* transaction\(/, () => client.put('a', '2', 'secret', 60)],
+    [/^put .*"ifAbsent".* conditions/, () => client.put('a', '1', { ifAbsent: true })],
+    [/^put (?!.*secret).* type string.* ttlMs/, () => client.put('a', '2', 'secret', 60)],
     [/^put .* type Date/, () => client.put('a', '3', new Date())],
     [/^get .* type AbortSignal.*signal }/, () => client.get('a', signal)],
     [/^delete .* type Array/, () => client.delete('b', ['a'])],
@@ -120,6 +120,8 @@ it('an error names the wrong value and the cure, and keeps its code', async () =
     ['machine-error', /"a" must be a string, not a number\. .*stringify\(\)\.$/, () => check({ key: 'a', value: 1 })],
     ['machine-error', /name of a lock .* not a number/, () => check({ lock: 7, token: 1 })],
     ['machine-error', /changed twice\.$/, () => client.transaction({ changes: [...changes, ...changes] })],
+    ['machine-error', /Give ttlMs/, () => client.transaction({ changes: [{ op: 'put', key: 'a', value: '', ttlMs: 1 }] })],
+    ['usage', /server must be a string/, () => client.status()],
     ['machine-error', /Write { conditions/, () => client.transaction({ changes: changes[0] })],
     ['machine-error', /"port" must be a string, not a number/, () => client.register('port', 8080)],
     ['machine-error', /name must be a string, not a number/, () => client.lock(42)],

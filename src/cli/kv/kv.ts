@@ -2,12 +2,11 @@ import type { RaftClient } from '../../client/client-types.ts';
 import { listKvItems } from '../../client/kv-list.ts';
 import { createNotKvStoreError, parseKvResponse } from '../../client/kv-response.ts';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
-import { createUsageError, RaftError } from '../../lib/errors.ts';
+import { createUsageError } from '../../lib/errors.ts';
 import { findNonUtf8Line } from '../../lib/text/error-place.ts';
 import { getEncoding, SAVE_AS_UTF8_SUGGESTION } from '../../lib/text/text-encoding.ts';
 import { encodeKvRequest, type KvRequest, type KvResponse } from '../../machines/kv/protocol.ts';
 import { getField } from '../../net/http/json.ts';
-import { describeCondition, type Transaction } from '../../raft/model/transaction.ts';
 import type { Consistency } from '../../raft/service.ts';
 import { requiredArgument } from '../flags/arguments.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
@@ -24,17 +23,6 @@ export async function sendKvCommand<Command extends KvRequest>(
 ): Promise<{ readonly response: KvResponse<Command['op']>; readonly index: number }> {
   const { index, response: responseBytes } = await client.command(encodeKvRequest(command), { machine: 'kv' });
   return { response: parseKvResponse(responseBytes) as KvResponse<Command['op']>, index };
-}
-
-/** Applies a transaction. Throws `answered-no` (the error code for a negative result) if a condition fails. */
-export async function applyTransaction(
-  client: RaftClient,
-  transaction: Transaction,
-): Promise<{ readonly index: number }> {
-  const result = await client.transaction(transaction);
-  if (result.applied) return result;
-  const failedConditions = result.failed.map(describeCondition).join(' and that ');
-  throw new RaftError('answered-no', `Nothing was changed. The transaction requires that ${failedConditions}.`);
 }
 
 /** Runs a read-only query on the key-value store. Unlike `sendKvCommand`, it appends no log entry. */

@@ -1,3 +1,4 @@
+import { applyTransaction } from '../../client/apply-transaction.ts';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
@@ -5,7 +6,7 @@ import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { leaseTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { printWarning } from '../../cli/io/paragraph.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
-import { applyTransaction, keyArgument, queryKv, readValueArgument, sendKvCommand } from '../../cli/kv/kv.ts';
+import { keyArgument, queryKv, readValueArgument, sendKvCommand } from '../../cli/kv/kv.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 

@@ -6,7 +6,7 @@ import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { leaseTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { paragraph, printWarning } from '../../cli/io/paragraph.ts';
 import { isInputPiped, readFileOrStdin } from '../../cli/io/standard-input.ts';
-import { applyTransaction } from '../../cli/kv/kv.ts';
+import { applyTransaction } from '../../client/apply-transaction.ts';
 import {
   describeComparison,
   parseTransactionInput,

@@ -1,0 +1,15 @@
+import { RaftError } from '../lib/errors.ts';
+import { describeCondition, type Transaction } from '../raft/model/transaction.ts';
+import type { CallOptions, RaftClient } from './client-types.ts';
+
+/** Applies a transaction. Throws `answered-no` (the error code for a negative result) if a condition fails. */
+export async function applyTransaction(
+  client: Pick<RaftClient, 'transaction'>,
+  transaction: Transaction,
+  options?: CallOptions,
+): Promise<{ readonly index: number }> {
+  const result = await client.transaction(transaction, options);
+  if (result.applied) return { index: result.index };
+  const failedConditions = result.failed.map(describeCondition).join(' and that ');
+  throw new RaftError('answered-no', `Nothing was changed. The transaction requires that ${failedConditions}.`);
+}

@@ -1,0 +1,47 @@
+import { expect, it } from 'vitest';
+import { startNode } from '../../src/index.ts';
+import { eventually } from '../support/eventually.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+
+async function startStore() {
+  const node = await startNode({ dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
+  await node.ready({ timeoutMs: 60_000 });
+  return node;
+}
+
+it('put gives its key a TTL or a lease', async () => {
+  await using node = await startStore();
+  const { client } = node;
+  const lease = await client.lease({ ttlMs: 600_000 });
+  await client.put('kept', '1', { ttlMs: undefined });
+  await client.put('timed', '1', { ttlMs: 1_000 });
+  await client.put('leased', '1', { lease: lease.id });
+
+  await eventually('the TTL passes', async () => (await client.get('timed')) === undefined);
+  expect(await client.get('leased')).toBe('1');
+  await lease.release();
+
+  expect([...(await client.list()).keys()]).toEqual(['kept']);
+  await expect(client.put('leased', '2', { lease: lease.id })).rejects.toMatchObject({ code: 'lease-lost' });
+});
+
+it('put rejects, and writes nothing, if a condition fails', async () => {
+  await using node = await startStore();
+  const { client } = node;
+  const conditions = [{ key: 'owner', exists: false }];
+  const { index } = await client.put('owner', 'ann', { conditions });
+
+  await expect(client.put('owner', 'bob', { conditions })).rejects.toMatchObject({ code: 'answered-no' });
+  await expect(client.put('owner', 'bob', { conditions: [], signal: AbortSignal.abort() })).rejects.toThrow();
+
+  expect(await client.get('owner')).toBe('ann');
+  expect(await client.put('owner', 'cy', { conditions: [{ key: 'owner', index }] })).toEqual({ index: index + 2 });
+});
+
+it('list ends at its limit', async () => {
+  await using node = await startStore();
+  for (const key of ['c', 'a', 'b']) await node.client.put(key, '');
+
+  expect([...(await node.client.list('', { limit: 2 })).keys()]).toEqual(['a', 'b']);
+  await expect(node.client.list('', { limit: -1 })).rejects.toMatchObject({ code: 'usage' });
+});
