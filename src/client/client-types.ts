@@ -19,11 +19,13 @@ import type { WatchOptions } from './watch.ts';
 
 export interface ClientOptions {
   /**
-   * Addresses of at least one node: base URLs, or `HOST:PORT` (which means `https` if `credentials` is set). A string
+   * Addresses of at least one node: base URLs, or `HOST:PORT` (which means `https` with a certificate). A string
    * may list several, separated by commas. With several addresses, the client keeps working if one node fails.
    */
   readonly servers: string | URL | readonly (string | URL)[];
-  /** The client certificate and the trusted authorities, for nodes that use TLS. */
+  /** The PEM files with the client certificate and the trusted authorities, for nodes that use TLS. */
+  readonly tls?: string | readonly string[] | undefined;
+  /** Instead of `tls`: files that are already loaded. */
   readonly credentials?: Credentials | undefined;
   /** The client uses only nodes with this cluster id. Default: the cluster that most of `servers` answer for. */
   readonly clusterId?: string | undefined;

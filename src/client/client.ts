@@ -1,5 +1,7 @@
 // Kept apart from http-client.ts, so that commands can use a client without loading undici.
 
+import { Credentials } from '../net/tls/credentials.ts';
+import { resolvePemPath } from '../net/tls/pem.ts';
 import { createUsageError } from '../lib/errors.ts';
 import { parseBaseUrls, requireHttps } from '../lib/node-url.ts';
 import { checkOptions } from '../lib/sys/known-options.ts';
@@ -10,7 +12,7 @@ import { UndiciConnections } from './transport/undici-connections.ts';
 
 /**
  * Creates a client for the nodes at `servers`. Throws a `RaftError` (`usage`) if the list is empty, an address is
- * invalid, or `credentials` come with an `http:` address.
+ * invalid, or a certificate comes with an `http:` address.
  *
  * @example
  * ```ts
@@ -25,8 +27,13 @@ export function createClient(options: ClientOptions): RaftClient {
     throw createUsageError(
       `credentials must be new Credentials([file]), but has the type ${typeof options.credentials}.`,
     );
-  if (options?.credentials != null) requireHttps(parseBaseUrls(options.servers, 'https'), 'omit the credentials');
-  return createUncheckedClient(options);
+  if (options?.credentials != null && options.tls != null) throw createUsageError('Give tls or credentials, not both.');
+  if ((options?.credentials ?? options?.tls) != null)
+    requireHttps(parseBaseUrls(options.servers, 'https'), 'omit the credentials');
+  if (options?.tls == null) return createUncheckedClient(options);
+  const files = [options.tls].flat().flatMap((text) => String(text).split(','));
+  const credentials = new Credentials(files.map((file) => resolvePemPath(file.trim())));
+  return createUncheckedClient({ ...options, credentials });
 }
 
 /** For a node's own client: its address is still `http:` while its cluster moves to TLS. */

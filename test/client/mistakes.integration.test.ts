@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import queue from '../../examples/queue/queue.ts';
-import {
+import { Credentials,
   connect,
   createClient,
   createServer,
@@ -128,6 +128,9 @@ it('an error names the wrong value and the cure, and keeps its code', async () =
     ['usage', /JSON\.stringify/, () => client.put('a', {})],
     ['usage', /controller\.signal/, () => client.get('a', { signal: new AbortController() })],
     ['usage', /controller\.signal/, () => client.lock('a', { signal: new AbortController() })],
+    ['usage', /needs a list/, async () => new Credentials(Object('app.pem'))],
+    ['usage', /omit the credentials/, async () => createClient({ servers: node.url, tls: 'app.pem' })],
+    ['no-such-file', /missing\.pem/, async () => createClient({ servers: '127.0.0.1:1', tls: 'missing.pem' })],
     ['usage', /new Credentials/, async () => createClient({ servers: node.url, credentials: Object('app.pem') })],
   ];
   for (const [code, pattern, slip] of slips)
