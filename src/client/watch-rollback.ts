@@ -20,6 +20,9 @@ interface RollbackCheck {
 }
 
 export class RollbackError extends RaftError {
+  /** Unlike the class, another copy of this package recognizes this. */
+  readonly isRollback = true;
+
   constructor({ server, seenIndex }: RollbackCheck) {
     super(
       'configuration',

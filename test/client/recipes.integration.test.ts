@@ -281,3 +281,24 @@ it('followPrefix resolves if its signal cancels the callback', async () => {
   const onUpdate = () => Promise.all([delay(60_000, 0, { signal: stop.signal }), stop.abort()]);
   await expect(followPrefix(client, 'a/', onUpdate, { signal: stop.signal })).resolves.toBeUndefined();
 });
+
+it('followPrefix says when its map is ready, out of date, and current again', async () => {
+  const cluster = await RealCluster.start(1);
+  const node = await cluster.leader();
+  const client = connect(cluster, (real) => ({
+    watchBatches: (options) => real.watchBatches({ ...options, timeoutMs: 2_000 }),
+  }));
+  const events: string[] = [];
+  const reach = (type: string) => eventually(`it is ${type}`, () => events.at(-1) === type);
+  const done = followPrefix(client, 'a/', () => events.push('update'), { onNotice: ({ type }) => events.push(type) });
+  await reach('watching');
+  expect(events.at(-2)).toBe('update');
+
+  await cluster.stop(node);
+  await reach('waiting');
+  cluster.restart(node);
+  await reach('watching');
+
+  client.close();
+  await done;
+});
