@@ -26,7 +26,7 @@ export type { Json, NodeStatus, WatchEvent } from './client/protocol/schema.ts';
 export type { ServerReport } from './client/survey.ts';
 export type { WatchNotice, WatchOptions, WatchTarget } from './client/watch.ts';
 export { whileElected } from './client/while-elected.ts';
-export { withLock } from './client/with-lock.ts';
+export { type WithLockOptions, withLock } from './client/with-lock.ts';
 export type { LeaderHint, RaftErrorOptions } from './lib/errors.ts';
 export { RaftError, type RaftErrorCode } from './lib/errors.ts';
 export type { Logger } from './lib/logger.ts';

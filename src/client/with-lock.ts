@@ -1,3 +1,5 @@
+import { LEASE_TTL_MS_MAX } from '../lib/limits.ts';
+import { claimRun } from './last-run.ts';
 import { linkSignals } from '../lib/abort.ts';
 import { createUsageError, RaftError } from '../lib/errors.ts';
 import { readNumber } from '../lib/number-option.ts';
@@ -5,6 +7,11 @@ import { checkCall } from '../lib/sys/known-options.ts';
 import type { RaftClient } from './client-types.ts';
 import type { Lock, LockOptions } from './coordination/types.ts';
 import { ADVICE, OPTION_NAMES } from './option-names.ts';
+
+export interface WithLockOptions extends LockOptions {
+  /** Skips `work`, and resolves with undefined, if it last started less than this long ago on any host. */
+  readonly atMostEveryMs?: number | undefined;
+}
 
 /**
  * Runs `work` under one lock or several, releases them once it has settled, and resolves with its result. The locks
@@ -14,16 +21,32 @@ import { ADVICE, OPTION_NAMES } from './option-names.ts';
  * Errors: that of `work`; otherwise `lease-lost` if a lock was lost, `stopping` if it was released early or the client
  * was closed, and those of `lock`.
  */
-export async function withLock<Result>(
+export function withLock<Result>(
   client: RaftClient,
   names: string | readonly string[],
   work: (signal: AbortSignal, locks: readonly [Lock, ...Lock[]]) => Result,
-  options?: LockOptions,
-): Promise<Awaited<Result>> {
+  options?: LockOptions & { readonly atMostEveryMs?: undefined },
+): Promise<Awaited<Result>>;
+export function withLock<Result>(
+  client: RaftClient,
+  name: string,
+  work: (signal: AbortSignal, locks: readonly [Lock, ...Lock[]]) => Result,
+  options: WithLockOptions,
+): Promise<Awaited<Result> | undefined>;
+export async function withLock(
+  client: RaftClient,
+  names: string | readonly string[],
+  work: (signal: AbortSignal, locks: readonly [Lock, ...Lock[]]) => unknown,
+  options?: WithLockOptions,
+): Promise<unknown> {
   if (typeof work !== 'function') throw createUsageError(`withLock got no function to run. ${ADVICE.withLock}`);
-  checkCall('withLock', arguments, 3, OPTION_NAMES.lock, ADVICE.withLock);
+  checkCall('withLock', arguments, 3, [...OPTION_NAMES.lock, 'atMostEveryMs'], ADVICE.withLock);
   const sortedNames = typeof names === 'object' ? [...new Set(names)].sort() : [names];
   if (sortedNames.length === 0) throw createUsageError('withLock needs the name of at least one lock.');
+  const { atMostEveryMs, ...lockOptions } = options ?? {};
+  const intervalMs = readNumber('atMostEveryMs', atMostEveryMs, LEASE_TTL_MS_MAX, 1);
+  if (intervalMs !== undefined && (sortedNames.length > 1 || Number(lockOptions.slots ?? 1) > 1))
+    throw createUsageError('atMostEveryMs needs one lock with one slot.');
   const waitMs = readNumber('waitMs', options?.waitMs);
   const startMs = performance.now();
   const stop = new AbortController();
@@ -34,13 +57,16 @@ export async function withLock<Result>(
       const remainingMs = waitMs && Math.max(0, Math.ceil(waitMs - (performance.now() - startMs)));
       // The loss of an earlier lock cancels this wait, and is then the error to report.
       const lock = await client
-        .lock(name, { ...options, waitMs: remainingMs, signal: stop.signal })
+        .lock(name, { ...lockOptions, waitMs: remainingMs, signal: stop.signal })
         .catch((error: unknown) => Promise.reject(findLoss(locks) ?? error));
       locks.push(lock);
       unlinks.push(linkSignals(stop, lock.signal));
     }
+    const held = [...locks] as [Lock, ...Lock[]];
+    const lastRunMs = intervalMs && (await claimRun(client, held[0], intervalMs, performance.now() - startMs));
+    if (lastRunMs !== undefined) return undefined;
     throwIfLost(locks);
-    const result = await work(stop.signal, [...locks] as [Lock, ...Lock[]]);
+    const result = await work(stop.signal, held);
     throwIfLost(locks);
     return result;
   } finally {

@@ -1,5 +1,5 @@
-import { expect, it } from 'vitest';
-import { startNode } from '../../src/index.ts';
+import { expect, it, vi } from 'vitest';
+import { startNode, withLock } from '../../src/index.ts';
 import { eventually } from '../support/eventually.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -44,4 +44,18 @@ it('list ends at its limit', async () => {
 
   expect([...(await node.client.list('', { limit: 2 })).keys()]).toEqual(['a', 'b']);
   await expect(node.client.list('', { limit: -1 })).rejects.toMatchObject({ code: 'usage' });
+});
+
+it('withLock runs one of several calls within atMostEveryMs, and the next after a reset', async () => {
+  await using node = await startStore();
+  const work = vi.fn(() => 'ran');
+  const options = { atMostEveryMs: 3_600_000 };
+  const run = () => withLock(node.client, 'job', work, options);
+
+  expect((await Promise.all([run(), run(), run()])).toSorted()).toEqual(['ran', undefined, undefined]);
+  await node.client.delete('raft/last-run/job');
+  expect(await run()).toBe('ran');
+
+  await expect(withLock(node.client, 'job', work, { ...options, slots: 2 })).rejects.toThrow('one lock with one slot');
+  expect([work.mock.calls.length, await node.client.locks()]).toEqual([2, []]);
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { claimRun } from '../../../src/cli/lock/last-run.ts';
-import type { Lock } from '../../../src/client/coordination/types.ts';
-import type { Transaction } from '../../../src/raft/model/transaction.ts';
+import { claimRun } from '../../src/client/last-run.ts';
+import type { Lock } from '../../src/client/coordination/types.ts';
+import type { Transaction } from '../../src/raft/model/transaction.ts';
 
 const HOUR_MS = 3_600_000;
 
