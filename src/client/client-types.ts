@@ -1,6 +1,6 @@
-import type { Transaction } from '../raft/model/transaction.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
+import type { Transaction } from '../raft/model/transaction.ts';
 import type {
   CommandResult,
   Consistency,

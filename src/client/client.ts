@@ -1,10 +1,10 @@
 // Kept apart from http-client.ts, so that commands can use a client without loading undici.
 
-import { Credentials } from '../net/tls/credentials.ts';
-import { resolvePemPath } from '../net/tls/pem.ts';
 import { createUsageError } from '../lib/errors.ts';
 import { parseBaseUrls, requireHttps } from '../lib/node-url.ts';
 import { checkOptions } from '../lib/sys/known-options.ts';
+import { Credentials } from '../net/tls/credentials.ts';
+import { resolvePemPath } from '../net/tls/pem.ts';
 import type { ClientOptions, RaftClient } from './client-types.ts';
 import { HttpClient } from './http-client.ts';
 import { OPTION_NAMES } from './option-names.ts';

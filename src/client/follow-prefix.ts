@@ -41,7 +41,12 @@ export function canWatchAgain(error: unknown): error is RaftError {
 }
 
 /** Yields the same map after each update. The consumer's errors do not reach a generator, so they are never retried. */
-async function* trackPrefix(client: RaftClient, prefix: string, signal: AbortSignal | undefined, notify?: (notice: WatchNotice) => void) {
+async function* trackPrefix(
+  client: RaftClient,
+  prefix: string,
+  signal: AbortSignal | undefined,
+  notify?: (notice: WatchNotice) => void,
+) {
   const values = new Map<string, string>();
   let reportedType: WatchNotice['type'] | undefined;
   const report = (notice: WatchNotice): void => {
@@ -53,7 +58,11 @@ async function* trackPrefix(client: RaftClient, prefix: string, signal: AbortSig
     const unlink = linkSignals(stop, signal);
     let batches: AsyncIterator<readonly WatchEvent[]> | undefined;
     try {
-      let [lastNotice, isListed, onStart]: [WatchNotice | undefined, boolean, () => void] = [undefined, false, () => {}];
+      let [lastNotice, isListed, onStart]: [WatchNotice | undefined, boolean, () => void] = [
+        undefined,
+        false,
+        () => {},
+      ];
       const started = new Promise<void>((resolve) => (onStart = resolve));
       const onNotice = (notice: WatchNotice): void => {
         lastNotice = notice;

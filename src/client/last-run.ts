@@ -3,13 +3,13 @@
 // All times come from the leader, so the clients' clocks do not matter. The key's TTL alone would not do, because it
 // restarts with each new leader. It only cleans up after a job that is no longer run.
 
-import type { RaftClient } from './client-types.ts';
-import type { Lock } from './coordination/types.ts';
 import { createUsageError, RaftError } from '../lib/errors.ts';
 import { LEASE_TTL_MS_MAX } from '../lib/limits.ts';
 import { formatUtcTime } from '../lib/sys/format-time.ts';
 import { DAY_MS } from '../lib/time.ts';
 import { LAST_RUN_PREFIX } from '../raft/model/lock.ts';
+import type { RaftClient } from './client-types.ts';
+import type { Lock } from './coordination/types.ts';
 
 type Store = Pick<RaftClient, 'get' | 'transaction'>;
 

@@ -1,11 +1,11 @@
-import { LEASE_TTL_MS_MAX } from '../lib/limits.ts';
-import { claimRun } from './last-run.ts';
 import { linkSignals } from '../lib/abort.ts';
 import { createUsageError, RaftError } from '../lib/errors.ts';
+import { LEASE_TTL_MS_MAX } from '../lib/limits.ts';
 import { readNumber } from '../lib/number-option.ts';
 import { checkCall } from '../lib/sys/known-options.ts';
 import type { RaftClient } from './client-types.ts';
 import type { Lock, LockOptions } from './coordination/types.ts';
+import { claimRun } from './last-run.ts';
 import { ADVICE, OPTION_NAMES } from './option-names.ts';
 
 export interface WithLockOptions extends LockOptions {

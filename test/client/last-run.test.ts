@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { claimRun } from '../../src/client/last-run.ts';
 import type { Lock } from '../../src/client/coordination/types.ts';
+import { claimRun } from '../../src/client/last-run.ts';
 import type { Transaction } from '../../src/raft/model/transaction.ts';
 
 const HOUR_MS = 3_600_000;

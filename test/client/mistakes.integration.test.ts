@@ -1,7 +1,8 @@
 import { runInNewContext } from 'node:vm';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import queue from '../../examples/queue/queue.ts';
-import { Credentials,
+import {
+  Credentials,
   connect,
   createClient,
   createServer,
@@ -120,7 +121,11 @@ it('an error names the wrong value and the cure, and keeps its code', async () =
     ['machine-error', /"a" must be a string, not a number\. .*stringify\(\)\.$/, () => check({ key: 'a', value: 1 })],
     ['machine-error', /name of a lock .* not a number/, () => check({ lock: 7, token: 1 })],
     ['machine-error', /changed twice\.$/, () => client.transaction({ changes: [...changes, ...changes] })],
-    ['machine-error', /Give ttlMs/, () => client.transaction({ changes: [{ op: 'put', key: 'a', value: '', ttlMs: 1 }] })],
+    [
+      'machine-error',
+      /Give ttlMs/,
+      () => client.transaction({ changes: [{ op: 'put', key: 'a', value: '', ttlMs: 1 }] }),
+    ],
     ['usage', /server must be a string/, () => client.status()],
     ['machine-error', /Write { conditions/, () => client.transaction({ changes: changes[0] })],
     ['machine-error', /"port" must be a string, not a number/, () => client.register('port', 8080)],

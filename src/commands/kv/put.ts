@@ -1,4 +1,3 @@
-import { applyTransaction } from '../../client/apply-transaction.ts';
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
@@ -7,6 +6,7 @@ import { leaseTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { printWarning } from '../../cli/io/paragraph.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument, queryKv, readValueArgument, sendKvCommand } from '../../cli/kv/kv.ts';
+import { applyTransaction } from '../../client/apply-transaction.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 

@@ -6,13 +6,13 @@ import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { leaseTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { paragraph, printWarning } from '../../cli/io/paragraph.ts';
 import { isInputPiped, readFileOrStdin } from '../../cli/io/standard-input.ts';
-import { applyTransaction } from '../../client/apply-transaction.ts';
 import {
   describeComparison,
   parseTransactionInput,
   throwIfStdinHasTransaction,
   transactionFlags,
 } from '../../cli/kv/transaction-flags.ts';
+import { applyTransaction } from '../../client/apply-transaction.ts';
 import { createUsageError } from '../../lib/errors.ts';
 
 export class KvTxn extends BaseCommand {
