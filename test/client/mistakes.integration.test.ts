@@ -134,7 +134,7 @@ it('an error names the wrong value and the cure, and keeps its code', async () =
     ['usage', /controller\.signal/, () => client.get('a', { signal: new AbortController() })],
     ['usage', /controller\.signal/, () => client.lock('a', { signal: new AbortController() })],
     ['usage', /needs a list/, async () => new Credentials(Object('app.pem'))],
-    ['usage', /omit the credentials/, async () => createClient({ servers: node.url, tls: 'app.pem' })],
+    ['usage', /Credentials are set/, async () => createClient({ servers: node.url, tls: 'app.pem' })],
     ['no-such-file', /missing\.pem/, async () => createClient({ servers: '127.0.0.1:1', tls: 'missing.pem' })],
     ['usage', /new Credentials/, async () => createClient({ servers: node.url, credentials: Object('app.pem') })],
   ];
@@ -171,9 +171,9 @@ it('the stack of each failed call shows its own caller', async () => {
   expect(stacks).toEqual(Object.keys(callers).map((name) => expect.stringContaining(name)));
 });
 
-it('an error from another copy of the library is recognized by its name', async () => {
+it('an error from another copy of the library is recognized', async () => {
   const copy = await import(new URL('../../dist/index.js', import.meta.url).href);
   const error = await copy.startNode({}).catch((reason: unknown) => reason);
-  expect(error).not.toBeInstanceOf(RaftError);
+  expect(error).toBeInstanceOf(RaftError);
   expect(error).toMatchObject({ name: 'RaftError', code: 'usage' });
 });
