@@ -1,4 +1,4 @@
-import { requirePresent } from '../../../lib/assert.ts';
+import { MinHeap } from '../../../lib/min-heap.ts';
 import { sleepOnClock } from '../../../lib/time.ts';
 import type { Clock } from '../../../raft/ports.ts';
 
@@ -12,8 +12,7 @@ interface ScheduledEvent {
 
 /** A simulated clock. Time advances only in `run`, which jumps from one scheduled event to the next. */
 export class SimClock implements Clock {
-  /** A binary min-heap: the next event is at index 0. */
-  readonly #eventHeap: ScheduledEvent[] = [];
+  readonly #events = new MinHeap(isBefore);
   #nowMs = 0;
   #nextSequence = 0;
 
@@ -32,7 +31,7 @@ export class SimClock implements Clock {
       callback,
       isCancelled: false,
     };
-    this.#pushEvent(event);
+    this.#events.push(event);
     return () => {
       event.isCancelled = true;
     };
@@ -54,48 +53,15 @@ export class SimClock implements Clock {
     // Let pending promise callbacks schedule their events first. Some are pending if the simulated disk has no latency.
     await new Promise((resolve) => setImmediate(resolve));
     while (!isDone()) {
-      const next = this.#eventHeap[0];
+      const next = this.#events.first;
       if (next === undefined || next.atMs > untilMs) break;
-      this.#removeFirstEvent();
+      this.#events.removeFirst();
       if (next.isCancelled) continue;
       this.#nowMs = next.atMs;
       next.callback();
       await flushMicrotasks();
     }
     if (!isDone() && this.#nowMs < untilMs) this.#nowMs = untilMs;
-  }
-
-  #pushEvent(event: ScheduledEvent): void {
-    const heap = this.#eventHeap;
-    let position = heap.length;
-    heap.push(event);
-    while (position > 0) {
-      const parent = (position - 1) >> 1;
-      const parentEvent = requirePresent(heap[parent], 'event');
-      if (!isBefore(event, parentEvent)) break;
-      heap[position] = parentEvent;
-      position = parent;
-    }
-    heap[position] = event;
-  }
-
-  #removeFirstEvent(): void {
-    const heap = this.#eventHeap;
-    const last = heap.pop();
-    if (last === undefined || heap.length === 0) return;
-    let position = 0;
-    for (;;) {
-      let child = 2 * position + 1;
-      const left = heap[child];
-      if (left === undefined) break;
-      const right = heap[child + 1];
-      if (right !== undefined && isBefore(right, left)) child++;
-      const childEvent = requirePresent(heap[child], 'event');
-      if (!isBefore(childEvent, last)) break;
-      heap[position] = childEvent;
-      position = child;
-    }
-    heap[position] = last;
   }
 }
 
