@@ -1,5 +1,5 @@
 import { RaftError } from '../lib/errors.ts';
-import { describeCondition, type Transaction } from '../raft/model/transaction.ts';
+import { describeCondition, describeRequirement, type Transaction } from '../raft/model/transaction.ts';
 import type { CallOptions, RaftClient } from './client-types.ts';
 
 /** Applies a transaction. Throws `answered-no` (the error code for a negative result) if a condition fails. */
@@ -7,9 +7,12 @@ export async function applyTransaction(
   client: Pick<RaftClient, 'transaction'>,
   transaction: Transaction,
   options?: CallOptions,
-): Promise<{ readonly index: number }> {
+): Promise<{ readonly index: number; readonly results?: readonly (number | null)[] }> {
   const result = await client.transaction(transaction, options);
-  if (result.applied) return { index: result.index };
-  const failedConditions = result.failed.map(describeCondition).join(' and that ');
-  throw new RaftError('answered-no', `Nothing was changed. The transaction requires that ${failedConditions}.`);
+  if (result.applied) return { index: result.index, ...(result.results && { results: result.results }) };
+  const clauses = [...result.failed.map(describeCondition), ...(result.failedChanges ?? []).map(describeRequirement)];
+  throw new RaftError(
+    'answered-no',
+    `Nothing was changed. The transaction requires that ${clauses.join(' and that ')}.`,
+  );
 }

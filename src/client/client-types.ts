@@ -1,6 +1,6 @@
 import type { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
-import type { Transaction } from '../raft/model/transaction.ts';
+import type { KeyLifetime, Transaction } from '../raft/model/transaction.ts';
 import type {
   CommandResult,
   Consistency,
@@ -57,7 +57,24 @@ export interface ReadOptions extends CallOptions {
   readonly consistency?: Consistency;
 }
 
-export interface PutOptions extends CallOptions, Omit<Transaction, 'changes'> {}
+export interface PutOptions extends CallOptions, KeyLifetime, Pick<Transaction, 'conditions' | 'lease'> {}
+
+export interface IncrementOptions extends CallOptions {
+  /** If the result would be above this, nothing changes, and the call resolves with undefined. */
+  readonly max?: number | undefined;
+  /** The TTL of the key, if this call creates it. */
+  readonly ttlMs?: number | undefined;
+}
+
+export interface Item {
+  readonly value: string;
+  /** The index of the log entry that wrote the value, for the condition `{ key, index }`. */
+  readonly index: number;
+  /** The key's deadline, as Unix time in milliseconds. */
+  readonly expiresAtMs?: number;
+  /** The id of the lease to which the key is attached. */
+  readonly lease?: number;
+}
 
 export interface ListOptions extends ReadOptions {
   /** Reads at most this many keys. Default: all. */
@@ -73,23 +90,40 @@ export interface Leader {
   readonly term: number;
 }
 
-/** A cluster client. It finds the leader, batches concurrent calls, and retries on another server if that is safe. */
-export interface RaftClient extends Coordination {
-  /** Reads a key of the key-value store; undefined if it does not exist. Errors: `usage`, and those of `query`. */
+/** The everyday calls of the key-value store. Each may throw `usage`, and the errors of `query` or `command`. */
+export interface KeyValueCalls {
+  /** Reads the value of a key; undefined if it does not exist. */
   get(key: string, options?: ReadOptions): Promise<string | undefined>;
+  /** Like `get`, with the key's index and deadline. */
+  getItem(key: string, options?: ReadOptions): Promise<Item | undefined>;
   /**
-   * Writes a key, and resolves with the index of the log entry. `ttlMs`, `lease` and `conditions` work as in a
-   * transaction. Errors: `usage`, `answered-no` if a condition fails, and those of `transaction`.
+   * Writes a key, and resolves with the index of the log entry. Without a TTL, a lease or `keepTtl`, the key becomes
+   * permanent. Errors: `answered-no` if a condition fails or `keepTtl` finds no key, and those of `transaction`.
    */
   put(key: string, value: string, options?: PutOptions): Promise<{ readonly index: number }>;
-  /** Deletes a key, and resolves with whether it existed. Errors: `usage`, and those of `command`. */
+  /**
+   * Adds `by` (default: 1) to a key, and resolves with the result. A missing key counts as 0, and an existing one keeps
+   * its deadline or lease. Errors: `machine-error` if the value or the result is not a safe integer.
+   */
+  increment(key: string, by?: number, options?: IncrementOptions & { readonly max?: undefined }): Promise<number>;
+  /** With `max`, resolves with undefined instead of passing it. */
+  increment(key: string, by: number, options: IncrementOptions): Promise<number | undefined>;
+  /** Deletes a key, and resolves with whether it existed. */
   delete(key: string, options?: CallOptions): Promise<boolean>;
   /**
-   * Reads all keys that start with `prefix`, in key order. A long list takes several pages, and the options apply to
-   * each page. Each page is read atomically, but the list is not, so it may show only part of a concurrent transaction.
-   * A key that does not change during the call is always included. Errors: those of `get`.
+   * Atomically deletes the keys that start with `prefix`, and resolves with their number. It spares those under `raft/`,
+   * unless the prefix is under it too. Errors: `machine-error` for more than 10,000 keys, and then none is deleted.
+   */
+  deletePrefix(prefix: string, options?: CallOptions): Promise<number>;
+  /**
+   * Reads all keys that start with `prefix`, in key order, as one state of the store. A long list takes several pages,
+   * and the options apply to each. Errors: `compacted` if the keys change faster than they can be read.
    */
   list(prefix?: string, options?: ListOptions): Promise<Map<string, string>>;
+}
+
+/** A cluster client. It finds the leader, batches concurrent calls, and retries on another server if that is safe. */
+export interface RaftClient extends KeyValueCalls, Coordination {
   /**
    * Sends a command to the cluster and resolves with the response of the state machine. Text is sent as UTF-8. The
    * client retries until it has a response or the timeout expires. Its session ensures that the command is applied at
@@ -154,7 +188,7 @@ export interface RaftClient extends Coordination {
    */
   watch(options: WatchOptions): AsyncIterable<WatchEvent>;
   /**
-   * Like `watch`, but yields all changes of one log entry as a list. Use it if a transaction or the expiry of a lease
+   * Like `watch`, but yields all changes of one log entry as a list. Use it if a transaction, `deletePrefix` or an expiry
    * can change several of the watched keys at once.
    */
   watchBatches(options: WatchOptions): AsyncIterable<readonly WatchEvent[]>;

@@ -1,7 +1,7 @@
 // The record behind `--at-most-every`: a key that holds the time at which the last run got its lock.
 //
-// All times come from the leader, so the clients' clocks do not matter. The key's TTL alone would not do, because it
-// restarts with each new leader. It only cleans up after a job that is no longer run.
+// All times come from the leader, so the clients' clocks do not matter. The key's TTL only cleans up after a job that
+// is no longer run.
 
 import { createUsageError, RaftError } from '../lib/errors.ts';
 import { LEASE_TTL_MS_MAX } from '../lib/limits.ts';

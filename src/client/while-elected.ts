@@ -18,7 +18,7 @@ const CAMPAIGN_PAUSE_MS = 1_000;
  * in the same way, and resolves. Errors: those of `elect`.
  */
 export async function whileElected(
-  client: RaftClient,
+  client: Pick<RaftClient, 'elect'>,
   name: string,
   task: (signal: AbortSignal, lock: Lock) => unknown,
   options?: ElectOptions,

@@ -22,19 +22,19 @@ export interface WithLockOptions extends LockOptions {
  * was closed, and those of `lock`.
  */
 export function withLock<Result>(
-  client: RaftClient,
+  client: Pick<RaftClient, 'lock' | 'get' | 'transaction'>,
   names: string | readonly string[],
   work: (signal: AbortSignal, locks: readonly [Lock, ...Lock[]]) => Result,
   options?: LockOptions & { readonly atMostEveryMs?: undefined },
 ): Promise<Awaited<Result>>;
 export function withLock<Result>(
-  client: RaftClient,
+  client: Pick<RaftClient, 'lock' | 'get' | 'transaction'>,
   name: string,
   work: (signal: AbortSignal, locks: readonly [Lock, ...Lock[]]) => Result,
   options: WithLockOptions,
 ): Promise<Awaited<Result> | undefined>;
 export async function withLock(
-  client: RaftClient,
+  client: Pick<RaftClient, 'lock' | 'get' | 'transaction'>,
   names: string | readonly string[],
   work: (signal: AbortSignal, locks: readonly [Lock, ...Lock[]]) => unknown,
   options?: WithLockOptions,

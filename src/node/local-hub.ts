@@ -77,8 +77,8 @@ export class LocalHub {
       query: async (leader, query, signal) =>
         this.#requireServer(leader).query(query, 'linearizable', { signal, forwarded: true }),
       readIndex: async (leader, signal) => this.#requireServer(leader).readIndex({ signal, forwarded: true }),
-      changeConfiguration: async (leader, request, signal) =>
-        this.#requireServer(leader).changeConfiguration(request, { signal, forwarded: true }),
+      changeConfiguration: async (leader, request, signal, caller) =>
+        this.#requireServer(leader).changeConfiguration(request, { signal, caller, forwarded: true }),
       transferLeadership: async (leader, target, signal, timeoutMs, backlogWait) =>
         this.#requireServer(leader).transferLeadership(target, {
           signal,

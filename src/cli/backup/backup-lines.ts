@@ -91,11 +91,16 @@ export function renderBackupVerifyResult(result: BackupVerifyResult): Output {
 }
 
 /** Formats how a restore would change a key: `+` adds it, `-` deletes it, and `~` changes its value. */
-export function formatKeyDifference({ key, now: liveValue, restored: restoredValue }: KeyDifference): string {
+export function formatKeyDifference({
+  key,
+  now: liveValue,
+  restored: restoredValue,
+  expiresAtMs,
+}: KeyDifference): string {
   const [before, after] = [liveValue, restoredValue].map((value) =>
     formatTextPreview(formatKvValue(value), VALUE_CHARACTERS_MAX),
   );
   return escapeControlCharacters(
-    `${liveValue === null ? '+' : restoredValue === null ? '-' : '~'} ${key}: ${before} -> ${after}`,
+    `${liveValue === null ? '+' : restoredValue === null ? '-' : '~'} ${key}: ${before} -> ${after}${expiresAtMs ? ` until ${formatZonedTime(expiresAtMs)}` : ''}`,
   );
 }

@@ -6,8 +6,9 @@ import { NodeProbe } from '../../client/node-probe.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
 import { formatBytes } from '../../lib/text/format.ts';
-import { estimateItemBytes } from '../../machines/kv/kv-machine.ts';
+import { DEADLINE_OVERHEAD_BYTES, estimateItemBytes } from '../../machines/kv/item-table.ts';
 import { estimateAttachmentBytes } from '../../machines/kv/lease-table.ts';
+import { hasLifetime } from '../../machines/kv/transact.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import { createStateFullError } from '../../raft/runtime/validation.ts';
 import type { ServiceStats } from '../../raft/stats.ts';
@@ -50,14 +51,16 @@ export async function fitIntoStore(
 ): Promise<Iterable<Put>> {
   const freeBytes = Math.max(0, bytesMax - bytes);
   let growth = 0;
-  for (const { key, value } of puts.values()) growth += estimateItemBytes(key, value);
+  for (const put of puts.values()) growth += estimateBytes(put);
   if (growth <= freeBytes) return puts.values();
   const shrinking: Put[] = [];
-  for await (const { key, value, lease } of listKvItems(client, { prefix: findCommonPrefix(puts.keys()) })) {
+  for await (const item of listKvItems(client, { prefix: findCommonPrefix(puts.keys()) })) {
+    const { key, value, lease } = item;
     const put = puts.get(key);
     if (put === undefined) continue;
-    const newBytes = estimateItemBytes(key, put.value);
-    const oldBytes = estimateItemBytes(key, value) + (lease === undefined ? 0 : estimateAttachmentBytes(key));
+    const newBytes = estimateBytes(put);
+    const oldBytes =
+      lease === undefined ? estimateBytes(item) : estimateItemBytes(key, value) + estimateAttachmentBytes(key);
     growth -= ifAbsent ? newBytes : oldBytes;
     if (oldBytes > newBytes) shrinking.push(put);
   }
@@ -65,6 +68,10 @@ export async function fitIntoStore(
   const [added, free, limit] = [growth, freeBytes, bytesMax].map((bytes) => formatBytes(bytes, 'binary'));
   const sizes = `it adds ${added}, and the store has ${free} free of ${limit}`;
   throw addSuggestions(createStateFullError(bytesMax), [], `The import does not fit: ${sizes}. Nothing was imported.`);
+}
+
+function estimateBytes(item: Omit<Put, 'op'>): number {
+  return estimateItemBytes(item.key, item.value) + (hasLifetime(item) ? DEADLINE_OVERHEAD_BYTES : 0);
 }
 
 function findCommonPrefix([first = '', ...others]: Iterable<string>): string {

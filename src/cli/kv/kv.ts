@@ -4,15 +4,18 @@ import { createNotKvStoreError, parseKvResponse } from '../../client/kv-response
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { findNonUtf8Line } from '../../lib/text/error-place.ts';
+import { joinWithAnd, pluralize } from '../../lib/text/pluralize.ts';
+import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { getEncoding, SAVE_AS_UTF8_SUGGESTION } from '../../lib/text/text-encoding.ts';
 import { encodeKvRequest, type KvRequest, type KvResponse } from '../../machines/kv/protocol.ts';
 import { getField } from '../../net/http/json.ts';
 import type { Consistency } from '../../raft/service.ts';
 import { requiredArgument } from '../flags/arguments.ts';
-import { STDIO_PATH } from '../flags/parse-values.ts';
+import { parseWholeNumber, STDIO_PATH } from '../flags/parse-values.ts';
 import { readStandardInput } from '../io/standard-input.ts';
 
 const HINT_TIMEOUT_MS = 2_000;
+const NAMED_KEYS_MAX = 10;
 
 export const keyArgument = requiredArgument('The key.');
 
@@ -33,6 +36,20 @@ export async function queryKv<Query extends KvRequest>(
 ): Promise<KvResponse<Query['op']>> {
   const responseBytes = await client.query(encodeKvRequest(query), { consistency, machine: 'kv' });
   return parseKvResponse(responseBytes) as KvResponse<Query['op']>;
+}
+
+export function parseAmount(text: string): number {
+  return parseWholeNumber(text, { min: Number.MIN_SAFE_INTEGER, max: Number.MAX_SAFE_INTEGER });
+}
+
+/** Says which keys an import or a restore has left out, and why. Empty without keys. */
+export function describeSkippedKeys(keys: readonly string[], reason: 'lease' | 'expired'): readonly string[] {
+  if (keys.length === 0) return [];
+  const names = keys.slice(0, NAMED_KEYS_MAX).map((key) => escapeControlCharacters(JSON.stringify(key)));
+  if (keys.length > NAMED_KEYS_MAX) names.push(`${keys.length - NAMED_KEYS_MAX} more`);
+  const kind =
+    reason === 'lease' ? `${pluralize(keys.length, 'key')} with a lease` : pluralize(keys.length, 'expired key');
+  return [`Skipped ${kind}: ${joinWithAnd(names)}.`];
 }
 
 /** Only for hints: false if the listing is refused, fails or is slow. */

@@ -11,6 +11,7 @@ import { parseTxn } from '../../machines/kv/txn-command.ts';
 import type { Condition, Transaction, Write } from '../../raft/model/transaction.ts';
 import { parseWholeNumber } from '../flags/parse-values.ts';
 import { peekAtInput } from '../io/standard-input.ts';
+import { parseAmount } from './kv.ts';
 
 function createRepeatableFlag<T extends Condition | Write>(
   helpValue: string,
@@ -35,6 +36,14 @@ export const transactionFlags = {
   }),
   put: createRepeatableFlag('KEY=VALUE', 'Set this key.', (text) => ({ op: 'put', ...parseKeyValue(text) })),
   delete: createRepeatableFlag('KEY', 'Delete this key.', (key) => ({ op: 'delete', key })),
+  increment: createRepeatableFlag('KEY=N', 'Add to the integer in this key.', (text) => {
+    const { key, value } = parseKeyValue(text, text.lastIndexOf('='));
+    return { op: 'increment', key, by: parseAmount(value) };
+  }),
+  'delete-prefix': createRepeatableFlag('PREFIX', 'Delete the keys with this prefix.', (prefix) => ({
+    op: 'deletePrefix',
+    prefix,
+  })),
 };
 
 export function parseTransactionInput(bytes: Uint8Array): Transaction {

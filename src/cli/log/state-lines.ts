@@ -9,6 +9,7 @@ import { isMaskedValue } from '../../inspect/log/entry/secrets.ts';
 import { qualifyKey } from '../../inspect/model/foreign-entry.ts';
 import { checkItem, type KeyState, type KeyStateItem, type StateObject } from '../../inspect/model/key-state.ts';
 import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
+import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 
 export function renderObjects(objects: readonly StateObject[]): string {
@@ -47,12 +48,15 @@ export function toJsonItem(item: KeyStateItem, value: Uint8Array) {
 export function toStateJsonItem(item: EtcdItem, value: Uint8Array) {
   const etcdLease = item.etcd?.stored.lease;
   const lease = etcdLease ? formatEtcdId(etcdLease) : item.lease;
-  return { type: 'item', ...toJsonItem(item, value), lease };
+  return { type: 'item', ...toJsonItem(item, value), lease, expiresAtMs: item.expiresAtMs, ttlMs: item.ttlMs };
 }
 
 export function formatItemLine(item: KeyStateItem, value: Uint8Array): string {
-  const { words, describe, isSecret, index, revision, properties } = item;
-  const metadata = Object.entries({ index, revision, ...properties }).filter(([, field]) => field !== undefined);
+  const { words, describe, isSecret, index, revision, properties, expiresAtMs } = item;
+  const expires = expiresAtMs && formatUtcTime(expiresAtMs);
+  const metadata = Object.entries({ index, revision, expires, ...properties }).filter(
+    ([, field]) => field !== undefined,
+  );
   const metadataText = metadata.map((field) => field.join(' ')).join(', ');
   const summary = isSecret === true ? undefined : (words ?? describe?.(value));
   let preview = formatPreview(summary ?? value);

@@ -1,5 +1,5 @@
 import type { LockState } from '../../raft/model/lock.ts';
-import type { Condition, Transaction } from '../../raft/model/transaction.ts';
+import type { Condition, Transaction, Write } from '../../raft/model/transaction.ts';
 
 /**
  * Transactions, leases and locks of the key-value store. Every method may throw the errors of `RaftClient.command`.
@@ -34,9 +34,10 @@ export interface Coordination {
 }
 
 export type TransactionResult =
-  | { readonly applied: true; readonly index: number }
-  /** `failed` lists the conditions that did not hold. */
-  | { readonly applied: false; readonly failed: readonly Condition[] };
+  /** If there is an `increment` or a `deletePrefix`, `results` has its value or count at the position of its change. */
+  | { readonly applied: true; readonly index: number; readonly results?: readonly (number | null)[] }
+  /** `failed` lists the conditions that did not hold, and `failedChanges` those that failed for `max` or `keepTtl`. */
+  | { readonly applied: false; readonly failed: readonly Condition[]; readonly failedChanges?: readonly Write[] };
 
 export interface LeaseOptions {
   /** The lease expires this long after its last renewal, in milliseconds. At least 1,000. Default: 10,000. */

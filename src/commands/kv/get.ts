@@ -4,14 +4,14 @@ import { withReader } from '../../cli/cluster/find-cluster.ts';
 import { requestFlags } from '../../cli/flags/flags.ts';
 import { keyArgument, queryKv, requireNumberField, requireStringField } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { getField } from '../../net/http/json.ts';
+import { formatZonedTime } from '../../lib/sys/format-time.ts';
 
 export class KvGet extends BaseCommand {
   static override summary = 'Print the value of a key.';
 
   static override description =
     prose`The read is linearizable: it sees every acknowledged write. The exit code is 3 if the key does not exist. Output to a
-pipe or a file is exactly the value, without a trailing newline.`;
+pipe or a file is exactly the value, without a trailing newline. A terminal and --json also show when the key expires.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> greeting',
@@ -30,11 +30,13 @@ pipe or a file is exactly the value, without a trailing newline.`;
     const { key } = args;
     const consistency = flags.stale ? 'stale' : 'linearizable';
     const response = await withReader(flags, (client) => queryKv(client, { op: 'get', key }, consistency));
-    if (getField(response, 'found') !== true) throw new RaftError('answered-no', `The key "${key}" does not exist.`);
+    if (response.found !== true) throw new RaftError('answered-no', `The key "${key}" does not exist.`);
     const value = requireStringField(response, 'value');
+    const { lease, expiresAtMs, ttlMs } = response;
     if (this.jsonEnabled())
-      this.printJson({ key, value, index: requireNumberField(response, 'index'), lease: getField(response, 'lease') });
-    else if (process.stdout.isTTY) this.print(value);
-    else await this.write(value);
+      return this.printJson({ key, value, index: requireNumberField(response, 'index'), lease, expiresAtMs, ttlMs });
+    if (!process.stdout.isTTY) return await this.write(value);
+    this.print(value);
+    if (expiresAtMs !== undefined) this.note(`The key expires at ${formatZonedTime(expiresAtMs)}.`);
   }
 }

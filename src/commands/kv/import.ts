@@ -9,6 +9,7 @@ import { fetchCapacity, fitIntoStore } from '../../cli/kv/import-capacity.ts';
 import { FORMATS } from '../../cli/kv/import-items.ts';
 import { planImport } from '../../cli/kv/import-plan.ts';
 import { readJsonDocuments } from '../../cli/kv/json-documents.ts';
+import { describeSkippedKeys } from '../../cli/kv/kv.ts';
 import { TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { requireAccess } from '../../machines/kv/scope.ts';
@@ -18,8 +19,8 @@ export class KvImport extends BaseCommand {
   static override summary = 'Import keys that were exported from raft, etcd or Consul.';
 
   static override description =
-    prose`Checks the whole file and the store's capacity before it writes. Skips keys that were exported with a
-lease. Up to ${TRANSACTION_ITEMS_MAX} keys are written atomically, if their transaction fits in 1 MiB.`;
+    prose`Checks the whole file and the store's capacity before it writes. Keys keep their deadlines. Skips and names
+those that have expired, or were exported with a lease. Up to ${TRANSACTION_ITEMS_MAX} keys are written atomically, if their transaction fits in 1 MiB.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> keys.json --dry-run',
@@ -47,7 +48,10 @@ lease. Up to ${TRANSACTION_ITEMS_MAX} keys are written atomically, if their tran
     const { args, flags } = await this.parse(KvImport);
     const { 'dry-run': isDryRun = false, 'if-absent': ifAbsent = false } = flags;
     const options = { format: flags.format, isForced: flags.force, ifAbsent };
-    const { puts, skipped, duplicates, formats, warnings } = planImport(await readJsonDocuments(args.file), options);
+    const { puts, leased, expired, duplicates, formats, warnings } = planImport(
+      await readJsonDocuments(args.file),
+      options,
+    );
     for (const format of formats) this.noteText(`Format: ${format} (${FORMATS[format].encoding}).`);
     for (const warning of warnings) printWarning(warning);
     const write = new BulkWrite('Imported', { ifAbsent });
@@ -58,16 +62,26 @@ lease. Up to ${TRANSACTION_ITEMS_MAX} keys are written atomically, if their tran
         const capacity = await fetchCapacity(client, servers, credentials);
         if (capacity === undefined) printWarning("Cannot read the store's capacity, so the import may fill it.");
         const ordered = capacity ? await fitIntoStore(client, puts, { ...capacity, ifAbsent }) : puts.values();
-        await write.send(client, ordered, puts.size);
+        await write.sendPuts(client, ordered, puts.size);
       });
     if (!isDryRun) await this.sendWithInterruptNotice(send, write.describeInterruption);
-    if (skipped > 0) this.print(`Skipped ${pluralize(skipped, 'key')} with a lease.`);
+    for (const line of [...describeSkippedKeys(leased, 'lease'), ...describeSkippedKeys(expired, 'expired')])
+      this.print(line);
     const existing = ifAbsent && !isDryRun ? write.existingCount : undefined;
     if (existing) this.print(`Kept ${pluralize(existing, 'existing key')}.`);
     const keys = puts.size - write.existingCount;
     const verb = isDryRun ? `Without --dry-run, this imports${ifAbsent ? ' up to' : ''}` : 'Imported';
     this.printResult(
-      { keys, skipped, duplicates, existing, dryRun: isDryRun, index: write.index },
+      {
+        keys,
+        skipped: leased.length + expired.length,
+        leased,
+        expired,
+        duplicates,
+        existing,
+        dryRun: isDryRun,
+        index: write.index,
+      },
       () => `${verb} ${pluralize(keys, 'key')}.`,
     );
   }

@@ -5,15 +5,17 @@ import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { countFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { createLineBreakWarner } from '../../cli/kv/line-breaks.ts';
-import { listKvItems } from '../../client/kv-list.ts';
+import { readKvListing } from '../../client/kv-list.ts';
 import { createUsageError } from '../../lib/errors.ts';
+import { formatUtcTime } from '../../lib/sys/format-time.ts';
+import type { KvListItem } from '../../machines/kv/protocol.ts';
 
 export class KvList extends BaseCommand {
   static override summary = 'List keys and their values, sorted by key.';
 
   static override description =
-    prose`Prints each key, a tab and its value, which can have several lines. A long list is read in pages, so it can
-include writes made while the command runs.`;
+    prose`Prints each key, a tab and its value, which can have several lines. The list is one state of the store, even if
+it is written to meanwhile.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -26,6 +28,7 @@ include writes made while the command runs.`;
   static override flags = {
     prefix: Flags.string({ description: 'Same as the PREFIX argument.', helpValue: 'PREFIX' }),
     keys: Flags.boolean({ description: 'Print only the keys.' }),
+    expiry: Flags.boolean({ description: 'Print after each key when it expires: a UTC time, "lease" or "never".' }),
     limit: countFlag({ description: 'List at most this many keys.' }),
     stale: Flags.boolean({ description: 'Read from any node. The values may be stale.' }),
     ...requestFlags,
@@ -39,14 +42,20 @@ include writes made while the command runs.`;
     const consistency = flags.stale ? 'stale' : 'linearizable';
     const advice = `For one line per key, use ${flags.keys ? '' : '--keys or '}--json.`;
     const warnOfLineBreak = createLineBreakWarner(this.jsonEnabled(), advice);
-    await withReader(flags, async (client) => {
-      for await (const item of listKvItems(client, { prefix, limit: flags.limit, consistency })) {
-        const fields = flags.keys ? [item.key] : [item.key, item.value];
-        await this.writeResult(flags.keys ? { key: item.key } : item, () =>
-          fields.map((text) => escapeLineIfTty(text)).join('\t'),
-        );
-        warnOfLineBreak(item.key, fields);
-      }
-    });
+    const { items } = await withReader(flags, (client) =>
+      readKvListing(client, { prefix, limit: flags.limit, consistency }),
+    );
+    for (const item of items) {
+      const { key, value, expiresAtMs, lease } = item;
+      const fields = [key, ...(flags.expiry ? [formatExpiry(item)] : []), ...(flags.keys ? [] : [value])];
+      const json = flags.keys ? { key, ...(flags.expiry && { expiresAtMs, lease }) } : item;
+      await this.writeResult(json, () => fields.map((text) => escapeLineIfTty(text)).join('\t'));
+      warnOfLineBreak(key, fields);
+    }
   }
+}
+
+function formatExpiry({ expiresAtMs, lease }: KvListItem): string {
+  if (expiresAtMs !== undefined) return formatUtcTime(expiresAtMs);
+  return lease === undefined ? 'never' : 'lease';
 }

@@ -5,8 +5,7 @@ import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { leaseTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { printWarning } from '../../cli/io/paragraph.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
-import { keyArgument, queryKv, readValueArgument, sendKvCommand } from '../../cli/kv/kv.ts';
-import { applyTransaction } from '../../client/apply-transaction.ts';
+import { keyArgument, queryKv, readValueArgument } from '../../cli/kv/kv.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
 
@@ -14,8 +13,8 @@ export class KvPut extends BaseCommand {
   static override summary = 'Set the value of a key.';
 
   static override description =
-    prose`Returns once a majority of voters have the write on disk. Without --ttl or --keep-alive, the key never
-expires, even if it had a TTL before.`;
+    prose`Returns once a majority of voters have the write on disk. Without --ttl, --keep-ttl or --keep-alive, the key
+never expires, even if it had a TTL before.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> greeting hello',
@@ -30,7 +29,11 @@ expires, even if it had a TTL before.`;
   };
 
   static override flags = {
-    ttl: leaseTtlFlag({ description: 'Keep the key for at least this long, then expire it.' }),
+    ttl: leaseTtlFlag({ description: 'Expire the key after this time.' }),
+    'keep-ttl': Flags.boolean({
+      description: "Keep the key's deadline or lease. A missing key gets --ttl, and without that the exit code is 3.",
+      exclusive: ['keep-alive'],
+    }),
     'keep-alive': Flags.boolean({
       description: `Keep running and renew the key. If this process dies, the key expires after --ttl (${LEASE_TTL_MS / 1_000}s if not set).`,
     }),
@@ -44,13 +47,8 @@ expires, even if it had a TTL before.`;
     const { ttl: ttlMs } = flags;
     if (flags['keep-alive'])
       return await withClient(flags, (client) => this.#keepKeyUntilSignal(client, key, value, ttlMs));
-    const putChange = { op: 'put', key, value } as const;
     const { index } = await this.sendWithInterruptNotice(() =>
-      withClient(flags, (client) =>
-        ttlMs === undefined
-          ? sendKvCommand(client, putChange)
-          : applyTransaction(client, { changes: [putChange], ttlMs }),
-      ),
+      withClient(flags, (client) => client.put(key, value, { ttlMs, keepTtl: flags['keep-ttl'] })),
     );
     this.#printWritten(key, index);
   }
@@ -67,9 +65,7 @@ expires, even if it had a TTL before.`;
     let hasWarned = false;
     const onDetach = (): void => {
       hasWarned = true;
-      printWarning(
-        'Another write has taken the key off its lease. It no longer expires, and stays when this command ends.',
-      );
+      printWarning('Another write has taken the key off its lease. It stays when this command ends.');
     };
     const registration = await client.register(key, value, { ttlMs, onChange, onDetach });
     this.#printWritten(key, registration.index);

@@ -6,6 +6,7 @@ import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { leaseTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { paragraph, printWarning } from '../../cli/io/paragraph.ts';
 import { isInputPiped, readFileOrStdin } from '../../cli/io/standard-input.ts';
+import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import {
   describeComparison,
   parseTransactionInput,
@@ -14,6 +15,7 @@ import {
 } from '../../cli/kv/transaction-flags.ts';
 import { applyTransaction } from '../../client/apply-transaction.ts';
 import { createUsageError } from '../../lib/errors.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 
 export class KvTxn extends BaseCommand {
   static override summary = 'Change several keys atomically, if all conditions hold.';
@@ -56,7 +58,13 @@ Condition and change flags can be repeated. If a key contains "=", pass the tran
     ].flatMap((each) => each ?? []);
     for (const text of [...(flags.if ?? []), ...(flags['if-index'] ?? [])].map(describeComparison))
       if (text !== undefined) printWarning(text);
-    const changes = [fileTransaction?.changes, flags.put, flags.delete].flatMap((each) => each ?? []);
+    const changes = [
+      fileTransaction?.changes,
+      flags.put,
+      flags.delete,
+      flags.increment,
+      flags['delete-prefix'],
+    ].flatMap((each) => each ?? []);
     if (conditions.length + changes.length === 0)
       throw createUsageError('Pass --put, --delete or a condition.', [HELP_SUGGESTION]);
     if (file === undefined && isInputPiped())
@@ -67,10 +75,15 @@ Condition and change flags can be repeated. If a key contains "=", pass the tran
       ttlMs: flags.ttl ?? fileTransaction?.ttlMs,
       lease: fileTransaction?.lease,
     };
-    const { index } = await this.sendWithInterruptNotice(() =>
+    const { index, results } = await this.sendWithInterruptNotice(() =>
       withClient(flags, (client) => applyTransaction(client, transaction)),
     );
-    this.printResult({ index }, () =>
+    for (const [position, change] of changes.entries()) {
+      if (change.op === 'increment') this.print(`${escapeLineIfTty(change.key)} is ${results?.[position]}`);
+      if (change.op === 'deletePrefix')
+        this.print(`Deleted ${pluralize(results?.[position] ?? 0, 'key')} under ${escapeLineIfTty(change.prefix)}`);
+    }
+    this.printResult({ index, results }, () =>
       changes.length === 0
         ? paragraph(`All conditions hold at index ${index}. Nothing was changed.`)
         : `The transaction was applied at index ${index}`,

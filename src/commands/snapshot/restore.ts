@@ -14,6 +14,7 @@ import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { destinationDirectoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag, getMachineFlagValue } from '../../cli/flags/machine-flag.ts';
 import { paragraph, warning } from '../../cli/io/paragraph.ts';
+import { describeSkippedKeys } from '../../cli/kv/kv.ts';
 import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/suggest-start.ts';
 import { parsePeers } from '../../client/addresses.ts';
 import type { RaftClient } from '../../client/client-types.ts';
@@ -123,10 +124,11 @@ does a backup from another cluster or from before a recovery.`;
     comparison: KeyComparison,
     { prefix, yes, 'dry-run': isDryRun }: Readonly<{ prefix: string | undefined; yes: boolean; 'dry-run': boolean }>,
   ): Promise<void> {
-    const { changes, leasedKeys, hasMatchingKeys } = comparison;
+    const { changes, leasedKeys, expiredKeys, hasMatchingKeys } = comparison;
     this.continueWithoutOutput();
     for (const change of changes) this.print(formatKeyDifference(change));
-    if (leasedKeys.length > 0) this.print(`Skipped ${pluralize(leasedKeys.length, 'key')} with a lease.`);
+    for (const line of [...describeSkippedKeys(leasedKeys, 'lease'), ...describeSkippedKeys(expiredKeys, 'expired')])
+      this.print(line);
     const transaction = buildRestoreTransaction(changes);
     const risk = yes || changes.length === 0 ? undefined : describeMassRestore(comparison, prefix === '');
     if (risk !== undefined && !isDryRun) throw createUsageError(`${risk} Nothing was changed.`, [ADD_YES]);
@@ -138,7 +140,13 @@ does a backup from another cluster or from before a recovery.`;
     const position = formatSnapshotPosition(snapshot);
     const restoreDescription = `${pluralize(changes.length, 'key')} to the state after ${position}`;
     this.printResult(
-      { index: snapshot.info.index, changes, leased: leasedKeys, writtenAt: writeResult?.index ?? null },
+      {
+        index: snapshot.info.index,
+        changes,
+        leased: leasedKeys,
+        expired: expiredKeys,
+        writtenAt: writeResult?.index ?? null,
+      },
       () => {
         if (!hasMatchingKeys) return paragraph(`There are no keys with this prefix, either now or after ${position}.`);
         if (changes.length === 0)

@@ -26,6 +26,9 @@ export interface KeyStateItem extends NamespacedKey {
   readonly index?: LogIndex;
   /** The ID of the key's lease. Only for native logs. */
   readonly lease?: number | undefined;
+  /** The key's deadline, and the TTL that it was given. Only for native logs. */
+  readonly expiresAtMs?: number | undefined;
+  readonly ttlMs?: number | undefined;
   /** The revision or index that wrote the value, if known. Only for foreign logs (etcd, Consul, Nomad, Vault). */
   readonly revision?: number | undefined;
   /** A one-line description, shown in place of a binary value. */

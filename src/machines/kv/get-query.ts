@@ -8,6 +8,7 @@ import { StoreAdapter } from './store-adapter.ts';
 export interface IndexedValue {
   readonly value: string;
   readonly index: number;
+  readonly deadline?: { readonly atMs: number } | undefined;
 }
 
 /** A UTF-16 code unit takes at most 3 bytes in UTF-8, so a key of this length cannot exceed `KEY_BYTES_MAX`. */
@@ -32,6 +33,10 @@ function decodeGetResponse(bytes: Uint8Array): IndexedValue | undefined {
   // The response may have another shape if the leader runs a subclass or a different state machine.
   const response = tryParseJsonBytes(bytes) as KvResponse<'get'> | undefined;
   return response?.found === true && response.index !== undefined
-    ? { value: String(response.value), index: response.index }
+    ? {
+        value: String(response.value),
+        index: response.index,
+        ...(response.expiresAtMs && { deadline: { atMs: response.expiresAtMs } }),
+      }
     : undefined;
 }

@@ -5,18 +5,20 @@ import { encodeUtf8, startsWith, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { isValidCallerName } from '../../lib/caller-name.ts';
 import { isRecord, tryParseJson } from '../../lib/json.ts';
 import { LIST_ITEMS_MAX } from '../../lib/limits.ts';
-import { LEASE_LEVEL, LEVEL_MAX, REPLACE_LEVEL, SCOPE_LEVEL } from '../../raft/model/level.ts';
+import { DEADLINE_LEVEL, LEASE_LEVEL, LEVEL_MAX, REPLACE_LEVEL, SCOPE_LEVEL } from '../../raft/model/level.ts';
 import {
   type CommandFields,
   checkKeyLength,
   hasOnlyFields,
+  isIntegerInRange,
   type ParseResult,
   rejectCommand,
 } from './command-fields.ts';
 import { parseLeaseCommand, parseLeaseQuery } from './lease-command.ts';
 import { listOperations, OPERATIONS } from './operations.ts';
-import type { KvCommand, LeaseCommand, LeaseQuery, LeaseUse, TxnCommand } from './protocol.ts';
-import { parseTxn } from './txn-command.ts';
+import type { KvCommand, LeaseCommand, LeaseQuery, LeaseUse, ListRequest, TxnCommand } from './protocol.ts';
+import { needsDeadlineLevel, parseTxn } from './txn-command.ts';
+import { parseIncrement, parseKeyExpiry, parseWrite } from './write-command.ts';
 
 export type ParsedKvCommand = ParseResult<KvCommand>;
 
@@ -34,6 +36,7 @@ export function getRequiredLevel(bytes: Uint8Array): number {
   if (bytes[0] !== OPENING_BRACE || startsWith(bytes, JSON_PUT_PREFIX)) return 0;
   const parsed = parseKvCommand(bytes);
   if (!parsed.ok) return 0;
+  if (parsed.command.op === 'txn' && needsDeadlineLevel(parsed.command)) return DEADLINE_LEVEL;
   return 'scopedCaller' in parsed.command ? SCOPE_LEVEL : OPERATIONS[parsed.command.op].level;
 }
 
@@ -49,12 +52,17 @@ export function startsLikePut(bytes: Uint8Array): boolean {
 
 const JSON_GET_PREFIX = encodeUtf8('{"op":"get",');
 
-/** Returns undefined unless the query is about leases or locks. Queries never enter the log, so they need no level. */
-export function tryParseLeaseQuery(bytes: Uint8Array): ParseResult<LeaseQuery> | undefined {
+/** Returns undefined for a request that can also be a command. The others never enter the log, and need no level. */
+export function tryParseOnlyQuery(bytes: Uint8Array): ParseResult<LeaseQuery | ListRequest> | undefined {
   const text = startsWith(bytes, JSON_GET_PREFIX) ? undefined : tryDecodeUtf8(bytes);
   if (text === undefined || !JSON_START_PATTERN.test(text)) return undefined;
   const fields = tryParseJson(text);
-  return isRecord(fields) ? parseLeaseUse(fields, LEVEL_MAX, parseLeaseQuery) : undefined;
+  if (!isRecord(fields)) return undefined;
+  if (fields.op !== 'list' || !('since' in fields)) return parseLeaseUse(fields, LEVEL_MAX, parseLeaseQuery);
+  const { since, ...listFields } = fields;
+  if (!isIntegerInRange(since, 0)) return rejectCommand('"since" is the "index" of the previous page');
+  const parsed = parseList(listFields);
+  return parsed.ok ? { ok: true, command: { ...parsed.command, since } } : parsed;
 }
 
 /** Parses a command in JSON or text form (`put KEY VALUE`). Never throws, and is deterministic. */
@@ -156,6 +164,11 @@ function parseJsonCommand(fields: CommandFields, level: number): ParsedKvCommand
       return parseList(fields);
     case 'replace':
       return level < REPLACE_LEVEL ? rejectCommand(describeValidCommands(level)) : parseReplace(fields, key, value);
+    case 'increment':
+    case 'deletePrefix':
+    case 'expireKeys':
+      if (level < DEADLINE_LEVEL) return rejectCommand(describeValidCommands(level));
+      return { increment: parseIncrement, deletePrefix: parseWrite, expireKeys: parseKeyExpiry }[op](fields);
     default:
       if (level < LEASE_LEVEL) return rejectCommand(describeValidCommands(level));
       return (
@@ -169,12 +182,13 @@ function parseJsonCommand(fields: CommandFields, level: number): ParsedKvCommand
 function parseLeaseUse<Request extends LeaseUse>(
   fields: CommandFields,
   level: number,
-  parse: (fields: CommandFields) => ParseResult<Request> | undefined,
+  parse: (fields: CommandFields, level: number) => ParseResult<Request> | undefined,
 ): ParseResult<Request> | undefined {
   const { scopedCaller } = fields;
-  if (level < SCOPE_LEVEL || typeof scopedCaller !== 'string' || !isValidCallerName(scopedCaller)) return parse(fields);
+  if (level < SCOPE_LEVEL || typeof scopedCaller !== 'string' || !isValidCallerName(scopedCaller))
+    return parse(fields, level);
   const { scopedCaller: _, ...otherFields } = fields;
-  const parsed = parse(otherFields);
+  const parsed = parse(otherFields, level);
   return parsed?.ok === true ? { ok: true, command: { ...parsed.command, scopedCaller } } : parsed;
 }
 
@@ -202,7 +216,7 @@ function parseReplace(fields: CommandFields, key: unknown, value: unknown): Pars
   return validateKey({ op: 'replace', key, index: index === null ? null : Number(index), value });
 }
 
-function parseList(fields: CommandFields): ParsedKvCommand {
+function parseList(fields: CommandFields): ParseResult<ListRequest> {
   const prefix = fields.prefix ?? '';
   const limit = fields.limit ?? LIST_ITEMS_MAX;
   const after = fields.after ?? null;

@@ -54,6 +54,11 @@ export class KvHistory implements ChangeHistory {
     return logIndex(this.#lastEvicted.index + 1);
   }
 
+  /** The index of the last change, or of the snapshot if there has been none since. */
+  get newestIndex(): LogIndex {
+    return (this.#getChange(this.#count - 1) ?? this.#lastEvicted).index;
+  }
+
   /** Appends a change. Indexes must not decrease. */
   add(change: Change): void {
     assert(change.index >= (this.#getChange(this.#count - 1)?.index ?? 0), 'A change comes late:', change.index);

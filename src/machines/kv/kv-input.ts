@@ -4,7 +4,7 @@ import { isBytes } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { explainProblem } from './invalid-field.ts';
-import { parseKvCommand, tryParseLeaseQuery } from './kv-command.ts';
+import { parseKvCommand, tryParseOnlyQuery } from './kv-command.ts';
 import { type CommandInputProblem, normalizeCommand } from './normalize-command.ts';
 import { isRead, type KvQuery } from './operations.ts';
 import type { KvProblem, LeaseQuery } from './protocol.ts';
@@ -19,9 +19,9 @@ export function correctKvCommand(command: Uint8Array, isLine: boolean): Uint8Arr
 
 /** Throws `machine-error` for an invalid query. */
 export function parseKvQuery(query: Uint8Array): KvQuery | LeaseQuery {
-  const leaseQuery = tryParseLeaseQuery(query);
-  if (leaseQuery?.ok === false) throw createInvalidQueryError(explainProblem(leaseQuery.problem, 'query', query));
-  if (leaseQuery !== undefined) return leaseQuery.command;
+  const onlyQuery = tryParseOnlyQuery(query);
+  if (onlyQuery?.ok === false) throw createInvalidQueryError(explainProblem(onlyQuery.problem, 'query', query));
+  if (onlyQuery !== undefined) return onlyQuery.command;
   const normalized = normalizeCommand(query, /* isLine */ true);
   if (!isBytes(normalized)) throw createInvalidQueryError(normalized);
   const parsed = parseKvCommand(normalized);

@@ -1,70 +1,40 @@
 import { assertNever } from '../../lib/assert.ts';
-import { encodeUtf8, estimateTextBytes } from '../../lib/bytes.ts';
-import { hashText } from '../../lib/hash.ts';
+import { encodeUtf8 } from '../../lib/bytes.ts';
 import { LIST_BYTES_MAX, LIST_LOCKS_MAX } from '../../lib/limits.ts';
-import { SortedKeys } from '../../lib/sorted-keys.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import type { LogIndex } from '../../raft/model/brands.ts';
-import type { Condition } from '../../raft/model/transaction.ts';
+import { DEADLINE_LEVEL } from '../../raft/model/level.ts';
 import type { ChangeHistory, StateMachine } from '../../raft/state-machine.ts';
 import { toRejectionResponse } from './command-fields.ts';
 import { parseKvCommandAtLevel } from './format-1-command.ts';
+import { describeItem, ItemTable } from './item-table.ts';
 import { getRequiredLevel, parseKvCommand, startsLikePut } from './kv-command.ts';
 import { KvHistory } from './kv-history.ts';
 import { correctKvCommand, parseKvQuery } from './kv-input.ts';
 import { decodeKvSnapshot, encodeKvSnapshot, type KvItem, STORE_SNAPSHOTS } from './kv-snapshot.ts';
-import { type AppliedEntry, findLease, LeaseTable } from './lease-table.ts';
-import { isRead, type KvQuery } from './operations.ts';
+import { type AppliedEntry, findLease, type LeaseTable } from './lease-table.ts';
+import { queryPage, readPage } from './list-page.ts';
+import { isRead } from './operations.ts';
 import type {
   KvCommand,
   KvErrorResponse,
-  KvListItem,
   KvResponse,
   LeaseCommand,
   LeaseQuery,
   LockCommand,
+  TtlStart,
   TxnCommand,
 } from './protocol.ts';
+import { type TransactionContext, transact } from './transact.ts';
 
 /** The keys of the methods for `StoreAdapter`. They are optional symbols, and so no part of the public type. */
 export const TAKE_SHORT_CALL = Symbol('take short call');
 export const ESTIMATE_RESPONSE = Symbol('estimate response');
+export const ATTACH_NODE = Symbol('attach node');
 
-/** The estimated memory of an item, excluding its key and value, as measured with a million items. */
-const ITEM_OVERHEAD_BYTES = 146;
-
-export function estimateItemBytes(key: string, value: string): number {
-  return ITEM_OVERHEAD_BYTES + estimateTextBytes(key) + estimateTextBytes(value);
-}
-
-/**
- * An item that stores its size and hash. Recomputing them when the item is replaced would be slow, because its strings
- * have left the CPU cache by then. The two fields are private, because watches receive this object as their event.
- */
-class StoredItem implements KvItem {
-  readonly index: LogIndex;
-  readonly type = 'put';
-  readonly key: string;
-  readonly value: string;
-  readonly #bytes: number;
-  /** Stored as a signed 32-bit integer, which takes less memory. */
-  readonly #hash: number;
-
-  constructor(index: LogIndex, key: string, value: string) {
-    this.index = index;
-    this.key = key;
-    this.value = value;
-    this.#bytes = estimateItemBytes(key, value);
-    this.#hash = hashText(hashText(index, key), value) | 0;
-  }
-
-  get bytes(): number {
-    return this.#bytes;
-  }
-
-  get hash(): number {
-    return this.#hash;
-  }
+/** What a store learns from its node, and tells it. No command depends on it. */
+export interface StoreNode extends Pick<TransactionContext, 'onDeadline'> {
+  getLastApplied(): number;
 }
 
 /**
@@ -79,39 +49,45 @@ class StoredItem implements KvItem {
  * ```
  */
 export class KvMachine implements StateMachine {
-  #items = new Map<string, StoredItem>();
-  #sortedKeys = new SortedKeys();
-  #leaseTable = new LeaseTable();
-  #itemBytes = 0;
-  /** The sum of the hashes of all items, so that their order does not matter. */
-  #itemsHash = 0;
+  #table: ItemTable;
   readonly #history: KvHistory;
+  #node: StoreNode | undefined;
   #hasLackedArguments = false;
 
   /** Pass a `history` to change its limits. */
   constructor(history = new KvHistory()) {
     this.#history = history;
+    this.#table = new ItemTable(history);
   }
 
   /** The items by key, in no particular order. */
   get items(): ReadonlyMap<string, KvItem> {
-    return this.#items;
+    return this.#table.items;
   }
 
   get leaseTable(): LeaseTable {
-    return this.#leaseTable;
+    return this.#table.leases;
   }
 
   get stateBytes(): number {
-    return this.#itemBytes + this.#leaseTable.bytes;
+    return this.#table.bytes + this.#table.leases.bytes;
   }
 
   hash(): number {
-    return (this.#itemsHash + this.#leaseTable.hash) >>> 0;
+    return (this.#table.hash + this.#table.leases.hash) >>> 0;
   }
 
   get changes(): ChangeHistory {
     return this.#history;
+  }
+
+  /** How many keys have a deadline. */
+  get deadlineCount(): number {
+    return this.#table.deadlineCount;
+  }
+
+  [ATTACH_NODE]?(node: StoreNode): void {
+    this.#node = node;
   }
 
   /** Whether `apply` has been called without its level and time since the last call of this method. */
@@ -128,11 +104,11 @@ export class KvMachine implements StateMachine {
     const { command } = parsed;
     switch (command.op) {
       case 'list':
-        return Math.min(LIST_BYTES_MAX, this.#itemBytes);
+        return Math.min(LIST_BYTES_MAX, this.#table.bytes);
       case 'get':
       case 'cas':
       case 'replace':
-        return this.#items.get(command.key)?.bytes ?? 0;
+        return this.#table.items.get(command.key)?.bytes ?? 0;
       case 'put':
       case 'delete':
       case 'txn':
@@ -140,6 +116,9 @@ export class KvMachine implements StateMachine {
       case 'lock':
       case 'release':
       case 'expire':
+      case 'increment':
+      case 'deletePrefix':
+      case 'expireKeys':
         return 0;
       default:
         return assertNever(command, 'command');
@@ -156,14 +135,17 @@ export class KvMachine implements StateMachine {
     if (timeMs === undefined) this.#hasLackedArguments = true;
     const parsed = parseKvCommandAtLevel(command, level);
     if (!parsed.ok) return encodeJson(toRejectionResponse(parsed.problem));
-    if (parsed.command.op !== 'put') return encodeJson(this.#execute(index, parsed.command, timeMs ?? 0));
-    this.#write(parsed.command.key, parsed.command.value, index);
+    if (parsed.command.op !== 'put') return encodeJson(this.#execute(index, parsed.command, level, timeMs ?? 0));
+    this.#table.write(parsed.command.key, parsed.command.value, index);
     return encodePutResponse(index);
   }
 
   query(query: Uint8Array): Uint8Array {
     const parsed = parseKvQuery(query);
-    return encodeJson(isRead(parsed) ? this.#read(parsed) : runLeaseQuery(this.#leaseTable, parsed));
+    if (!isRead(parsed)) return encodeJson(runLeaseQuery(this.#table.leases, parsed));
+    if (parsed.op === 'get') return encodeJson(this.#get(parsed.key, true));
+    const index = Math.max(this.#node?.getLastApplied() ?? 0, this.#history.newestIndex);
+    return encodeJson(queryPage(this.#table, this.#history, parsed, index));
   }
 
   neededLevel(command: Uint8Array): number {
@@ -180,40 +162,36 @@ export class KvMachine implements StateMachine {
    * The order of the items in the snapshot depends only on the commands applied, even after a restore.
    */
   snapshot(): Iterable<Uint8Array> {
-    const chunks = encodeKvSnapshot([...this.#items.values()], this.#leaseTable.saveLazily());
+    const chunks = encodeKvSnapshot([...this.#table.items.values()], this.#table.leases.saveLazily());
     STORE_SNAPSHOTS.add(chunks);
     return chunks;
   }
 
   /** Throws a `RaftError` (`damaged`) if the snapshot is invalid. The state is then unchanged. */
   restore(snapshot: Uint8Array, index: LogIndex): void {
-    const items = new Map<string, StoredItem>();
-    const sortedKeys = new SortedKeys();
-    let itemBytes = 0;
-    let hash = 0;
-    const decoded = decodeKvSnapshot(snapshot);
-    for (const { index, key, value } of decoded.items) {
-      const item = new StoredItem(index, key, value);
-      hash = (hash + item.hash) >>> 0;
-      itemBytes += item.bytes;
-      items.set(key, item);
-      sortedKeys.add(key);
-    }
-    this.#leaseTable = new LeaseTable(decoded.leases);
-    this.#items = items;
-    this.#sortedKeys = sortedKeys;
-    this.#itemBytes = itemBytes;
-    this.#itemsHash = hash;
+    const { items, leases } = decodeKvSnapshot(snapshot);
+    this.#table = new ItemTable(this.#history, items, leases);
     this.#history.resetAfter(index);
   }
 
-  #execute(index: LogIndex, command: Exclude<KvCommand, { op: 'put' }>, timeMs: number): KvResponse | KvErrorResponse {
+  #execute(
+    index: LogIndex,
+    command: Exclude<KvCommand, { op: 'put' }>,
+    level: number,
+    timeMs: number,
+  ): KvResponse | KvErrorResponse {
     switch (command.op) {
       case 'get':
+        return this.#get(command.key, level >= DEADLINE_LEVEL);
       case 'list':
-        return this.#read(command);
+        return readPage(this.#table, command, level >= DEADLINE_LEVEL);
+      case 'increment':
+      case 'deletePrefix':
+        return this.#applyAlone(index, command, timeMs);
+      case 'expireKeys':
+        return this.#expireKeys(index, command.keys, command.through);
       case 'delete':
-        return { ok: true, found: this.#delete(command.key, index) };
+        return { ok: true, found: this.#table.delete(command.key, index) };
       case 'cas':
         return this.#compareAndSet(index, command);
       case 'replace':
@@ -221,53 +199,16 @@ export class KvMachine implements StateMachine {
       case 'txn':
         return this.#transact(index, command, timeMs);
       default:
-        return applyLeaseCommand(this.#leaseTable, command, { index, timeMs }, (key) => this.#delete(key, index));
+        return applyLeaseCommand(this.#table.leases, command, { index, timeMs }, (key) =>
+          this.#table.delete(key, index),
+        );
     }
   }
 
-  #read(query: KvQuery): KvResponse<KvQuery['op']> {
-    if (query.op === 'list') return this.#list(query);
-    const item = this.#items.get(query.key);
-    return item === undefined
-      ? { ok: true, found: false }
-      : { ok: true, found: true, value: item.value, index: item.index, lease: this.#leaseTable.leaseOf(item.key) };
-  }
-
-  /** Writes an item. Without `lease`, the key becomes permanent, even if it had a lease before. */
-  #write(key: string, value: string, index: LogIndex, lease?: number): void {
-    if (lease === undefined) this.#leaseTable.detach(key);
-    else this.#leaseTable.attach(key, lease);
-    const previous = this.#items.get(key);
-    if (previous === undefined) this.#sortedKeys.add(key);
-    else this.#subtractFromTotals(previous);
-    // Reuse the existing key string, which the garbage collector has already promoted to the old generation.
-    const item = new StoredItem(index, previous?.key ?? key, value);
-    this.#itemBytes += item.bytes;
-    this.#itemsHash = (this.#itemsHash + item.hash) >>> 0;
-    this.#items.set(key, item);
-    this.#history.add(item);
-  }
-
-  #delete(key: string, index: LogIndex): boolean {
-    const item = this.#items.get(key);
-    if (item === undefined) return false;
-    this.#items.delete(key);
-    this.#leaseTable.detach(key);
-    this.#subtractFromTotals(item);
-    this.#sortedKeys.remove(key);
-    this.#history.add({ index, type: 'delete', key, value: null });
-    return true;
-  }
-
-  #subtractFromTotals({ bytes, hash }: StoredItem): void {
-    this.#itemBytes -= bytes;
-    this.#itemsHash = (this.#itemsHash - hash) >>> 0;
-  }
-
   #compareAndSet(index: LogIndex, command: Extract<KvCommand, { op: 'cas' }>): KvResponse<'cas'> {
-    const item = this.#items.get(command.key);
+    const item = this.#table.items.get(command.key);
     if ((item?.value ?? null) === command.expect) {
-      this.#write(command.key, command.value, index);
+      this.#table.write(command.key, command.value, index);
       return { ok: true, swapped: true, index };
     }
     if (item === undefined) return { ok: true, swapped: false, found: false };
@@ -275,58 +216,43 @@ export class KvMachine implements StateMachine {
   }
 
   #replace(index: LogIndex, { key, value, ...expected }: Extract<KvCommand, { op: 'replace' }>): KvResponse<'replace'> {
-    const item = this.#items.get(key);
+    const item = this.#table.items.get(key);
     if (item === undefined) return { ok: true, replaced: false, found: false };
     if (expected.index !== null && expected.index !== item.index)
       return { ok: true, replaced: false, found: true, value: item.value, index: item.index };
-    if (value === null) this.#delete(key, index);
-    else this.#write(key, value, index);
+    if (value === null) this.#table.delete(key, index);
+    else this.#table.write(key, value, index);
     return { ok: true, replaced: true, index };
   }
 
-  #transact(
+  #get(key: string, showsLeaseTtl: boolean): KvResponse<'get'> {
+    const item = this.items.get(key);
+    if (item === undefined) return { ok: true, found: false };
+    const { value, index, lease, expiresAtMs, ttlMs } = describeItem(item, this.#table.leases, showsLeaseTtl);
+    return { ok: true, found: true, value, index, lease, expiresAtMs, ttlMs };
+  }
+
+  #transact(index: LogIndex, command: TxnCommand, timeMs: number): KvResponse<'txn'> | KvErrorResponse {
+    return transact(command, { table: this.#table, index, timeMs, onDeadline: this.#node?.onDeadline });
+  }
+
+  #applyAlone(
     index: LogIndex,
-    { conditions, changes, ttlMs, lease, scopedCaller }: TxnCommand,
+    change: Extract<KvCommand, { op: 'increment' | 'deletePrefix' }> & TtlStart,
     timeMs: number,
-  ): KvResponse<'txn'> | KvErrorResponse {
-    const putKeys = changes.filter(mayGrowState).map(({ key }) => key);
-    const leaseProblem = lease === undefined ? undefined : this.#leaseTable.whyNotAttach(putKeys, lease, scopedCaller);
-    if (leaseProblem !== undefined) return toRejectionResponse(leaseProblem);
-    const failedPositions = conditions.flatMap((condition, position) =>
-      this.#isConditionMet(condition) ? [] : position,
-    );
-    if (failedPositions.length > 0) return { ok: true, applied: false, failed: failedPositions };
-    const createsLease = ttlMs !== undefined && putKeys.length > 0;
-    // The new lease exists only to give these keys a TTL. Its id is `index`.
-    if (createsLease) this.#leaseTable.begin({ ttlMs, isForKeys: true }, { index, timeMs }, scopedCaller);
-    for (const change of changes) {
-      if (change.op === 'put') this.#write(change.key, change.value, index, createsLease ? index : lease);
-      else this.#delete(change.key, index);
-    }
-    return { ok: true, applied: true, index };
+  ): KvResponse<typeof change.op> | KvErrorResponse {
+    const { startMs } = change;
+    const response = this.#transact(index, { op: 'txn', conditions: [], changes: [change], startMs }, timeMs);
+    if (!response.ok) return response;
+    const result = response.applied ? Number(response.results?.[0]) : undefined;
+    if (change.op === 'deletePrefix') return { ok: true, deleted: result ?? 0, index };
+    if (result !== undefined) return { ok: true, incremented: true, count: result, index };
+    return { ok: true, incremented: false, count: Number(this.items.get(change.key)?.value ?? 0) };
   }
 
-  #isConditionMet(condition: Condition): boolean {
-    if ('lock' in condition) return this.#leaseTable.isHeld(condition.lock, condition.token);
-    const item = this.#items.get(condition.key);
-    if ('exists' in condition) return condition.exists === (item !== undefined);
-    return 'index' in condition ? item?.index === condition.index : item?.value === condition.value;
-  }
-
-  #list({ prefix, limit, after }: Extract<KvCommand, { op: 'list' }>): KvResponse<'list'> {
-    const items: KvListItem[] = [];
-    let totalBytes = 0;
-    for (const key of this.#sortedKeys.iterateFrom(after !== null && after > prefix ? after : prefix)) {
-      if (key === after) continue;
-      if (!key.startsWith(prefix)) break;
-      const item = this.#items.get(key);
-      if (item === undefined) continue;
-      totalBytes += encodeUtf8(key).length + encodeUtf8(item.value).length;
-      if (items.length === limit || (items.length > 0 && totalBytes > LIST_BYTES_MAX))
-        return { ok: true, items, more: true };
-      items.push({ key, value: item.value, index: item.index, lease: this.#leaseTable.leaseOf(key) });
-    }
-    return { ok: true, items, more: false };
+  #expireKeys(index: LogIndex, keys: readonly string[], through: number): KvResponse<'expireKeys'> {
+    const isDue = (key: string) => (this.items.get(key)?.deadline?.index ?? Number.POSITIVE_INFINITY) <= through;
+    return { ok: true, deleted: keys.filter((key) => isDue(key) && this.#table.delete(key, index)).length };
   }
 }
 
@@ -335,6 +261,7 @@ function mayGrowState(command: KvCommand): boolean {
   switch (command.op) {
     case 'put':
     case 'cas':
+    case 'increment':
     case 'grant':
     case 'lock':
       return true;
@@ -347,6 +274,8 @@ function mayGrowState(command: KvCommand): boolean {
     case 'delete':
     case 'release':
     case 'expire':
+    case 'deletePrefix':
+    case 'expireKeys':
       return false;
     default:
       return assertNever(command, 'command');

@@ -1,19 +1,22 @@
 import { RaftError } from '../../lib/errors.ts';
 import { STATS_LOCKS_MAX } from '../../lib/limits.ts';
 import type { MachineHost, MachineService } from '../../raft/machine-service.ts';
+import { DEADLINE_LEVEL } from '../../raft/model/level.ts';
 import type { Consistency, QueryOptions } from '../../raft/service.ts';
-import { startsLikePut, tryParseLeaseQuery } from './kv-command.ts';
+import { addTtlStart, KeyExpiry } from './key-expiry.ts';
+import { startsLikePut, tryParseOnlyQuery } from './kv-command.ts';
+import { ATTACH_NODE, type KvMachine } from './kv-machine.ts';
 import { LeaseExpiry } from './lease-expiry.ts';
-import { findLease, type LeaseStore } from './lease-table.ts';
+import { findLease } from './lease-table.ts';
 import { LockWaiters } from './lock-waits.ts';
 import { ReservationGuard, StopReservations } from './reservations.ts';
 
 /**
- * Creates the parts of the key-value store that are not replicated: lease expiry, requests that wait for a lock, and
+ * Creates the parts of the key-value store that are not replicated: expiry, requests that wait for a lock, and
  * the granting of stop reservations (locks that permit the planned stop of a node).
  */
 export function createKvService(
-  machine: LeaseStore,
+  machine: KvMachine,
   host: MachineHost,
 ): Omit<MachineService, 'upgrades' | 'mayFollowersAnswer' | 'supportsScopes' | 'estimateResponseBytes'> {
   const deps = { ...host, machine };
@@ -21,13 +24,23 @@ export function createKvService(
   const lockWaits = new LockWaiters(deps);
   const reservations = new StopReservations(deps);
   const reservationGuard = new ReservationGuard(deps);
+  let keyExpiry: KeyExpiry | undefined;
+  machine[ATTACH_NODE]?.({
+    getLastApplied: host.getLastApplied,
+    onDeadline: (...deadline) => keyExpiry?.track(...deadline),
+  });
+  const getStartMs = () => host.quorumClock.getNotPassedMs();
+  const stopExpiry = () => {
+    leaseExpiry.stop();
+    keyExpiry?.stop();
+  };
 
   /**
    * Implements `RaftService.query`. Lease renewals and waits for a lock are queries too. They are handled here because
    * they need a clock, which a state machine must not use. Only the leader times leases.
    */
   async function executeQuery(query: Uint8Array, consistency: Consistency, options: QueryOptions): Promise<Uint8Array> {
-    const parsed = tryParseLeaseQuery(query);
+    const parsed = tryParseOnlyQuery(query);
     const leaseQuery = parsed?.ok === true ? parsed.command : undefined;
     if (leaseQuery?.op === 'renew') {
       if (options.isReadOnly === true) throw new RaftError('not-permitted', 'Renewing a lease needs the role write.');
@@ -52,14 +65,16 @@ export function createKvService(
     progressed: () => {
       lockWaits.wakeDequeued();
       leaseExpiry.syncWithLeadership();
+      if (keyExpiry?.isActive !== true) keyExpiry = host.core.role === 'leader' ? new KeyExpiry(deps) : undefined;
     },
-    // A snapshot has replaced the leases, so drop their timers. On a leader, `syncWithLeadership` starts new ones.
-    replaced: () => leaseExpiry.stop(),
+    // A snapshot has replaced the state, so drop its timers. On a leader, `progressed` starts new ones.
+    replaced: stopExpiry,
     maintain: () => reservations.releaseFulfilled(),
     query: executeQuery,
     // `screen` stops non-admin clients from changing reservations. A put cannot change one, so it skips the check.
     needsScreening: (command) => !startsLikePut(command),
     screen: (command, options) => reservationGuard.screen(command, options),
+    complete: (command) => (host.getLevel() < DEADLINE_LEVEL ? command : addTtlStart(command, getStartMs)),
     reserveStop: (request, options) => reservations.reserve(request, options),
     listReservedIds: () => reservations.listReservedIds(),
     getStats: () => {
@@ -70,7 +85,7 @@ export function createKvService(
       };
     },
     stop: () => {
-      leaseExpiry.stop();
+      stopExpiry();
       lockWaits.stop();
     },
   };

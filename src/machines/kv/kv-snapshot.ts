@@ -6,7 +6,16 @@ import type { Change } from '../../raft/state-machine.ts';
 import type { LeaseTable, SavedLease } from './lease-table.ts';
 
 /** A key with its current value. The same object is the put event in the watch history, to save memory and GC time. */
-export type KvItem = Extract<Change, { readonly type: 'put' }>;
+export type KvItem = Extract<Change, { readonly type: 'put' }> & { readonly deadline?: Deadline | undefined };
+
+export interface Deadline {
+  /** Unix time in milliseconds. */
+  readonly atMs: number;
+  /** Undefined if the write gave only a time. */
+  readonly ttlMs: number | undefined;
+  /** The entry that set the deadline. Later writes may have kept it. */
+  readonly index: number;
+}
 
 type SavedLeases = ReturnType<LeaseTable['saveLazily']>;
 
@@ -14,6 +23,8 @@ const FORMAT_NAME = 'raft-kv';
 const VERSION_WITHOUT_LEASES = 1;
 /** Written only if the store has leases, so that older releases can still read all other snapshots. */
 const VERSION_WITH_LEASES = 2;
+/** Likewise written only if a key has a deadline. */
+const VERSION_WITH_DEADLINES = 3;
 const LINE_FEED = 0x0a;
 
 /** The minimum length of a chunk in UTF-16 code units, which keeps the number of chunks low. */
@@ -22,7 +33,8 @@ const CHUNK_LENGTH_MIN = 64 * 1024;
 /**
  * Encodes the store as JSON lines: `["raft-kv",1,COUNT]`, then `[KEY,VALUE,INDEX]` for each item. A single JSON
  * document could exceed the maximum length of a JavaScript string. With leases, the first line is
- * `["raft-kv",2,COUNT,LEASES]`, and one `[LEASE]` line per lease precedes the items.
+ * `["raft-kv",2,COUNT,LEASES]`, and one `[LEASE]` line per lease precedes the items. Version 3 is like 2, and an item
+ * with a deadline is `[KEY,VALUE,INDEX,AT_MS,TTL_MS,DEADLINE_INDEX]`.
  */
 export function* encodeKvSnapshot(items: readonly KvItem[], leases: SavedLeases): Generator<Uint8Array, void> {
   let text = '';
@@ -36,11 +48,12 @@ export function* encodeKvSnapshot(items: readonly KvItem[], leases: SavedLeases)
 }
 
 function* generateRows(items: readonly KvItem[], leases: SavedLeases): Generator<readonly unknown[]> {
-  yield leases.length === 0
-    ? [FORMAT_NAME, VERSION_WITHOUT_LEASES, items.length]
-    : [FORMAT_NAME, VERSION_WITH_LEASES, items.length, leases.length];
+  if (items.some(({ deadline }) => deadline)) yield [FORMAT_NAME, VERSION_WITH_DEADLINES, items.length, leases.length];
+  else if (leases.length > 0) yield [FORMAT_NAME, VERSION_WITH_LEASES, items.length, leases.length];
+  else yield [FORMAT_NAME, VERSION_WITHOUT_LEASES, items.length];
   for (const lease of leases) yield [lease];
-  for (const { key, value, index } of items) yield [key, value, index];
+  for (const { key, value, index, deadline } of items)
+    yield deadline ? [key, value, index, deadline.atMs, deadline.ttlMs, deadline.index] : [key, value, index];
 }
 
 /** Throws `damaged` or `unsupported`. Items are decoded lazily, so iterating over them can throw too. */
@@ -51,7 +64,7 @@ export function decodeKvSnapshot(snapshot: Uint8Array): {
   const lines = splitLines(snapshot);
   const [format, version, itemCount, leaseCount = 0] = parseRow(lines.next().value);
   if (format !== FORMAT_NAME) throw createDamagedError('it has no valid header');
-  if (version !== VERSION_WITHOUT_LEASES && version !== VERSION_WITH_LEASES)
+  if (version !== VERSION_WITHOUT_LEASES && version !== VERSION_WITH_LEASES && version !== VERSION_WITH_DEADLINES)
     throw createOtherVersionError(`Could not read a store of version ${String(version)}`);
   const leases: SavedLease[] = [];
   while (leases.length < Number(leaseCount)) {
@@ -93,7 +106,9 @@ export function buildRestoredState(snapshot: Uint8Array, restoredIndex: LogIndex
 }
 
 function isSnapshotWithLeases(snapshot: Uint8Array): boolean {
-  return startsWith(snapshot, encodeUtf8(`["${FORMAT_NAME}",${VERSION_WITH_LEASES},`));
+  return [VERSION_WITH_LEASES, VERSION_WITH_DEADLINES].some((version) =>
+    startsWith(snapshot, encodeUtf8(`["${FORMAT_NAME}",${version},`)),
+  );
 }
 
 function isSavedLease(value: unknown): value is SavedLease {
@@ -104,12 +119,16 @@ function isSavedLease(value: unknown): value is SavedLease {
 function* decodeItems(lines: Iterable<string>, expectedCount: unknown): Generator<KvItem> {
   let decodedCount = 0;
   for (const line of lines) {
-    const [key, value, index] = parseRow(line);
-    if (typeof key !== 'string' || typeof value !== 'string' || !Number.isSafeInteger(index)) {
+    const [key, value, index, atMs, ttlMs, deadlineIndex] = parseRow(line);
+    const hasValidDeadline = atMs === undefined || [atMs, ttlMs ?? 0, deadlineIndex].every(Number.isSafeInteger);
+    if (typeof key !== 'string' || typeof value !== 'string' || !Number.isSafeInteger(index) || !hasValidDeadline) {
       throw createDamagedError(`item ${decodedCount + 1} is incomplete`);
     }
     decodedCount++;
-    yield { index: logIndex(Number(index)), type: 'put', key, value };
+    const item = { index: logIndex(Number(index)), type: 'put', key, value } as const;
+    yield atMs === undefined
+      ? item
+      : { ...item, deadline: { atMs, ttlMs: ttlMs ?? undefined, index: deadlineIndex } as Deadline };
   }
   if (decodedCount !== expectedCount)
     throw createDamagedError(`it contains ${decodedCount} items, not ${String(expectedCount)}`);

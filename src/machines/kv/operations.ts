@@ -1,6 +1,6 @@
 // The table of the store's operations. Its type is exhaustive, so a new operation does not compile without a row.
 
-import { LEASE_LEVEL, REPLACE_LEVEL } from '../../raft/model/level.ts';
+import { DEADLINE_LEVEL, LEASE_LEVEL, REPLACE_LEVEL } from '../../raft/model/level.ts';
 import type { KvCommand, LeaseQuery, TxnCommand } from './protocol.ts';
 
 export type ParsedRequest = KvCommand | LeaseQuery;
@@ -38,6 +38,13 @@ export const OPERATIONS = {
   lock: { level: LEASE_LEVEL, kind: 'lease', listAccesses: listLockWrites },
   release: { level: LEASE_LEVEL, kind: 'lease', listAccesses: listLockWrites },
   expire: { level: LEASE_LEVEL, kind: 'lease', listAccesses: listLockWrites },
+  increment: { level: DEADLINE_LEVEL, kind: 'update', listAccesses: listKeyWrite },
+  deletePrefix: { level: DEADLINE_LEVEL, kind: 'delete', listAccesses: listPrefixWrite },
+  expireKeys: {
+    level: DEADLINE_LEVEL,
+    kind: 'lease',
+    listAccesses: ({ keys }) => keys.flatMap((key) => listKeyWrite({ key })),
+  },
   get: { level: 0, kind: 'read', listAccesses: ({ key }) => [{ mode: 'read', type: 'key', name: key }] },
   list: { level: 0, kind: 'read', listAccesses: listPrefixRead },
   renew: { level: 0, kind: 'query', listAccesses: () => [WRITE_LEASES] },
@@ -65,6 +72,10 @@ function listKeyWrite({ key }: { readonly key: string }): readonly Access[] {
   return [{ mode: 'write', type: 'key', name: key }];
 }
 
+function listPrefixWrite({ prefix }: { readonly prefix: string }): readonly Access[] {
+  return [{ mode: 'write', type: 'prefix', name: prefix }];
+}
+
 function listPrefixRead({ prefix }: { readonly prefix: string }): readonly Access[] {
   return [{ mode: 'read', type: 'prefix', name: prefix }];
 }
@@ -81,7 +92,7 @@ function listTransactionAccesses({ conditions, changes, ttlMs, lease }: TxnComma
           ? { mode: 'read', type: 'lock', name: each.lock }
           : { mode: 'read', type: 'key', name: each.key },
     ),
-    ...changes.flatMap(listKeyWrite),
+    ...changes.flatMap((change) => ('key' in change ? listKeyWrite(change) : listPrefixWrite(change))),
     ...(ttlMs === undefined && lease === undefined ? [] : [WRITE_LEASES]),
   ];
 }

@@ -5,7 +5,7 @@
 
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import type { LeaseTimes, LockHolder, LockState } from '../../raft/model/lock.ts';
-import type { Condition, Transaction } from '../../raft/model/transaction.ts';
+import type { Condition, Increment, Transaction, Write } from '../../raft/model/transaction.ts';
 
 export type KvCommand =
   | { readonly op: 'put'; readonly key: string; readonly value: string }
@@ -18,10 +18,28 @@ export type KvCommand =
    * deletes the item. Requires cluster feature level 1: see `getRequiredLevel`.
    */
   | { readonly op: 'replace'; readonly key: string; readonly index: number | null; readonly value: string | null }
-  /** Lists keys that begin with `prefix`. For the next page, `after` is the last key of the previous one. */
-  | { readonly op: 'list'; readonly prefix: string; readonly limit: number; readonly after: string | null }
+  | ListRequest
+  | (Increment & TtlStart)
+  | Extract<Write, { op: 'deletePrefix' }>
+  /** Deletes those of the keys that have a deadline from the entry `through` or an earlier one. The leader sends it. */
+  | { readonly op: 'expireKeys'; readonly keys: readonly string[]; readonly through: number }
   | TxnCommand
   | LeaseCommand;
+
+/** Lists keys that begin with `prefix`. For the next page, `after` is the last key of the previous one. */
+export interface ListRequest {
+  readonly op: 'list';
+  readonly prefix: string;
+  readonly limit: number;
+  readonly after: string | null;
+  /** Only in a query: the `index` of the previous page. The response then also corrects the keys up to `after`. */
+  readonly since?: number | undefined;
+}
+
+export interface TtlStart {
+  /** The Unix time in milliseconds from which the command's TTLs count. The leader adds it from `DEADLINE_LEVEL`. */
+  readonly startMs?: number | undefined;
+}
 
 /** A request that can create or use leases. */
 export interface LeaseUse {
@@ -32,7 +50,7 @@ export interface LeaseUse {
   readonly scopedCaller?: string;
 }
 
-export interface TxnCommand extends Transaction, LeaseUse {
+export interface TxnCommand extends Transaction, LeaseUse, TtlStart {
   readonly op: 'txn';
   readonly conditions: readonly Condition[];
 }
@@ -95,11 +113,29 @@ interface ResponseFields {
   readonly replace:
     | { readonly replaced: true; readonly index: number }
     | { readonly replaced: false; readonly found: boolean; readonly value?: string; readonly index?: number };
-  readonly list: { readonly items: readonly KvListItem[]; readonly more: boolean };
-  /** `failed` contains the positions of the conditions that do not hold. */
+  /**
+   * Only a query gets `index`, that of the state which it has read. `changed` has the last change of each earlier key
+   * after `since`, and is null if this node does not know them.
+   */
+  readonly list: {
+    readonly items: readonly KvListItem[];
+    readonly more: boolean;
+    readonly index?: number;
+    readonly changed?: readonly KvListChange[] | null;
+  };
+  /** `count` is the key's value after the command, also if the result would have been above `max`. */
+  readonly increment:
+    | { readonly incremented: true; readonly count: number; readonly index: number }
+    | { readonly incremented: false; readonly count: number };
+  readonly deletePrefix: { readonly deleted: number; readonly index: number };
+  readonly expireKeys: { readonly deleted: number };
+  /**
+   * `failed` contains the positions of the conditions that do not hold, and `failedChanges` those of changes. `results`
+   * is present if a change has one: the value of an increment, or the count of a `deletePrefix`.
+   */
   readonly txn:
-    | { readonly applied: true; readonly index: number }
-    | { readonly applied: false; readonly failed: readonly number[] };
+    | { readonly applied: true; readonly index: number; readonly results?: readonly (number | null)[] }
+    | { readonly applied: false; readonly failed: readonly number[]; readonly failedChanges?: readonly number[] };
   readonly grant: { readonly lease: number };
   /** `holder` is set if the lock was acquired. Otherwise `taken` shows the holders, and `lease` is set if queued. */
   readonly lock: { readonly lease?: number; readonly holder?: LockHolder | undefined; readonly taken?: LockState };
@@ -121,8 +157,16 @@ export interface KvListItem {
   readonly value: string;
   /** The index of the entry that wrote the value. */
   readonly index: number;
+  /** The id of the lease to which the key is attached. */
   readonly lease?: number | undefined;
+  /** The key's deadline, as Unix time in milliseconds. */
+  readonly expiresAtMs?: number | undefined;
+  /** The TTL that the key was given, not the time that remains. */
+  readonly ttlMs?: number | undefined;
 }
+
+/** A null `value` means that the key was deleted. */
+export type KvListChange = KvListItem | { readonly key: string; readonly value: null };
 
 /** The store's response to a command that it rejects. Such a command changes nothing. */
 export interface KvErrorResponse {
@@ -132,6 +176,14 @@ export interface KvErrorResponse {
 
 /** `lease-full`: the lease would have too many keys. `other-slots`: the lock is held with another number of slots. */
 export interface KvProblem {
-  readonly code: 'bad-command' | 'bad-key' | 'no-lease' | 'lease-full' | 'other-slots';
+  readonly code:
+    | 'bad-command'
+    | 'bad-key'
+    | 'no-lease'
+    | 'lease-full'
+    | 'other-slots'
+    | 'not-integer'
+    | 'overflow'
+    | 'too-many-keys';
   readonly message: string;
 }

@@ -10,6 +10,7 @@ import {
   TRANSACTION_ITEMS_MAX,
 } from '../../lib/limits.ts';
 import type { KvRequest } from './protocol.ts';
+import { DEADLINE_MS_MAX, DEADLINE_MS_MIN } from './write-command.ts';
 
 export type RequestSchema = { nullable?: true } & (
   | { type: 'boolean' }
@@ -47,7 +48,19 @@ const name: RequestSchema = { type: 'string', minLength: 1, maxLength: LOCK_NAME
 const positive = defineInteger(1);
 const ttlMs = defineInteger(LEASE_TTL_MS_MIN, LEASE_TTL_MS_MAX);
 
-const CHANGES = { put: defineRequest('put', { key, value: text }), delete: defineRequest('delete', { key }) };
+const amount = defineInteger(Number.MIN_SAFE_INTEGER);
+
+const CHANGES = {
+  put: defineRequest('put', { key, value: text }),
+  delete: defineRequest('delete', { key }),
+  increment: defineRequest('increment', { key }, { by: amount, max: amount, ttlMs }),
+  deletePrefix: defineRequest('deletePrefix', { prefix: key }),
+};
+const lifetime = { ttlMs, expiresAtMs: defineInteger(DEADLINE_MS_MIN, DEADLINE_MS_MAX), keepTtl: flag };
+const changes = defineTxnList(
+  ...Object.values({ ...CHANGES, put: defineRequest('put', { key, value: text }, lifetime) }),
+);
+const listFields = { prefix: textOrNull, limit: { ...positive, nullable: true }, after: textOrNull } as const;
 const conditions = defineTxnList(
   defineVariant({ key: text, value: text }),
   defineVariant({ key: text, index: positive }),
@@ -56,18 +69,14 @@ const conditions = defineTxnList(
 );
 const READS = {
   get: defineRequest('get', { key }),
-  list: defineRequest('list', {}, { prefix: textOrNull, limit: { ...positive, nullable: true }, after: textOrNull }),
+  list: defineRequest('list', {}, listFields),
 };
 const COMMANDS = {
   ...CHANGES,
   ...READS,
   cas: defineRequest('cas', { key, expect: textOrNull, value: text }),
   replace: defineRequest('replace', { key, index: { ...positive, nullable: true }, value: textOrNull }),
-  txn: defineRequest(
-    'txn',
-    { changes: defineTxnList(CHANGES.put, CHANGES.delete) },
-    { conditions, ttlMs, lease: positive },
-  ),
+  txn: defineRequest('txn', { changes }, { conditions, ttlMs, lease: positive }),
   grant: defineRequest('grant', { ttlMs }),
   lock: defineRequest(
     'lock',
@@ -78,12 +87,16 @@ const COMMANDS = {
 };
 const QUERIES = {
   ...READS,
+  list: defineRequest('list', {}, { ...listFields, since: defineInteger(0) }),
   renew: defineRequest('renew', { leases: { type: 'array', items: positive } }),
   lease: defineRequest('lease', { lease: positive }, { waitMs: defineInteger(0, LOCK_POLL_MS_MAX) }),
   locks: defineRequest('locks', {}, { prefix: text, after: text }),
 };
 
-/** Only the leader sends `expire`. */
-export const REQUEST_SCHEMAS: Record<Exclude<KvRequest['op'], 'expire'>, Variant> = { ...COMMANDS, ...QUERIES };
+/** Only the leader sends `expire` and `expireKeys`. */
+export const REQUEST_SCHEMAS: Record<Exclude<KvRequest['op'], 'expire' | 'expireKeys'>, Variant> = {
+  ...COMMANDS,
+  ...QUERIES,
+};
 export const COMMAND_SCHEMA: RequestSchema = { type: 'object', oneOf: Object.values(COMMANDS) };
 export const QUERY_SCHEMA: RequestSchema = { type: 'object', oneOf: Object.values(QUERIES) };

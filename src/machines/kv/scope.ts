@@ -1,7 +1,8 @@
 // Decides what a caller with a scoped credential may do in the store (docs/internals/decisions/0035-scopes.md).
 
 import { RaftError } from '../../lib/errors.ts';
-import { describeScope, RESERVED_PREFIX, type Scope } from '../../net/tls/roles.ts';
+import { RESERVED_PREFIX } from '../../lib/reserved-prefix.ts';
+import { describeScope, type Scope } from '../../net/tls/roles.ts';
 import { LAST_RUN_PREFIX } from '../../raft/model/lock.ts';
 import { explainProblem } from './invalid-field.ts';
 import { parseKvCommand } from './kv-command.ts';

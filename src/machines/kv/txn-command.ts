@@ -1,5 +1,6 @@
 import { isObjectOrArray } from '../../lib/json.ts';
 import { TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
+import { DEADLINE_LEVEL, LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Condition, Write } from '../../raft/model/transaction.ts';
 import {
   type CommandFields,
@@ -11,10 +12,13 @@ import {
 } from './command-fields.ts';
 import { isValidTtl, TTL_RANGE_TEXT } from './lease-command.ts';
 import type { TxnCommand } from './protocol.ts';
+import { isValidStart, parseWrite, START_TEXT } from './write-command.ts';
 
-export function parseTxn(fields: CommandFields): ParseResult<TxnCommand> {
-  const { conditions = [], changes, ttlMs, lease } = fields;
-  const hasOnlyKnownFields = hasOnlyFields(fields, ['op', 'conditions', 'changes', 'ttlMs', 'lease']);
+const FIELDS = ['op', 'conditions', 'changes', 'ttlMs', 'lease'];
+
+export function parseTxn(fields: CommandFields, level = LEVEL_MAX): ParseResult<TxnCommand> {
+  const { conditions = [], changes, ttlMs, lease, startMs } = fields;
+  const hasOnlyKnownFields = hasOnlyFields(fields, level < DEADLINE_LEVEL ? FIELDS : [...FIELDS, 'startMs']);
   if (!hasOnlyKnownFields || !Array.isArray(conditions) || !Array.isArray(changes))
     return rejectCommand(
       'txn takes a list of "changes", and optionally a list of "conditions", and "ttlMs" or "lease"',
@@ -25,17 +29,41 @@ export function parseTxn(fields: CommandFields): ParseResult<TxnCommand> {
     return rejectCommand(
       'a condition is {"key","value"}, {"key","index"}, {"key","exists"} or {"lock","token"}, with a number as index or token',
     );
-  if (!changes.every(isWrite))
-    return rejectCommand('a change is {"op":"put","key","value"} or {"op":"delete","key"}, with texts');
+  for (const change of changes) {
+    if (isPlainWrite(change)) continue;
+    if (level < DEADLINE_LEVEL)
+      return rejectCommand('a change is {"op":"put","key","value"} or {"op":"delete","key"}, with texts');
+    const parsed = parseWrite(Object(change));
+    if (!parsed.ok) return parsed;
+  }
+  if (!isValidStart(startMs)) return rejectCommand(START_TEXT);
   if (ttlMs !== undefined && !isValidTtl(ttlMs)) return rejectCommand(`txn takes ${TTL_RANGE_TEXT}`);
   if (lease !== undefined && (!isIntegerInRange(lease) || ttlMs !== undefined))
     return rejectCommand('txn takes either the id of a "lease" or "ttlMs"');
-  return rejectInvalidChanges(changes) ?? { ok: true, command: { op: 'txn', conditions, changes, ttlMs, lease } };
+  const command = { op: 'txn', conditions, changes, ttlMs, lease, startMs } as const;
+  return rejectInvalidChanges(changes) ?? rejectOverlaps(changes) ?? { ok: true, command };
+}
+
+/** Whether a transaction uses anything that `DEADLINE_LEVEL` adds. */
+export function needsDeadlineLevel({ changes, startMs }: TxnCommand): boolean {
+  return startMs !== undefined || !changes.every(isPlainWrite);
+}
+
+/** In sorted order, all names under a prefix follow it directly. */
+function rejectOverlaps(changes: readonly Write[]): ParseResult<never> | undefined {
+  const prefixes = new Set(changes.flatMap((change) => ('prefix' in change ? change.prefix : [])));
+  if (prefixes.size === 0) return undefined;
+  const names = changes.map((change) => ('key' in change ? change.key : change.prefix)).sort();
+  const prefix = names.find((name, position) => prefixes.has(name) && names[position + 1]?.startsWith(name));
+  if (prefix === undefined) return undefined;
+  return rejectCommand(`the prefix ${JSON.stringify(prefix)} is deleted, so no other change may be under it`);
 }
 
 function rejectInvalidChanges(changes: readonly Write[]): ParseResult<never> | undefined {
   const seenKeys = new Set<string>();
-  for (const { key } of changes) {
+  for (const change of changes) {
+    if (!('key' in change)) continue;
+    const { key } = change;
     const rejection = seenKeys.has(key)
       ? rejectCommand(`the key ${JSON.stringify(key)} is changed twice`)
       : checkKeyLength(key);
@@ -54,7 +82,7 @@ function isCondition(candidate: unknown): candidate is Condition {
   );
 }
 
-function isWrite(candidate: unknown): candidate is Write {
+function isPlainWrite(candidate: unknown): boolean {
   if (!isObjectOrArray(candidate) || typeof candidate.key !== 'string') return false;
   if (candidate.op === 'delete') return hasOnlyFields(candidate, ['op', 'key']);
   return (

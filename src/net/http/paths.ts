@@ -52,6 +52,8 @@ export const HEADERS = {
   /** Index and term of a command's log entry, in the response to `POST /raft/command`. */
   index: 'raft-index',
   term: 'raft-term',
+  /** A key's deadline as Unix time in milliseconds, in the response to `GET /kv/KEY`. */
+  expiresAt: 'raft-expires-at-ms',
   /** This and the next header are in the response to `GET /raft/log`. See `LogPage`. */
   commitIndex: 'raft-commit-index',
   stateHash: 'raft-state-hash',

@@ -1,5 +1,6 @@
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import { isValidCallerName } from '../../lib/caller-name.ts';
+import { RESERVED_PREFIX } from '../../lib/reserved-prefix.ts';
 
 /**
  * The access roles, in increasing order: each includes those before it. A node (`peer`) may do everything, because it
@@ -10,9 +11,6 @@ export type Role = (typeof ROLES)[number];
 
 /** The roles available to clients, as opposed to nodes. */
 export const CLIENT_ROLES = ['metrics', 'read', 'write', 'admin'] as const;
-
-/** Names under this prefix belong to raft itself, and are in no scope. */
-export const RESERVED_PREFIX = 'raft/';
 
 /** The keys and locks to which a client is limited. A scope without prefixes allows nothing. */
 export interface Scope {

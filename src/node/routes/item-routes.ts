@@ -4,7 +4,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, LIST_ITEMS_MAX, SMALL_BODY_BYTES_MAX } from '../../lib/limits.ts';
 import type { IndexedValue } from '../../machines/kv/get-query.ts';
 import type { KvRequest, KvResponse } from '../../machines/kv/protocol.ts';
-import { PATHS } from '../../net/http/paths.ts';
+import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import {
   buildErrorResponse,
   buildJsonResponse,
@@ -72,9 +72,10 @@ function buildItemResponse(headers: IncomingHttpHeaders, key: string, item: Inde
   if (!passesIfMatch(headers, item?.index))
     return buildPreconditionFailed(key, item?.index, explainChangedEtag(headers));
   if (item === undefined) return buildNotFoundResponse(key);
-  const { index, value: body } = item;
+  const { index, value: body, deadline } = item;
   // Caches may store the value, but must revalidate it on every use.
-  const cacheHeaders = { etag: formatEtag(index), 'cache-control': 'no-cache' };
+  const cacheHeaders: Record<string, string> = { etag: formatEtag(index), 'cache-control': 'no-cache' };
+  if (deadline !== undefined) cacheHeaders[HEADERS.expiresAt] = String(deadline.atMs);
   if (isNotModified(headers, index))
     return {
       status: NOT_MODIFIED,

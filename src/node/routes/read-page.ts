@@ -11,7 +11,7 @@ export interface IndexedPage extends Partial<KvResponse<'list'>> {
   readonly index: number;
 }
 
-/** Reads a page of a list. The store cannot report the index itself, because its responses are replicated. */
+/** Reads a page of a list. A leader of 0.13.0 reports no index. */
 export async function readPage(
   service: StoreService,
   query: ListQuery,

@@ -9,6 +9,7 @@ import { sum } from '../../lib/math.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
 import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../machines/kv/kv-snapshot.ts';
+import { DEADLINE_LEVEL } from '../../raft/model/level.ts';
 import { describeMachine, isDefinedName, WrongMachineError } from '../../raft/model/machine-name.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
@@ -22,6 +23,9 @@ export interface KeyDifference {
   /** Index of the entry that wrote the live value. */
   readonly index: number | null;
   readonly restored: string | null;
+  /** The deadline and TTL of the restored key. */
+  readonly expiresAtMs?: number | undefined;
+  readonly ttlMs?: number | undefined;
 }
 
 export interface KeyComparison {
@@ -29,13 +33,15 @@ export interface KeyComparison {
   readonly changes: readonly KeyDifference[];
   /** Keys that differ but are skipped, because they have a lease: such a key must exist only while its owner runs. */
   readonly leasedKeys: readonly string[];
+  /** Keys that differ but are skipped, because their deadline in the backup has passed. */
+  readonly expiredKeys: readonly string[];
   /** Whether any key in the snapshot or the cluster has the prefix. */
   readonly hasMatchingKeys: boolean;
   /** Whether the backup comes from another cluster. A recreated cluster can reuse the id, so keys are compared too. */
   readonly isOtherCluster: boolean;
 }
 
-/** Fetches a snapshot, because a key listing is not atomic: a transaction can commit between two pages. */
+/** Fetches a snapshot, because a listing does not show which cluster it is from. */
 export async function fetchLiveState(targetCluster: TargetCluster, timeoutMs: number): Promise<Snapshot> {
   const chunks = fetchClusterSnapshot(targetCluster.servers, targetCluster, timeoutMs);
   const snapshot = await readSnapshot(createStreamReader(chunks)).finally(() => chunks.return());
@@ -45,7 +51,12 @@ export async function fetchLiveState(targetCluster: TargetCluster, timeoutMs: nu
   });
 }
 
-export function compareKeys(backupSnapshot: Snapshot, liveSnapshot: Snapshot, prefix: string): KeyComparison {
+export function compareKeys(
+  backupSnapshot: Snapshot,
+  liveSnapshot: Snapshot,
+  prefix: string,
+  nowMs = Date.now(),
+): KeyComparison {
   const [savedMachine, liveMachine] = [getSnapshotMachineName(backupSnapshot), getSnapshotMachineName(liveSnapshot)];
   if (isDefinedName(savedMachine) || isDefinedName(liveMachine))
     throw new WrongMachineError(
@@ -55,31 +66,49 @@ export function compareKeys(backupSnapshot: Snapshot, liveSnapshot: Snapshot, pr
   const [savedState, liveState] = [decodeKvState(backupSnapshot), decodeKvState(liveSnapshot)];
   if (savedState === undefined) throw new RaftError('unsupported', 'This is not a backup of the key-value store.');
   if (liveState === undefined) throw createNotKvStoreError();
-  const keysWithLease = new Set([...savedState.leases, ...liveState.leases].flatMap(({ keys }) => keys));
+  // Below this level, one transaction cannot give each key its own TTL.
+  const restoresTtls = (liveSnapshot.info.level ?? 0) >= DEADLINE_LEVEL;
+  const ownedLeases = [...savedState.leases, ...liveState.leases].filter(
+    ({ isForKeys }) => !(isForKeys && restoresTtls),
+  );
+  const keysWithLease = new Set(ownedLeases.flatMap(({ keys }) => keys));
+  const leaseTtls = new Map(savedState.leases.flatMap(({ keys, ttlMs }) => keys.map((key) => [key, ttlMs] as const)));
+  const liveLeasedKeys = new Set(liveState.leases.flatMap(({ keys }) => keys));
   const savedItems = new Map<string, KvItem>();
   const differences = new Map<string, KeyDifference>();
   for (const item of savedState.items) {
-    const { key, value } = item;
+    const { key, value, deadline } = item;
     savedItems.set(key, item);
-    if (key.startsWith(prefix)) differences.set(key, { key, now: null, index: null, restored: value });
+    if (!key.startsWith(prefix)) continue;
+    const lifetime = { expiresAtMs: deadline?.atMs, ttlMs: deadline?.ttlMs ?? leaseTtls.get(key) };
+    differences.set(key, { key, now: null, index: null, restored: value, ...lifetime });
+    if (deadline && !restoresTtls) keysWithLease.add(key);
   }
   const savedPrefixKeyCount = differences.size;
   let isOtherCluster =
     backupSnapshot.info.clusterId !== liveSnapshot.info.clusterId ||
     backupSnapshot.info.index > liveSnapshot.info.index;
-  for (const { key, value, index } of liveState.items) {
+  for (const { key, value, index, deadline } of liveState.items) {
     const item = savedItems.get(key);
     // In the same cluster, a live key that was last written before the backup must be identical in the backup.
     isOtherCluster ||= index <= backupSnapshot.info.index && (item?.index !== index || item.value !== value);
     if (!key.startsWith(prefix)) continue;
-    if (item?.value === value) differences.delete(key);
-    else differences.set(key, { key, now: value, index, restored: item?.value ?? null });
+    // A TTL from before `DEADLINE_LEVEL` has no deadline to compare.
+    const isLeased = liveLeasedKeys.has(key);
+    const hasSameLifetime = leaseTtls.has(key)
+      ? isLeased || deadline !== undefined
+      : !isLeased && item?.deadline?.atMs === deadline?.atMs;
+    if (item?.value === value && (hasSameLifetime || keysWithLease.has(key))) differences.delete(key);
+    else differences.set(key, { ...differences.get(key), key, now: value, index, restored: item?.value ?? null });
   }
   const sortedDifferences = [...differences.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+  const unleased = sortedDifferences.filter(({ key }) => !keysWithLease.has(key));
+  const isExpired = ({ expiresAtMs = Number.POSITIVE_INFINITY }: KeyDifference) => expiresAtMs <= nowMs;
   return {
     hasMatchingKeys: savedPrefixKeyCount > 0 || sortedDifferences.length > 0,
     isOtherCluster,
-    changes: sortedDifferences.filter(({ key }) => !keysWithLease.has(key)),
+    changes: unleased.filter((each) => !isExpired(each)),
+    expiredKeys: unleased.filter(isExpired).map(({ key }) => key),
     leasedKeys: sortedDifferences.map(({ key }) => key).filter((key) => keysWithLease.has(key)),
   };
 }
@@ -96,8 +125,8 @@ function decodeKvState({ state }: Snapshot): ReturnType<typeof decodeKvSnapshot>
 export function buildRestoreTransaction(differences: readonly KeyDifference[]): Transaction {
   const transaction: Transaction = {
     conditions: differences.map(({ key, index }) => (index === null ? { key, exists: false } : { key, index })),
-    changes: differences.map(({ key, restored }) =>
-      restored === null ? { op: 'delete', key } : { op: 'put', key, value: restored },
+    changes: differences.map(({ key, restored, expiresAtMs, ttlMs }) =>
+      restored === null ? { op: 'delete', key } : { op: 'put', key, value: restored, expiresAtMs, ttlMs },
     ),
   };
   const totalCharacters = sum(differences.map(({ key, restored }) => key.length + (restored?.length ?? 0)));

@@ -44,8 +44,11 @@ export type Payload =
   /** A client's command with its position in the client's session. */
   | { readonly kind: 'session'; readonly place: SessionPlace; readonly timeMs: number; readonly command: Uint8Array }
   | Format1Session
-  /** A new configuration. A node uses it as soon as the entry is in its log, committed or not (§6). */
-  | { readonly kind: 'configuration'; readonly configuration: Configuration }
+  /**
+   * A new configuration. A node uses it as soon as the entry is in its log, committed or not (§6). It has a time from
+   * `DEADLINE_LEVEL`.
+   */
+  | { readonly kind: 'configuration'; readonly configuration: Configuration; readonly timeMs?: number }
   /** Sets the cluster feature level for all later entries: see `LEVEL_MAX`. */
   | { readonly kind: 'level'; readonly timeMs: number; readonly level: number }
   | { readonly kind: 'unknown'; readonly kindByte: number; readonly body: Uint8Array };
@@ -61,6 +64,8 @@ export const ENTRY_MARK: Uint8Array = Uint8Array.of(0x89, 0x52, 0x41, 0x46, 0x54
 
 const KIND_WRAPPED_COMMAND = 0;
 const KIND_NOOP = 1;
+
+/** Body: JSON. With a time, that comes first, and then a caller's name as in `KIND_WITH_CALLER`, possibly empty. */
 export const KIND_CONFIGURATION = 2;
 const KIND_SESSION = 3;
 
@@ -83,6 +88,11 @@ export type WritablePayload = Exclude<Payload, Format1Session>;
 
 /** Encodes an entry's `command`. `caller` is the client's name from its certificate or token, if it has one. */
 export function encodePayload(payload: WritablePayload, caller?: string): Uint8Array {
+  if (payload.kind === 'configuration' && payload.timeMs !== undefined) {
+    const name = encodeUtf8(caller ?? '');
+    const parts = [Uint8Array.of(name.length), name, encodeConfiguration(payload.configuration)];
+    return encodeTimed(KIND_CONFIGURATION, payload.timeMs, concatBytes(parts));
+  }
   const innerPayload = encodeWithoutCaller(payload);
   if (caller === undefined) return innerPayload;
   const name = encodeUtf8(caller);
@@ -134,7 +144,17 @@ export function decodePayload(encoded: Uint8Array): Payload {
 /** Returns the name of the client that sent a command; undefined if the entry does not record it. */
 export function decodeCallerName(command: Uint8Array): string | undefined {
   const end = findCallerNameEnd(command);
-  return end === 0 ? undefined : tryDecodeUtf8(command.subarray(CALLER_NAME_OFFSET, end));
+  if (end !== 0) return tryDecodeUtf8(command.subarray(CALLER_NAME_OFFSET, end));
+  if (command[ENTRY_MARK.length] !== KIND_CONFIGURATION || !isMarked(command)) return undefined;
+  return tryDecodeUtf8(splitConfigurationBody(command.subarray(MARK_AND_KIND_BYTES)).name) || undefined;
+}
+
+/** The first bytes of JSON are not a valid time. */
+function splitConfigurationBody(body: Uint8Array): { timeMs?: number; name: Uint8Array; json: Uint8Array } {
+  const timeMs = getWallTime(body, 0);
+  if (timeMs === undefined) return { name: EMPTY_BYTES, json: body };
+  const nameEnd = TIMESTAMP_BYTES + 1 + (body[TIMESTAMP_BYTES] ?? 0);
+  return { timeMs, name: body.subarray(TIMESTAMP_BYTES + 1, nameEnd), json: body.subarray(nameEnd) };
 }
 
 /** Returns the offset after the client's name; 0 if the entry has no name. */
@@ -163,8 +183,10 @@ function decodeWithoutCaller(encoded: Uint8Array): Payload {
   if (kindByte === KIND_NOOP && body.length === 0) return { kind: 'noop' };
   if (kindByte === KIND_WRAPPED_COMMAND && isMarked(body)) return { kind: 'command', command: body };
   if (kindByte === KIND_CONFIGURATION) {
-    const configuration = decodeConfiguration(body);
-    if (configuration !== undefined) return { kind: 'configuration', configuration };
+    const { timeMs, json } = splitConfigurationBody(body);
+    const configuration = decodeConfiguration(json);
+    if (configuration !== undefined)
+      return { kind: 'configuration', configuration, ...(timeMs !== undefined && { timeMs }) };
   }
   if (kindByte === KIND_SESSION) {
     const decoded = decodeSessionBody(body);
@@ -207,7 +229,7 @@ function findTimeOffset(bytes: Uint8Array, start: number): number | undefined {
   const kindByte = bytes[start + ENTRY_MARK.length];
   const body = start + MARK_AND_KIND_BYTES;
   if (kindByte === KIND_SESSION) return findSessionTimeOffset(bytes, body);
-  return kindByte === KIND_WRAPPED_COMMAND || kindByte === KIND_NOOP || kindByte === KIND_LEVEL ? body : undefined;
+  return kindByte !== undefined && (kindByte <= KIND_CONFIGURATION || kindByte === KIND_LEVEL) ? body : undefined;
 }
 
 /** Returns the level whose rules apply to an entry. An entry without a time is from data format 1. */

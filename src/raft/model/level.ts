@@ -3,7 +3,7 @@
 // raises the level of a cluster for all later entries.
 
 /** The highest feature level that this version supports. CHANGELOG.md lists the level of each release. */
-export const LEVEL_MAX = 4;
+export const LEVEL_MAX = 5;
 
 /** The lowest feature level at which the key-value store supports `replace`. */
 export const REPLACE_LEVEL = 1;
@@ -16,3 +16,9 @@ export const MACHINE_VERSION_LEVEL = 3;
 
 /** The lowest feature level at which a lease can belong to a caller, and every member enforces scoped credentials. */
 export const SCOPE_LEVEL = 4;
+
+/**
+ * The lowest feature level at which a key's TTL is a deadline, the key-value store supports `increment` and
+ * `deletePrefix`, and a change of members records its time and caller.
+ */
+export const DEADLINE_LEVEL = 5;

@@ -4,7 +4,7 @@ export interface Transaction {
   readonly conditions?: readonly Condition[];
   /** The writes, at most one for each key. */
   readonly changes: readonly Write[];
-  /** Deletes the keys written by this transaction after this many milliseconds. */
+  /** The TTL of each written key that has none of its own. */
   readonly ttlMs?: number | undefined;
   /** Deletes the keys written by this transaction when the lease with this id expires or is revoked. */
   readonly lease?: number | undefined;
@@ -19,8 +19,39 @@ export type Condition =
   | { readonly lock: string; readonly token: number };
 
 export type Write =
-  | { readonly op: 'put'; readonly key: string; readonly value: string }
-  | { readonly op: 'delete'; readonly key: string };
+  | ({ readonly op: 'put'; readonly key: string; readonly value: string } & KeyLifetime)
+  | { readonly op: 'delete'; readonly key: string }
+  | Increment
+  /** Deletes the keys with this prefix, except those under `raft/` unless the prefix is too. At most 10,000. */
+  | { readonly op: 'deletePrefix'; readonly prefix: string };
+
+/** When a written key expires. Without any of these, it is permanent. */
+export interface KeyLifetime {
+  /** The key expires this many milliseconds after the write. */
+  readonly ttlMs?: number | undefined;
+  /** The key expires at this Unix time in milliseconds, or after `ttlMs` if that is earlier. */
+  readonly expiresAtMs?: number | undefined;
+  /** An existing key keeps its deadline or lease. For a missing key, the write fails unless it also has a TTL. */
+  readonly keepTtl?: boolean | undefined;
+}
+
+/** Adds to an integer. A missing key counts as 0, and an existing one keeps its deadline or lease. */
+export interface Increment {
+  readonly op: 'increment';
+  readonly key: string;
+  /** The amount, which may be negative. Default: 1. */
+  readonly by?: number | undefined;
+  /** The write fails if the result would be above this. */
+  readonly max?: number | undefined;
+  /** The TTL of the key, if this write creates it. */
+  readonly ttlMs?: number | undefined;
+}
+
+/** Describes what a failed change requires, as a clause: an increment that passes its `max`, or a put with `keepTtl`. */
+export function describeRequirement(change: Write): string {
+  if (change.op === 'increment') return `${JSON.stringify(change.key)} stays at or below ${change.max}`;
+  return `${JSON.stringify('key' in change ? change.key : change.prefix)} exists, to keep its TTL`;
+}
 
 /** Describes a condition as a clause, such as `"a" does not exist`. */
 export function describeCondition(condition: Condition): string {

@@ -65,6 +65,7 @@ export class SimNode {
   pausedWork: (() => void)[] | undefined;
   /** The offset of the node's wall clock from simulated time. */
   wallOffsetMs = 0;
+  hasClockJumped = false;
   server: Server | undefined;
   /** The error with which the node failed to start or stopped by itself. */
   failure: RaftError | undefined;

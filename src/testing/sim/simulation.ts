@@ -181,7 +181,7 @@ class Simulation implements LivenessContext {
           this.#hash.update(applied.command);
           machine?.sampler?.countResponse(applied.command, applied.response);
         }
-        this.#checks.onApplied(applied, cluster.clock);
+        this.#checks.onApplied(applied, cluster);
       },
     });
     this.cluster = cluster;

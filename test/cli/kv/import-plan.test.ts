@@ -52,7 +52,7 @@ it('skips a key with a lease even if its value is binary, and keeps the last of 
     {"key":"a","value":"1"} {"key":"a","value":"2"}`);
 
   expect([...puts.values()]).toEqual([{ op: 'put', key: 'a', value: '2' }]);
-  expect(counts).toMatchObject({ skipped: 1, duplicates: 1 });
+  expect(counts).toMatchObject({ leased: [expect.any(String)], duplicates: 1 });
 });
 
 it.each([
@@ -139,7 +139,7 @@ it('learns of leases, sessions and masks from the items of log state', () => {
   });
   const items = [withLease(0n), withLease(0xe12n), { lease: 7 }, { properties: { session: 'a' } }];
 
-  expect(items.map((item) => planItem(item).skipped)).toEqual([0, 1, 1, 1]);
+  expect(items.map((item) => planItem(item).leased.length)).toEqual([0, 1, 1, 1]);
   expect(() => planItem({ isSecret: true })).toThrow('masked');
   expect(() => planItem({ maskParts: () => Buffer.from('*') })).toThrow('masked');
   expect(planItem({ value: '\ud800' }).puts.get('k')?.value).toBe('\ud800');

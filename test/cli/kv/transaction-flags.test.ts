@@ -7,7 +7,7 @@ it.each([
   ['{}\n{}', 'syntax error at line 2, column 1'],
   ['{"changes":[\n', 'ends too early at line 1, column 13'],
   ['{\n"caf\xe9"', 'line 2 is not UTF-8'],
-  ['{"changes":[{"op":"delete","key":"a"},3]}', 'change 2 of 2: a change is'],
+  ['{"changes":[{"op":"delete","key":"a"},3]}', 'change 2 of 2: the "op" of a change is'],
   ['{"conditions":[{}],"changes":[3]}', 'condition 1 of 1: a condition is'],
   ['{"change":[]}', 'Invalid transaction: txn takes a list'],
 ])('names the place of the mistake in the transaction %j', (text, place) => {

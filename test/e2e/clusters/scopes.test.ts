@@ -32,7 +32,11 @@ const USES: Record<Op, (name: string, lease: number) => { writes?: object[]; rea
   cas: (key) => ({ writes: [{ key, expect: null, value: '1' }] }),
   replace: (key) => ({ writes: [{ key, index: null, value: null }] }),
   txn: (key, lease) => ({
-    writes: [{ changes: [putOwn, { op: 'delete', key }] }, { changes: [{ op: 'put', key, value: '1' }], ttlMs }],
+    writes: [
+      { changes: [putOwn, { op: 'delete', key }] },
+      { changes: [{ op: 'deletePrefix', prefix: key }] },
+      { changes: [{ op: 'put', key, value: '1' }], ttlMs },
+    ],
     reads: [
       { key, value: '1' },
       { key, index: 1 },
@@ -41,6 +45,9 @@ const USES: Record<Op, (name: string, lease: number) => { writes?: object[]; rea
     ].map((condition) => ({ conditions: [condition], changes: [] })),
     leases: [{ changes: [putOwn], lease }],
   }),
+  increment: (key) => ({ writes: [{ key: `${key}-count` }] }),
+  deletePrefix: (prefix) => ({ writes: [{ prefix }] }),
+  expireKeys: (key) => ({ writes: [{ keys: [key], through: 1 }] }),
   grant: () => ({}),
   lock: (lock) => ({ writes: [{ lock, owner: 'me', ttlMs }] }),
   release: (lock, lease) => ({ writes: [{ lease, lock }], leases: [{ lease }] }),

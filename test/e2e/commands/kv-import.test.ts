@@ -20,11 +20,11 @@ it('writes nothing if the keys would fill the store', async () => {
   expect((await fetch(`http://${host}/kv/0`)).status).toBe(404);
 });
 
-it('brings deleted keys back from the log, except for leased and newer ones', async () => {
+it('brings deleted keys back from the log, with their deadlines, except for newer ones', async () => {
   const node = await startNode(join(temporaryDirectory(), 'data'));
   onTestFinished(async () => void (await node.stop('SIGKILL')));
   await node.run('kv', 'txn', '--put', 'a/1=old', '--put', 'a/2=old', '--put', 'b=old');
-  await node.run('kv', 'put', 'a/leased', 'old', '--ttl', '600');
+  await node.run('kv', 'put', 'a/timed', 'old', '--ttl', '600');
   const { index } = JSON.parse((await node.run('kv', 'delete', '--prefix', 'a/', '--json')).stdout);
   await node.run('kv', 'put', 'a/2', 'new');
   const state = await raft(['log', 'state', '--server', node.url, '--at', `${index - 1}`, '--prefix', 'a/', '--json']);
@@ -32,8 +32,9 @@ it('brings deleted keys back from the log, except for leased and newer ones', as
   expect(
     await raft(patient(['kv', 'import', '-', '--if-absent', '--server', node.url]), { input: state.stdout }),
   ).toMatchObject({
-    stdout: 'Skipped 1 key with a lease.\nKept 1 existing key.\nImported 1 key.\n',
+    stdout: 'Kept 1 existing key.\nImported 2 keys.\n',
     stderr: 'Format: raft (keys and values are text).\n',
   });
-  expect((await node.run('kv', 'list')).stdout).toBe('a/1\told\na/2\tnew\nb\told\n');
+  expect((await node.run('kv', 'list')).stdout).toBe('a/1\told\na/2\tnew\na/timed\told\nb\told\n');
+  expect((await node.run('kv', 'get', 'a/timed', '--json')).stdout).toMatch(/"expiresAtMs":\d+,"ttlMs":600000/);
 });

@@ -82,7 +82,9 @@ describe('entries of format 1', () => {
       log.apply(concatBytes([ENTRY_MARK, Uint8Array.of(3), Buffer.from(body, 'base64')])),
     );
     expect(results).toEqual(SESSIONS.steps.map(([, result]) => result));
-    expect(decodeUtf8(log.machine.query(encodeUtf8('{"op":"list"}')))).toBe(SESSIONS.items);
+    expect(decodeUtf8(log.machine.apply(logIndex(log.index + 1), encodeUtf8('{"op":"list"}'), FORMAT_1_LEVEL))).toBe(
+      SESSIONS.items,
+    );
     for (const refusal of ['no-session', 'acknowledged', 'answer-dropped', 'sessions-full', 'commands-full'])
       expect(results.some((result) => result.startsWith(refusal))).toBe(true);
   });

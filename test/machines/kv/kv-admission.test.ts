@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { estimateItemBytes, KvMachine } from '../../../src/machines/kv/kv-machine.ts';
+import { estimateItemBytes } from '../../../src/machines/kv/item-table.ts';
+import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { encodeKvRequest, type KvCommand } from '../../../src/machines/kv/protocol.ts';
 import { toMachine } from '../../../src/machines/to-machine.ts';
 import type { MachineHost } from '../../../src/raft/machine-service.ts';

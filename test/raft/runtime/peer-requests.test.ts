@@ -18,6 +18,7 @@ function afterMismatch(kind: 'foreign' | 'outnumbered' | 'twin', entries: number
     logger,
     stateHashes: { compare: unused },
     clusterLevel: { onHello: unused },
+    quorumClock: { record: unused },
     snapshotTransfer: new SnapshotTransfer({
       clock: systemClock,
       freeSpace: { bytes: 2 ** 40, measure: async () => {} },

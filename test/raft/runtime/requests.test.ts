@@ -108,6 +108,7 @@ function follower(...answers: readonly LeaderAnswer[]) {
       mayFollowersAnswer: false,
       needsScreening: () => false,
       screen: unused,
+      complete: (command: Uint8Array) => command,
       estimateResponseBytes: () => 0,
     },
     sharedReads: { join: unused },

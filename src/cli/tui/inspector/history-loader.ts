@@ -3,7 +3,7 @@
 import { findResourcePrefix, RootFinder } from '../../../inspect/etcd/kubernetes/key-roots.ts';
 import { createLogSource } from '../../../inspect/log/create-source.ts';
 import { parseKvPayload } from '../../../inspect/log/entry/expression/entry-values.ts';
-import { type AnyPayload, decodeEntryPayload } from '../../../inspect/log/entry/payload.ts';
+import { type AnyPayload, decodeEntryPayload, listTransactionChanges } from '../../../inspect/log/entry/payload.ts';
 import type { Indexer } from '../../../inspect/log/index/log-indexer.ts';
 import { decodeRowEntry, type RowBytes, type RowContent } from '../../../inspect/log/index/row-content.ts';
 import type { RowIndex, RowLookup } from '../../../inspect/log/index/row-index.ts';
@@ -221,7 +221,7 @@ export class EntryEffectLoader {
       const namedOperations = payload ? listKeyOperations(payload) : [];
       this.#writes = {
         bytes,
-        operations: payload && isLeaseEnd(payload) ? undefined : namedOperations,
+        operations: payload && hasUnnamedKeys(payload) ? undefined : namedOperations,
         mayBeRetry: payload?.kind === 'session',
       };
     }
@@ -229,10 +229,12 @@ export class EntryEffectLoader {
   }
 }
 
-function isLeaseEnd(payload: AnyPayload): boolean {
+/** Whether only a replay can tell an entry's keys: it ends a lease, or deletes a prefix. */
+function hasUnnamedKeys(payload: AnyPayload): boolean {
   if (payload.kind === 'foreign') return payload.endsLease === true;
-  const op = parseKvPayload(payload)?.op;
-  return op === 'expire' || op === 'release';
+  const command = parseKvPayload(payload);
+  if (command?.op === 'expire' || command?.op === 'release') return true;
+  return listTransactionChanges(command).some(({ isInDeletedRange }) => isInDeletedRange !== undefined);
 }
 
 /** Lists the keys that an entry writes, once each. Omits range deletes, whose keys depend on the state. */

@@ -81,6 +81,8 @@ function describeEffect(change: KeyChange): string {
 
 const NO_CHANGE_REASONS = new Map([
   ['delete', 'the key did not exist'],
+  ['increment', 'it would pass its bound, or the value is not an integer'],
+  ['expireKeys', 'the key was deleted or written again first'],
   ['txn', 'the transaction failed, or had nothing to delete'],
 ]);
 

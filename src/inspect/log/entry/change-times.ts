@@ -1,4 +1,4 @@
-// A change of members has no timestamp. The nearest entries that have one bound its time.
+// Below feature level 5, a change of members has no timestamp. The nearest entries that have one bound its time.
 
 import { decodeConfigurationEntry, ENTRY_MARK, KIND_CONFIGURATION, peekEntryTime } from '../../../raft/model/entry.ts';
 import { findPartitionPoint } from '../index/columns.ts';

@@ -1,12 +1,13 @@
 import { assertNever } from '../../../lib/assert.ts';
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { SEARCH_TEXT_CHARACTERS_MAX } from '../../../lib/limits.ts';
+import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import { pluralize, pluralizeNoun } from '../../../lib/text/pluralize.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
 import type { KvCommand } from '../../../machines/kv/protocol.ts';
 import type { Configuration, Member } from '../../../raft/model/configuration.ts';
 import { parseReservationName } from '../../../raft/model/lock.ts';
-import { describeCondition, type Transaction } from '../../../raft/model/transaction.ts';
+import { describeCondition, type KeyLifetime, type Transaction, type Write } from '../../../raft/model/transaction.ts';
 import { parseKvPayload } from './expression/entry-values.ts';
 import type { AnyPayload } from './payload.ts';
 import { getLossyPayloadText } from './payload-text.ts';
@@ -57,10 +58,10 @@ function formatLevel({ level }: { readonly level: number }): string {
 
 /** The words that a summary adds to a native entry, except a configuration. A search relies on a complete list. */
 export const SUMMARY_WORDS =
-  'and at by cas check delete does exists expire for get grant held if index is it keys last lease list lock most ' +
+  'and at by cas check delete increment keeping its new until up to does exists expire for get grant held if index is it keys last lease list lock most ' +
   'not prefix put release reservation slots stop the token TTL wait was with written feature level noop no-op unknown';
 
-function formatKvCommand(command: KvCommand, formatId = (id: string) => id): string {
+function formatKvCommand(command: KvCommand | Write, formatId = (id: string) => id): string {
   const quote = (text: string) => JSON.stringify(text);
   const formatLock = (name: string) => {
     const node = parseReservationName(name);
@@ -68,7 +69,16 @@ function formatKvCommand(command: KvCommand, formatId = (id: string) => id): str
   };
   switch (command.op) {
     case 'put':
-      return `put ${quote(command.key)} = ${quoteValue(command.value)}`;
+      return `put ${quote(command.key)} = ${quoteValue(command.value)}${formatLifetime(command as KeyLifetime)}`;
+    case 'increment': {
+      const bound = command.max === undefined ? '' : ` up to ${command.max}`;
+      const ttl = command.ttlMs === undefined ? '' : ` (TTL ${command.ttlMs / 1_000} s if new)`;
+      return `increment ${quote(command.key)} by ${command.by ?? 1}${bound}${ttl}`;
+    }
+    case 'deletePrefix':
+      return `delete prefix ${quote(command.prefix)}`;
+    case 'expireKeys':
+      return `expire ${command.keys.map(quote).join(', ')}`;
     case 'get':
     case 'delete':
       return `${command.op} ${quote(command.key)}`;
@@ -98,6 +108,11 @@ function formatKvCommand(command: KvCommand, formatId = (id: string) => id): str
     default:
       return assertNever(command, 'operation');
   }
+}
+
+function formatLifetime({ ttlMs, expiresAtMs, keepTtl }: KeyLifetime): string {
+  const ttl = ttlMs === undefined ? '' : ` for ${ttlMs / 1_000} s`;
+  return `${expiresAtMs === undefined ? ttl : ` until ${formatUtcTime(expiresAtMs)}`}${keepTtl ? ' keeping its TTL' : ''}`;
 }
 
 function formatTransaction({ changes, conditions = [], ttlMs, lease }: Transaction): string {

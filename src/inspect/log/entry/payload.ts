@@ -1,8 +1,10 @@
 // Accessors for entries of both native logs (this project's) and foreign logs (etcd, Consul, Nomad, Vault).
 
+import { isSparedKey } from '../../../lib/reserved-prefix.ts';
 import { FRAME_HEADER_BYTES } from '../../../logfmt/frame.ts';
 import type { KvCommand } from '../../../machines/kv/protocol.ts';
 import { decodeCallerName, decodePayload, type Payload, type PayloadKind } from '../../../raft/model/entry.ts';
+import type { Write } from '../../../raft/model/transaction.ts';
 import type { EntryContent, ForeignPayload, RequestedChange } from '../../model/foreign-entry.ts';
 
 export type AnyPayload = Payload | ForeignPayload;
@@ -36,7 +38,15 @@ export function getEntrySizeOnDisk({ command, foreign }: EntryContent): number {
   return foreign?.recordBytes ?? FRAME_HEADER_BYTES + command.length;
 }
 
-/** Lists the changes that a transaction makes if its conditions hold. Empty for other commands. */
+/** Lists the changes that a command for several keys makes if it succeeds. Empty for other commands. */
 export function listTransactionChanges(command: KvCommand | null): readonly RequestedChange[] {
-  return command?.op === 'txn' ? command.changes.map((change) => ({ value: '', ...change })) : [];
+  if (command?.op === 'expireKeys') return command.keys.map((key) => ({ op: command.op, key, value: '' }));
+  if (command?.op === 'deletePrefix') return [toRequestedChange(command)];
+  return command?.op === 'txn' ? command.changes.map(toRequestedChange) : [];
+}
+
+function toRequestedChange(change: Write): RequestedChange {
+  if ('key' in change) return { op: change.op, key: change.key, value: change.op === 'put' ? change.value : '' };
+  const { op, prefix } = change;
+  return { op, key: prefix, value: '', isInDeletedRange: (key) => key.startsWith(prefix) && !isSparedKey(key, prefix) };
 }

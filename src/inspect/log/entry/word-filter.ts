@@ -7,8 +7,8 @@ import { SUMMARY_WORDS } from './entry-summary.ts';
 
 /** A pattern that matches only itself, and has no space or quote with which to span two parts of a summary. */
 const PLAIN_WORD = /^[\p{L}\p{N}_/:@-]+$/u;
-/** A summary reformats numbers: `2e3` milliseconds become `2` seconds. */
-const NUMBER_PART = /^[\de-]+$/;
+/** A summary reformats numbers: `2e3` milliseconds become `2` seconds, and a deadline becomes a date. */
+const NUMBER_PART = /^[\deTZ:-]+$/;
 /** The summary of a binary command is hexadecimal. */
 const HEX_PART = /^(0?x)?[\da-f]*$/;
 

@@ -176,7 +176,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       ...READER_PARAMETERS,
     ],
     response: TEXT_CONTENT,
-    responseHeaders: ['ETag'],
+    responseHeaders: ['ETag', HEADERS.expiresAt],
     errors: READ_ERRORS,
     extraStatuses: {
       304: 'Not modified: the `ETag` of the item matches `If-None-Match`.',

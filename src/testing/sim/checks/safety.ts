@@ -24,6 +24,8 @@ export class SafetyChecks {
   /** The highest index at which any node has applied a command. */
   lastApplied = 0;
   #highestLevel = 0;
+  /** True while at most one clock has jumped, and that is not a sole voter's. */
+  #areClocksTrusted = true;
 
   constructor(fail: ReportViolation, isKvStore: boolean) {
     this.#fail = fail;
@@ -59,13 +61,20 @@ export class SafetyChecks {
     return check;
   }
 
-  onApplied(applied: AppliedCommand, clock: Clock): void {
+  onApplied(
+    applied: AppliedCommand,
+    { clock, nodes }: { readonly clock: Clock; readonly nodes: readonly SimNode[] },
+  ): void {
     const violation = this.#appliedCheck.check(applied);
     if (violation !== undefined) this.#fail(violation.property, violation.detail);
     if (applied.index <= this.lastApplied) return;
     this.lastApplied = applied.index;
     this.requests.onApplied(applied);
-    this.storeModel?.apply(applied, clock.nowMs());
+    const [wrong, ...otherWrong] = nodes.filter(({ hasClockJumped }) => hasClockJumped);
+    const voters = wrong && getNodeStatus(wrong)?.members.filter(({ part }) => part !== 'learner');
+    this.#areClocksTrusted &&= otherWrong.length === 0 && voters?.length !== 1;
+    const times = { nowMs: clock.nowMs(), sentAtMs: this.requests.findSentAtMs(applied) };
+    this.storeModel?.apply(applied, { ...times, areClocksTrusted: this.#areClocksTrusted });
   }
 
   /**

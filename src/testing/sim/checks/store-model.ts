@@ -1,10 +1,26 @@
 import { assertNever } from '../../../lib/assert.ts';
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 import type { KvCommand, TxnCommand } from '../../../machines/kv/protocol.ts';
-import type { Condition } from '../../../raft/model/transaction.ts';
+import type { Condition, Write } from '../../../raft/model/transaction.ts';
 import { getSimCommandLevel } from '../faults/releases.ts';
 import type { AppliedCommand } from '../node.ts';
 import type { ReportViolation } from './term-check.ts';
+
+interface ModelItem {
+  readonly value: string;
+  readonly lease?: number | undefined;
+  /** The entry that gave the key a TTL, and the simulated time before which the key must not expire. */
+  readonly deadline?: { readonly index: number; readonly earliestMs: number } | undefined;
+}
+
+/** What the model knows about the time of a command. */
+export interface ModelTimes {
+  readonly nowMs: number;
+  /** When a client first sent the command. */
+  readonly sentAtMs: number | undefined;
+  /** False once a majority of the voters may have had wrong clocks, which may expire keys early. */
+  readonly areClocksTrusted: boolean;
+}
 
 export interface ModelChange {
   readonly index: number;
@@ -17,13 +33,14 @@ export class StoreModel {
   /** All changes to keys, in log order. Watches must report exactly these. */
   readonly changes: ModelChange[] = [];
   readonly #fail: ReportViolation;
-  readonly #items = new Map<string, { readonly value: string; readonly lease: number | undefined }>();
+  readonly #items = new Map<string, ModelItem>();
   /** The earliest time at which each lease may expire, by lease id. */
   readonly #leaseValidUntilMs = new Map<number, number>();
   readonly #leaseTtlsMs = new Map<number, number>();
   readonly #leaseExpiredAtMs = new Map<number, number>();
   /** The leases that are queued for the workload's single lock. The first one holds the lock. */
   #lockQueue: number[] = [];
+  readonly #grantedLeases = new Set<number>();
   #fencingToken = 0;
 
   constructor(fail: ReportViolation) {
@@ -31,16 +48,21 @@ export class StoreModel {
   }
 
   /** Applies a command to the model and checks the node's response. Call it once for each index, in order. */
-  apply({ index, command: bytes, response, level }: AppliedCommand, nowMs: number): void {
+  apply({ index, command: bytes, response, level }: AppliedCommand, times: ModelTimes): void {
     const result = JSON.parse(decodeUtf8(response));
     // A command has no effect if the cluster's feature level (`level`) is too low for it.
     if (level < getSimCommandLevel(bytes)) return;
     if (result.error?.code === 'bad-command')
       return this.#fail('store', `at index ${index}, ${decodeUtf8(bytes)} is refused`);
-    const shouldTakeEffect = this.#execute(index, parseCommand(decodeUtf8(bytes)), nowMs);
+    const [command, changeCount] = [parseCommand(decodeUtf8(bytes)), this.changes.length];
+    const shouldTakeEffect = this.#execute(index, command, times);
     // Each type of command reports its effect in a different field. `taken` means that another client holds the lock.
-    const tookEffect = result.swapped ?? result.applied ?? result.found ?? result.taken === undefined;
-    if (shouldTakeEffect !== tookEffect)
+    const tookEffect =
+      result.swapped ?? result.applied ?? result.incremented ?? result.found ?? result.taken === undefined;
+    const count =
+      result.count === undefined ? undefined : Number(this.#items.get('key' in command ? command.key : '')?.value ?? 0);
+    const deleted = result.deleted === undefined ? undefined : this.changes.length - changeCount;
+    if (shouldTakeEffect !== tookEffect || result.count !== count || result.deleted !== deleted)
       this.#fail('store', `at index ${index}, ${decodeUtf8(bytes)} gets the wrong response ${decodeUtf8(response)}`);
   }
 
@@ -62,9 +84,10 @@ export class StoreModel {
   }
 
   /** Returns whether the command took effect. */
-  #execute(index: number, command: KvCommand, nowMs: number): boolean {
+  #execute(index: number, command: KvCommand, times: ModelTimes): boolean {
+    const { nowMs } = times;
     // A command with a TTL creates a lease, whose id is the command's log index.
-    if ('ttlMs' in command && command.ttlMs !== undefined) {
+    if ('ttlMs' in command && command.ttlMs !== undefined && !('startMs' in command)) {
       this.#leaseTtlsMs.set(index, command.ttlMs);
       this.#leaseValidUntilMs.set(index, nowMs + command.ttlMs);
     }
@@ -79,7 +102,13 @@ export class StoreModel {
           this.#setOrDelete(index, command.key, command.value)
         );
       case 'txn':
-        return this.#applyTransaction(index, command);
+        return this.#applyTransaction(index, command, times);
+      case 'increment':
+      case 'deletePrefix':
+        return this.#applyTransaction(index, { ...command, op: 'txn', conditions: [], changes: [command] }, times);
+      case 'expireKeys':
+        for (const key of command.keys) this.#expireKey(index, key, command.through, times);
+        return true;
       case 'lock':
         if (this.#lockQueue.push(index) === 1) this.#fencingToken = index;
         return this.#fencingToken === index;
@@ -89,22 +118,46 @@ export class StoreModel {
         return this.#removeLease(index, command.lease);
       case 'release':
         return this.#removeLease(index, command.lease);
+      case 'grant':
+        this.#grantedLeases.add(index);
+        return true;
       case 'get':
       case 'list':
       case 'replace':
-      case 'grant':
         throw new Error(`The model lacks ${command.op}, which no simulated client sends as a command.`);
       default:
         return assertNever(command, 'operation');
     }
   }
 
-  #applyTransaction(index: number, { conditions = [], changes, ttlMs }: TxnCommand): boolean {
+  #applyTransaction(index: number, command: TxnCommand, { sentAtMs = 0 }: ModelTimes): boolean {
+    const { conditions = [], changes, ttlMs, startMs } = command;
+    const getSum = ({ key, by = 1 }: Extract<Write, { op: 'increment' }>) =>
+      Number(this.#items.get(key)?.value ?? 0) + by;
     if (!conditions.every((condition) => this.#isConditionMet(condition))) return false;
-    // With a TTL, the keys belong to a new lease whose id is `index`.
-    for (const change of changes)
-      this.#setOrDelete(index, change.key, change.op === 'put' ? change.value : null, ttlMs && index);
+    if (changes.some((change) => change.op === 'increment' && getSum(change) > (change.max ?? Infinity))) return false;
+    // Without `startMs`, the keys of a TTL belong to a new lease whose id is `index`.
+    const lifetime =
+      startMs === undefined ? { lease: ttlMs && index } : { deadline: { index, earliestMs: sentAtMs + Number(ttlMs) } };
+    for (const change of changes) {
+      if (change.op === 'put') this.#setOrDelete(index, change.key, change.value, lifetime);
+      else if (change.op === 'delete') this.#setOrDelete(index, change.key, null);
+      else if (change.op === 'increment')
+        this.#setOrDelete(index, change.key, String(getSum(change)), this.#items.get(change.key) ?? lifetime);
+      else
+        for (const key of [...this.#items.keys()].sort())
+          if (key.startsWith(change.prefix)) this.#setOrDelete(index, key, null);
+    }
     return true;
+  }
+
+  #expireKey(index: number, key: string, through: number, { nowMs, areClocksTrusted }: ModelTimes): void {
+    const deadline = this.#items.get(key)?.deadline;
+    if (deadline === undefined || deadline.index > through) return;
+    // Wall clocks count whole milliseconds.
+    if (areClocksTrusted && nowMs + 1 < deadline.earliestMs)
+      this.#fail('store', `at index ${index}, ${key} expires early`);
+    this.#setOrDelete(index, key, null);
   }
 
   #isConditionMet(condition: Condition): boolean {
@@ -112,7 +165,7 @@ export class StoreModel {
     return this.#items.get(condition.key)?.value === ('value' in condition ? condition.value : undefined);
   }
 
-  /** Deletes a lease's keys and removes it from the lock queue. Returns whether it had either. */
+  /** Deletes a lease's keys and removes it from the lock queue. Returns whether the lease existed. */
   #removeLease(index: number, leaseId: number): boolean {
     const keys = [...this.#items].filter(([, { lease }]) => lease === leaseId).map(([key]) => key);
     for (const key of keys.sort()) this.#setOrDelete(index, key, null);
@@ -120,12 +173,12 @@ export class StoreModel {
     this.#lockQueue = this.#lockQueue.filter((each) => each !== leaseId);
     // The lock passes to the next lease in the queue, with a new fencing token.
     if (position === 0) this.#fencingToken = index;
-    return keys.length > 0 || position !== -1;
+    return this.#grantedLeases.delete(leaseId) || keys.length > 0 || position !== -1;
   }
 
   /** Sets a key, or deletes it if `value` is null. Returns false if there was nothing to delete. */
-  #setOrDelete(index: number, key: string, value: string | null, lease?: number): boolean {
-    if (value !== null) this.#items.set(key, { value, lease });
+  #setOrDelete(index: number, key: string, value: string | null, lifetime?: Omit<ModelItem, 'value'>): boolean {
+    if (value !== null) this.#items.set(key, { ...lifetime, value });
     else if (!this.#items.delete(key)) return false;
     this.changes.push({ index, key, value });
     return true;

@@ -69,11 +69,7 @@ export class EdgeCaseClient {
   async #createAndRenewLease(node: SimNode): Promise<void> {
     const { cluster, prng, model } = this.#options;
     const ttlMs = LEASE_TTL_MS_MIN;
-    const command = this.#buildUniqueCommand((value) => ({
-      op: 'txn',
-      changes: [{ op: 'put', key: `brief/${value}`, value }],
-      ttlMs,
-    }));
+    const command = encodeUtf8(JSON.stringify({ op: 'grant', ttlMs }));
     const { index: lease } = await this.#request(node, (server) => server.command(command));
     await cluster.clock.sleep(ttlMs + nextInteger(prng, -EXPIRY_DELAY_MS / 2, EXPIRY_DELAY_MS));
     const sentAtMs = cluster.clock.nowMs();

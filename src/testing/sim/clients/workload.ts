@@ -74,7 +74,7 @@ export class SimClient {
   async #sendRandomRequest(): Promise<unknown> {
     const { prng, load } = this.#options;
     const key = `key/${nextInteger(prng, 0, load.keyCount - 1)}`;
-    const choice = nextInteger(prng, 0, 21);
+    const choice = nextInteger(prng, 0, 23);
     if (choice < 7) return await this.#read(key);
     if (choice < 12) return await this.#write(key, { type: 'put', value: this.#generateValue() });
     if (choice < 15)
@@ -87,6 +87,7 @@ export class SimClient {
     if (choice < 18) return await this.#sendSeries();
     if (choice < 19) return await this.#resendEarlierCommand();
     if (choice < 21) return await this.#sendBatch();
+    if (choice < 22) return await this.#sendCounterCommand();
     // Otherwise write one or two keys in a transaction. It usually has a TTL, so that the keys expire.
     const changes = ['a', 'b']
       .slice(nextInteger(prng, 0, 1))
@@ -94,6 +95,15 @@ export class SimClient {
     return await this.#sendWithRetries(
       this.#encodeAndTrack({ op: 'txn', changes, ttlMs: nextInteger(prng, 0, 2) === 0 ? undefined : load.lockTtlMs }),
     );
+  }
+
+  /** The TTL makes an increment unique. A `deletePrefix` cannot be, so it is not tracked. */
+  #sendCounterCommand(): Promise<SendResult> {
+    const { prng, load } = this.#options;
+    if (nextChance(prng, 0.1)) return this.#sendWithRetries(encodeUtf8('{"op":"deletePrefix","prefix":"brief/"}'));
+    const ttlMs = load.lockTtlMs + 100 * ++this.#valueCount + this.#clientNumber;
+    const increment = { op: 'increment', key: 'brief/count', by: nextInteger(prng, -1, 3), max: 4, ttlMs };
+    return this.#sendWithRetries(this.#encodeAndTrack(increment));
   }
 
   /** Starts several reads and writes at once, as a program with concurrent calls does. */
@@ -241,7 +251,7 @@ export class SimClient {
   /** Registers the command with the exactly-once check, except a `delete`, which has no value to make it unique. */
   #encodeAndTrack(fields: { readonly op: string; readonly [name: string]: unknown }): Uint8Array {
     const command = encodeUtf8(JSON.stringify(fields));
-    if (fields.op !== 'delete') this.#options.checks.requests.trackUnique(command);
+    if (fields.op !== 'delete') this.#options.checks.requests.trackUnique(command, this.#options.cluster.clock.nowMs());
     return command;
   }
 

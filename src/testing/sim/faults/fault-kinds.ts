@@ -160,7 +160,9 @@ export const BASIC_FAULTS = {
   'clock-jump': {
     description: 'has a wall clock that jumps',
     inject: (_, node, { random }) => {
-      node.wallOffsetMs += (random % 7_200_000) - 3_600_000;
+      // By up to an hour, or up to three days.
+      node.wallOffsetMs += ((random % 7_200_000) - 3_600_000) * (random % 2 === 0 ? 1 : 72);
+      node.hasClockJumped = true;
     },
   },
   transfer: {

@@ -108,7 +108,7 @@ export class EntryVariables {
     if (this.#change !== undefined) return this.#change.key;
     const command = this.#getFirstOperation();
     if (command !== null && 'lock' in command) return command.lock ?? '';
-    return command !== null && 'key' in command ? command.key : '';
+    return command !== null && 'key' in command ? command.key : (listTransactionChanges(command)[0]?.key ?? '');
   }
 
   get value(): string {

@@ -1,0 +1,93 @@
+import { createUsageError } from '../lib/errors.ts';
+import { readInteger } from '../lib/number-option.ts';
+import { CALL_OPTIONS, checkCall, READ_OPTIONS } from '../lib/sys/known-options.ts';
+import { applyTransaction } from './apply-transaction.ts';
+import type {
+  CallOptions,
+  IncrementOptions,
+  Item,
+  KeyValueCalls,
+  ListOptions,
+  PutOptions,
+  QueryOptions,
+  ReadOptions,
+} from './client-types.ts';
+import { Coordinator } from './coordination/coordinator.ts';
+import type { KvCallOptions } from './coordination/kv-connection.ts';
+import { readKvListing } from './kv-list.ts';
+import { ADVICE, OPTION_NAMES } from './option-names.ts';
+import { requireStrings } from './wrong-types.ts';
+
+export interface IndexedValues {
+  readonly values: Map<string, string>;
+  /** See `KvListing.index`. */
+  readonly index: number | undefined;
+}
+
+/** Builds the calls for keys on top of `command` and `query`, for the HTTP client and `testStore`. */
+export abstract class KvClient extends Coordinator implements KeyValueCalls {
+  abstract override query(query: Uint8Array | string, options?: QueryOptions & KvCallOptions): Promise<Uint8Array>;
+
+  async get(key: string, options?: ReadOptions): Promise<string | undefined> {
+    checkCall('get', arguments, 1, READ_OPTIONS, ADVICE.get);
+    const response = await this.track(this.send('get', requireStrings({ key }), options));
+    return response.found ? response.value : undefined;
+  }
+
+  async getItem(key: string, options?: ReadOptions): Promise<Item | undefined> {
+    checkCall('getItem', arguments, 1, READ_OPTIONS, ADVICE.get);
+    const response = await this.track(this.send('get', requireStrings({ key }), options));
+    if (!response.found) return undefined;
+    const { value, index, expiresAtMs, lease } = response;
+    return { value, index, ...(expiresAtMs && { expiresAtMs }), ...(lease && { lease }) };
+  }
+
+  async put(key: string, value: string, options?: PutOptions): Promise<{ readonly index: number }> {
+    checkCall('put', arguments, 2, OPTION_NAMES.put, ADVICE.put);
+    const item = requireStrings({ key, value });
+    if (options == null) return { index: (await this.track(this.send('put', item))).index };
+    const { ttlMs, expiresAtMs, keepTtl, lease, conditions, ...call } = options;
+    if ([ttlMs, expiresAtMs, keepTtl, lease, conditions].every((each) => each === undefined))
+      return { index: (await this.track(this.send('put', item, call))).index };
+    if (expiresAtMs !== undefined && (ttlMs ?? lease) !== undefined)
+      throw createUsageError('Give only one of expiresAtMs, ttlMs and lease.');
+    const changes = [{ op: 'put', ...item, expiresAtMs, keepTtl: keepTtl || undefined }] as const;
+    return await applyTransaction(this, { changes, conditions: conditions ?? [], ttlMs, lease }, call);
+  }
+
+  increment(key: string, by?: number, options?: IncrementOptions & { readonly max?: undefined }): Promise<number>;
+  increment(key: string, by: number, options: IncrementOptions): Promise<number | undefined>;
+  async increment(key: string, by: number = 1, options?: IncrementOptions): Promise<number | undefined> {
+    checkCall('increment', arguments, 2, OPTION_NAMES.increment, ADVICE.increment);
+    const { max, ttlMs, ...call } = options ?? {};
+    if (!Number.isSafeInteger(by) || (max !== undefined && !Number.isSafeInteger(max)))
+      throw createUsageError(`The amount and max must be safe integers. ${ADVICE.increment}`);
+    const fields = { ...requireStrings({ key }), by, max, ttlMs: readInteger('ttlMs', ttlMs) };
+    const { incremented, count } = await this.track(this.send('increment', fields, call));
+    return incremented ? count : undefined;
+  }
+
+  async delete(key: string, options?: CallOptions): Promise<boolean> {
+    checkCall('delete', arguments, 1, CALL_OPTIONS, ADVICE.delete);
+    return (await this.track(this.send('delete', requireStrings({ key }), options))).found;
+  }
+
+  async deletePrefix(prefix: string, options?: CallOptions): Promise<number> {
+    checkCall('deletePrefix', arguments, 1);
+    if (prefix === '') throw createUsageError('The empty prefix selects all keys. Nothing was deleted.');
+    return (await this.track(this.send('deletePrefix', requireStrings({ prefix }), options))).deleted;
+  }
+
+  async list(prefix = '', options?: ListOptions): Promise<Map<string, string>> {
+    checkCall('list', arguments, 1, OPTION_NAMES.list);
+    return (await this.listAtIndex(prefix, options)).values;
+  }
+
+  async listAtIndex(prefix: string, options?: ListOptions): Promise<IndexedValues> {
+    const request = { ...options, ...requireStrings({ prefix }), limit: readInteger('limit', options?.limit) };
+    const { items, index } = await this.track(readKvListing(this, request));
+    const values = new Map<string, string>();
+    for (const { key, value } of items) values.set(key, value);
+    return { values, index };
+  }
+}

@@ -1,0 +1,88 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { readKvListing } from '../../src/client/kv-list.ts';
+import { encodeUtf8, toBytes } from '../../src/lib/bytes.ts';
+import { type HistoryLimits, KvHistory } from '../../src/machines/kv/kv-history.ts';
+import { KvMachine } from '../../src/machines/kv/kv-machine.ts';
+import { logIndex } from '../../src/raft/model/brands.ts';
+
+const formatKey = (number: number) => `k/${String(number).padStart(4, '0')}`;
+
+/** A store of 2,500 keys, which calls `onQuery` before it answers a query. */
+function createStore(onQuery: (count: number) => void, limits?: Partial<HistoryLimits>) {
+  const machine = new KvMachine(new KvHistory(limits));
+  let [index, queryCount] = [0, 0];
+  const apply = (command: string) => machine.apply(logIndex(++index), encodeUtf8(command));
+  for (let i = 0; i < 2_500; i++) apply(`put ${formatKey(2 * i)} 0`);
+  const query = async (request: Uint8Array | string) => {
+    onQuery(queryCount++);
+    return machine.query(toBytes(request));
+  };
+  const listItems = () =>
+    [...machine.items.values()]
+      .map(({ key, value, index }) => ({ key, value, index }))
+      .sort((a, b) => (a.key < b.key ? -1 : 1));
+  return { apply, query, listItems, getQueryCount: () => queryCount };
+}
+
+it('a list is the state at its last page, whatever is written between the pages', async () => {
+  const writes = fc.array(fc.array(fc.tuple(fc.nat(5_100), fc.boolean()), { maxLength: 40 }));
+  const limits = fc.constantFrom(undefined, 1_001, 2_499);
+  const property = fc.asyncProperty(writes, limits, async (rounds, limit) => {
+    const store = createStore(
+      (count) => {
+        for (const [number, isPut] of rounds[count] ?? [])
+          store.apply(isPut ? `put ${formatKey(number)} 1` : `delete ${formatKey(number)}`);
+      },
+      { pageChangesMax: 3 },
+    );
+    expect((await readKvListing(store, { prefix: 'k/', limit })).items).toEqual(store.listItems().slice(0, limit));
+  });
+  await fc.assert(property, { numRuns: 15 });
+});
+
+it('corrections that exceed a page arrive in several, before the limit is judged', async () => {
+  const store = createStore((count) => {
+    if (count !== 1) return;
+    for (let i = 0; i < 9; i++) store.apply(`put ${formatKey(2 * i + 1)} ${'x'.repeat(400_000)}`);
+  });
+  const { items, index } = await readKvListing(store, { prefix: '', limit: 1_002 });
+
+  expect([items, index, store.getQueryCount()]).toEqual([store.listItems().slice(0, 1_002), 2_509, 4]);
+});
+
+it('one page takes one query', async () => {
+  const store = createStore(() => {});
+  for (const request of [{ prefix: 'k/00' }, { prefix: '', limit: 1_000 }])
+    expect((await readKvListing(store, request)).index).toBe(2_500);
+  expect(store.getQueryCount()).toBe(2);
+});
+
+it.each([
+  [1, 2_500],
+  [Number.POSITIVE_INFINITY, 'compacted'],
+])('if the history is outrun until query %d, a list gives %s', async (lastCount, outcome) => {
+  const store = createStore(
+    (count) => {
+      for (let i = 0; i < 5 && count <= lastCount; i++) store.apply('put k/0000 1');
+    },
+    { changesMax: 4 },
+  );
+  const listing = readKvListing(store, { prefix: '' });
+
+  expect(
+    await listing.then(
+      ({ items }) => items.length,
+      ({ code }) => code,
+    ),
+  ).toBe(outcome);
+});
+
+it('a page from a node that is behind is read again', async () => {
+  const [ahead, behind] = [createStore(() => {}), createStore(() => {})];
+  ahead.apply('put k/4000 1');
+  let count = 0;
+  const query = (request: Uint8Array | string) => (count++ % 2 === 0 ? ahead : behind).query(request);
+
+  expect((await readKvListing({ query }, { prefix: '', consistency: 'stale' })).items).toEqual(ahead.listItems());
+});
