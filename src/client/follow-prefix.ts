@@ -4,13 +4,17 @@ import { checkCall } from '../lib/sys/known-options.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import type { RaftClient } from './client-types.ts';
 import { isCausedByAbort, isTransientClusterError, OUTAGE_RETRY_MS } from './coordination/kv-connection.ts';
+import type { IndexedValues, KvClient } from './kv-client.ts';
 import { ADVICE } from './option-names.ts';
 import type { WatchEvent } from './protocol/schema.ts';
 import type { WatchNotice } from './watch.ts';
 
+type Follower = Pick<RaftClient, 'list' | 'watchBatches'>;
+
 /**
- * Keeps one `Map` of the keys with a prefix current. Calls `onUpdate` with it after the first listing, and after each
- * log entry that changes those keys. The map does not change until that call has settled. Waits for a cluster that is
+ * Keeps one `Map` of the keys with a prefix current. Calls `onUpdate` with it after the first listing, and after changes.
+ * The map is always a state that the store had, and does not change until the call has settled; the changes that
+ * arrive meanwhile get one call. Waits for a cluster that is
  * down, and lists again after `compacted` or a rollback. Resolves when `signal` aborts or the client is closed.
  * `onNotice` gets `watching` once `onUpdate` has had a current map, and `waiting` when the map may be out of date.
  * It lists after the first notice of `watchBatches`, so a fake client must call `onNotice`.
@@ -18,7 +22,7 @@ import type { WatchNotice } from './watch.ts';
  * Errors: that of `onUpdate`, `not-permitted`, and `configuration` if another cluster answers.
  */
 export async function followPrefix(
-  client: RaftClient,
+  client: Pick<RaftClient, 'list' | 'watchBatches'>,
   prefix: string,
   onUpdate: (values: Map<string, string>) => unknown,
   options?: { readonly signal?: AbortSignal; onNotice?(notice: WatchNotice): void },
@@ -42,7 +46,7 @@ export function canWatchAgain(error: unknown): error is RaftError {
 
 /** Yields the same map after each update. The consumer's errors do not reach a generator, so they are never retried. */
 async function* trackPrefix(
-  client: RaftClient,
+  client: Follower,
   prefix: string,
   signal: AbortSignal | undefined,
   notify?: (notice: WatchNotice) => void,
@@ -56,40 +60,32 @@ async function* trackPrefix(
   for (;;) {
     const stop = new AbortController();
     const unlink = linkSignals(stop, signal);
-    let batches: AsyncIterator<readonly WatchEvent[]> | undefined;
     try {
-      let [lastNotice, isListed, onStart]: [WatchNotice | undefined, boolean, () => void] = [
-        undefined,
-        false,
-        () => {},
-      ];
-      const started = new Promise<void>((resolve) => (onStart = resolve));
+      let [lastNotice, isListed]: [WatchNotice | undefined, boolean] = [undefined, false];
+      const changes = new WaitingChanges();
       const onNotice = (notice: WatchNotice): void => {
         lastNotice = notice;
-        onStart();
+        changes.wake();
         if (isListed) report(notice);
       };
-      batches = client.watchBatches({ prefix, signal: stop.signal, onNotice })[Symbol.asyncIterator]();
       // A watch that ends without an error is the only sign that the client was closed.
-      const firstBatch = batches.next().then((next) => {
-        if (next.done) stop.abort();
-        return next;
-      });
+      void changes.collect(client.watchBatches({ prefix, signal: stop.signal, onNotice }), () => stop.abort());
       // The watch starts before the listing, so that no write falls between them.
-      await Promise.race([started, firstBatch]);
+      await changes.waitUntil(() => lastNotice !== undefined);
       stop.signal.throwIfAborted();
-      const listing = await client.list(prefix, { signal: stop.signal });
+      const listing = await listAtIndex(client, prefix, stop.signal);
       values.clear();
-      for (const [key, value] of listing) values.set(key, value);
+      for (const [key, value] of listing.values) values.set(key, value);
       yield values;
       isListed = true;
       if (lastNotice !== undefined) report(lastNotice);
-      for (let next = await firstBatch; !next.done && !stop.signal.aborted; next = await batches.next()) {
-        for (const change of next.value) {
+      for (let taken = await changes.take(); !stop.signal.aborted; taken = await changes.take()) {
+        const newChanges = taken.filter(({ index }) => index > (listing.index ?? 0));
+        for (const change of newChanges) {
           if (change.type === 'put') values.set(change.key, change.value);
           else values.delete(change.key);
         }
-        yield values;
+        if (newChanges.length > 0) yield values;
       }
       return;
     } catch (error) {
@@ -99,8 +95,50 @@ async function* trackPrefix(
     } finally {
       stop.abort();
       unlink();
-      void batches?.return?.();
     }
     await sleep(OUTAGE_RETRY_MS, signal);
+  }
+}
+
+/** A user's fake of the client has only `list`. */
+async function listAtIndex(client: Follower, prefix: string, signal: AbortSignal): Promise<IndexedValues> {
+  const listing = await (client as Partial<KvClient>).listAtIndex?.(prefix, { signal });
+  return listing ?? { values: await client.list(prefix, { signal }), index: undefined };
+}
+
+/** Reads a watch while its consumer is busy, and keeps the last change of each key. Entries are never split. */
+class WaitingChanges {
+  readonly #changes = new Map<string, WatchEvent>();
+  #end: { readonly error?: unknown } | undefined;
+  wake = (): void => {};
+
+  async collect(batches: AsyncIterable<readonly WatchEvent[]>, onEnd: () => void): Promise<void> {
+    try {
+      for await (const batch of batches) {
+        for (const change of batch) this.#changes.set(change.key, change);
+        this.wake();
+      }
+      this.#end = {};
+      onEnd();
+    } catch (error) {
+      this.#end = { error };
+    }
+    this.wake();
+  }
+
+  /** Also returns when the watch ends, and throws its error. */
+  async waitUntil(isDone: () => boolean): Promise<void> {
+    while (!isDone()) {
+      if (this.#end !== undefined && 'error' in this.#end) throw this.#end.error;
+      if (this.#end !== undefined) return;
+      await new Promise<void>((resolve) => (this.wake = resolve));
+    }
+  }
+
+  async take(): Promise<readonly WatchEvent[]> {
+    await this.waitUntil(() => this.#changes.size > 0);
+    const changes = [...this.#changes.values()];
+    this.#changes.clear();
+    return changes;
   }
 }

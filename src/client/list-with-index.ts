@@ -4,8 +4,8 @@ import type { CallOptions, RaftClient } from './client-types.ts';
 import type { HttpClient } from './http-client.ts';
 
 /**
- * Like a linearizable `client.list`, but also returns an index up to which every page reflects the log. A watch from
- * `index + 1` misses no change, but may repeat some that `values` already has. Errors: those of `list`.
+ * Like a linearizable `client.list`, but also returns the log index of that state. A watch from `index + 1`
+ * continues it. Errors: those of `list`.
  *
  * @example
  * ```ts
@@ -19,9 +19,12 @@ export async function listWithIndex(
   options?: CallOptions,
 ): Promise<{ readonly values: Map<string, string>; readonly index: number }> {
   checkCall('listWithIndex', arguments, 2);
-  // The response to a query has no index. But a linearizable read reflects whatever any node has applied before it.
-  const index = await (client as Partial<HttpClient>).fetchAppliedIndex?.(options);
-  if (index === undefined)
+  const own = client as Partial<HttpClient>;
+  if (own.fetchAppliedIndex === undefined)
     throw createUsageError("listWithIndex needs the result of createClient, or a node's client.");
-  return { values: await client.list(prefix, options), index };
+  const listing = await own.listAtIndex?.(prefix, options);
+  if (listing?.index !== undefined) return { values: listing.values, index: listing.index };
+  // A node of 0.13.0 reports no index. But a linearizable read reflects whatever any node has applied before it.
+  const earlierIndex = await own.fetchAppliedIndex(options);
+  return { values: await client.list(prefix, options), index: earlierIndex };
 }

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { startNode, withLock } from '../../src/index.ts';
+import { listWithIndex, startNode, withLock } from '../../src/index.ts';
 import { eventually } from '../support/eventually.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -58,4 +58,43 @@ it('withLock runs one of several calls within atMostEveryMs, and the next after 
 
   await expect(withLock(node.client, 'job', work, { ...options, slots: 2 })).rejects.toThrow('one lock with one slot');
   expect([work.mock.calls.length, await node.client.locks()]).toEqual([2, []]);
+});
+
+it('a watch reports what its client has written since its creation, and nothing earlier', async () => {
+  await using node = await startStore();
+  const { client } = node;
+  const open = () => client.watchBatches({ prefix: '' })[Symbol.asyncIterator]();
+  const readKey = async (batches: ReturnType<typeof open>) => (await batches.next()).value[0].key;
+  await client.put('earlier', '');
+
+  const unread = open();
+  await expect(client.put('refused', '', { signal: AbortSignal.abort() })).rejects.toThrow();
+  await Promise.all([client.put('a', ''), client.put('b', '')]);
+  expect([await readKey(unread), await readKey(unread)]).toEqual(['a', 'b']);
+
+  const connecting = readKey(open());
+  await client.increment('c');
+  expect(await connecting).toBe('c');
+
+  const afterSeries = open();
+  for await (const _ of client.commands(['put d 1', 'put e 1']));
+  expect(await readKey(afterSeries)).toBe('d');
+
+  const afterList = open();
+  await client.list();
+  await fetch(`${node.url}/kv/other`, { method: 'PUT', body: '1' });
+  expect(await readKey(afterList)).toBe('other');
+});
+
+it('the client and HTTP show a deadline, and listWithIndex the exact index', async () => {
+  await using node = await startStore();
+  const beforeMs = Date.now();
+  const { index } = await node.client.put('a', '1', { ttlMs: 600_000 });
+  const expiresAtMs = Number((await node.client.getItem('a'))?.expiresAtMs);
+
+  expect(expiresAtMs - 600_000).toSatisfy((ms: number) => ms >= beforeMs && ms <= Date.now());
+  for (const query of ['', '?consistency=stale'])
+    expect((await fetch(`${node.url}/kv/a${query}`)).headers.get('raft-expires-at-ms')).toBe(String(expiresAtMs));
+  await node.client.delete('absent');
+  expect(await listWithIndex(node.client)).toEqual({ values: new Map([['a', '1']]), index: index + 1 });
 });
