@@ -88,23 +88,38 @@ class Raft:
         return result
 
 
+def read_prefix(raft, prefix):
+    """Returns the items under a prefix, by key, and the index at which the store had exactly these."""
+    query, items = {"op": "list", "prefix": prefix}, {}
+    while True:
+        page = raft.call("/raft/query", json.dumps(query).encode())
+        if page.get("changed", []) is None:  # This node cannot correct the earlier pages, so start again.
+            query, items = {"op": "list", "prefix": prefix}, {}
+            time.sleep(0.2)
+            continue
+        update(items, page.get("changed", []) + page["items"])
+        if not page["more"]:
+            return items, page["index"]
+        query["since"] = page["index"]
+        if page["items"]:
+            query["after"] = page["items"][-1]["key"]
+
+
+def update(items, changes):
+    for change in changes:
+        if change["value"] is None:
+            items.pop(change["key"], None)
+        else:
+            items[change["key"]] = change
+
+
 def follow(raft, prefix):
     """Yields the items under a prefix, by key: at first, and after each change or transaction."""
     while True:
-        pages = [raft.call("/kv/?" + urlencode({"prefix": prefix}))]
-        while pages[-1]["next"]:
-            pages.append(raft.call(pages[-1]["next"]))
-        items = {item["key"]: item for page in pages for item in page["items"]}
+        items, index = read_prefix(raft, prefix)
         yield items
-        for changes in watch(raft, prefix, pages[0]["index"]):
-            for change in changes:
-                key = change["key"]
-                if key in items and items[key]["index"] >= change["index"]:
-                    continue  # A later page was already newer.
-                if change["type"] == "put":
-                    items[key] = change
-                else:
-                    items.pop(key, None)
+        for changes in watch(raft, prefix, index):
+            update(items, changes)
             yield items
 
 
