@@ -10,12 +10,14 @@ const ROOT = join(import.meta.dirname, '../..');
 /** The text above this line is written by hand. */
 const MARK = '<!-- npm run reference generates the rest of this page. -->';
 
-/** The exports that come first. The others follow in alphabetical order. */
+/** The exports that programs use, the most common first. Other functions, classes and constants follow, then types. */
 const LIBRARY_SECTIONS = {
-  'Main functions': 'createClient defineMachine startNode connect testMachine',
-  'The client': 'ClientOptions RaftClient CallOptions ReadOptions WatchOptions WatchTarget WatchEvent',
-  'Transactions, leases and locks':
-    'Coordination Transaction Condition Write TransactionResult LeaseOptions Lease ElectOptions LockOptions Lock',
+  'Everyday API': `createClient KeyValueCalls RaftClient Coordination withLock followPrefix whileElected testStore
+    startNode defineMachine connect testMachine`,
+  'Keys and watches': `ClientOptions CallOptions ReadOptions PutOptions KeyLifetime IncrementOptions ListOptions Item
+    WatchOptions WatchTarget WatchEvent WatchNotice listWithIndex Store TestStore`,
+  'Transactions, leases and locks': `Transaction Condition Write Increment TransactionResult LeaseOptions Lease
+    RegisterOptions Registration WithLockOptions LockOptions ElectOptions Lock LockState LockHolder`,
   Nodes: 'StartNodeOptions RaftNode StartedNode MachineNode StartedMachineNode MachineWatches LeaderTask',
   'State machines':
     'MachineDefinition MachineUpgrade CommandContext MachineClient TestMachineOptions TestMachine StateMachine',
@@ -63,9 +65,13 @@ export function renderReferencePages(): ReadonlyMap<string, string> {
 }
 
 function renderLibrary(checker: ts.TypeChecker, library: Exports): readonly string[] {
-  const sections = Object.entries(LIBRARY_SECTIONS).map(([title, names]) => ({ title, names: names.split(' ') }));
+  const sections = Object.entries(LIBRARY_SECTIONS).map(([title, names]) => ({ title, names: names.split(/\s+/) }));
   const others = [...library.keys()].filter((name) => !sections.some(({ names }) => names.includes(name)));
-  sections.push({ title: 'Other exports', names: others.sort() });
+  const isValue = (name: string) => (getExport(library, name).flags & ts.SymbolFlags.Value) !== 0;
+  sections.push(
+    { title: 'Other exports', names: others.filter(isValue).sort() },
+    { title: 'Supporting and internal types', names: others.filter((name) => !isValue(name)).sort() },
+  );
   return sections.flatMap(({ title, names }) => [
     `## ${title}`,
     ...names.flatMap((name) => {
