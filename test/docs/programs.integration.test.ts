@@ -118,10 +118,10 @@ it('the cache in docs/guides/key-value.md misses no write between pages or durin
     await stopping;
     const [cache] = await Promise.all([waitFor('k/end'), writer.put('k/end', '')]);
     assert.deepEqual(cache, await writer.list('k/'));
+    console.log(pageCount + ' pages');
     await assert.rejects(listWithIndex(client, 'k/', { signal: AbortSignal.abort() }), { code: 'stopping' });
     client.close();
     await following;
-    console.log(pageCount + ' pages');
     process.exit();`);
   const { status, stdout, stderr } = run();
   expect({ status, stdout }, stderr).toEqual({ status: 0, stdout: '3 pages\n' });
