@@ -48,7 +48,7 @@ export { EchoMachine } from './machines/echo-machine.ts';
 // Public signatures name these types, but only the library implements them. Their members may change.
 export type { KvHistory } from './machines/kv/kv-history.ts';
 export { KvMachine } from './machines/kv/kv-machine.ts';
-export type { KvItem } from './machines/kv/kv-snapshot.ts';
+export type { Deadline, KvItem } from './machines/kv/kv-snapshot.ts';
 export type { LeaseTable } from './machines/kv/lease-table.ts';
 export type { ClientTlsOptions, CredentialsOptions, Identity } from './net/tls/credentials.ts';
 export { Credentials } from './net/tls/credentials.ts';

@@ -11,7 +11,7 @@ import { describeItem, ItemTable } from './item-table.ts';
 import { getRequiredLevel, parseKvCommand, startsLikePut } from './kv-command.ts';
 import { KvHistory } from './kv-history.ts';
 import { correctKvCommand, parseKvQuery } from './kv-input.ts';
-import { decodeKvSnapshot, encodeKvSnapshot, type KvItem, STORE_SNAPSHOTS } from './kv-snapshot.ts';
+import { type Deadline, decodeKvSnapshot, encodeKvSnapshot, type KvItem, STORE_SNAPSHOTS } from './kv-snapshot.ts';
 import { type AppliedEntry, findLease, type LeaseTable } from './lease-table.ts';
 import { queryPage, readPage } from './list-page.ts';
 import { isRead } from './operations.ts';
@@ -32,11 +32,6 @@ export const TAKE_SHORT_CALL = Symbol('take short call');
 export const ESTIMATE_RESPONSE = Symbol('estimate response');
 export const ATTACH_NODE = Symbol('attach node');
 
-/** What a store learns from its node, and tells it. No command depends on it. */
-export interface StoreNode extends Pick<TransactionContext, 'onDeadline'> {
-  getLastApplied(): number;
-}
-
 /**
  * The default state machine: a key-value store. Keys and values are strings, and each item records the index of the
  * command that wrote it. Responses are JSON with `"ok":true`. An invalid command changes nothing and gets
@@ -51,7 +46,8 @@ export interface StoreNode extends Pick<TransactionContext, 'onDeadline'> {
 export class KvMachine implements StateMachine {
   #table: ItemTable;
   readonly #history: KvHistory;
-  #node: StoreNode | undefined;
+  #getLastApplied = (): number => 0;
+  #onDeadline: TransactionContext['onDeadline'];
   #hasLackedArguments = false;
 
   /** Pass a `history` to change its limits. */
@@ -86,8 +82,13 @@ export class KvMachine implements StateMachine {
     return this.#table.deadlineCount;
   }
 
-  [ATTACH_NODE]?(node: StoreNode): void {
-    this.#node = node;
+  /** Connects the store to its node. No command depends on that. */
+  [ATTACH_NODE]?(
+    getLastApplied: () => number,
+    onDeadline: (key: string, deadline: Deadline, isAbsolute: boolean) => void,
+  ): void {
+    this.#getLastApplied = getLastApplied;
+    this.#onDeadline = onDeadline;
   }
 
   /** Whether `apply` has been called without its level and time since the last call of this method. */
@@ -144,7 +145,7 @@ export class KvMachine implements StateMachine {
     const parsed = parseKvQuery(query);
     if (!isRead(parsed)) return encodeJson(runLeaseQuery(this.#table.leases, parsed));
     if (parsed.op === 'get') return encodeJson(this.#get(parsed.key, true));
-    const index = Math.max(this.#node?.getLastApplied() ?? 0, this.#history.newestIndex);
+    const index = Math.max(this.#getLastApplied(), this.#history.newestIndex);
     return encodeJson(queryPage(this.#table, this.#history, parsed, index));
   }
 
@@ -233,7 +234,7 @@ export class KvMachine implements StateMachine {
   }
 
   #transact(index: LogIndex, command: TxnCommand, timeMs: number): KvResponse<'txn'> | KvErrorResponse {
-    return transact(command, { table: this.#table, index, timeMs, onDeadline: this.#node?.onDeadline });
+    return transact(command, { table: this.#table, index, timeMs, onDeadline: this.#onDeadline });
   }
 
   #applyAlone(

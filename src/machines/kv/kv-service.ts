@@ -25,10 +25,7 @@ export function createKvService(
   const reservations = new StopReservations(deps);
   const reservationGuard = new ReservationGuard(deps);
   let keyExpiry: KeyExpiry | undefined;
-  machine[ATTACH_NODE]?.({
-    getLastApplied: host.getLastApplied,
-    onDeadline: (...deadline) => keyExpiry?.track(...deadline),
-  });
+  machine[ATTACH_NODE]?.(host.getLastApplied, (...deadline) => keyExpiry?.track(...deadline));
   const getStartMs = () => host.quorumClock.getNotPassedMs();
   const stopExpiry = () => {
     leaseExpiry.stop();

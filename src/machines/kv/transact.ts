@@ -125,8 +125,8 @@ function applySteps(steps: readonly Step[], command: TxnCommand, context: Transa
       continue;
     }
     const { ttlMs, expiresAtMs }: KeyLifetime = hasLifetime(lifetime) ? lifetime : { ttlMs: sharedTtlMs };
-    const atMs = expiresAtMs ?? (ttlMs && (command.startMs ?? timeMs) + ttlMs);
-    const deadline = atMs === undefined ? undefined : { atMs, ttlMs, index };
+    const atMs = Math.min(expiresAtMs ?? Infinity, (command.startMs ?? timeMs) + (ttlMs ?? Infinity));
+    const deadline = Number.isFinite(atMs) ? { atMs, ttlMs, index } : undefined;
     table.write(key, value, index, deadline ?? lease);
     if (deadline) onDeadline?.(key, deadline, expiresAtMs !== undefined);
   }

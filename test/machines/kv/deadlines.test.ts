@@ -48,6 +48,13 @@ describe('a deadline', () => {
     expect([store.machine.leaseTable.leases.size, store.machine.deadlineCount]).toEqual([0, 3]);
   });
 
+  it('is the earlier of a time and a TTL', () => {
+    const store = new Store();
+    const both = { ttlMs: 2_000, expiresAtMs: START_MS + 3_000 };
+    store.apply(txn(put('a', both), put('b', { ...both, ttlMs: 4_000 })));
+    expect([store.get('a').expiresAtMs, store.get('b').expiresAtMs]).toEqual([START_MS + 2_000, START_MS + 3_000]);
+  });
+
   it('ends with a plain put, and stays with keepTtl, as a lease does', () => {
     const store = new Store();
     const { lease } = store.apply({ op: 'grant', ttlMs: 5_000 });
