@@ -2,6 +2,7 @@
 // of etcd, Consul, Nomad or Vault.
 
 import type { AuditUser } from '../../inspect/etcd/kubernetes/key-audit.ts';
+import { formatOperation } from '../../inspect/log/entry/operation-labels.ts';
 import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/log/entry/preview.ts';
 import type { ForeignKeyChange } from '../../inspect/log/foreign/key-history.ts';
 import type { KeyChange } from '../../inspect/log/replay/log-replay.ts';
@@ -95,5 +96,5 @@ export function formatKvValue(value: string | null): string {
 }
 
 function formatNativeColumns(index: string, term: string, time: string, op: string): string {
-  return `${index.padStart(8)}  ${term.padStart(6)}  ${time.padEnd(19)}  ${op.padEnd(7)} `;
+  return `${index.padStart(8)}  ${term.padStart(6)}  ${time.padEnd(19)}  ${formatOperation(op).padEnd(7)} `;
 }

@@ -1,5 +1,6 @@
 // Output of `raft log inspect` and `raft log verify`. A fact is a named piece of metadata about a log or a database.
 
+import { formatOperation } from '../../inspect/log/entry/operation-labels.ts';
 import type { InspectRow } from '../../inspect/log/entry/output-rows.ts';
 import { PREVIEW_CHARACTERS_MAX } from '../../inspect/log/entry/preview.ts';
 import type { ForeignKeyChange } from '../../inspect/log/foreign/key-history.ts';
@@ -46,7 +47,7 @@ export function formatInspectRow(row: InspectRow, indexName: IndexName = 'index'
     // `timeIs` is the accuracy of the time.
     const time = row.time === undefined ? lowerBound : formatEntryTime(row.time, row.timeIs);
     const { index, term, overwritten, operation } = row;
-    const kind = operation ?? KIND_LABELS[row.kind] ?? row.kind;
+    const kind = (operation && formatOperation(operation)) ?? KIND_LABELS[row.kind] ?? row.kind;
     const preview =
       operation !== undefined && row.preview.startsWith(`${kind} `) ? row.preview.slice(kind.length + 1) : row.preview;
     const command = overwritten === true ? `overwritten: ${preview}` : preview;

@@ -58,7 +58,7 @@ function formatLevel({ level }: { readonly level: number }): string {
 
 /** The words that a summary adds to a native entry, except a configuration. A search relies on a complete list. */
 export const SUMMARY_WORDS =
-  'and at by cas check delete increment keeping its new until up to does exists expire for get grant held if index is it keys last lease list lock most ' +
+  'and at by cas check delete incr keeping its new until up to does exists expire for get grant held if index is it keys last lease list lock most ' +
   'not prefix put release reservation slots stop the token TTL wait was with written feature level noop no-op unknown';
 
 function formatKvCommand(command: KvCommand | Write, formatId = (id: string) => id): string {
@@ -73,7 +73,7 @@ function formatKvCommand(command: KvCommand | Write, formatId = (id: string) => 
     case 'increment': {
       const bound = command.max === undefined ? '' : ` up to ${command.max}`;
       const ttl = command.ttlMs === undefined ? '' : ` (TTL ${command.ttlMs / 1_000} s if new)`;
-      return `increment ${quote(command.key)} by ${command.by ?? 1}${bound}${ttl}`;
+      return `incr ${quote(command.key)} by ${command.by ?? 1}${bound}${ttl}`;
     }
     case 'deletePrefix':
       return `delete prefix ${quote(command.prefix)}`;

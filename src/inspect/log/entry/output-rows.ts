@@ -86,7 +86,7 @@ interface InspectEntry extends EntryFields {
   readonly preview: string;
   /** The verb of a key-value command or a level. Set only with the option `members`. */
   readonly operation?: string | undefined;
-  /** Set for a change of members, and only with the option `changeTimes`. */
+  /** Set for a change of members that has no time, and only with the option `changeTimes`. */
   readonly bounds?: ChangeBounds | undefined;
   /** Whether the entry was known to be committed when the command started. Omitted if the log does not record that. */
   readonly knownCommitted?: boolean;

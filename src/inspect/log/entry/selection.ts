@@ -94,6 +94,7 @@ const SYNONYMS = new Map<string, readonly string[]>([
     'delete',
     [...listOperations(({ kind }) => kind === 'delete'), 'delete-cas', 'delete-range', 'delete-tree', 'purge'],
   ],
+  ['incr', ['increment']],
   ['expire', ['expire', 'expireKeys']],
   ['lock', ['lock', 'lock-acquire']],
   ['release', ['release', 'lock-release', 'unlock']],
