@@ -123,8 +123,8 @@ it('an error names the wrong value and the cure, and keeps its code', async () =
     ['machine-error', /changed twice\.$/, () => client.transaction({ changes: [...changes, ...changes] })],
     [
       'machine-error',
-      /Give ttlMs/,
-      () => client.transaction({ changes: [{ op: 'put', key: 'a', value: '', ttlMs: 1 }] }),
+      /Give the lease/,
+      () => client.transaction({ changes: [{ op: 'put', key: 'a', value: '', lease: 1 }] }),
     ],
     ['usage', /server must be a string/, () => client.status()],
     ['machine-error', /Write { conditions/, () => client.transaction({ changes: changes[0] })],

@@ -175,7 +175,7 @@ describe('with one node', () => {
     const stop = new AbortController();
     const seen: unknown[] = [];
     const onUpdate = async (values: Map<string, string>) => {
-      if (seen.length === 0) for (const value of ['1', '2', '3']) await client.put('e', value);
+      await client.put('e', String(seen.length + 1));
       if (seen.push(values.get('e')) === 3) stop.abort();
     };
     await followPrefix(connect(getCluster()), 'e', onUpdate, { signal: stop.signal });

@@ -47,7 +47,7 @@ function problemWithRest(
     const word = words[at] ?? '';
     // The rest belongs to another program.
     if (word === '--') break;
-    if (!/^-./.test(word)) {
+    if (!/^-\D/.test(word)) {
       count++;
       continue;
     }

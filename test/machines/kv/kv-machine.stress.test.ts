@@ -271,7 +271,7 @@ describe('a snapshot of the key-value machine', () => {
         expect(listed(ask({ op: 'list' })).map((item) => [item.key, item.value])).toEqual(sorted);
         const copy = new KvMachine();
         copy.restore(stateOf(machine), logIndex(9));
-        expect(conversation(copy).ask({ op: 'list' })).toEqual(ask({ op: 'list' }));
+        expect(listed(conversation(copy).ask({ op: 'list' }))).toEqual(listed(ask({ op: 'list' })));
       }),
       { numRuns: scaled(15, 100) },
     );

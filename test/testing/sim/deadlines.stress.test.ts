@@ -129,6 +129,17 @@ it("a sole voter's clock expires no key of its own term early, but does expire a
   await expectExpiry(writtenAtMs + ttlMs);
 });
 
+it('a pause of the leader counts toward a TTL', async () => {
+  await start(1);
+  const [leader, writtenAtMs] = [getLeader(), now()];
+  await write(put('token', { ttlMs }));
+  cluster.pause(leader);
+  await run(ttlMs / 2);
+  cluster.resume(leader);
+
+  await expectExpiry(writtenAtMs + ttlMs);
+});
+
 it('a rewritten key gets its new TTL, also after its old timers were swept', async () => {
   for (let i = 0; i < 1_100; i++) await write(put('session', { ttlMs: ttlMs / 2 }));
   const writtenAtMs = now();

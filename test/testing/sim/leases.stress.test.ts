@@ -126,10 +126,15 @@ describe('a renewal', () => {
   });
 });
 
-describe('a key', () => {
+describe('a key with a lease that nobody renews', () => {
+  async function putLeased(key: string, leaseTtlMs: number): Promise<void> {
+    const grant = encodeUtf8(JSON.stringify({ op: 'grant', ttlMs: leaseTtlMs }));
+    await ann.transaction({ changes: [put(key)], lease: (await serverOf(leader).command(grant)).index });
+  }
+
   it('outlives a pause of the leader, and then expires', async () => {
     await start(1);
-    await result(ann.transaction({ changes: [put('a')], ttlMs }));
+    await result(putLeased('a', ttlMs));
     cluster.pause(leader);
     await run(60_000);
     cluster.resume(leader);
@@ -141,9 +146,7 @@ describe('a key', () => {
 
   it('expires with thousands of others, after more than a minute', async () => {
     await start(1);
-    await result(
-      Promise.all(Array.from({ length: 2_500 }, (_, i) => ann.transaction({ changes: [put(`${i}`)], ttlMs: 70_000 }))),
-    );
+    await result(Promise.all(Array.from({ length: 2_500 }, (_, i) => putLeased(`${i}`, 70_000))));
     await run(69_900);
     expect(serverOf(leader).stats().leases).toBe(2_500);
     await run(500);
