@@ -29,14 +29,13 @@ async function startBehindProxy(failureCount: number) {
   return { client, lastApplied: (await node.client.status(node.url)).lastApplied };
 }
 
-it('asks again for the index after a proxy has failed', async () => {
-  const { client, lastApplied } = await startBehindProxy(1);
-  const { values, index } = await listWithIndex(client, '', { timeoutMs: 60_000 });
-  expect(values).toEqual(new Map([['k', 'v']]));
-  expect(index).toBeGreaterThanOrEqual(lastApplied);
-});
-
-it('rejects if no node reports an index', async () => {
-  const { client } = await startBehindProxy(Number.POSITIVE_INFINITY);
-  await expect(listWithIndex(client, '', { timeoutMs: 1_000 })).rejects.toMatchObject({ code: 'no-leader' });
-});
+it.each([1, Number.POSITIVE_INFINITY])(
+  'gives the exact index although a proxy fails %d requests for the status',
+  async (count) => {
+    const { client, lastApplied } = await startBehindProxy(count);
+    expect(await listWithIndex(client, '', { timeoutMs: 60_000 })).toEqual({
+      values: new Map([['k', 'v']]),
+      index: lastApplied,
+    });
+  },
+);

@@ -1,5 +1,6 @@
 import { Ajv } from 'ajv';
 import { requirePresent } from '../../../src/lib/assert.ts';
+import { HEADERS } from '../../../src/net/http/paths.ts';
 
 /** What the tests read of a description in OpenAPI. */
 export interface Description {
@@ -48,7 +49,10 @@ export class DescribedAnswers {
     const response = await fetch(`${url}${target}`, { ...init, method });
     const { status, headers } = response;
     const described = this.#find(method, target.replace(/\?.*/, ''), status);
-    const missing = Object.keys(described.headers ?? {}).filter((name) => !headers.has(name));
+    // Only a key with a deadline has that header.
+    const missing = Object.keys(described.headers ?? {}).filter(
+      (name) => !headers.has(name) && name !== HEADERS.expiresAt,
+    );
     const problem = missing.length > 0 ? `no ${missing}` : this.#problemWith(await bodyOf(response), described);
     if (problem !== undefined) throw new Error(`${request} is answered with ${status}, but ${problem}`);
     return status;
