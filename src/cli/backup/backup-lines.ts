@@ -100,7 +100,9 @@ export function formatKeyDifference({
   const [before, after] = [liveValue, restoredValue].map((value) =>
     formatTextPreview(formatKvValue(value), VALUE_CHARACTERS_MAX),
   );
+  const sameValueNote = liveValue === restoredValue ? ' (only its expiry differs)' : '';
+  const note = expiresAtMs === undefined ? sameValueNote : ` until ${formatZonedTime(expiresAtMs)}`;
   return escapeControlCharacters(
-    `${liveValue === null ? '+' : restoredValue === null ? '-' : '~'} ${key}: ${before} -> ${after}${expiresAtMs ? ` until ${formatZonedTime(expiresAtMs)}` : ''}`,
+    `${liveValue === null ? '+' : restoredValue === null ? '-' : '~'} ${key}: ${before} -> ${after}${note}`,
   );
 }
