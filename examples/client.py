@@ -90,19 +90,17 @@ class Raft:
 
 def read_prefix(raft, prefix):
     """Returns the items under a prefix, by key, and the index at which the store had exactly these."""
-    query, items = {"op": "list", "prefix": prefix}, {}
     while True:
-        page = raft.call("/raft/query", json.dumps(query).encode())
-        if page.get("changed", []) is None:  # This node cannot correct the earlier pages, so start again.
-            query, items = {"op": "list", "prefix": prefix}, {}
-            time.sleep(0.2)
-            continue
-        update(items, page.get("changed", []) + page["items"])
-        if not page["more"]:
-            return items, page["index"]
-        query["since"] = page["index"]
-        if page["items"]:
-            query["after"] = page["items"][-1]["key"]
+        page = raft.call("/kv/?" + urlencode({"prefix": prefix}))
+        items, after, more = {}, None, page["next"] is not None
+        while page.get("changed", []) is not None:  # None: this node cannot correct the earlier pages.
+            update(items, page.get("changed", []) + page["items"])
+            if not more:
+                return items, page["index"]
+            after = page["items"][-1]["key"] if page["items"] else after
+            page = raft.query(op="list", prefix=prefix, after=after, since=page["index"])
+            more = page["more"]
+        time.sleep(0.2)
 
 
 def update(items, changes):
