@@ -6,10 +6,12 @@ import { createNotKvStoreError } from '../../client/kv-response.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { COMMAND_BYTES_MAX, TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import { sum } from '../../lib/math.ts';
+import { isSparedKey } from '../../lib/reserved-prefix.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
 import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../machines/kv/kv-snapshot.ts';
 import { DEADLINE_LEVEL } from '../../raft/model/level.ts';
+import { LAST_RUN_PREFIX } from '../../raft/model/lock.ts';
 import { describeMachine, isDefinedName, WrongMachineError } from '../../raft/model/machine-name.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import type { Transaction } from '../../raft/model/transaction.ts';
@@ -101,7 +103,9 @@ export function compareKeys(
     if (item?.value === value && (hasSameLifetime || keysWithLease.has(key))) differences.delete(key);
     else differences.set(key, { ...differences.get(key), key, now: value, index, restored: item?.value ?? null });
   }
-  const sortedDifferences = [...differences.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+  const sortedDifferences = [...differences.values()]
+    .filter(({ key }) => !(key.startsWith(LAST_RUN_PREFIX) && isSparedKey(key, prefix)))
+    .sort((a, b) => (a.key < b.key ? -1 : 1));
   const unleased = sortedDifferences.filter(({ key }) => !keysWithLease.has(key));
   const isExpired = ({ expiresAtMs = Number.POSITIVE_INFINITY }: KeyDifference) => expiresAtMs <= nowMs;
   return {

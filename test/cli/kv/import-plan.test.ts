@@ -144,3 +144,12 @@ it('learns of leases, sessions and masks from the items of log state', () => {
   expect(() => planItem({ maskParts: () => Buffer.from('*') })).toThrow('masked');
   expect(planItem({ value: '\ud800' }).puts.get('k')?.value).toBe('\ud800');
 });
+
+it('skips a leased key whose TTL is null, and replaces no record of a scheduled job', () => {
+  const items = [
+    { key: 'host', value: '1', lease: 12, ttlMs: null },
+    { key: 'raft/last-run/job', value: '2027-01-01T00:00:00Z', ttlMs: 600_000 },
+  ];
+  expect([...planImport(items).puts.keys()]).toEqual([]);
+  expect([...planImport(items, { ifAbsent: true }).puts.keys()]).toEqual(['raft/last-run/job']);
+});

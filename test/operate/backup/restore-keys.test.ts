@@ -26,3 +26,8 @@ it.each([
 ])('a restore knows whether the live cluster is another one: %s', (_, live, isOtherCluster) => {
   expect(compareKeys(stateAfter(SAVED), live, 'c')).toMatchObject({ isOtherCluster });
 });
+
+it("a restore leaves the record of a job's last run alone, unless the prefix names it", () => {
+  const [saved, live] = [stateAfter(SAVED), stateAfter([...SAVED, 'put raft/last-run/job now'])];
+  expect(['', 'raft/'].map((prefix) => compareKeys(saved, live, prefix).changes.length)).toEqual([0, 1]);
+});
