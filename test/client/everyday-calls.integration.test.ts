@@ -43,6 +43,7 @@ it('list ends at its limit', async () => {
   for (const key of ['c', 'a', 'b']) await node.client.put(key, '');
 
   expect([...(await node.client.list('', { limit: 2 })).keys()]).toEqual(['a', 'b']);
+  expect((await node.client.list('', { limit: Number.POSITIVE_INFINITY })).size).toBe(3);
   await expect(node.client.list('', { limit: -1 })).rejects.toMatchObject({ code: 'usage' });
 });
 
