@@ -35,7 +35,9 @@ it('put rejects, and writes nothing, if a condition fails', async () => {
   await expect(client.put('owner', 'bob', { conditions: [], signal: AbortSignal.abort() })).rejects.toThrow();
 
   expect(await client.get('owner')).toBe('ann');
-  expect(await client.put('owner', 'cy', { conditions: [{ key: 'owner', index }] })).toEqual({ index: index + 2 });
+  expect(await client.put('owner', 'cy', { conditions: [{ key: 'owner', index }] })).toStrictEqual({
+    index: index + 2,
+  });
 });
 
 it('list ends at its limit', async () => {

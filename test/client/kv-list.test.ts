@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { readKvListing } from '../../src/client/kv-list.ts';
 import { encodeUtf8, toBytes } from '../../src/lib/bytes.ts';
+import { LIST_BYTES_MAX } from '../../src/lib/limits.ts';
 import { type HistoryLimits, KvHistory } from '../../src/machines/kv/kv-history.ts';
 import { KvMachine } from '../../src/machines/kv/kv-machine.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
@@ -85,4 +86,15 @@ it('a page from a node that is behind is read again', async () => {
   const query = (request: Uint8Array | string) => (count++ % 2 === 0 ? ahead : behind).query(request);
 
   expect((await readKvListing({ query }, { prefix: '', consistency: 'stale' })).items).toEqual(ahead.listItems());
+});
+
+it('a value above the size of a page gets a page of its own', async () => {
+  const store = createStore(() => {});
+  store.apply(`put a ${'x'.repeat(LIST_BYTES_MAX)}`);
+  expect((await readKvListing(store, { prefix: '' })).items).toHaveLength(2_501);
+});
+
+it('the answer of another machine is refused', async () => {
+  const query = async () => encodeUtf8('{"ok":true}');
+  await expect(readKvListing({ query }, { prefix: '' })).rejects.toThrow('does not run the key-value store');
 });

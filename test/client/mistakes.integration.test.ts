@@ -135,6 +135,11 @@ it('an error names the wrong value and the cure, and keeps its code', async () =
     ['usage', /controller\.signal/, () => client.lock('a', { signal: new AbortController() })],
     ['usage', /needs a list/, async () => new Credentials(Object('app.pem'))],
     ['usage', /Credentials are set/, async () => createClient({ servers: node.url, tls: 'app.pem' })],
+    [
+      'usage',
+      /not both/,
+      async () => createClient({ servers: '127.0.0.1:1', tls: 'a.pem', credentials: { agent() {} } as never }),
+    ],
     ['no-such-file', /missing\.pem/, async () => createClient({ servers: '127.0.0.1:1', tls: 'missing.pem' })],
     ['usage', /new Credentials/, async () => createClient({ servers: node.url, credentials: Object('app.pem') })],
   ];

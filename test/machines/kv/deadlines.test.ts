@@ -224,3 +224,11 @@ describe('deletePrefix', () => {
     );
   });
 });
+
+it.each(['["a",1,1]', '["a","1",1,"soon",null,1]', '["a","1",1,5,null]'])(
+  'a snapshot with the item %s is damaged',
+  (row) => {
+    const snapshot = encodeUtf8(`["raft-kv",3,1,0]\n${row}\n`);
+    expect(() => new KvMachine().restore(snapshot, logIndex(1))).toThrow('item 1 is incomplete');
+  },
+);
