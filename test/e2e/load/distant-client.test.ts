@@ -37,6 +37,7 @@ const ARGUMENTS: Record<string, readonly string[]> = {
   'kv:delete': ['shape'],
   'kv:get': ['color'],
   'kv:import': ['-'],
+  'kv:increment': ['count'],
   'kv:list': [],
   'kv:put': ['a', '1'],
   'kv:txn': ['--put', 'b=1'],
