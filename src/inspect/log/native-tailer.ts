@@ -6,10 +6,12 @@ import { LogFile, readFrameHeaderAt, type SegmentItem } from './log-file.ts';
 import { type ReadOptions, readSegment } from './read-log.ts';
 import { type Continuity, getLogStart, isUnfinishedTail } from './scan-segment.ts';
 
-export type TailEvent =
-  | ({ readonly type: 'item' } & SegmentItem)
-  /** A new leader truncated the log at this offset. The replacement entries follow. */
-  | { readonly type: 'cut'; readonly segment: SegmentFile; readonly offset: number };
+type ItemEvent = { readonly type: 'item' } & SegmentItem;
+
+/** A new leader truncated the log at this offset. The replacement entries follow. */
+type CutEvent = { readonly type: 'cut'; readonly segment: SegmentFile; readonly offset: number };
+
+export type TailEvent = ItemEvent | CutEvent;
 
 /** Polls a log for new entries, like `tail -f`. */
 export interface LogTailer {
@@ -52,6 +54,11 @@ export class NativeTailer implements LogTailer {
   }
 
   async *poll(): AsyncGenerator<TailEvent, void> {
+    for await (const events of this.pollBatches()) for (const event of [events].flat()) yield event;
+  }
+
+  /** Like `poll`, with the items of each chunk in one array. */
+  async *pollBatches(): AsyncGenerator<ItemEvent[] | CutEvent, void> {
     const current = await listSegmentsFrom(this.#firstSegment, this.#location);
     // The node is replacing its log with a snapshot.
     if (current[0]?.isPlaceholder) return;
@@ -67,7 +74,7 @@ export class NativeTailer implements LogTailer {
   }
 
   /** Yields the new items of the current segment. Returns false if it ends in damage that is not confirmed yet. */
-  async *#pollSegment(end: 'last' | 'earlier'): AsyncGenerator<TailEvent, boolean> {
+  async *#pollSegment(end: 'last' | 'earlier'): AsyncGenerator<ItemEvent[], boolean> {
     const segment = this.#currentSegment;
     await using file = await LogFile.openSegment(segment);
     const { bytes, modifiedAtMs } = await file.readSizeAndMtime();
@@ -77,23 +84,26 @@ export class NativeTailer implements LogTailer {
     const problems: Problem[] = [];
     let isTorn = false;
     const options = { startOffset: this.#nextOffset, ...this.#continuity };
-    for await (const items of readSegment({ ...this.#location, segments: [segment], end }, segment, options))
+    for await (const items of readSegment({ ...this.#location, segments: [segment], end }, segment, options)) {
+      const events: ItemEvent[] = [];
       for (const { item } of items) {
         if (item.type === 'problem') {
           // A torn write may yet be completed, so it is neither shown nor passed.
           isTorn ||= isUnfinishedTail(item.problem);
           if (item.problem.fatal || (item.problem.isSuspect && !this.#isNodeRunning)) problems.push(item.problem);
         } else if (!isTorn) {
-          if (problems.length > 0) yield* this.#report(problems.splice(0));
-          yield this.#consumeEntry(item.frame);
+          if (problems.length > 0) events.push(...this.#report(problems.splice(0)));
+          events.push(this.#consumeEntry(item.frame));
         }
       }
+      yield events;
+    }
     this.#tail = { fingerprint: problems.length === 0 ? '' : fingerprint, isConfirmed: isUnchanged };
-    if (isUnchanged) yield* this.#report(problems);
+    if (isUnchanged) yield [...this.#report(problems)];
     return isUnchanged || problems.length === 0;
   }
 
-  #consumeEntry(frame: LogEntry): TailEvent {
+  #consumeEntry(frame: LogEntry): ItemEvent {
     const { offset, index, term } = frame;
     const endOffset = offset + FRAME_HEADER_BYTES + frame.command.length;
     this.#recentEntries.push({ segment: this.#currentSegment, offset, endOffset, index, term });
@@ -103,7 +113,7 @@ export class NativeTailer implements LogTailer {
     return { type: 'item', segment: this.#currentSegment, item: { type: 'entry', frame } };
   }
 
-  *#report(problems: readonly Problem[]): Generator<TailEvent, void> {
+  *#report(problems: readonly Problem[]): Generator<ItemEvent, void> {
     for (const problem of problems) {
       const key = [this.#currentSegment.name, problem.kind, problem.offset].join();
       if (!this.#reported.has(key))
@@ -122,7 +132,7 @@ export class NativeTailer implements LogTailer {
   }
 
   /** Rewinds to the last entry that survived a truncation, or to the start of the log. */
-  async *#rewind(): AsyncGenerator<TailEvent, void> {
+  async *#rewind(): AsyncGenerator<CutEvent, void> {
     let lastSurvivingEntry = this.#recentEntries.pop();
     while (lastSurvivingEntry !== undefined && !(await isStillInLog(lastSurvivingEntry)))
       lastSurvivingEntry = this.#recentEntries.pop();

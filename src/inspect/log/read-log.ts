@@ -1,3 +1,4 @@
+import { BatchCrcChecker } from '../../logfmt/batch-crc.ts';
 import { decodeFrameUnchecked } from '../../logfmt/frame.ts';
 import type { ScanResult } from '../../logfmt/scan.ts';
 import type { LogLocation, SegmentFile } from './locate.ts';
@@ -16,6 +17,9 @@ export interface ReadOptions extends Pick<SegmentScan, 'writerStatus' | 'onScann
 
 /** Small to limit memory use, because each entry in a chunk becomes an object. */
 const CHUNK_BYTES = 128 * 1024;
+
+/** Scans can share it, because none of these reads into its memory. */
+let batchChecker: BatchCrcChecker | undefined;
 
 /** Yields the entries and the damage of one of this project's own logs, in bounded memory. */
 export async function* readLog(location: LogLocation, options?: ReadOptions): AsyncGenerator<SegmentItem, void> {
@@ -42,9 +46,11 @@ export async function* readSegment(
   options: SegmentScan,
 ): AsyncGenerator<readonly SegmentItem[], void> {
   const items: SegmentItem[] = [];
+  batchChecker ??= BatchCrcChecker.create();
   const scan = scanSegment(location, segment, {
     ...options,
     chunkBytes: CHUNK_BYTES,
+    batchChecker,
     frame: (offset, _index, _term, _size, bytes, frameStart) =>
       items.push({ segment, item: { type: 'entry', frame: decodeFrameUnchecked(bytes, frameStart, offset) } }),
     problem: (problem) => items.push({ segment, item: { type: 'problem', problem } }),

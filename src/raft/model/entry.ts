@@ -190,7 +190,8 @@ function decodeWithoutCaller(encoded: Uint8Array): Payload {
   }
   if (kindByte === KIND_SESSION) {
     const decoded = decodeSessionBody(body);
-    if (decoded !== undefined) return { kind: 'session', ...decoded };
+    if (decoded !== undefined)
+      return { kind: 'session', place: decoded.place, timeMs: decoded.timeMs, command: decoded.command };
     const format1Session = decodeFormat1Session(body);
     if (format1Session !== undefined) return format1Session;
   }

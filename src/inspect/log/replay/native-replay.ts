@@ -1,13 +1,14 @@
 // Implements `LogReplay` for a native log, on top of `Replay`, which rebuilds the key-value state.
 
 import { formatUtcTime } from '../../../lib/sys/format-time.ts';
+import type { Position } from '../../../logfmt/frame.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
 import { EntryVariables } from '../entry/expression/entry-values.ts';
 import { findEntryCaller, getPayloadTimeMs } from '../entry/payload.ts';
-import { TimeSlice } from '../index/time-slice.ts';
 import type { LogLocation } from '../locate.ts';
 import type { SegmentItem } from '../log-file.ts';
 import { NativeTailer } from '../native-tailer.ts';
+import { readLogBatches } from '../read-log.ts';
 import type { LockChange } from './lock-changes.ts';
 import {
   type ChangeRecorder,
@@ -17,11 +18,8 @@ import {
   type RecorderOptions,
   type ReplayRequest,
 } from './log-replay.ts';
-import { type ReplayedEffect, type ReplayStep, replayItems, replayLog } from './replay.ts';
+import { type Replay, type ReplayedEffect, type ReplayOptions, type ReplayStep, replayItems } from './replay.ts';
 import { startBoundedReplay } from './replay-to-time.ts';
-
-/** Batches are small so that they are short-lived: the garbage collector then frees them without copying them. */
-const BATCH_ENTRIES_MAX = 256;
 
 /** Unlike a foreign replay, this one fails at a gap in the log. Errors: see `startReplay` and `startReplayToTime`. */
 export async function openNativeReplay(
@@ -30,13 +28,15 @@ export async function openNativeReplay(
 ): Promise<LogReplay<ReplayedEffect>> {
   const { replay, at: stopIndex, note } = await startBoundedReplay(location, request);
   const tailer = request.goal === 'changes' && request.isFollowing ? new NativeTailer(location) : undefined;
-  const readAppended = tailer && (() => toBatches(replayItems(pollItems(tailer, location), location, replay)));
+  const readAppended = tailer && (() => replayBatches(pollItems(tailer, location), location, replay));
   return {
     startPosition: { index: replay.startIndex, term: replay.startTerm },
     startValues: replay.values,
     note,
     gaps: { startIndex: replay.startIndex, isInitialStateUnknown: false, indexesAfterGaps: [] },
-    batches: readAppended?.() ?? toBatches(replayLog(location, replay, { ...request, at: stopIndex })),
+    batches:
+      readAppended?.() ??
+      replayBatches(readLogBatches(location, request), location, replay, { ...request, at: stopIndex }),
     readAppended,
     listItems: () => replay.listItems(),
     listHeldLocks: () => replay.heldLocks,
@@ -44,64 +44,70 @@ export async function openNativeReplay(
   };
 }
 
-async function* pollItems(tailer: NativeTailer, { kind, segments }: LogLocation): AsyncGenerator<SegmentItem, void> {
-  for await (const event of tailer.poll()) {
-    if (event.type === 'cut') throw new LogTruncatedError();
+async function* pollItems(tailer: NativeTailer, { kind, segments }: LogLocation): AsyncGenerator<SegmentItem[], void> {
+  for await (const events of tailer.pollBatches()) {
+    if (!Array.isArray(events)) throw new LogTruncatedError();
     // A tailer goes on to the next segment, even if only one file was opened.
-    if (kind === 'file' && event.segment.name !== segments[0].name) return;
-    yield event;
+    if (kind === 'file' && events.some(({ segment }) => segment.name !== segments[0].name)) return;
+    yield events;
   }
 }
 
-/** Groups steps into batches of limited size and duration. If `steps` throws, the pending batch is yielded first. */
-async function* toBatches(steps: AsyncIterable<ReplayStep>): AsyncGenerator<readonly ReplayStep[], void> {
-  const timeSlice = new TimeSlice();
-  let batch: ReplayStep[] = [];
-  try {
-    for await (const step of steps) {
-      if (batch.push(step) < BATCH_ENTRIES_MAX && !timeSlice.isExpired) continue;
-      yield batch;
-      batch = [];
-      timeSlice.restart();
+/** Applies each batch without an `await`, which costs more than an entry. An error follows the steps before it. */
+async function* replayBatches(
+  batches: AsyncIterable<readonly SegmentItem[]>,
+  location: LogLocation,
+  replay: Replay,
+  options: ReplayOptions = {},
+): AsyncGenerator<readonly ReplayStep[], void> {
+  for await (const items of batches) {
+    const steps: ReplayStep[] = [];
+    try {
+      for (const step of replayItems(items, location, replay, options)) steps.push(step);
+    } catch (error) {
+      yield steps;
+      throw error;
     }
-  } catch (error) {
-    yield batch;
-    throw error;
+    yield steps;
+    if (replay.nextIndex > (options.at ?? Infinity)) return;
   }
-  yield batch;
 }
 
 type ChangedValues = Pick<KeyChange, 'before' | 'after' | 'lock'>;
-type EntryFields = Omit<KeyChange, keyof ChangedValues>;
 
-function createNativeRecorder(options: RecorderOptions): ChangeRecorder<KeyChange, ReplayedEffect> {
+/** Formatted only on demand, because the viewer records every change and shows three. */
+interface NativeChange extends ChangedValues {
+  readonly entry: Position & Pick<KeyChange, 'op' | 'caller'> & { readonly timeMs: number | undefined };
+}
+
+function createNativeRecorder(options: RecorderOptions): ChangeRecorder<NativeChange, ReplayedEffect> {
   return {
     mayReviseEarlierChanges: false,
-    record({ frame: entry, effect: { changes, lock } }, sink) {
-      let fields: EntryFields | undefined;
-      const addChange = (key: string, values: ChangedValues) => {
-        fields ??= describeEntry(entry);
-        const item = { ...fields, ...values };
-        const valueBytes = (item.before?.length ?? 0) + (item.after?.length ?? 0);
-        sink.add({ key, index: entry.index, item, valueBytes });
+    record({ frame, effect: { changes, lock } }, sink) {
+      let entry: NativeChange['entry'] | undefined;
+      const addChange = (key: string, { before, after, lock }: ChangedValues) => {
+        entry ??= describeEntry(frame);
+        const item = lock === undefined ? { entry, before, after } : { entry, before, after, lock };
+        sink.add({ key, index: frame.index, item, valueBytes: (before?.length ?? 0) + (after?.length ?? 0) });
       };
-      for (const { key, before, after } of changes) addChange(key, { before, after });
+      for (const change of changes) addChange(change.key, change);
       if (lock !== undefined && lock.name === options.key) addChange(lock.name, describeHolderChange(lock));
     },
-    toKeyChange: (item) => item,
+    toKeyChange({ entry: { index, term, timeMs, op, caller }, ...values }) {
+      const time = timeMs === undefined ? null : formatUtcTime(timeMs);
+      return { index: String(index), term: String(term), time, op, caller, ...values };
+    },
   };
+}
+
+/** Parses the entire command, so call it once for all keys of a transaction. */
+function describeEntry(entry: LogEntry): NativeChange['entry'] {
+  // `op` is the name of the operation, as a `--where` condition sees it.
+  const { op, payload } = new EntryVariables(entry);
+  const { index, term } = entry;
+  return { index, term, timeMs: getPayloadTimeMs(payload), op, caller: findEntryCaller(entry) ?? null };
 }
 
 function describeHolderChange({ slot, before, after }: LockChange): ChangedValues {
   return { before: before?.owner ?? null, after: after?.owner ?? null, lock: { slot, token: after?.token ?? null } };
-}
-
-/** Parses the entire command, so call it once for all keys of a transaction. */
-function describeEntry(entry: LogEntry): EntryFields {
-  // `op` is the name of the operation, as a `--where` condition sees it.
-  const { op, payload } = new EntryVariables(entry);
-  const timeMs = getPayloadTimeMs(payload);
-  const time = timeMs === undefined ? null : formatUtcTime(timeMs);
-  const caller = findEntryCaller(entry) ?? null;
-  return { index: String(entry.index), term: String(entry.term), time, op, caller };
 }

@@ -61,7 +61,14 @@ export class UndoableState {
   /** Sets the initial state: the values after entry `index`. Earlier states cannot be restored. */
   initialize(index: bigint, values: ReadonlyMap<string, string>): void {
     this.#oldestIndex = index;
+    this.#stateBytes = 0;
     for (const [key, value] of values) this.#setOrDelete(key, value);
+  }
+
+  /** Counts only the memory of a change. No state is known until `initialize`, which must not have been called yet. */
+  skipChange({ key, before, after }: ReplayedChange): void {
+    if (before !== null) this.#stateBytes -= KEY_OVERHEAD_BYTES + estimateTextBytes(key, before);
+    if (after !== null) this.#stateBytes += KEY_OVERHEAD_BYTES + estimateTextBytes(key, after);
   }
 
   /** Applies a new change. Its index must not be lower than that of any earlier change. */

@@ -1,16 +1,24 @@
 import { getErrorMessage, RaftError } from '../../../lib/errors.ts';
-import { INSPECTOR_STATE_BYTES_MAX } from '../../../lib/limits.ts';
+import { INSPECTOR_STATE_BYTES_MAX, STATE_CHANGES_KEPT_MAX } from '../../../lib/limits.ts';
+import { sleep } from '../../../lib/sys/sleep.ts';
 import type { MachineType } from '../../../machines/machine-type.ts';
 import { decodePayload } from '../../../raft/model/entry.ts';
 import { parseKvPayload } from '../../log/entry/expression/entry-values.ts';
 import { RunLengthColumn } from '../../log/index/columns.ts';
 import type { LogLocation } from '../../log/locate.ts';
 import type { SegmentItem } from '../../log/log-file.ts';
+import { NativeTailer } from '../../log/native-tailer.ts';
 import { formatLockChange } from '../../log/replay/lock-changes.ts';
 import { captureMachineState, renderMachineState } from '../../log/replay/machine-state.ts';
-import { type Replay, type ReplayStep, replayItems, startReplay } from '../../log/replay/replay.ts';
+import {
+  type Replay,
+  type ReplayedChange,
+  type ReplayStep,
+  replayItems,
+  startReplay,
+} from '../../log/replay/replay.ts';
 import { type StateExcerpt, UndoableState } from '../../log/replay/undoable-state.ts';
-import { tailLog } from '../../log/tail-log.ts';
+import { TAIL_POLL_INTERVAL_MS } from '../../log/tail-log.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
 import { BackgroundRun, isPermanentLogError } from './background-run.ts';
 
@@ -46,8 +54,10 @@ interface ReplayRun {
   readonly lockState: UndoableState;
   /** The terms of the applied entries, by index. */
   readonly terms: RunLengthColumn;
-  readonly backgroundRun: BackgroundRun<ReplayStep | undefined>;
+  readonly backgroundRun: BackgroundRun<void>;
   replay?: Replay;
+  /** Set while the target is too far ahead to undo back to here. `keyState` is filled only then. */
+  isSkipping: boolean;
   /** The state of `TimelineOptions.machine` at `appliedIndex`, cached because every redraw requests it. */
   machineState?: StateLookupResult | undefined;
   /** The state before this index is unknown, because a snapshot has replaced the log. */
@@ -96,8 +106,10 @@ export class StateTimeline {
       ({ oldestRestorableIndex }) => index < oldestRestorableIndex,
     );
     const isOtherMachine = this.#options.machine !== undefined;
-    if (isTooOldToUndo || shouldRetry(this.#run, index) || (isOtherMachine && isStateBeyond(this.#run, index)))
-      this.#restart();
+    const isPassed = isOtherMachine
+      ? isStateBeyond(this.#run, index)
+      : this.#run.isSkipping && index <= this.#run.appliedIndex;
+    if (isTooOldToUndo || shouldRetry(this.#run, index) || isPassed) this.#restart();
     const { keyState, lockState, replay, appliedIndex, failure, hasCommands, hasKvCommands } = this.#run;
     if (index > appliedIndex) {
       if (failure !== undefined) return { type: 'refused', reason: failure.error.message };
@@ -126,6 +138,7 @@ export class StateTimeline {
       keyState: new UndoableState(),
       lockState: new UndoableState(),
       terms: new RunLengthColumn(),
+      isSkipping: false,
       startIndex: 0n,
       appliedIndex: 0n,
       hasCommands: false,
@@ -136,21 +149,35 @@ export class StateTimeline {
     return run;
   }
 
-  async *#replayEntries(getRun: () => ReplayRun, signal: AbortSignal): AsyncGenerator<ReplayStep | undefined, void> {
+  async *#replayEntries(getRun: () => ReplayRun, signal: AbortSignal): AsyncGenerator<void, void> {
     const run = getRun();
     const location = { ...this.#location, path: this.#options.logName };
     const replay = await startReplay(this.#location, { machine: this.#options.machine });
     run.replay = replay;
     run.startIndex = replay.startIndex;
     run.appliedIndex = replay.startIndex;
-    run.keyState.initialize(replay.startIndex, replay.values);
+    const isFar = () => this.#targetIndex - run.appliedIndex > STATE_CHANGES_KEPT_MAX;
+    run.isSkipping = isFar();
+    if (!run.isSkipping) run.keyState.initialize(replay.startIndex, replay.values);
+    else for (const [key, after] of replay.values) run.keyState.skipChange({ key, before: null, after });
     run.lockState.initialize(
       replay.startIndex,
       new Map(replay.heldLocks.map(formatLockChange).map(({ key, after }) => [key, after ?? ''])),
     );
     // Yield an empty step, so that the replay can pause here if the snapshot already ends with the requested entry.
-    yield undefined;
-    yield* replayItems(tailUntilTruncated(this.#location, signal), location, replay);
+    yield;
+    for await (const items of tailUntilTruncated(this.#location, signal)) {
+      for (const step of replayItems(items, location, replay)) {
+        if (run.isSkipping && !isFar()) {
+          run.isSkipping = false;
+          run.keyState.initialize(run.appliedIndex, undoChanges(replay.values, step.effect.changes));
+        }
+        applyStep(run, step);
+        // A user's machine may be too slow to apply a whole batch in one step.
+        if (run.appliedIndex >= this.#targetIndex || this.#options.machine !== undefined) yield;
+      }
+      yield;
+    }
   }
 
   #restart(): void {
@@ -163,7 +190,7 @@ export class StateTimeline {
     void run.backgroundRun.resume({
       needsMoreSteps: () => run.appliedIndex < this.#targetIndex,
       onStep: (step) => {
-        if (step.done !== true) return step.value && applyStep(run, step.value);
+        if (step.done !== true) return;
         this.#restart();
         this.#options.onUpdate();
       },
@@ -176,11 +203,12 @@ export class StateTimeline {
   }
 }
 
-async function* tailUntilTruncated(location: LogLocation, signal: AbortSignal): AsyncGenerator<SegmentItem, void> {
-  for await (const event of tailLog(location, { signal })) {
-    if (event.type === 'cut') return;
-    yield event;
-  }
+async function* tailUntilTruncated(location: LogLocation, signal: AbortSignal): AsyncGenerator<SegmentItem[], void> {
+  for (const tailer = new NativeTailer(location); !signal.aborted; await sleep(TAIL_POLL_INTERVAL_MS, signal))
+    for await (const events of tailer.pollBatches()) {
+      if (!Array.isArray(events)) return;
+      yield events;
+    }
 }
 
 /** Whether the replay applied this index with another term. If so, a new leader has overwritten the entry (§5.3). */
@@ -213,12 +241,22 @@ function applyStep(run: ReplayRun, { frame, effect: { changes, lock } }: ReplayS
   run.terms.add(Number(frame.index), frame.term);
   if (!run.hasKvCommands) detectKvCommand(run, frame);
   if (lock !== undefined) run.lockState.applyChange(frame.index, formatLockChange(lock));
-  for (const change of changes) run.keyState.applyChange(frame.index, change);
+  for (const change of changes)
+    if (run.isSkipping) run.keyState.skipChange(change);
+    else run.keyState.applyChange(frame.index, change);
   if (run.keyState.estimatedBytes <= INSPECTOR_STATE_BYTES_MAX) return;
   throw new RaftError(
     'too-large',
     `The state after index ${frame.index} is larger than ${INSPECTOR_STATE_BYTES_MAX / 1024 / 1024} MiB. To print it, use raft log state.`,
   );
+}
+
+function undoChanges(values: ReadonlyMap<string, string>, changes: readonly ReplayedChange[]): Map<string, string> {
+  const earlier = new Map(values);
+  for (const { key, before } of changes.toReversed())
+    if (before === null) earlier.delete(key);
+    else earlier.set(key, before);
+  return earlier;
 }
 
 function detectKvCommand(run: ReplayRun, frame: LogEntry): void {
