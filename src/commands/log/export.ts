@@ -10,7 +10,7 @@ import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { defineLogArgument, findLog, findNativeLog } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
-import { createIndexFlag, describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
+import { createIndexFlag, describeSelection, selectionFlags, tailFlag } from '../../cli/log/selection-flags.ts';
 import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { maskArguments } from '../../cli/secret-arguments.ts';
 import { readCommitHint } from '../../inspect/log/commit-hint.ts';
@@ -60,6 +60,7 @@ pass a data directory or --committed.`;
     }),
     ...secretsFlags,
     ...selectionFlags,
+    ...tailFlag,
     ...dirFlags,
     ...logServerFlags,
   };

@@ -7,7 +7,7 @@ import { defineLogArgument, getReadablePath } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { loadMemberNames } from '../../cli/log/member-names.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
-import { describeSelection, selectionFlags } from '../../cli/log/selection-flags.ts';
+import { describeSelection, selectionFlags, tailFlag } from '../../cli/log/selection-flags.ts';
 import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { renderBackupStats, renderLogStats, renderSpaceReport } from '../../cli/log/stats-lines.ts';
 import { chooseLogFinder, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
@@ -50,6 +50,7 @@ backup, counts rows by type or key prefix.`;
     depth: countFlag({ description: 'End a key prefix at its Nth separator. Default: 1.', max: KEY_BYTES_MAX }),
     ...secretsFlags,
     ...selectionFlags,
+    ...tailFlag,
     ...walDirFlag,
     ...dirFlags,
     ...logServerFlags,
@@ -100,7 +101,7 @@ backup, counts rows by type or key prefix.`;
     const file = await getReadablePath(log);
     const stateFileUsage = await withThroughputBar('Measuring', ({ update }) => measureStateFile(file, update, flags));
     const noteIgnoredFilters = () => {
-      if (Object.keys(selectionFlags).some((name) => name in flags))
+      if (Object.keys({ ...selectionFlags, ...tailFlag }).some((name) => name in flags))
         this.note('Filters are ignored: this is not a log.');
     };
     if (stateFileUsage !== undefined) {
