@@ -4,9 +4,11 @@ import { RootFinder } from '../../inspect/etcd/kubernetes/key-roots.ts';
 import { readDeletions } from '../../inspect/etcd/undelete/deletions.ts';
 import { hasKubectlName, isContainerKey, parseObjectKey } from '../../inspect/etcd/undelete/object-key.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
+import type { SelectionRequest } from '../../inspect/log/entry/selection.ts';
 import { type LogLocation, openHistory } from '../../inspect/log/locate.ts';
 import { readStateAt } from '../../inspect/log/replay/read-state.ts';
 import { throwIfNotALog } from '../../inspect/open/require-log.ts';
+import { type BlameTarget, toFolderPrefix } from '../../inspect/tools/history/blame.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { type SuggestedArgs, suggest } from '../../lib/text/suggestion.ts';
@@ -35,6 +37,31 @@ async function isLog(name: string, dir: string | undefined): Promise<boolean> {
   } catch {
     return false;
   }
+}
+
+/** For a prefix, a folder that was given as a key, or a range that has no change. */
+export function createNoChangeInScopeError(
+  location: LogLocation,
+  log: SuggestedArgs,
+  target: BlameTarget,
+  flags: Pick<SelectionRequest, 'from' | 'since'>,
+  isFolder: boolean,
+): RaftError {
+  const { from, since } = flags;
+  const subject = typeof target === 'string' ? `the key "${target}"` : `a key with the prefix "${target.prefix}"`;
+  const range = (from ?? since) === undefined ? '' : ' in that range';
+  const rangeFlags = { from: from?.toString(), since: since?.toISOString() };
+  const suggestions =
+    typeof target === 'string' && isFolder
+      ? [
+          suggest(
+            'log blame',
+            [{ prefix: toFolderPrefix(target) }, ...log, rangeFlags],
+            'shows the keys in that folder',
+          ),
+        ]
+      : [];
+  return new RaftError('answered-no', `No entry of ${location.path} changed ${subject}${range}.`, { suggestions });
 }
 
 export async function createNoChangeError(

@@ -45,16 +45,22 @@ export function isForeignChange(change: KeyChange): change is ForeignKeyChange {
   return 'revision' in change;
 }
 
-function formatNativeChange({ index, term, time, op, caller, before, after, lock }: KeyChange, width?: number): string {
+function formatNativeChange(change: KeyChange, width?: number): string {
+  const { index, term, time, op, caller, before, after, lock } = change;
+  const label = formatKeyLabel(change);
   const columns = formatNativeColumns(index, term, time === null ? '' : formatLocalTime(Date.parse(time)), op);
   const suffix = `${lock === undefined ? '' : describeLockChange(lock)}${caller === null ? '' : ` by ${escapeControlCharacters(caller)}`}`;
   if (width !== undefined) {
-    const row = `${columns}${formatKvValue(before)}${ARROW}${formatKvValue(after)}${suffix}`;
+    const row = `${columns}${label}${formatKvValue(before)}${ARROW}${formatKvValue(after)}${suffix}`;
     if (fitsWidth(row, width)) return escapeControlCharacters(row);
-    return `${fitChange(columns, suffix.trim(), width).trimEnd()}${renderBelow(formatValues({ before, after }), width, { before, after })}`;
+    return `${fitChange(columns, `${label}${suffix.trim()}`, width).trimEnd()}${renderBelow(formatValues({ before, after }), width, { before, after })}`;
   }
   const oldValue = formatTextPreview(formatKvValue(before), PREVIEW_CHARACTERS_MAX);
-  return `${columns}${oldValue}${ARROW}${formatTextPreview(formatKvValue(after), 2 * PREVIEW_CHARACTERS_MAX - oldValue.length)}${suffix}`;
+  return `${columns}${label}${oldValue}${ARROW}${formatTextPreview(formatKvValue(after), 2 * PREVIEW_CHARACTERS_MAX - oldValue.length)}${suffix}`;
+}
+
+function formatKeyLabel({ key }: KeyChange): string {
+  return key === undefined ? '' : `${escapeControlCharacters(key)}: `;
 }
 
 function describeLockChange({ slot, token }: NonNullable<KeyChange['lock']>): string {
@@ -68,7 +74,7 @@ function formatForeignChange(change: ForeignKeyChange, sender: AuditUser | undef
   const author = [describeAuthor(change, sender), via].filter((part) => part !== '').join(', ');
   const position = [change.term === '0' ? '' : index, revision ?? '', timeText] as const;
   const columns = formatForeignColumns(...position, escapeControlCharacters(author));
-  const description = `${change.namespace === undefined ? '' : `[${change.namespace}] `}${change.change}`;
+  const description = `${change.namespace === undefined ? '' : `[${change.namespace}] `}${formatKeyLabel(change)}${change.change}`;
   const details = (change.details ?? []).map(
     (line) => `\n${' '.repeat(DETAILS_INDENT)}${escapeControlCharacters(line)}`,
   );

@@ -27,7 +27,9 @@ export async function planDownload(client: StoredLogClient, node: NodeStatus, us
   const options = { timeoutMs: FETCH_SILENCE_MS_MAX };
   const { firstIndex, lastIndex, commitIndex, snapshots, segmentCount } = await client.fetchView(node.id, options);
   const to = Number((typeof flags.at === 'bigint' ? flags.at : flags.to) ?? Infinity);
-  const from = Math.max(firstIndex, Math.min(computeFirstNeededIndex(flags, lastIndex), commitIndex));
+  // A replay needs every entry after its snapshot, whatever it shows.
+  const neededIndex = replay === 'history' ? 1 : computeFirstNeededIndex(flags, lastIndex);
+  const from = Math.max(firstIndex, Math.min(neededIndex, commitIndex));
   const { extents, remainingBytes } = await client.fetchPage(node.id, from, {
     ...options,
     to,

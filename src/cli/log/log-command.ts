@@ -18,6 +18,7 @@ import { toJsonLine } from '../../lib/text/json-line.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { BaseCommand } from '../base-command.ts';
 import { explainFutureTime } from '../flags/future-time.ts';
+import { hasFlag } from '../flags/words.ts';
 import { addBackups } from './backup-flag.ts';
 import { chooseLog } from './choose-log.ts';
 import type { ChosenLog, LogUse, OpenedLog, SourceFlags } from './chosen-log.ts';
@@ -51,7 +52,8 @@ export abstract class LogCommand extends BaseCommand {
     if (future !== undefined) this.noteText([future.message, future.suggestions.map(this.advise)]);
     if (!('server' in this.ctor.flags)) return;
     const operands = this.tokens.flatMap(({ flag, words }) => (flag === undefined ? words : []));
-    const server = await findServerFromEnv(this.tokens, 'key' in this.ctor.args ? operands.slice(1) : operands);
+    const startsWithKey = 'key' in this.ctor.args && !hasFlag(this.tokens, '--prefix');
+    const server = await findServerFromEnv(this.tokens, startsWithKey ? operands.slice(1) : operands);
     if (server !== undefined) this.argv = ['--server', server, ...this.argv];
   }
 

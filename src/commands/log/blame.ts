@@ -1,32 +1,68 @@
 import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
+import { HELP_SUGGESTION } from '../../cli/failure.ts';
+import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
+import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
-import { keyArgument } from '../../cli/kv/kv.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
-import { createNoChangeError, explainSwappedArguments } from '../../cli/log/blame-errors.ts';
+import {
+  createNoChangeError,
+  createNoChangeInScopeError,
+  explainSwappedArguments,
+} from '../../cli/log/blame-errors.ts';
 import { formatKvValue, isForeignChange, KeyChangeRenderer } from '../../cli/log/change-lines.ts';
+import type { ChosenLog, LogUse } from '../../cli/log/chosen-log.ts';
 import { encryptionFlag, loadKeyring } from '../../cli/log/encryption-flag.ts';
 import { logArgument } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
+import { selectionFlags } from '../../cli/log/selection-flags.ts';
 import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import { readAuditLog } from '../../inspect/etcd/history/audit-log.ts';
 import { KeyAudit } from '../../inspect/etcd/kubernetes/key-audit.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
-import { omitMaskedValues } from '../../inspect/log/entry/secrets.ts';
-import { buildCommitField } from '../../inspect/log/known-commit.ts';
+import { omitMaskedValues, type SecretMasker } from '../../inspect/log/entry/secrets.ts';
+import { buildCommitField, type KnownCommitIndex } from '../../inspect/log/known-commit.ts';
 import type { LogLocation } from '../../inspect/log/locate.ts';
 import { createLogProgress } from '../../inspect/log/progress.ts';
 import { formatLockChange } from '../../inspect/log/replay/lock-changes.ts';
 import { valueToText } from '../../inspect/model/key-state.ts';
-import { type KeyHistory, readKeyHistory } from '../../inspect/tools/history/blame.ts';
+import {
+  type BlameTarget,
+  isInRange,
+  type KeyHistory,
+  type KeyHistoryOptions,
+  readKeyHistory,
+} from '../../inspect/tools/history/blame.ts';
+import { requirePresent } from '../../lib/assert.ts';
+import { createUsageError } from '../../lib/errors.ts';
+import { sum } from '../../lib/math.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 
+interface Blame {
+  readonly target: BlameTarget;
+  readonly log: ChosenLog;
+  readonly flags: LogUse['flags'];
+  readonly options: KeyHistoryOptions & { readonly secrets: SecretMasker };
+  readonly audit: KeyAudit | undefined;
+  readonly commitIndex: KnownCommitIndex;
+}
+
+interface PrintedRange {
+  readonly history: KeyHistory;
+  readonly hasChange: boolean;
+  readonly isSuspect: boolean;
+  /** How many writes of Kubernetes have no known user. */
+  readonly unnamedCount: number;
+  /** The index of the last printed change; 0n without one. */
+  readonly lastIndex: bigint;
+}
+
 export class LogBlame extends LogCommand {
-  static override summary = 'Show the history of a key or a lock, oldest change first.';
+  static override summary = 'Show the history of a key, a lock or a prefix, oldest change first.';
 
   static override description =
     prose`Replays the log, from the first entry or from a snapshot. In raft's own logs, commands that changed nothing,
@@ -37,13 +73,21 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
   static override examples = [
     '<%= config.bin %> <%= command.id %> greeting',
     '<%= config.bin %> <%= command.id %> user/ann node1 --json',
+    '<%= config.bin %> <%= command.id %> --prefix flags/ ./backup --since 12h',
     '<%= config.bin %> <%= command.id %> /registry/pods/default/web-1 /var/lib/etcd',
     '<%= config.bin %> <%= command.id %> /registry/namespaces/shop /var/lib/etcd --audit-log audit.log',
   ];
 
-  static override args = { key: keyArgument, ...logArgument };
+  static override args = { key: optionalArgument('The key. Omit it if you pass --prefix.'), ...logArgument };
 
   static override flags = {
+    prefix: Flags.string({
+      description: 'Show all keys and locks with this prefix.',
+      helpValue: 'PREFIX',
+      exclusive: ['audit-log'],
+    }),
+    from: selectionFlags.from,
+    since: selectionFlags.since,
     'audit-log': Flags.string({
       description: 'Look up users in this Kubernetes audit log, which may be gzipped. Can be repeated.',
       helpValue: 'FILE',
@@ -61,74 +105,93 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(LogBlame);
-    const { key } = args;
-    let hasFoundChange = false;
-    const request = { command: 'log blame', args: [key], flags, replay: 'history' } as const;
-    const log = await this.chooseLog(args.log, { ...request, codeIfMissing: 'no-such-file' });
-    const {
-      location,
-      writerStatus,
-      earlierRanges = [],
-      damage,
-    } = await this.openLog(log, flags).catch(async (error: unknown) => {
-      throw await explainSwappedArguments(error, key, log.name, flags);
+    const [target, logName] = parseOperands(args, flags.prefix);
+    const key = typeof target === 'string' ? target : undefined;
+    const request = { command: 'log blame', args: [target], flags, replay: 'history' } as const;
+    const log = await this.chooseLog(logName, { ...request, codeIfMissing: 'no-such-file' });
+    const opened = await this.openLog(log, flags).catch(async (error: unknown) => {
+      throw key === undefined ? error : await explainSwappedArguments(error, key, log.name, flags);
     });
-    const masker = this.createMasker(flags);
+    const { location, writerStatus, earlierRanges = [], damage } = opened;
+    this.noteText(describeTimeFlags({ since: flags.since }));
     const keyring = await loadKeyring(flags);
-    const audit = flags['audit-log'] && (await this.#readAuditLogs(flags['audit-log'], key));
-    let unnamedCount = 0;
-    let isSuspect = false;
-    let lastIndex = 0n;
-    const commitIndex = await this.readKnownCommitIndex(location);
-    const printChanges = (range: LogLocation, beforeGap: KeyHistory | undefined) =>
-      withThroughputBar('Replaying', async (bar) => {
-        const progress = await createLogProgress(range, bar.update);
-        const keyHistory = await readKeyHistory(createLogSource(range), key, {
-          writerStatus,
-          progress,
-          onDamage: () => (isSuspect = true),
-          secrets: masker,
-          decrypt: keyring?.decryptSelected,
-        });
-        await this.checkSources(range);
-        if (keyHistory.note) this.note(keyHistory.note);
-        else if (keyHistory.startIndex > 0n && beforeGap === undefined)
-          this.note(`A snapshot has replaced the log up to index ${keyHistory.startIndex}. Earlier changes are gone.`);
-        if (keyHistory.indexAfterLastGap !== undefined)
-          this.note(
-            `Entries are missing before index ${keyHistory.indexAfterLastGap}. Their changes are unknown. To check for damage: ${suggest('log verify', log.args)}`,
-          );
-        if (beforeGap !== undefined) this.noteText(describeChangeInGap(key, beforeGap, keyHistory));
-        const renderer = new KeyChangeRenderer(process.stdout.columns);
-        for await (const change of keyHistory.changes) {
-          bar.clear();
-          const write = isForeignChange(change) ? change.getKubernetesWrite?.() : undefined;
-          const sender = write && isForeignChange(change) ? audit?.findUser(write, change) : undefined;
-          if (write !== undefined && sender === undefined) unnamedCount++;
-          lastIndex = BigInt(change.index);
-          const added = { ...buildCommitField(lastIndex, commitIndex), ...(audit && { audit: sender ?? null }) };
-          masker.count(isForeignChange(change) && change.masked);
-          if (this.jsonEnabled()) await this.writeJson(omitMaskedValues({ ...change, ...added }));
-          else await this.write(renderer.render(change, sender));
-          // A change that the state machine rejected is listed, but does not count.
-          hasFoundChange ||= change.refusal == null;
-        }
-        return keyHistory;
-      });
-    let previous: KeyHistory | undefined;
-    for (const range of earlierRanges) previous = await printChanges(range, previous);
-    const history = await printChanges(location, previous);
+    const blame: Blame = {
+      target,
+      log,
+      flags,
+      options: { writerStatus, secrets: this.createMasker(flags), decrypt: keyring?.decryptSelected },
+      audit: flags['audit-log'] && (await this.#readAuditLogs(flags['audit-log'], key ?? '')),
+      commitIndex: await this.readKnownCommitIndex(location),
+    };
+    const ranges: PrintedRange[] = [];
+    for (const range of [...earlierRanges, location])
+      ranges.push(await this.#printRange(range, blame, ranges.at(-1)?.history));
     if (damage !== undefined) throw damage;
-    if (isSuspect) await this.warnIfDamaged(location, isSuspect);
-    this.warnIfUncommitted(lastIndex, commitIndex);
-    if (unnamedCount > 0 && audit !== undefined)
-      this.note(`The audit log does not prove who made ${pluralize(unnamedCount, 'change')}.`);
-    else if (unnamedCount > 0 && !this.jsonEnabled())
-      this.note('Kubernetes records users only in its audit log. To see who made each change, add --audit-log FILE.');
-    this.noteMasked(masker);
+    if (ranges.some(({ isSuspect }) => isSuspect)) await this.warnIfDamaged(location, true);
+    this.warnIfUncommitted(ranges.findLast(({ lastIndex }) => lastIndex > 0n)?.lastIndex ?? 0n, blame.commitIndex);
+    this.#noteUnnamed(sum(ranges.map(({ unnamedCount }) => unnamedCount)), blame);
+    this.noteMasked(blame.options.secrets);
     keyring?.throwIfEncrypted();
-    if (!hasFoundChange && !this.#printUnchanged(key, history))
-      throw await createNoChangeError(location, log.name, key, flags);
+    if (ranges.some(({ hasChange }) => hasChange)) return;
+    if (key !== undefined && this.#printUnchanged(key, requirePresent(ranges.at(-1), 'a range').history)) return;
+    const isFolder = key?.endsWith('/') || ranges.some(({ history }) => history.isFolder());
+    if (key === undefined || isFolder || (flags.from ?? flags.since) !== undefined)
+      throw createNoChangeInScopeError(location, log.args, target, flags, isFolder);
+    throw await createNoChangeError(location, log.name, key, flags);
+  }
+
+  /** Prints the changes in a part of the log that has no gap. `beforeGap` is the history of the previous part. */
+  #printRange(range: LogLocation, blame: Blame, beforeGap: KeyHistory | undefined): Promise<PrintedRange> {
+    const { target, flags, options, audit, commitIndex } = blame;
+    return withThroughputBar('Replaying', async (bar) => {
+      const printed = { hasChange: false, isSuspect: false, unnamedCount: 0, lastIndex: 0n };
+      const history = await readKeyHistory(createLogSource(range), target, {
+        ...options,
+        progress: await createLogProgress(range, bar.update),
+        onDamage: () => (printed.isSuspect = true),
+      });
+      await this.checkSources(range);
+      this.#noteGaps(history, blame, beforeGap);
+      const renderer = new KeyChangeRenderer(process.stdout.columns);
+      for await (const change of history.changes) {
+        if (!isInRange(change, flags)) continue;
+        bar.clear();
+        const write = isForeignChange(change) ? change.getKubernetesWrite?.() : undefined;
+        const sender = write && isForeignChange(change) ? audit?.findUser(write, change) : undefined;
+        if (write !== undefined && sender === undefined) printed.unnamedCount++;
+        printed.lastIndex = BigInt(change.index);
+        const added = { ...buildCommitField(printed.lastIndex, commitIndex), ...(audit && { audit: sender ?? null }) };
+        options.secrets.count(isForeignChange(change) && change.masked);
+        if (this.jsonEnabled()) await this.writeJson(omitMaskedValues({ ...change, ...added }));
+        else await this.write(renderer.render(change, sender));
+        // A change that the state machine rejected is listed, but does not count.
+        printed.hasChange ||= change.refusal == null;
+      }
+      return { ...printed, history };
+    });
+  }
+
+  #noteGaps(history: KeyHistory, { target, log, flags }: Blame, beforeGap: KeyHistory | undefined): void {
+    const { note, startIndex, indexAfterLastGap } = history;
+    // A backup starts at a later snapshot on purpose, and has already said what it covers.
+    const isStartChosen =
+      log.stage !== undefined && flags.server === undefined && (flags.from ?? flags.since) !== undefined;
+    if (note) this.note(note);
+    else if (startIndex > 0n && startIndex >= (flags.from ?? 0n) && beforeGap === undefined && !isStartChosen)
+      this.note(`A snapshot has replaced the log up to index ${startIndex}. Earlier changes are gone.`);
+    if (indexAfterLastGap !== undefined)
+      this.note(
+        `Entries are missing before index ${indexAfterLastGap}. Their changes are unknown. To check for damage: ${suggest('log verify', log.args)}`,
+      );
+    if (beforeGap !== undefined && typeof target === 'string')
+      this.noteText(describeChangeInGap(target, beforeGap, history));
+  }
+
+  #noteUnnamed(count: number, { audit }: Blame): void {
+    if (count > 0 && audit !== undefined)
+      this.note(`The audit log does not prove who made ${pluralize(count, 'change')}.`);
+    else if (count > 0 && !this.jsonEnabled())
+      this.note('Kubernetes records users only in its audit log. To see who made each change, add --audit-log FILE.');
   }
 
   /** Prints a value or held locks that date from before the replay began. Returns false if there are none. */
@@ -159,6 +222,17 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
     }
     return audit;
   }
+}
+
+/** Returns what to blame, and the name of the log. With `--prefix`, the only argument is that name. */
+function parseOperands(
+  { key, log }: { key?: string | undefined; log?: string | undefined },
+  prefix: string | undefined,
+): [BlameTarget, string | undefined] {
+  if (prefix !== undefined && log !== undefined) throw createUsageError('Give KEY or --prefix, not both.');
+  if (prefix !== undefined) return [{ prefix }, key];
+  if (key === undefined) throw createUsageError('An argument is missing: KEY or --prefix.', [HELP_SUGGESTION]);
+  return [key, log];
 }
 
 /** Call this before reading the changes of `after`, while it still has the state of its snapshot. */

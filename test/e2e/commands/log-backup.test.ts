@@ -140,3 +140,19 @@ it('has the history that the node has dropped, while the backup runs', async () 
   expect((await log('blame', 'limit', node.dataDir)).stdout).not.toContain('good');
   expect((await log('blame', 'limit', dir)).stdout).toBe(history);
 });
+
+it('blames only a range, and unpacks nothing before the snapshot that precedes it', async () => {
+  const { dir, files } = await createBackupWithGap();
+  expect(listIndexes(await log('blame', 'n', dir, '--json', '--since', toSampleTime(11)))).toEqual([11, 12]);
+  expect(await log('blame', '--prefix', 'n', dir, '--since', toSampleTime(99))).toMatchObject({ code: 3, stdout: '' });
+  writeFileSync(files[0], 'damaged');
+  const result = await log('blame', 'n', dir, '--json', '--from', '11');
+  expect([result.code, listIndexes(result)]).toEqual([0, [11, 12]]);
+  expect(result.stderr).not.toMatch(/damage|are gone/);
+});
+
+it('counts and exports the last entries', async () => {
+  const { dir } = await createBackupWithGap();
+  expect(JSON.parse((await log('stats', dir, '--json', '--tail', '3')).stdout)).toMatchObject({ entries: 3 });
+  expect(listIndexes(await log('export', dir, '--tail', '2'))).toEqual([11, 12]);
+});

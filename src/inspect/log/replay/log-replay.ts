@@ -43,6 +43,8 @@ export interface ChangeHistoryRequest extends ReplayReadOptions {
   readonly goal: 'changes';
   /** Restricts the replay to one key or lock, to save memory. Default: all. */
   readonly key?: string | undefined;
+  /** For a native log: restricts the replay to the keys and locks with this prefix, and to `key`. */
+  readonly prefix?: string | undefined;
   /** Without `key`: selects the keys whose changes and full values are needed. Default: all. */
   readonly needsValue?: (key: string) => boolean;
   /**
@@ -148,6 +150,8 @@ export interface EntryChange
 export interface RecorderOptions {
   /** The key whose full history is recorded, including a lock of that name and range deletes that cover it. */
   readonly key?: string | undefined;
+  /** Set if the replay is restricted to a prefix, whose locks are then recorded too. */
+  readonly prefix?: string | undefined;
   /** The policy for masking secrets. By default, values are shown unmasked. */
   readonly secrets?: SecretMasker | undefined;
   readonly decrypt?: Decrypt | undefined;
@@ -170,6 +174,8 @@ export type ChangeSink<Item> = Pick<ChangeWindow<Item>, 'add' | 'findLatest'>;
 
 /** A line of `raft log blame`. Every uint64 is a decimal string. */
 export interface KeyChange {
+  /** The key or lock. Only with `--prefix`. */
+  readonly key?: string;
   readonly index: string;
   readonly term: string;
   /** The time of the entry in UTC; null if it has none. */

@@ -91,7 +91,8 @@ function createNativeRecorder(options: RecorderOptions): ChangeRecorder<NativeCh
         sink.add({ key, index: frame.index, item, valueBytes: (before?.length ?? 0) + (after?.length ?? 0) });
       };
       for (const change of changes) addChange(change.key, change);
-      if (lock !== undefined && lock.name === options.key) addChange(lock.name, describeHolderChange(lock));
+      if (lock !== undefined && (options.key ?? options.prefix) !== undefined)
+        addChange(lock.name, describeHolderChange(lock));
     },
     toKeyChange({ entry: { index, term, timeMs, op, caller }, ...values }) {
       const time = timeMs === undefined ? null : formatUtcTime(timeMs);
