@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { describe, expect, it, type TestContext } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { raft, unusedUrl } from '../e2e/commands/runner.ts';
+import { unpackFixture } from '../support/unpack-fixture.ts';
 import { createEtcd, type Etcd, startEtcd, startEtcdCluster } from './etcd.ts';
 import { expectFenced, expectRecovered, put, readHeader, readState, writeHistory } from './etcd-data.ts';
 import { findCommands, readAdvice, runScript } from './etcd-shell.ts';
@@ -38,6 +39,18 @@ describe('raft log verify', () => {
     await etcd.start();
     expect(Number((await readHeader(etcd)).revision)).toBe(Number(header.revision) + 1e9);
     await expectRecovered(etcd, state);
+  });
+
+  it('restores a member whose database lists a former member', async (context) => {
+    const etcd = await createEtcd(context, 'new');
+    unpackFixture('etcd/former-member.tar.br', etcd.cwd);
+
+    // The fixture's peer port may be in use.
+    const commands = await readAdvice(VERIFY, /restore this database/, etcd);
+    await runScript(commands.replaceAll('http://127.0.0.1:28033', etcd.peerUrl), etcd);
+    await etcd.start();
+    await put(etcd, 'c', '3');
+    expect(await etcd.runClient('etcdctl get b --print-value-only')).toBe('2\n');
   });
 
   it('rebuilds a damaged database from the log', async (context) => {

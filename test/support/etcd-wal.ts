@@ -33,6 +33,10 @@ export class WalWriter {
     return this.#write('entry', concatBytes([message(1n, BigInt(term), BigInt(index)), field(4, message(1n, 0n, id))]));
   }
 
+  removeMember(index: number, term: number, id: bigint): this {
+    return this.#write('entry', concatBytes([message(1n, BigInt(term), BigInt(index)), field(4, message(1n, 1n, id))]));
+  }
+
   state(term: number, commit: number): this {
     return this.#write('state', message(BigInt(term), 0n, BigInt(commit)));
   }

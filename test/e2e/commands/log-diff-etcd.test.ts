@@ -80,6 +80,7 @@ it('only warns from etcd 3.6 on, because just one of those releases would diverg
   writeFileSync(join(cwd, 'm', WAL), buildLog(61, 60));
 
   expect((await log('diff', '--alone', 'm')).stdout).toMatch(/upgrade etcd first.*--force-new-cluster/s);
+  expect((await log('verify', 'm/member/snap/db')).stdout).not.toContain('former members');
 });
 
 it("needs no quorum to clear an only member's alarm, and warns that a restore keeps it", async () => {
@@ -151,6 +152,22 @@ it('ignores the old members that a restore with etcd 3.4 leaves in the database'
   rmSync(join(cwd, 'restored-3.4/member/wal'), { recursive: true });
   expect((await log('diff', '--alone', 'restored-3.4')).stderr).toMatch(/--initial-cluster "\$\{CLUSTER:/);
   expect((await log('verify', 'restored-3.4/member/snap/db')).stdout).toContain('The members are not known.');
+});
+
+it('restores no former member that has another address', async () => {
+  const { cwd, log } = createMembers();
+  unpackFixture('etcd/former-member.tar.br', cwd);
+  const onlyNew = /--name new .* --initial-cluster new=[^,]+ --initial-cluster-token/;
+  const { stdout } = await log('verify', 'data');
+  expect(stdout).toContain('It is the only member');
+  expect(stdout).toMatch(onlyNew);
+  const salvage = await log('salvage', 'data', '--output', 'rescued.db');
+  expect(salvage.stdout).toMatch(onlyNew);
+  expect(salvage.stdout).not.toContain('former members');
+  expect((await log('verify', 'data/member/snap/db')).stdout).toContain('can list former members');
+
+  rmSync(join(cwd, 'data/member/wal'), { recursive: true });
+  expect((await log('diff', '--alone', 'data')).stderr).toMatch(/--initial-cluster "\$\{CLUSTER:/);
 });
 
 it('never restores unknown members under a token that an earlier restore may have used', async () => {

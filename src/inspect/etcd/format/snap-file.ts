@@ -3,9 +3,21 @@
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import { crc32c } from '../../../logfmt/crc.ts';
+import type { ReadSteps } from '../../../logfmt/window.ts';
 import type { ForeignMember } from '../../model/foreign-entry.ts';
+import type { ServerFiles } from '../../model/log-format.ts';
 import { parseMemberAttributes } from './describe-entry.ts';
 import { RaftSnapshot, SnapFile, SnapshotMetadata } from './messages.ts';
+
+/** Returns no bytes if there is no snapshot. `files` is `member/wal` or `member/snap`. */
+export async function readNewestSnapshot(files: ServerFiles): Promise<Uint8Array> {
+  const newest = (await files.list('../snap')).toSorted().findLast((name) => name.endsWith('.snap'));
+  if (newest === undefined) return EMPTY_BYTES;
+  const bytes = await files.read(`../snap/${newest}`, function* (length): ReadSteps<Uint8Array> {
+    return yield { position: 0, length };
+  });
+  return bytes ?? EMPTY_BYTES;
+}
 
 /** Returns the members listed in a snapshot file, or none if it is damaged. */
 export function decodeSnapshotMembers(bytes: Uint8Array): readonly ForeignMember[] {

@@ -13,6 +13,7 @@ import type { ForeignReader } from '../../model/log-format.ts';
 import { V2Request } from '../format/messages.ts';
 import { decodeNonV3RequestId } from '../format/request.ts';
 import { addToRuns, type LogRun } from '../history/log-run.ts';
+import { findCurrentMembers } from '../startup/current-members.ts';
 import { hasV2Keys } from '../startup/upgrade-warnings.ts';
 import type { SourceFile } from './evidence.ts';
 
@@ -94,7 +95,12 @@ export async function keepCommitted(log: WrittenLog, applied: Applied, onProgres
   for (const { index, member } of log.memberChanges)
     if (knownFrom < index && index <= knownThrough) members.set(member.id, { ...members.get(member.id), ...member });
   const isSelf = ({ id }: ForeignMember) => id === reader.metadata.member;
-  const current = [...members.values()].filter(({ isRemoved }) => !isRemoved).sort((a, b) => +isSelf(b) - +isSelf(a));
+  const listed = await findCurrentMembers(
+    { index: knownThrough, members: [...members.values()] },
+    createLogFiles(location),
+    { location, committedThrough: reader.committedThrough },
+  );
+  const current = listed.filter(({ isRemoved }) => !isRemoved).sort((a, b) => +isSelf(b) - +isSelf(a));
   const last = log.runs.at(-1)?.last ?? 0n;
   // An only member commits whatever it has written, although it records that later.
   const isAlone = current.length === 1 && knownThrough >= last;

@@ -6,6 +6,7 @@ import { listLogArguments } from '../../log/locate.ts';
 import type { ForeignMember } from '../../model/foreign-entry.ts';
 import { type CheckedLog, findUnusedName, formatRefuseRepeat, type ServerFiles } from '../../model/log-format.ts';
 import type { EtcdDatabaseReport } from '../format/database.ts';
+import { findCurrentMembers } from './current-members.ts';
 import { findInstallationOfFiles, type MountedInstallation } from './installation.ts';
 import { type MemberFiles, mayPrecedeRestore } from './member-files.ts';
 
@@ -59,12 +60,14 @@ export async function collectAdviceContext(
   const id = log?.metadata.member;
   const isSelf = (member: ForeignMember) => member.id === id;
   const databaseMembers = await addMissingNames(database?.members ?? [], log);
-  const knownMembers =
+  const loggedMembers =
     log === undefined || (database?.isReadable === true && databaseMembers.some(isSelf))
-      ? databaseMembers
+      ? []
       : [...(await log.readMembers()).values()];
-  const listedMembers = knownMembers.length > 0 ? knownMembers : databaseMembers;
-  // The log cannot replace a stale list: if it lost a membership change, this member could seem to be the only one.
+  const listedMembers =
+    loggedMembers.length > 0
+      ? loggedMembers
+      : await findCurrentMembers({ index: database?.index ?? 0n, members: databaseMembers }, files, log);
   const members = discardIfStale(listedMembers.filter(({ isRemoved }) => !isRemoved));
   const onlyMember = members.length === 1 ? members[0] : undefined;
   const path = [files.directory, files.absoluteDirectory].find((path) => MEMBER_SUBDIRECTORY_PATTERN.test(path));
@@ -87,7 +90,7 @@ export async function collectAdviceContext(
     clusterVersion: database?.clusterVersion || memberFiles?.wal.clusterVersion || '',
     clusterId: log?.metadata.cluster,
     commitIndex: Number(log?.committedThrough ?? 0),
-    self: id === undefined ? onlyMember : (knownMembers.find(isSelf) ?? { id }),
+    self: id === undefined ? onlyMember : ([...listedMembers, ...databaseMembers].find(isSelf) ?? { id }),
     members,
     dataDirectory,
     walDirectory: walDirectory ?? (mayHaveWalDirectory ? WAL_DIRECTORY_VARIABLE : undefined),

@@ -58,6 +58,10 @@ const ADD_MEMBERS_NOTE =
 const USED_TOKEN_NOTE =
   '# If an earlier restore used this token, choose a new one, or a member with the old data could join.';
 
+/** Only a data directory shows which members are current. */
+const FORMER_MEMBERS_NOTE =
+  '# Check --name and --initial-cluster: before etcd 3.5.26, a database can list former members. Omit them, or the cluster may never elect a leader.';
+
 const UNKNOWN_MEMBERS_NOTE =
   '# The members are not known. Add your --name, --initial-advertise-peer-urls and --initial-cluster, or the member will be "default" on localhost. Also add an --initial-cluster-token that this cluster has never used, or a member with the old data could join it.';
 
@@ -152,8 +156,11 @@ function formatFileMoves({ dataDirectory, walDirectory, oldDirectory, newDirecto
 /** `clusterVersion` is empty if it is unknown. Since 3.6, etcd has no v2 keys, and its etcdutl has all flags. */
 function listVersionNotes(clusterVersion: string): readonly string[] {
   if (clusterVersion.startsWith('3.4.')) return [V2_KEYS_NOTE, ETCDUTL_NOTE];
-  if (Number(clusterVersion.split('.')[1]) >= 6) return [];
-  return [V2_KEYS_NOTE, BUMP_REVISION_NOTE];
+  return mayPrecede36(clusterVersion) ? [V2_KEYS_NOTE, BUMP_REVISION_NOTE] : [];
+}
+
+function mayPrecede36(clusterVersion: string): boolean {
+  return Number(clusterVersion.split('.')[1] ?? 0) < 6;
 }
 
 /**
@@ -310,6 +317,7 @@ function formatFileRestore(
       ? [command, UNKNOWN_MEMBERS_NOTE]
       : [`${command} \\`, `  ${formatMemberFlags(members[0], members)}`]),
     ...(members.length > 1 ? [OTHER_MEMBERS_NOTE, USED_TOKEN_NOTE] : []),
+    ...(members.length > 1 && mayPrecede36(clusterVersion) ? [FORMER_MEMBERS_NOTE] : []),
     NEW_WAL_NOTE,
     OWNER_NOTE,
     ...listVersionNotes(clusterVersion),

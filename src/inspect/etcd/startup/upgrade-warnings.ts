@@ -3,6 +3,7 @@
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 import type { ForeignMember } from '../../model/foreign-entry.ts';
 import type { ServerFiles } from '../../model/log-format.ts';
+import { readNewestSnapshot } from '../format/snap-file.ts';
 
 /** A snapshot has the v2 store as JSON. The keys of clients are below `/1`. */
 const V2_KEY_MARKER = '"Path":"/1/';
@@ -20,10 +21,5 @@ export async function listUpgradeWarnings(
 }
 
 export async function hasV2Keys(files: ServerFiles): Promise<boolean> {
-  const newest = (await files.list('../snap')).toSorted().findLast((name) => name.endsWith('.snap'));
-  if (newest === undefined) return false;
-  const text = await files.read(`../snap/${newest}`, function* (length) {
-    return decodeUtf8(yield { position: 0, length });
-  });
-  return text?.includes(V2_KEY_MARKER) === true;
+  return decodeUtf8(await readNewestSnapshot(files)).includes(V2_KEY_MARKER);
 }
