@@ -8,8 +8,9 @@ import { fileURLToPath } from 'node:url';
 process.on('SIGUSR1', () => {});
 
 const [major, minor] = process.versions.node.split('.').map(Number);
-if (major < 20 || (major === 20 && minor < 19)) {
-  process.stderr.write(`raft needs Node 20.19 or newer. This is Node ${process.versions.node}.\n`);
+// Node 21.0 to 22.2 lack `getBuiltinModule`.
+if (process.getBuiltinModule === undefined || (major === 20 && minor < 19)) {
+  process.stderr.write(`raft needs Node 20.19 or newer, except 21.0 to 22.2. This is Node ${process.versions.node}.\n`);
   process.exit(1);
 }
 const root = new URL('..', import.meta.url);
