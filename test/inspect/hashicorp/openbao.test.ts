@@ -56,3 +56,15 @@ it('verify names OpenBao and its command', async () => {
   expect(step.value.failure).toMatch(/^OpenBao /);
   expect(step.value.advice[0]).toContain('run bao in place of vault');
 });
+
+it.each(['sys/policy/büro', 'logical/1/密码 🔑'])('the key %s is read from a command of Vault', (key) => {
+  expect(summarizeCommand(encodeOperation(1n, key))).toMatchObject({
+    program: 'Vault',
+    changes: [{ op: 'delete', key }],
+  });
+});
+
+it.each([[0x01], [0xff]])('a command whose key has the byte %i is not from Vault', (byte) => {
+  const command = field(1, concatBytes([message(1n), field(3, Uint8Array.of(0x61, byte))]));
+  expect(summarizeCommand(command).program).toBeUndefined();
+});

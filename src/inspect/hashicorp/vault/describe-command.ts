@@ -16,6 +16,9 @@ const OPENBAO_BEGIN_TYPE = 64;
 /** Vault writes a command of only this byte as a checkpoint for verifying its log. */
 const CHECKPOINT_BYTE = 16;
 
+/** A key is printable UTF-8. Invalid bytes are decoded as U+FFFD. */
+const KEY_PATTERN = /^[^\p{Cc}\uFFFD]+$/u;
+
 /** Matches the key prefix of a mount. Each mount of a secrets engine or auth method has its own UUID. */
 const MOUNT_PREFIX_PATTERN = /^(?:logical|auth)\/[^/]+\//;
 
@@ -34,7 +37,7 @@ export function summarizeVaultCommand(data: Uint8Array): CommandSummary | undefi
   const isVaultOperation = ({ type, key }: { readonly type: number; readonly key: string }) =>
     key === ''
       ? type in OTHER_NAMES_BY_TYPE
-      : (type in WRITE_NAMES_BY_TYPE || type in OTHER_NAMES_BY_TYPE) && /^[\x20-\x7e]+$/.test(key);
+      : (type in WRITE_NAMES_BY_TYPE || type in OTHER_NAMES_BY_TYPE) && KEY_PATTERN.test(key);
   if (!isTransaction && (operations.length === 0 || !operations.every(isVaultOperation))) return undefined;
   const descriptions = operations.map(({ type, key, value }) =>
     [
