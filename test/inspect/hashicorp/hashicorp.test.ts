@@ -319,9 +319,16 @@ describe('whether a server would start', () => {
         /already run.* && flock .* < DIR.vault.db && mkdir DIR.damaged && mv DIR.raft DIR.damaged.$/,
       ),
       '  # Start Vault.',
-      '  vault operator unseal',
+      '  vault operator unseal   # skip with auto-unseal',
     ]);
     expect(suggestServerReplacement('Vault', names)[1]).toContain('DIR/vault.db');
+  });
+
+  it('restores a backup of Vault with auto-unseal too', () => {
+    const steps = suggestServerReplacement('Vault', { dataDirectory: 'DIR', existingFileNames: ['raft'] });
+    expect(steps.join('\n')).toContain('|| vault operator init -recovery-shares=1 -recovery-threshold=1');
+    const unsealSteps = steps.filter((step) => step.includes('operator unseal'));
+    expect(unsealSteps).toEqual(Array(3).fill(expect.stringMatching(/skip with auto-unseal$/)));
   });
 
   it('depends on whether its cluster still knows it, if Vault has lost its log', async () => {
