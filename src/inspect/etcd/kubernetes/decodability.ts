@@ -26,17 +26,25 @@ export function checkDecodability(value: Uint8Array, key = ''): Decodability {
     root === undefined
       ? key.includes(`/${GROUP_PATTERN.exec(head)?.[1] ?? '\0'}/`)
       : isCutEarly || head.includes(JSON_START.slice(1)) || head.startsWith(`${group}/v`, JSON_START.length);
-  return isObject ? checkJson(tryParseJson(decodeUtf8(value)), group) : 'not-an-object';
+  return isObject ? checkJson(tryParseJson(decodeUtf8(value)), key, group) : 'not-an-object';
 }
 
-function checkJson(json: unknown, group: string | undefined): Decodability {
+function checkJson(json: unknown, key: string, group: string | undefined): Decodability {
   if (json === undefined) return 'undecodable';
   const { apiVersion, kind, metadata } = Object(json);
   const presentCount = [apiVersion, kind, metadata].filter(Boolean).length;
   if (presentCount < 2 || !isShallowJson(apiVersion)) return 'not-an-object';
-  if (group === undefined || (presentCount === 3 && String(apiVersion).startsWith(`${group}/`))) return 'decodable';
+  if (group === undefined || (presentCount === 3 && isIntactGroup(String(apiVersion), key, group))) return 'decodable';
   // No flipped bit turns GROUP/VERSION into a bare version.
   return /^\w+$/.test(String(apiVersion ?? '')) ? 'not-an-object' : 'undecodable';
+}
+
+/** `keyGroup` may be only part of an API server's --etcd-prefix, so another group is damage only if it is a near miss. */
+function isIntactGroup(apiVersion: string, key: string, keyGroup: string): boolean {
+  const group = /^([a-z\d.-]+)\//.exec(apiVersion)?.[1];
+  if (group === undefined) return false;
+  const differenceCount = [...`${keyGroup}/`].filter((character, i) => character !== apiVersion[i]).length;
+  return differenceCount > 1 || key.includes(`/${group}/`);
 }
 
 export function isUndecodable(value: Uint8Array | null, key?: string): boolean {
