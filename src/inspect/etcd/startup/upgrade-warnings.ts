@@ -16,7 +16,7 @@ export async function listUpgradeWarnings(
   files: ServerFiles,
 ): Promise<readonly string[]> {
   const learnerCount = storedMembers.filter(({ isLearner }) => isLearner).length;
-  const learnersWarning = `Its database lists ${learnerCount} learners. etcd 3.6 and later refuse to start with more than --max-learners (default: 1). If they were promoted, run 3.5.20 or a later 3.5 release before an upgrade.`;
+  const learnersWarning = `Its database lists ${learnerCount} learners. etcd 3.6 and later refuse to start with more than --max-learners (default: 1). If they were promoted, run 3.5.26 or a later 3.5 release before an upgrade.`;
   return [...((await hasV2Keys(files)) ? [V2_KEYS_WARNING] : []), ...(learnerCount > 1 ? [learnersWarning] : [])];
 }
 

@@ -162,7 +162,7 @@ describe('a member with intact files', () => {
 it('warns that etcd 3.6 allows only one learner', async () => {
   const files = createServerFiles(join(FIXTURES, 'kubernetes/member/wal'));
   const learners = ['1', '2'].map((id) => ({ id, isLearner: true }));
-  expect(await listUpgradeWarnings(learners, files)).toEqual([expect.stringContaining('lists 2 learners')]);
+  expect(await listUpgradeWarnings(learners, files)).toEqual([expect.stringMatching(/lists 2 learners.* 3\.5\.26 or/)]);
   expect(await listUpgradeWarnings(learners.slice(1), files)).toEqual([]);
 });
 
