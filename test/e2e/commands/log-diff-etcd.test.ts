@@ -83,6 +83,21 @@ it('only warns from etcd 3.6 on, because just one of those releases would diverg
   expect((await log('verify', 'm/member/snap/db')).stdout).not.toContain('former members');
 });
 
+it('says to remove the learners that --force-new-cluster may keep', async () => {
+  const { cwd, log } = createMembers('m');
+  expect((await log('diff', '--alone', 'm')).stdout).not.toContain('keeps learners');
+
+  // Another member becomes a learner. The padding keeps the length of its record.
+  const path = join(cwd, 'm/member/snap/db');
+  const database = readFileSync(path, 'latin1').replaceAll(/(\w{16})\{"id":\d+/g, (text, id) =>
+    id === KUBERNETES_MEMBER_ID.toString(16) ? text : `${id}{"isLearner":true`.padEnd(text.length),
+  );
+  writeFileSync(path, database, 'latin1');
+  expect((await log('diff', '--alone', 'm')).stdout).toMatch(
+    /keeps learners.*member remove.*\n.*add the other members/,
+  );
+});
+
 it("needs no quorum to clear an only member's alarm, and warns that a restore keeps it", async () => {
   const { cwd, log } = createMembers();
   unpackFixture('etcd/alarmed.tar.br', cwd);

@@ -54,6 +54,9 @@ const NEW_WAL_NOTE =
 const ADD_MEMBERS_NOTE =
   '# Then add the other members one at a time: run etcdctl member add, and start each with an empty data directory. If member add fails, retry for ten seconds.';
 
+const KEPT_LEARNERS_NOTE =
+  '# Before 3.5.25 and 3.6.6, --force-new-cluster keeps learners. If etcdctl member list shows any, remove them with etcdctl member remove.';
+
 /** A file's members, and so its token, are the same on every restore. */
 const USED_TOKEN_NOTE =
   '# If an earlier restore used this token, choose a new one, or a member with the old data could join.';
@@ -119,7 +122,13 @@ export function buildProcedures(context: AdviceContext): Procedures {
       PURGE_NOTE,
       ...whileStopped([`mkdir -m 700 ${oldDirectory} && mv ${dataDirectory}/member/snap ${oldDirectory}/`, ...start]),
     ],
-    continueAlone: [...whileStopped([...keepCopy, ...force]), ...afterForce, WATCHERS_NOTE, ADD_MEMBERS_NOTE],
+    continueAlone: [
+      ...whileStopped([...keepCopy, ...force]),
+      ...afterForce,
+      WATCHERS_NOTE,
+      ...(others.some(({ isLearner }) => isLearner) ? [KEPT_LEARNERS_NOTE] : []),
+      ADD_MEMBERS_NOTE,
+    ],
     restoreAlone: [...restoreCluster(self === undefined ? [] : [self]), ADD_MEMBERS_NOTE],
   };
 }
