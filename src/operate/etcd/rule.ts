@@ -32,11 +32,11 @@ export function pickCommandTarget(observation: EtcdObservation): readonly EtcdMe
 
 /** Suggests how to replace a stopped member with an empty one. `via` is the member that receives the commands. */
 export function suggestReplacement(
-  { id, name, peerUrls }: EtcdMember,
+  { id, name, peerUrls, isLearner }: EtcdMember,
   via: readonly EtcdMember[],
   { etcdctl, advice }: EtcdRuleContext,
 ): readonly string[] {
-  const addCommand = `member add ${quoteShellArg(name)} --peer-urls=${quoteShellArg(peerUrls.join(','))}`;
+  const addCommand = `member add ${quoteShellArg(name)} --peer-urls=${quoteShellArg(peerUrls.join(','))}${isLearner ? ' --learner' : ''}`;
   if (advice.managesMembers) return [formatStep(name, advice.join)];
   return [
     etcdctl(via, `member remove ${id}`),

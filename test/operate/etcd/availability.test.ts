@@ -224,7 +224,8 @@ it('a given address that fails is reported, unless it may be that of a missing m
 });
 
 function advice(...answers: readonly MemberPollResult[]): string {
-  const { problems } = buildEtcdOverview(buildEtcdObservation(answers, 0), { leaderForMs: null, events: [] }, CONTEXT);
+  const context = { ...CONTEXT, etcdctl: (_: unknown, command: string) => `etcdctl ${command}` };
+  const { problems } = buildEtcdOverview(buildEtcdObservation(answers, 0), { leaderForMs: null, events: [] }, context);
   return problems.flatMap(({ suggestions }) => suggestions).join('\n');
 }
 
@@ -300,6 +301,16 @@ describe('a follower that misses another one', () => {
     const answers = withLeaderConnectedTo(['m2']);
     expect(tolerated(...answers)).toEqual([0, expect.stringContaining('cannot connect to m3 at http://m3:2380.')]);
     expect(advice(...answers)).toContain('http://m3:2380/version');
+  });
+
+  it('leads to a new address for a voter, but to a replacement for a learner', () => {
+    const answers = withLeaderConnectedTo(['m2']);
+    expect(advice(...answers)).toContain('member update m3 --peer-urls=URL');
+
+    const members = MEMBERS.map((member) => ({ ...member, isLearner: member.id === 'm3' }));
+    const learnerAdvice = advice(...answers.map((answer) => ({ ...answer, members })));
+    expect(learnerAdvice).toMatch(/member remove m3.*member add m3 --peer-urls=URL --learner/s);
+    expect(learnerAdvice).not.toContain('member update m3');
   });
 
   it('is named if the leader can', () => {

@@ -218,7 +218,8 @@ export const findPartitionedMembers: EtcdRule = (observation, { diagnosed }) => 
 };
 
 /** Reports followers that do not hear from each other. Writes are not affected, but the next election is. */
-export const findDisconnectedFollowers: EtcdRule = (observation, { diagnosed, etcdctl }) => {
+export const findDisconnectedFollowers: EtcdRule = (observation, context) => {
+  const { diagnosed } = context;
   const { disconnectedFollowers } = computeAvailability(observation);
   const [first, second] = disconnectedFollowers;
   if (first === undefined || disconnectedFollowers.some((member) => diagnosed.has(member))) return [];
@@ -227,10 +228,9 @@ export const findDisconnectedFollowers: EtcdRule = (observation, { diagnosed, et
   const unreachable = findMemberUnreachableByPeers(observation);
   if (unreachable !== undefined && !diagnosed.has(unreachable) && !disconnectedFollowers.includes(unreachable)) {
     const message = `The other members cannot connect to ${unreachable.name} at ${unreachable.peerUrls.join(', ')}. If the leader fails, the election may fail too.`;
-    const updateCommand = etcdctl(pickCommandTarget(observation), `member update ${unreachable.id} --peer-urls=URL`);
     const suggestions = [
       ...suggestPeerTest(first, unreachable),
-      `${updateCommand}   # if ${unreachable.name} has another address`,
+      ...suggestAddressChange(unreachable, pickCommandTarget(observation), context),
     ];
     return [{ code: 'partition', nodes: [unreachable], message, suggestions }];
   }
@@ -242,6 +242,17 @@ export const findDisconnectedFollowers: EtcdRule = (observation, { diagnosed, et
     { code: 'partition', nodes: disconnectedFollowers, message, suggestions: suggestTwoWayPeerTest(first, second) },
   ];
 };
+
+/** Before 3.5.31 and 3.6.12, `member update` clears a learner's flag, so that it can never be promoted. */
+function suggestAddressChange(member: EtcdMember, via: readonly EtcdMember[], context: EtcdRuleContext) {
+  const { id, name, isLearner } = member;
+  if (!isLearner)
+    return [`${context.etcdctl(via, `member update ${id} --peer-urls=URL`)}   # if ${name} has another address`];
+  return [
+    `If ${name} has another address, replace it, because member update can break a learner:`,
+    ...suggestReplacement({ ...member, peerUrls: ['URL'] }, via, context),
+  ];
+}
 
 /** Finds a member to which several peers all fail to connect. Its own outgoing connections may still work. */
 function findMemberUnreachableByPeers({ running }: EtcdObservation): EtcdMember | undefined {
