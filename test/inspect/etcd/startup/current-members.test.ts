@@ -11,12 +11,12 @@ import { TempDir } from '../../temp-dir.ts';
 const SNAPSHOT_INDEX = 2;
 const COMMIT_INDEX = 5;
 
-/** Each letter of `ids` is a member. */
+/** Each letter of `ids` is a member. `!` makes the checksum wrong. */
 function encodeSnapshot(ids: string): Uint8Array {
-  const members = { Children: Object.fromEntries([...ids].map((id) => [id, {}])) };
+  const members = { Children: Object.fromEntries([...ids.replace('!', '')].map((id) => [id, {}])) };
   const store = JSON.stringify({ Root: { Children: { 0: { Children: { members } } } } });
   const data = concatBytes([field(1, toBytes(store)), field(2, message(0n, BigInt(SNAPSHOT_INDEX), 1n))]);
-  return concatBytes([message(BigInt(crc32c(data))), field(2, data)]);
+  return concatBytes([message(ids.includes('!') ? 0n : BigInt(crc32c(data))), field(2, data)]);
 }
 
 /** `3` is a put at index 3, `3+b` adds the member b, `3-b` removes it, and `3!` is damaged. */
@@ -44,6 +44,7 @@ it.each([
   ['ignores an overwritten change', 'ab', 3n, 'ab', '3 4-b 4 5', 'ab'],
   ['prefers a snapshot that is newer than the database', 'ab', 1n, 'ac', '3 4 5', 'ac'],
   ['ignores a snapshot of another cluster', 'ab', 1n, 'cd', '3 4 5', 'ab'],
+  ['ignores a damaged snapshot', 'ab', 5n, 'a!', '3 4 5', 'ab'],
   ['makes no list from changes alone', '', 0n, 'a', '3 4+b 5', ''],
 ])('%s', async (_, stored, index, snapshot, entries, expected) => {
   await using dir = await TempDir.make();
