@@ -87,7 +87,7 @@ async function repairStartup(server: Server): Promise<void> {
   await server.start(1);
   await server.put('ready', 'yes');
   // That command reads the key from a terminal, and `start` has already unsealed the server.
-  await server.runShell(whileRunning.replace(/^ *vault operator unseal .*/m, ''));
+  await server.runShell(whileRunning.replace(/^ *vault operator unseal$/m, ''));
 }
 
 async function expectRecovered(server: Server): Promise<void> {
