@@ -3,6 +3,7 @@
 
 import { applyIgnoreCase } from '../../../inspect/log/entry/search-pattern.ts';
 import type { RowNavigation } from '../../../inspect/log/index/row-index.ts';
+import { isCondition } from '../../../inspect/tools/browse/condition.ts';
 import type { SearchRequest } from '../../../inspect/tools/browse/search.ts';
 import { assertNever } from '../../../lib/assert.ts';
 import { isTimeOfDay } from '../../flags/time-flag.ts';
@@ -430,6 +431,7 @@ function handlePromptKey(state: InspectorState, prompt: Prompt, key: Key, log: R
 function submitPrompt(state: InspectorState, { type, text }: Prompt, log: RowNavigation): InspectorState {
   const toPattern = (typed: string) => applyIgnoreCase(typed, state.ignoresCase);
   if (type === 'search') return searchForPattern({ ...state, pattern: toPattern(text) || state.pattern }, 'forward');
+  if (type === 'filter' && isCondition(text)) return setFilter(state, text);
   if (type === 'filter') return setFilter(state, /^!./.test(text) ? `!${toPattern(text.slice(1))}` : toPattern(text));
   if (type === 'index' && /^(q|quit)!?$/.test(text.trim())) return { ...state, exitReason: 'quit' };
   const number = parseUint64(text);

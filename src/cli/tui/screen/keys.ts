@@ -60,7 +60,7 @@ export const INSPECTOR_KEY_HELP: readonly KeyHelp[] = [
   [':', 'go to an index, or to a time such as 14:05'],
   ['@', 'go to a byte offset in this segment (decimal or 0x...)'],
   ['/', 'search for a regular expression; Esc cancels'],
-  ['&', 'filter by a regular expression; ! negates, Esc clears'],
+  ['&', 'filter by a regex (! negates) or as --where; Esc clears'],
   ['L', 'hide or show lease renewals'],
   ['n N', 'next or previous match'],
   ['e E', 'next or previous damaged range'],

@@ -1,5 +1,6 @@
 import { createNumberColumn, findPartitionPoint } from '../../log/index/columns.ts';
 import type { IndexedRow, RaftIndexMatch, RowExtent, RowIndex, RowLookup } from '../../log/index/row-index.ts';
+import { isCondition, TimeLimitedCondition } from './condition.ts';
 import { TimeLimitedPattern } from './pattern.ts';
 import { countBatchRows, findMatchingRows, type MatchOptions } from './search.ts';
 
@@ -24,7 +25,7 @@ export class FilteredLog implements RowLookup {
   /** The position at which the scan started. */
   readonly startPosition: number;
   readonly #fullLog: RowIndex;
-  readonly #pattern: TimeLimitedPattern;
+  readonly #pattern: TimeLimitedPattern | TimeLimitedCondition;
   readonly #matchOptions: MatchOptions;
   /** The positions of the matches before and after `startPosition`, nearest first. */
   #matchesAbove = createNumberColumn();
@@ -39,11 +40,12 @@ export class FilteredLog implements RowLookup {
   readonly #damagedPositions = new Set<number>();
   readonly #onTruncate = (rowCount: number) => this.#handleTruncation(rowCount);
 
-  /** A leading `!` negates `pattern`, as in less. Throws `usage` if it is invalid. */
+  /** `pattern` is a condition or a regular expression. A leading `!` negates the latter, as in less. Throws `usage`. */
   constructor(log: RowIndex, pattern: string, start: number, isHidden?: MatchOptions['isHidden']) {
     this.#fullLog = log;
-    const isNegated = /^!./.test(pattern);
-    this.#pattern = new TimeLimitedPattern(isNegated ? pattern.slice(1) : pattern);
+    const isNegated = /^!./.test(pattern) && !isCondition(pattern);
+    const source = isNegated ? pattern.slice(1) : pattern;
+    this.#pattern = isCondition(pattern) ? new TimeLimitedCondition(source) : new TimeLimitedPattern(source);
     this.#matchOptions = { isNegated, isHidden };
     this.#scannedFrom = Math.min(start, log.rowCount);
     this.#scannedTo = this.#scannedFrom;
@@ -70,8 +72,8 @@ export class FilteredLog implements RowLookup {
   }
 
   /**
-   * Scans more rows in both directions for about `limitMs`. Throws if the pattern is too slow or a read fails. If
-   * `signal` aborts, the result is incomplete and must be discarded.
+   * Scans more rows in both directions for about `limitMs`. Throws if a condition is invalid, the pattern is too slow
+   * or a read fails. If `signal` aborts, the result is incomplete and must be discarded.
    */
   async scan(limitMs: number, signal?: AbortSignal): Promise<FilterScanResult> {
     const [deadlineMs, truncationCount] = [performance.now() + limitMs, this.#truncationCount];

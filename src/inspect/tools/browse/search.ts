@@ -1,13 +1,14 @@
 import { SEARCH_STEP_MS_MAX } from '../../../lib/limits.ts';
-import { decodeEntryPayload } from '../../log/entry/payload.ts';
+import { decodeEntryPayload, findEntryCaller } from '../../log/entry/payload.ts';
 import { createWordFilter } from '../../log/entry/word-filter.ts';
 import { decodeRowEntry, readEntryExcerpts } from '../../log/index/row-content.ts';
 import type { RowLookup } from '../../log/index/row-index.ts';
-import type { EntryContent } from '../../model/foreign-entry.ts';
+import type { EntryContent, LogEntry } from '../../model/foreign-entry.ts';
+import type { TimeLimitedCondition } from './condition.ts';
 import { TimeLimitedPattern } from './pattern.ts';
 
 export interface SearchRequest {
-  /** A JavaScript regular expression, as for `--grep`. */
+  /** A JavaScript regular expression, as for `--grep`. It also matches the name of a caller. */
   readonly pattern: string;
   readonly direction: 'forward' | 'backward';
   /** The row from which to search. This row itself is tested last. */
@@ -81,33 +82,47 @@ export async function findNearestMatch(
 /** Returns the matching rows in `[from, to)`. Errors: see `findNearestMatch`. */
 export async function findMatchingRows(
   log: RowLookup,
-  pattern: TimeLimitedPattern,
+  pattern: TimeLimitedPattern | TimeLimitedCondition,
   { from, to }: { readonly from: number; readonly to: number },
   { isNegated = false, isHidden, signal }: MatchOptions = {},
 ): Promise<readonly number[]> {
   const rows = Array.from({ length: to - from }, (_, i) => log.getRow(from + i));
   let position = 0;
   const matchingRows: number[] = [];
-  const step: { readonly row: number; readonly texts: readonly string[] }[] = [];
+  const step: { readonly row: number; readonly entry: LogEntry }[] = [];
   let stepBytes = 0;
-  const finishStep = () => {
-    const items = step.map(({ texts }) => texts);
-    const matches = new Set(pattern.findMatchingItems(items, SEARCH_STEP_MS_MAX));
+  const isPattern = pattern instanceof TimeLimitedPattern;
+  const finishStep = async () => {
+    const entries = step.map(({ entry }) => entry);
+    const matches = new Set(
+      isPattern
+        ? pattern.findMatchingItems(
+            entries.map((entry) => listTexts(entry, log)),
+            SEARCH_STEP_MS_MAX,
+          )
+        : await pattern.findMatchingEntries(entries, SEARCH_STEP_MS_MAX),
+    );
     for (const [i, { row }] of step.splice(0).entries()) if (matches.has(i) !== isNegated) matchingRows.push(row);
     stepBytes = 0;
   };
-  const mayMatch = isNegated ? undefined : createWordFilter(pattern.source);
+  const mayMatch = isPattern && !isNegated ? createWordFilter(pattern.source) : undefined;
   for await (const excerpt of readEntryExcerpts(rows, mayMatch, Infinity)) {
     if (signal?.aborted) return matchingRows;
     // The entry may have been replaced since the log was indexed.
     const entry = decodeRowEntry(excerpt);
     if (entry === undefined || isHidden?.(entry)) continue;
     position = rows.indexOf(excerpt.row, position);
-    const texts = log.members.listSearchableTexts(excerpt.row.index, decodeEntryPayload(entry));
-    step.push({ row: from + position, texts });
+    const { index, term, offset } = excerpt.row;
+    step.push({ row: from + position, entry: { index, term, offset, ...entry } });
     stepBytes += entry.size;
-    if (stepBytes >= STEP_BYTES) finishStep();
+    if (stepBytes >= STEP_BYTES) await finishStep();
   }
-  finishStep();
+  await finishStep();
   return matchingRows;
+}
+
+function listTexts(entry: LogEntry, { members }: RowLookup): readonly string[] {
+  const texts = members.listSearchableTexts(entry.index, decodeEntryPayload(entry));
+  const caller = findEntryCaller(entry);
+  return caller === undefined ? texts : [...texts, caller];
 }
