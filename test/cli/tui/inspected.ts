@@ -23,7 +23,7 @@ import { renderRows } from '../../../src/cli/tui/screen/canvas.ts';
 import type { Line, TerminalSize } from '../../../src/cli/tui/screen/line.ts';
 import { createLogSource } from '../../../src/inspect/log/create-source.ts';
 import type { Selection, SelectionLabel } from '../../../src/inspect/log/entry/selection.ts';
-import type { Indexer } from '../../../src/inspect/log/index/log-indexer.ts';
+import type { Indexer, IndexerProgress } from '../../../src/inspect/log/index/log-indexer.ts';
 import { getIndexName, type LogLocation, locateLog } from '../../../src/inspect/log/locate.ts';
 import { FilteredLog } from '../../../src/inspect/tools/browse/filtered-log.ts';
 import { findRowByTime } from '../../../src/inspect/tools/browse/find-time.ts';
@@ -89,10 +89,10 @@ export class Inspected {
     return inspected;
   }
 
-  /** Takes in what the log holds now. */
-  async update(): Promise<void> {
+  /** Takes in what the log holds now. With `progress`, the viewer believes that indexing goes on. */
+  async update(progress?: IndexerProgress): Promise<void> {
     await this.#indexer.update();
-    await this.tell({ type: 'indexed', progress: undefined });
+    await this.tell({ type: 'indexed', progress });
   }
 
   async tell(event: InspectorEvent): Promise<void> {
@@ -100,6 +100,9 @@ export class Inspected {
     for (let next = this.#rows.sync(this.state); next !== undefined; next = this.#rows.sync(this.state))
       this.#reduce(next);
     while (this.#isFiltering()) await this.#news();
+    // The scan may have refused the filter.
+    const change = this.#rows.sync(this.state);
+    if (change !== undefined) this.#reduce(change);
     this.#content = await readScreenContent(this.state, this.#rows.rows, this.#content);
     if (this.#content.rowContents.some(({ type }) => type === 'changed')) this.#indexer.invalidate();
     while (this.#isReading()) await this.#news();
@@ -120,11 +123,12 @@ export class Inspected {
 
   #isFiltering(): boolean {
     const { rows } = this.#rows;
-    return rows instanceof FilteredLog && !rows.isFullyScanned;
+    return this.state.filter !== undefined && rows instanceof FilteredLog && !rows.isFullyScanned;
   }
 
   #isReading(): boolean {
     const { kvState, entryEffect } = this.#shown();
+    if (this.#stories.isReadingOutcomes) return true;
     const answer = entryEffect?.history;
     return (
       kvState?.type === 'replaying' || answer?.type === 'reading' || (answer?.type === 'changes' && answer.isReading)

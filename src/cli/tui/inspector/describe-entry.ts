@@ -32,9 +32,11 @@ const LABEL_COLUMNS = 10;
 
 export function describeEntry(index: bigint, entry: EntryContent, members: MemberHistory) {
   const payload = decodeEntryPayload(entry);
+  const caller = findEntryCaller(entry);
   return {
+    caller,
     headline: formatHeadline(index, payload, members),
-    fields: renderEntryFields(payload, findEntryCaller(entry), members),
+    fields: renderEntryFields(payload, caller, members),
     rawFields: renderRawFields(payload),
     isBinary: isBinary(payload),
     text: renderEntryText(payload),

@@ -2,7 +2,7 @@
 // frame is one checksummed record of this program's native log. A foreign log is one of etcd, Consul, Nomad or Vault.
 
 import type { MemberHistory } from '../../../inspect/log/entry/members.ts';
-import { renderValueLines } from '../../../inspect/log/entry/preview.ts';
+import { formatTextPreview, renderValueLines } from '../../../inspect/log/entry/preview.ts';
 import { SecretMasker } from '../../../inspect/log/entry/secrets.ts';
 import {
   decodeRowEntry,
@@ -65,12 +65,14 @@ export function renderDetailPane(
   const blankPane = { lines: [], lineCount: 0, format: state.screenMetrics.detailFormat };
   if (log.rowCount === 0) return { title: 'No entry', ...blankPane };
   const row = log.getRow(Math.min(state.cursor, log.rowCount - 1));
-  const title = formatTitle(row, state.indexName);
-  if (bytes === undefined || !isSameRow(bytes.row, row)) return { title, ...blankPane };
-  const { headerLines, format, body, isFrame } =
+  const position = formatTitle(row, state.indexName);
+  if (bytes === undefined || !isSameRow(bytes.row, row)) return { title: position, ...blankPane };
+  const { headerLines, format, body, isFrame, caller } =
     row.type === 'damage'
       ? buildDamageDetail(row, bytes, { name, log }, { rows, columns })
       : buildEntryDetail(row, bytes, { entryEffect, log }, state, columns);
+  // A long diff pushes the fields out of the pane, but not the title.
+  const title = caller === undefined ? position : `${position}, by ${formatTextPreview(caller)}`;
   const length = row.type === 'damage' && bytes.bytes.length < row.length ? `first ${bytes.bytes.length} bytes, ` : '';
   const location = `${length}offset ${row.offset} of ${row.segment.name}`;
   const upperRows = Math.max(DETAIL_ROWS_MIN, headerLines.length);
@@ -94,6 +96,7 @@ interface DetailContent {
   readonly body: LazyLines;
   /** Whether the dump starts with the header of a frame, whose fields are coloured. */
   readonly isFrame?: boolean;
+  readonly caller?: string | undefined;
 }
 
 /** Lines that are rendered only when they become visible. */
@@ -132,7 +135,7 @@ function buildEntryDetail(
     const headerLines = [line('This entry cannot be read: its bytes have changed on disk.', 'note')];
     return { headerLines, format: 'hex', body: createHexBody(bytes, row.offset, columns, false) };
   }
-  const { unmaskedEntry, entry } = content;
+  const { unmaskedEntry, entry, caller } = content;
   const format = chosenFormat ?? (content.isBinary ? 'hex' : 'text');
   // The headline is cut short only if the lines below it show the rest.
   const linesMax = format === 'hex' ? 1 : content.text.length > 0 ? 2 : Number.POSITIVE_INFINITY;
@@ -153,14 +156,14 @@ function buildEntryDetail(
       pane === 'split' && LAST_APPLIED_PATTERN.test(each) ? each : splitAtWidth(each, columns),
     );
     const headerLines = highlightMatches([...headline, ...fields, ...(text.length === 0 ? [] : [EMPTY_LINE])], pattern);
-    return { headerLines, format, body: createTextBody(text, pattern) };
+    return { headerLines, format, body: createTextBody(text, pattern), caller };
   }
   const isFrame = entry.foreign === undefined;
   const body = createHexBody(replaceCommand(bytes, unmaskedEntry, entry), row.offset, columns, isFrame);
   const maskedNote = isMasked ? wrapToLines(SECRETS_MASKED_NOTE, columns, 'note') : [];
   const recordFields = isFrame ? renderFrameFields(row, entry, columns) : renderForeignFields(row, entry, columns);
   const headerLines = [...highlightMatches(headline, pattern), ...recordFields, ...maskedNote, ...content.rawFields];
-  return { headerLines, format, body, isFrame };
+  return { headerLines, format, body, isFrame, caller };
 }
 
 function buildDamageDetail(

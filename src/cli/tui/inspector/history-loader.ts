@@ -9,10 +9,12 @@ import { decodeRowEntry, type RowBytes, type RowContent } from '../../../inspect
 import type { RowIndex, RowLookup } from '../../../inspect/log/index/row-index.ts';
 import { qualifyKey } from '../../../inspect/model/foreign-entry.ts';
 import {
+  type EntryOutcome,
   KeyHistoryLoader,
   type KeyHistoryLoaderOptions,
   type KeyHistoryResult,
 } from '../../../inspect/tools/history/key-history-loader.ts';
+import { maxBigInt } from '../../../lib/math.ts';
 import type { SuggestedArgs } from '../../../lib/text/suggestion.ts';
 import { listAccesses } from '../../../machines/kv/operations.ts';
 import type { LiveLog } from '../../log/live-log.ts';
@@ -117,6 +119,7 @@ export class EntryEffectLoader {
       { replay: (request) => createLogSource(indexer.location).replay(request) },
       {
         ...options,
+        tracksOutcomes: source.system === 'raft',
         formatValue: this.#isEtcd ? formatObject : undefined,
       },
     );
@@ -137,7 +140,7 @@ export class EntryEffectLoader {
       this.#isKubernetes ||= findResourcePrefix(change.key, this.#rootFinder.roots) !== undefined;
     }
     const entryEffect = this.#getEffect(state, bytes);
-    if (!this.#isKubernetes) return { entryEffect };
+    if (!this.#isKubernetes) return { entryEffect, outcomes: this.#loadOutcomes(state, rowContents) };
     const targets = entries.map(({ row, change }) => ({ index: row.index, key: change?.key ?? '' }));
     // Without a selected key nothing reads the history. For the columns alone, that must not slow the indexing.
     const target =
@@ -145,6 +148,22 @@ export class EntryEffectLoader {
     if (target) this.#historyLoader.query(target, this.#findLastEntryIndex());
     const origins = new Map(targets.map((each) => [each.index, this.#historyLoader.findOrigin(each)]));
     return { entryEffect, origins };
+  }
+
+  get isReadingOutcomes(): boolean {
+    return this.#historyLoader.isReadingOutcomes;
+  }
+
+  #loadOutcomes({ progress }: InspectorState, rowContents: readonly RowContent[]): ReadonlyMap<bigint, EntryOutcome> {
+    const indexes = rowContents.flatMap((each) => (each.type === 'entry' && each.request ? each.row.index : []));
+    // For the marks alone, a replay must not slow the indexing.
+    const shouldRead = indexes.length > 0 && progress === undefined && this.#findObstacle() === undefined;
+    this.#historyLoader.requestOutcomes(shouldRead ? indexes.reduce(maxBigInt) : 0n, this.#findLastEntryIndex());
+    // In a damaged log, an index that occurs twice does not identify the entry that was replayed.
+    const isAmbiguous = this.#log.damageCount > 0 && this.#log.members.hasRepeatedIndex;
+    return new Map(
+      indexes.map((index) => [index, isAmbiguous ? { type: 'unknown' } : this.#historyLoader.findOutcome(index)]),
+    );
   }
 
   /** Returns the effect of the selected entry; undefined if it is not needed, or until the row has been read. */

@@ -60,6 +60,8 @@ export interface ScreenMetrics {
   readonly commandWidthMax: number;
   /** Whether any entry listed so far had a timestamp. If so, the list has a time column. */
   readonly hasTimestamps: boolean;
+  /** The length of the longest caller's name listed so far. Unless it is 0, the list has a caller column. */
+  readonly callerLengthMax: number;
   /** The keys that do nothing in this kind of log, as the help names them. */
   readonly unusedKeys: readonly string[];
 }
@@ -191,6 +193,7 @@ export function createInspectorState(size: TerminalSize): InspectorState {
       detailFormat: 'text',
       commandWidthMax: 0,
       hasTimestamps: false,
+      callerLengthMax: 0,
       unusedKeys: [],
     },
     commandScrollColumns: 0,

@@ -203,6 +203,7 @@ export function measureScreen(state: InspectorState, data: InspectorData): Scree
     detailFormat: detail?.format ?? state.chosenFormat ?? 'text',
     commandWidthMax: Math.max(0, ...entries.map(({ preview }) => measureText(preview))),
     hasTimestamps: state.screenMetrics.hasTimestamps || entries.some(hasTime),
+    callerLengthMax: Math.max(state.screenMetrics.callerLengthMax, ...entries.map(({ caller = '' }) => caller.length)),
     unusedKeys: listUnusedKeys(state, data),
   };
 }
@@ -236,7 +237,9 @@ function buildListPanel(state: InspectorState, data: InspectorData): PanelConten
           'healthy',
         )
       : span(`${formatCountWithNoun(log.damageCount, 'damaged range')}${soFar}`, 'fatal');
-  const legend = isPastCommitIndex(log.extent, log.commitIndex) ? `  ? ${PAST_COMMIT_TEXT}` : '';
+  const hasUnknownOutcome = [...(data.outcomes?.values() ?? [])].some(({ type }) => type === 'unknown');
+  const commitLegend = isPastCommitIndex(log.extent, log.commitIndex) ? `  ? ${PAST_COMMIT_TEXT}` : '';
+  const legend = `${commitLegend}${hasUnknownOutcome ? '  ~ effect not known' : ''}`;
   const position = groupDigits(Math.min(state.cursor + 1, log.rowCount));
   return {
     title: [
@@ -245,10 +248,7 @@ function buildListPanel(state: InspectorState, data: InspectorData): PanelConten
     ],
     titleRight: [span(`${formatEntryCount(state, log, selectionLabel)}, `), damage],
     footer: [span(`row ${position} of ${groupDigits(log.rowCount)}`, 'dim'), span(legend, 'note')],
-    children: [
-      ...renderEntryList(state, log, data.rowContents, data.origins),
-      ...renderNoMatchNote(state, data, listColumns),
-    ],
+    children: [...renderEntryList(state, data), ...renderNoMatchNote(state, data, listColumns)],
     ...(isWide ? { width: listColumns + PANEL_FRAME.columns } : { height: listRows + 1 + PANEL_FRAME.rows }),
   };
 }

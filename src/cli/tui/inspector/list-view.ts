@@ -1,6 +1,7 @@
 // Renders the inspector's list: one row for each log entry or damaged region.
 
-import type { RowContent } from '../../../inspect/log/index/row-content.ts';
+import { formatTextPreview } from '../../../inspect/log/entry/preview.ts';
+import { ROW_PREVIEW_CHARACTERS_MAX, type RowContent } from '../../../inspect/log/index/row-content.ts';
 import type {
   IndexedDamage,
   IndexedEntry,
@@ -9,12 +10,11 @@ import type {
   RowLookup,
 } from '../../../inspect/log/index/row-index.ts';
 import { isPastCommitIndex } from '../../../inspect/log/known-commit.ts';
-import type { EntryOrigins } from '../../../inspect/tools/history/key-history-loader.ts';
+import type { EntryOrigins, EntryOutcome } from '../../../inspect/tools/history/key-history-loader.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
 import { formatLocalClock, formatUtcTime } from '../../../lib/sys/format-time.ts';
 import { groupDigits } from '../../../lib/text/format.ts';
 import { pluralizeNoun } from '../../../lib/text/pluralize.ts';
-import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import { formatEntryTime } from '../../log/log-lines.ts';
 import { dropLeadingColumns, fitLine, type Line, type Span, type Style, span } from '../screen/line.ts';
 import { isBookmarked } from './bookmark.ts';
@@ -22,6 +22,7 @@ import { alignCommands, colourCommand } from './command-style.ts';
 import { highlightMatches } from './highlight.ts';
 import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 import { renderMinimap } from './log-map.ts';
+import type { InspectorData } from './screen-content.ts';
 
 interface Column {
   readonly title: string;
@@ -86,15 +87,19 @@ function createOriginColumns(origins: EntryOrigins, width: number): readonly [ti
     const time = findOrigin(row)?.time;
     return time === undefined ? '' : formatEntryTime(formatUtcTime(time.timeMs), time.precision).replace(/[\d-]+ /, '');
   };
-  const authorWidth = Math.floor(width * AUTHOR_COLUMN_FRACTION);
-  const formatAuthor = (row: IndexedRow) => {
-    const name = escapeControlCharacters(findOrigin(row)?.program ?? '');
-    return name.length > authorWidth ? `${name.slice(0, authorWidth - 1)}…` : name;
-  };
   return [
     { ...TIME_COLUMN, widthMin: '~14:05:00'.length, format: formatTime },
-    { title: 'by', widthMin: authorWidth, align: 'left', style: 'plain', format: formatAuthor },
+    createNameColumn('by', Math.floor(width * AUTHOR_COLUMN_FRACTION), (row) => findOrigin(row)?.program),
   ];
+}
+
+function createNameColumn(
+  title: string,
+  width: number,
+  findName: (row: IndexedRow, content: RowContent | undefined) => string | undefined,
+): Column {
+  const format: Column['format'] = (row, content) => formatTextPreview(findName(row, content) ?? '', width);
+  return { title, widthMin: width, align: 'left', style: 'plain', format };
 }
 
 /** Chooses the columns that fit the terminal. The command preview takes the remaining width. */
@@ -111,7 +116,13 @@ function chooseColumns(
     // The keys of Kubernetes are long, so the term gives way. A database does not show authors.
     return indexName === 'index' ? [INDEX_COLUMN, time, author] : [...position, time];
   }
-  return screenMetrics.hasTimestamps ? [...position, TIME_COLUMN] : position;
+  const columns = screenMetrics.hasTimestamps ? [...position, TIME_COLUMN] : position;
+  if (screenMetrics.callerLengthMax === 0) return columns;
+  const callerWidth = Math.min(screenMetrics.callerLengthMax, Math.floor(width * AUTHOR_COLUMN_FRACTION));
+  return [
+    ...columns,
+    createNameColumn('caller', callerWidth, (_, content) => (content?.type === 'entry' ? content.caller : undefined)),
+  ];
 }
 
 const COLUMN_GAP = '  ';
@@ -129,15 +140,14 @@ const DAMAGE_BADGES = { fatal: 'alarm', note: 'warning' } as const;
 /** Renders the heading and the visible rows, with the minimap on their right. */
 export function renderEntryList(
   state: InspectorState,
-  log: RowLookup,
-  contents: readonly RowContent[],
-  origins?: EntryOrigins,
+  { log, rowContents, origins, outcomes }: InspectorData,
 ): readonly Line[] {
   const { listRows: height, listColumns, isWide } = computeInspectorLayout(state);
   const visibleCount = Math.max(0, Math.min(height, log.rowCount - state.listTop));
   const visibleRows = Array.from({ length: visibleCount }, (_, i) => {
     const row = log.getRow(state.listTop + i);
-    return { number: state.listTop + i, row, content: contents.find((candidate) => isSameRow(candidate.row, row)) };
+    const content = rowContents.find((candidate) => isSameRow(candidate.row, row));
+    return { number: state.listTop + i, row, content, outcome: content && outcomes?.get(content.row.index) };
   });
   const columns = chooseColumns(state, listColumns, origins);
   const { extent } = log;
@@ -150,9 +160,9 @@ export function renderEntryList(
   // Nearly all keys of Kubernetes share their start, which only a search needs to show.
   const omitsRoot = origins !== undefined && state.pattern?.includes('registry') !== true;
   const commands = highlightMatches(
-    visibleRows.map(({ row, content }) =>
+    visibleRows.map(({ row, content, outcome }) =>
       dropLeadingColumns(
-        row.type === 'entry' ? renderPreview(row, content, omitsRoot) : [],
+        row.type === 'entry' ? addOutcome(renderPreview(row, content, omitsRoot), content, outcome) : [],
         state.commandScrollColumns,
       ),
     ),
@@ -162,22 +172,23 @@ export function renderEntryList(
   const previews = isAligned ? alignCommands(commands, Math.floor(listColumns * KEY_COLUMN_FRACTION)) : commands;
   const minimap = renderMinimap(log, state.cursor, height);
   const marks = [...state.marks.values()];
-  const lines = visibleRows.map(({ number, row, content }, position): Line => {
+  const lines = visibleRows.map(({ number, row, content, outcome }, position): Line => {
     const isSelected = number === state.cursor;
     // `>` shows the selected row even without colour. `'` shows a row that the user has bookmarked.
     const marker = span(isSelected ? '>' : marks.some((mark) => isBookmarked(number, mark, log)) ? "'" : ' ');
     const isPast = row.type === 'entry' && isPastCommitIndex(row, log.commitIndex);
+    const doubt = isPast ? '?' : outcome?.type === 'unknown' ? '~' : undefined;
     const bound = row.type === 'entry' ? findRowBound(row, log) : undefined;
     const renderCell = (column: Column, i: number) => {
       // The mark of a bound goes in the gap before the time, so that the digits stay aligned.
       const isBeforeBound = bound !== undefined && columns[i + 1] === TIME_COLUMN;
-      const gap = isBeforeBound ? ' ' : isPast && i === columns.length - 1 ? '' : COLUMN_GAP;
+      const gap = isBeforeBound ? ' ' : doubt && i === columns.length - 1 ? '' : COLUMN_GAP;
       const text = bound !== undefined && column === TIME_COLUMN ? bound : column.format(row, content);
       return span(padCell(text, column, widths[i] ?? 0) + gap, column.style);
     };
     const cells = row.type === 'damage' ? renderDamageCells(row, widths, columns) : columns.map(renderCell);
     const preview = previews[position] ?? [];
-    const text = fitLine([marker, ...cells, ...(isPast ? markPastCommitIndex(preview) : preview)], listColumns - 2);
+    const text = fitLine([marker, ...cells, ...(doubt ? markDoubt(preview, doubt) : preview)], listColumns - 2);
     const selectedStyle = row.type === 'damage' ? DAMAGE_BADGES[getDamageStyle(row)] : 'selected';
     const shown = text.map((each) => (isSelected && each.style !== 'match' ? span(each.text, selectedStyle) : each));
     return [...shown, span(' '), minimap[position] ?? span('')];
@@ -191,9 +202,25 @@ export function findRowBound(row: IndexedEntry, { changeTimes }: RowLookup): str
   return previous ? `≥${formatLocalClock(previous.timeMs)}` : next && `≤${formatLocalClock(next.timeMs)}`;
 }
 
-/** The mark replaces the gap before the preview, so that a row stays in place when it commits. The footer explains it. */
-function markPastCommitIndex(preview: Line): Line {
-  return [span('? ', 'note'), ...preview.map(({ text, style }) => span(text, style === 'match' ? style : 'dim'))];
+/** The mark replaces the gap before the preview, so that a row stays in place without it. The footer explains it. */
+function markDoubt(preview: Line, mark: '?' | '~'): Line {
+  // An effect can stay unknown in a whole log, so only the colour of a successful write is taken away.
+  const isDimmed = (style: Style | undefined) => (mark === '?' ? style !== 'match' : style === 'added');
+  return [span(`${mark} `, 'note'), ...preview.map(({ text, style }) => span(text, isDimmed(style) ? 'dim' : style))];
+}
+
+/** More keys than this cannot be visible. */
+const LEASE_KEYS_MAX = 50;
+
+function addOutcome(preview: Line, content: RowContent | undefined, outcome: EntryOutcome | undefined): Line {
+  if (content?.type !== 'entry' || outcome === undefined) return preview;
+  if (outcome.leaseKeys !== undefined) {
+    const keys = outcome.leaseKeys.slice(0, LEASE_KEYS_MAX).map((key) => JSON.stringify(key));
+    return [...preview, span(': '), span(formatTextPreview(keys.join(', '), ROW_PREVIEW_CHARACTERS_MAX), 'kind')];
+  }
+  // A lease can end without a key or a lock. A request for a lock can join its queue.
+  if (outcome.type !== 'unchanged' || content.request === 'lease end') return preview;
+  return [span(content.request === 'lock' ? 'not acquired: ' : 'no change: ', 'note'), span(content.preview, 'dim')];
 }
 
 function formatCommandTitle({ commandScrollColumns }: InspectorState): string {

@@ -9,7 +9,7 @@ import {
   readRowContents,
 } from '../../../inspect/log/index/row-content.ts';
 import type { RowLookup } from '../../../inspect/log/index/row-index.ts';
-import type { EntryOrigins } from '../../../inspect/tools/history/key-history-loader.ts';
+import type { EntryOrigins, EntryOutcome } from '../../../inspect/tools/history/key-history-loader.ts';
 import { EXCERPT_BYTES_MAX } from '../../../lib/limits.ts';
 import type { FollowedNode } from '../../log/followed-node.ts';
 import type { EntryEffect } from './history-loader.ts';
@@ -59,6 +59,8 @@ export interface InspectorData extends ScreenContent {
   readonly entryEffect: EntryEffect | undefined;
   /** Set once the log has turned out to be one of Kubernetes. */
   readonly origins?: EntryOrigins | undefined;
+  /** The outcomes of the listed entries that ask raft's own store for a change, by index. */
+  readonly outcomes?: ReadonlyMap<bigint, EntryOutcome> | undefined;
   /** The name of the log, for the title. */
   readonly name: string;
   readonly node?: FollowedNode | undefined;

@@ -11,10 +11,18 @@ import {
   FRAME_FIELD_OFFSETS,
   FRAME_HEADER_BYTES,
 } from '../../../logfmt/frame.ts';
+import { listAccesses } from '../../../machines/kv/operations.ts';
 import type { PayloadKind } from '../../../raft/model/entry.ts';
 import type { EntryContent, RequestedChange } from '../../model/foreign-entry.ts';
+import { parseKvPayload } from '../entry/expression/entry-values.ts';
 import { MemberHistory } from '../entry/members.ts';
-import { decodeEntryPayload, getPayloadKind, getPayloadTimeMs } from '../entry/payload.ts';
+import {
+  type AnyPayload,
+  decodeEntryPayload,
+  findEntryCaller,
+  getPayloadKind,
+  getPayloadTimeMs,
+} from '../entry/payload.ts';
 import type { SecretMasker } from '../entry/secrets.ts';
 import type { SegmentFile } from '../locate.ts';
 import { readBytes, type SegmentItem } from '../log-file.ts';
@@ -28,6 +36,9 @@ export interface EntryRowContent {
   readonly timeMs: number | undefined;
   readonly size: number;
   readonly preview: string;
+  readonly caller?: string | undefined;
+  /** Set if the entry asks raft's own store for a change, whose outcome only a replay shows. */
+  readonly request?: 'write' | 'lock' | 'lease end' | undefined;
   /** The first change that a foreign entry requests. */
   readonly change?: RequestedChange | undefined;
 }
@@ -225,6 +236,14 @@ function getRecordLength({ format }: SegmentFile, bytes: Uint8Array, start = 0):
   return FRAME_HEADER_BYTES + Math.min(size, FRAME_COMMAND_BYTES_MAX);
 }
 
+export function classifyRequest(payload: AnyPayload): EntryRowContent['request'] {
+  const command = parseKvPayload(payload);
+  if (command === null) return undefined;
+  if (command.op === 'lock') return 'lock';
+  if (command.op === 'expire' || command.op === 'release') return 'lease end';
+  return listAccesses(command).some(({ mode, type }) => mode === 'write' && type !== 'leases') ? 'write' : undefined;
+}
+
 function buildRowContent(
   rowBytes: RowBytes<IndexedEntry>,
   secrets: SecretMasker,
@@ -234,14 +253,20 @@ function buildRowContent(
   const { row } = rowBytes;
   const entry = decodeRowEntry(rowBytes);
   if (entry === undefined) return { type: 'changed', row };
-  const payload = decodeEntryPayload(secrets.maskEntry(entry, row.segment));
+  const masked = secrets.maskEntry(entry, row.segment);
+  const payload = decodeEntryPayload(masked);
+  const preview = members.describe(row.index, payload, previewCharactersMax);
+  // The excerpt of a large command cannot be parsed. Only a write is that large.
+  const isCutWrite = entry.command.length < entry.size && preview.startsWith('{"op":');
   return {
     type: 'entry',
     row,
     kind: getPayloadKind(payload),
     timeMs: getPayloadTimeMs(payload),
     size: entry.size,
-    preview: members.describe(row.index, payload, previewCharactersMax),
+    preview,
+    caller: findEntryCaller(masked),
+    request: isCutWrite ? 'write' : classifyRequest(payload),
     change: payload.kind === 'foreign' ? payload.changes[0] : undefined,
   };
 }

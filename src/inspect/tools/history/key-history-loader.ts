@@ -1,6 +1,8 @@
 import type { RaftError } from '../../../lib/errors.ts';
 import { maxBigInt } from '../../../lib/math.ts';
+import { decodeEntryPayload } from '../../log/entry/payload.ts';
 import { SecretMasker } from '../../log/entry/secrets.ts';
+import { classifyRequest } from '../../log/index/row-content.ts';
 import { TimeSlice } from '../../log/index/time-slice.ts';
 import type { WriterStatus } from '../../log/read-log.ts';
 import { ChangeWindow } from '../../log/replay/change-window.ts';
@@ -11,10 +13,12 @@ import {
   type LogReplay,
   LogTruncatedError,
   type RecorderOptions,
+  type ReplayedEntry,
   type ReplaySource,
 } from '../../log/replay/log-replay.ts';
 import type { TimeHint } from '../../model/foreign-replay.ts';
 import { BackgroundRun, isPermanentLogError } from './background-run.ts';
+import { EntryOutcomes, type Outcome } from './entry-outcomes.ts';
 
 /** An entry, and one of the keys that its command writes. */
 export interface KeyAtEntry {
@@ -45,6 +49,12 @@ export interface EntryOrigin {
 /** By log index. */
 export type EntryOrigins = ReadonlyMap<bigint, EntryOrigin | undefined>;
 
+export interface EntryOutcome {
+  readonly type: Outcome;
+  /** The keys that the end of a lease deleted. They are known only near the queried entry. */
+  readonly leaseKeys?: readonly string[] | undefined;
+}
+
 export type KeyHistoryResult =
   | KeyChangeContext
   | { readonly type: 'reading' }
@@ -61,6 +71,8 @@ export interface KeyHistoryLoaderOptions extends Pick<RecorderOptions, 'formatVa
   /** Whether a node is writing to the log. Default: `none`. */
   readonly writerStatus?: WriterStatus | undefined;
   readonly areSecretsMasked: boolean;
+  /** Enables `findOutcome`. Only the replay of a native log is exact enough. */
+  readonly tracksOutcomes?: boolean;
   /** The memory limit for the changes before the queried entry, and for those after it. Default: see `ChangeWindow`. */
   readonly sideBytesMax?: number | undefined;
   /** Called when the result of the latest query may have changed. */
@@ -79,6 +91,9 @@ export class KeyHistoryLoader {
   #pass: LogPass | undefined;
   #lastQueriedIndex = 0n;
   #hasTooManyKeys = false;
+  /** They outlast a pass, so that the list keeps its marks while the log is read again. */
+  #outcomes = new EntryOutcomes();
+  #neededOutcomeIndex = 0n;
   /** The latest result. It is cached because the screen is redrawn on every key press. */
   #cachedQuery:
     | {
@@ -108,13 +123,37 @@ export class KeyHistoryLoader {
     if (shouldRefresh) pass?.continueTo(lastLogIndex);
     if (pass?.canAnswer(target) !== true || (shouldRefresh && pass.needsReread(target, lastLogIndex))) {
       pass?.backgroundRun.close();
-      const onlyKey = this.#hasTooManyKeys ? target.key : undefined;
-      pass = new LogPass(this.#source, this.#options, { targetIndex: target.index, onlyKey, lastLogIndex });
-      this.#pass = pass;
+      pass = this.#startPass(target, lastLogIndex);
     }
     const result = this.#getCachedOrCompute(pass, target);
     if (!pass.hasReadEnough(result)) this.#resumePass(pass);
     return result;
+  }
+
+  #startPass({ key, index }: KeyAtEntry, lastLogIndex: bigint): LogPass {
+    const onlyKey = this.#hasTooManyKeys ? key : undefined;
+    const outcomes = this.#options.tracksOutcomes ? this.#outcomes : undefined;
+    this.#pass = new LogPass(this.#source, this.#options, { targetIndex: index, onlyKey, lastLogIndex, outcomes });
+    return this.#pass;
+  }
+
+  /** Reads on in the background until the outcomes up to `index` are known. It shares the pass of `query`. */
+  requestOutcomes(index: bigint, lastEntryIndex = index): void {
+    this.#neededOutcomeIndex = index;
+    if (index <= this.#outcomes.lastIndex) return;
+    const pass = this.#pass ?? this.#startPass({ key: '', index }, lastEntryIndex);
+    // The next query will be for one of the listed entries.
+    if (this.#pendingQuery === undefined) pass.advanceTarget(index);
+    if (pass.hasEnded) pass.continueTo(lastEntryIndex, { isQuiet: true });
+    if (!pass.hasEnded) this.#resumePass(pass);
+  }
+
+  get isReadingOutcomes(): boolean {
+    return this.#pass?.hasEnded === false && this.#outcomes.lastIndex < this.#neededOutcomeIndex;
+  }
+
+  findOutcome(index: bigint): EntryOutcome {
+    return { type: this.#outcomes.find(index), leaseKeys: this.#pass?.leaseKeys.get(index) };
   }
 
   /** Like `query`, but finds the keys that an entry changed, for an entry that does not name them. */
@@ -149,7 +188,7 @@ export class KeyHistoryLoader {
 
   /** Discards the results if they depend on entries from `index` on, which are being replaced. */
   invalidateFrom(index: bigint): void {
-    if (this.#pass !== undefined && index <= this.#pass.lastReadIndex) this.close();
+    if (index <= maxBigInt(this.#pass?.lastReadIndex ?? 0n, this.#outcomes.lastIndex)) this.close();
   }
 
   close(): void {
@@ -157,20 +196,22 @@ export class KeyHistoryLoader {
     this.#pass?.backgroundRun.close();
     this.#pass = undefined;
     this.#cachedQuery = undefined;
+    this.#outcomes = new EntryOutcomes();
   }
 
   /** Reads until the latest query is answered, then reads ahead for later queries until the change window is full. */
   #resumePass(pass: LogPass): void {
     void pass.backgroundRun.resume({
       needsMoreSteps: () =>
-        this.#pendingQuery !== undefined && !pass.hasReadEnough(pass.computeResult(this.#pendingQuery)),
+        this.isReadingOutcomes ||
+        (this.#pendingQuery !== undefined && !pass.hasReadEnough(pass.computeResult(this.#pendingQuery))),
       onStep: ({ value }) => {
         pass.hasEnded = value !== 'reading';
       },
       onProgress: () => this.#options.onUpdate(),
       onPause: (error) => {
         if (error !== undefined) this.#handleFailure(pass, error);
-        if (this.#pendingQuery !== undefined) this.#options.onUpdate();
+        if (this.#pendingQuery !== undefined || this.#neededOutcomeIndex > 0n) this.#options.onUpdate();
       },
     });
   }
@@ -178,7 +219,7 @@ export class KeyHistoryLoader {
   #handleFailure(pass: LogPass, error: RaftError): void {
     pass.failure = error;
     pass.hasEnded = true;
-    if (error instanceof LogTruncatedError) this.#pass = undefined;
+    if (error instanceof LogTruncatedError) [this.#pass, this.#outcomes] = [undefined, new EntryOutcomes()];
     if (error.code !== 'too-large' || pass.onlyKey !== undefined) return;
     // Too many keys for memory: track only the selected key.
     this.#hasTooManyKeys = true;
@@ -188,6 +229,13 @@ export class KeyHistoryLoader {
 
 function describeFailure({ code, message }: RaftError): string {
   return code === 'damaged' ? 'Unknown, because an earlier part of the log is damaged.' : message;
+}
+
+interface PassStart {
+  readonly targetIndex: bigint;
+  readonly onlyKey: string | undefined;
+  readonly lastLogIndex: bigint;
+  readonly outcomes: EntryOutcomes | undefined;
 }
 
 /** One pass over the log from its start. Its `ChangeWindow` keeps the changes near the queried entry. */
@@ -200,6 +248,9 @@ class LogPass {
   lastLogIndexAtStart: bigint;
   hasEnded = false;
   failure: RaftError | undefined;
+  /** The keys that each end of a lease deleted, by index. Only entries in the window are kept, to bound memory. */
+  readonly leaseKeys = new Map<bigint, readonly string[]>();
+  readonly #outcomes: EntryOutcomes | undefined;
   readonly #source: ReplaySource;
   readonly #options: KeyHistoryLoaderOptions;
   readonly #window: ChangeWindow<unknown>;
@@ -207,17 +258,16 @@ class LogPass {
   readonly #programs = new Map<bigint, string | undefined>();
   #recorder: ChangeRecorder | undefined;
   #canContinue = false;
+  /** Whether the pass reads appended entries only for their outcomes. The selected entry's pane must not blink. */
+  #isQuiet = false;
   #indexesAfterGaps: readonly bigint[] = [];
 
-  constructor(
-    source: ReplaySource,
-    options: KeyHistoryLoaderOptions,
-    start: { readonly targetIndex: bigint; readonly onlyKey: string | undefined; readonly lastLogIndex: bigint },
-  ) {
+  constructor(source: ReplaySource, options: KeyHistoryLoaderOptions, start: PassStart) {
     this.#source = source;
     this.#options = options;
     this.#window = new ChangeWindow(start.targetIndex, options.sideBytesMax);
     this.onlyKey = start.onlyKey;
+    this.#outcomes = start.outcomes;
     this.lastLogIndexAtStart = start.lastLogIndex;
   }
 
@@ -226,11 +276,16 @@ class LogPass {
     return (this.onlyKey === undefined || this.onlyKey === target.key) && this.#window.containsIndex(target.index);
   }
 
+  advanceTarget(index: bigint): void {
+    this.#window.advanceTarget(index);
+  }
+
   /** Goes on if the log has grown, even by entries that were already read: a new leader may have replaced those. */
-  continueTo(lastLogIndex: bigint): void {
+  continueTo(lastLogIndex: bigint, { isQuiet = false } = {}): void {
     if (!this.#canContinue || this.failure !== undefined || lastLogIndex <= this.lastLogIndexAtStart) return;
     this.lastLogIndexAtStart = lastLogIndex;
     this.hasEnded = false;
+    this.#isQuiet = isQuiet;
   }
 
   /** Whether this pass has ended with a transient error, or appended entries may change its result. */
@@ -271,7 +326,7 @@ class LogPass {
       previous,
       next,
       ...gapField,
-      isReading: next === undefined && !this.hasEnded,
+      isReading: next === undefined && !this.hasEnded && !this.#isQuiet,
     };
   }
 
@@ -289,6 +344,30 @@ class LogPass {
     return { time: this.#recorder?.estimateTime?.(index), program: this.#programs.get(index) };
   }
 
+  #record(entry: ReplayedEntry, sink: ChangeSink<unknown>): void {
+    const { frame, effect } = entry;
+    // For the outcomes, the replay reports all keys even if the pass tracks one. Recording them all would be slow.
+    const isSkipped =
+      this.#outcomes && this.onlyKey !== undefined && !effect.changes.some(({ key }) => key === this.onlyKey);
+    if (!isSkipped) this.#recorder?.record(entry, sink);
+    this.lastReadIndex = frame.index;
+    this.#outcomes?.add(entry);
+    const mayEndLease =
+      this.#outcomes && !isSkipped && effect.changes[0]?.after === null && this.#window.containsIndex(frame.index);
+    if (mayEndLease && classifyRequest(decodeEntryPayload(frame)) === 'lease end')
+      this.leaseKeys.set(
+        frame.index,
+        effect.changes.map(({ key }) => key),
+      );
+  }
+
+  #dropOldLeaseKeys(): void {
+    for (const index of this.leaseKeys.keys()) {
+      if (this.#window.containsIndex(index)) return;
+      this.leaseKeys.delete(index);
+    }
+  }
+
   /**
    * Yields after each time slice, and at the log's end. Throws `too-large` if there are too many keys, and may throw
    * if `signal` aborts.
@@ -299,15 +378,14 @@ class LogPass {
     const stateBytesMax = key === undefined ? FULL_STATE_BYTES_MAX : undefined;
     const replay = await this.#source.replay({
       goal: 'changes',
-      key,
+      key: this.#outcomes ? undefined : key,
       writerStatus,
       stateBytesMax,
       signal,
       isFollowing: true,
     });
     this.#canContinue = replay.readAppended !== undefined;
-    const recorder = replay.createRecorder({ secrets: new SecretMasker(areSecretsMasked), formatValue });
-    this.#recorder = recorder;
+    this.#recorder = replay.createRecorder({ secrets: new SecretMasker(areSecretsMasked), formatValue });
     this.#indexesAfterGaps = replay.gaps.indexesAfterGaps;
     const sink: ChangeSink<unknown> = {
       // A replay of one key also reports rejected writes of other keys. Drop those, but keep changes of key ranges.
@@ -319,11 +397,9 @@ class LogPass {
     for (let batches: LogReplay['batches'] | undefined = replay.batches; batches; batches = replay.readAppended?.()) {
       const slice = new TimeSlice();
       for await (const batch of batches) {
-        for (const entry of batch) {
-          recorder.record(entry, sink);
-          this.lastReadIndex = entry.frame.index;
-        }
+        for (const entry of batch) this.#record(entry, sink);
         if (!slice.isExpired) continue;
+        this.#dropOldLeaseKeys();
         yield 'reading';
         slice.restart();
       }

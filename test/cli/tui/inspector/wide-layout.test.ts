@@ -142,5 +142,5 @@ it('keeps an index of 12 digits and a term of 6 apart on 80 columns', async () =
   const inspector = await Inspected.open(path, { columns: 80, rows: 24 });
   using _ = { [Symbol.dispose]: () => inspector.close() };
 
-  expect(inspector.frame).toMatch(/>123456789012 +654321 +put "a" = "b"/);
+  expect(inspector.frame).toMatch(/>123456789012 +654321~ put "a" = "b"/);
 });
