@@ -12,6 +12,7 @@ import { formatServerList, type LogMetadata, type StateMetadata } from '../../in
 import { sum } from '../../lib/math.ts';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
 import { describeFlippedBit } from '../../logfmt/damaged-frame.ts';
 import type { Output } from '../io/output.ts';
@@ -25,10 +26,12 @@ const COLUMN_WIDTHS = { offset: 10, index: 8, term: 6, time: 19, size: 8, kind: 
 
 const CHECKED_TEXTS = { structure: 'structure, not values', partly: 'only partly, because etcd is writing to it' };
 
-type ColumnName = keyof typeof COLUMN_WIDTHS | 'command';
+type ColumnName = keyof typeof COLUMN_WIDTHS | 'caller' | 'command';
 
-export function formatInspectHeading(indexName: IndexName = 'index'): string {
-  return formatCells((column) => (column === 'index' ? indexName : column), indexName);
+const CALLER_WIDTH = 16;
+
+export function formatInspectHeading(indexName: IndexName = 'index', showsCallers = false): string {
+  return formatCells((column) => (column === 'index' ? indexName : column), indexName, showsCallers);
 }
 
 /** Returns the width left for the command column. It has a minimum, because some terminals report a width of 0. */
@@ -40,7 +43,7 @@ export function computeCommandWidth(terminalWidth: number): number {
 /** A session only protects a command against retries, so the table does not tell the two apart. */
 const KIND_LABELS: Readonly<Record<string, string>> = { session: 'command', configuration: 'config' };
 
-export function formatInspectRow(row: InspectRow, indexName: IndexName = 'index'): string {
+export function formatInspectRow(row: InspectRow, indexName: IndexName = 'index', showsCallers = false): string {
   if (row.type === 'entry') {
     const previous = row.bounds?.previous;
     const lowerBound = previous === undefined ? '' : `>${formatLocalTime(previous.timeMs)}`;
@@ -51,8 +54,9 @@ export function formatInspectRow(row: InspectRow, indexName: IndexName = 'index'
     const preview =
       operation !== undefined && row.preview.startsWith(`${kind} `) ? row.preview.slice(kind.length + 1) : row.preview;
     const command = overwritten === true ? `overwritten: ${preview}` : preview;
-    const cells = { offset: String(row.offset), index, term, time, size: String(row.size), kind, command };
-    return formatCells((column) => cells[column], indexName);
+    const caller = escapeControlCharacters(row.caller ?? '-');
+    const cells = { offset: String(row.offset), index, term, time, size: String(row.size), kind, caller, command };
+    return formatCells((column) => cells[column], indexName, showsCallers);
   }
   const text = `${row.problem}: ${row.detail}`;
   // Zeros that a server preallocated are not damage, so they get no `!!`.
@@ -163,14 +167,15 @@ function renderVerifyProblem({ problem: kind, offset, length, detail, fatal, fli
   ];
 }
 
-function formatCells(getCell: (column: ColumnName) => string, indexName: IndexName): string {
+function formatCells(getCell: (column: ColumnName) => string, indexName: IndexName, showsCallers: boolean): string {
   const alignRight = (column: keyof typeof COLUMN_WIDTHS) => getCell(column).padStart(COLUMN_WIDTHS[column]);
   const time = getCell('time');
   // The `~` or `>` of an estimated time goes in the margin, so that the digits stay aligned.
   const timeCell = (time.length > COLUMN_WIDTHS.time ? time : ` ${time}`).padEnd(COLUMN_WIDTHS.time + 1);
   const position = `${alignRight('offset')}  ${alignRight('index')}${indexName === 'index' ? `  ${alignRight('term')}` : ''}`;
   const kind = getCell('kind').padEnd(COLUMN_WIDTHS.kind);
-  return `${position} ${timeCell}  ${alignRight('size')}  ${kind}  ${getCell('command')}`.trimEnd();
+  const caller = showsCallers ? `${getCell('caller').padEnd(CALLER_WIDTH)}  ` : '';
+  return `${position} ${timeCell}  ${alignRight('size')}  ${kind}  ${caller}${getCell('command')}`.trimEnd();
 }
 
 /** Formats an entry's time in the local zone. `~` marks an estimate (`about`), and `>` a lower bound (`after`). */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { formatInspectRow } from '../../../src/cli/log/log-lines.ts';
+import { formatInspectHeading, formatInspectRow } from '../../../src/cli/log/log-lines.ts';
 import { formatEntrySummary } from '../../../src/inspect/log/entry/entry-summary.ts';
 import { inspectLog } from '../../../src/inspect/log/entry/output-rows.ts';
 import { locateLog } from '../../../src/inspect/log/locate.ts';
@@ -14,6 +14,23 @@ async function damageLine(name: string): Promise<string | undefined> {
   }
   return line;
 }
+
+it('the table has a column for the caller only on request', () => {
+  const place = { type: 'entry', segment: 'a.log', offset: 0, index: '1', term: '1', size: 9 } as const;
+  const row = { ...place, kind: 'command', preview: 'put a 1' } as const;
+  const format = (showsCallers?: boolean) =>
+    [
+      formatInspectHeading('index', showsCallers),
+      ...[{ ...row, caller: 'ann\n' }, row].map((each) => formatInspectRow(each, 'index', showsCallers)),
+    ].map((line) => line.slice(61));
+
+  expect(format()).toEqual(['kind      command', 'command   put a 1', 'command   put a 1']);
+  expect(format(true)).toEqual([
+    'kind      caller            command',
+    'command   ann.              put a 1',
+    'command   -                 put a 1',
+  ]);
+});
 
 describe('a line of damage', () => {
   it.each([
