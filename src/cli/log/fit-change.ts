@@ -16,7 +16,14 @@ const DIFF_END_LINES = 10;
 /** The space before each field in a list of changed fields. */
 const FIELD_GAP = /(?<=,) (?=[^\s"]+: )/;
 
-type Values = Pick<KeyChange, 'before' | 'after'>;
+/** `change` (from blame) and `words` (from bisect) are set only for the log of another system. */
+type Values = Pick<KeyChange, 'before' | 'after' | 'change'> & { readonly words?: string };
+
+/** A change that needs several lines: a remark, and two values to compare. */
+interface ChangeParts {
+  readonly remark: string | undefined;
+  readonly values?: { readonly before: string; readonly after: string } | undefined;
+}
 
 /** Appends `text` to `row` if it fits, and otherwise puts it below. */
 export function fitChange(row: string, text: string, width: number, values?: Values): string {
@@ -27,24 +34,33 @@ export function fitChange(row: string, text: string, width: number, values?: Val
 /** Returns indented lines, each after a line break. If `text` quotes two long `values`, their diff replaces them. */
 export function renderBelow(text: string, width: number, values?: Values): string {
   const room = Math.max(2 * CONTEXT_CHARACTERS, width - INDENT.length);
-  const lines = fitsWidth(text, room) ? [text] : renderLongChange(text, room, values);
+  const lines = fitsWidth(text, room)
+    ? [text]
+    : renderParts(values ? describeChange(values, text) : { remark: text }, room);
   return lines.map((each) => `\n${INDENT}${escapeControlCharacters(each)}`).join('');
 }
 
-export function formatValues({ before, after }: Values): string {
-  return [before, after].map((value) => (value === null ? '(none)' : quoteValue(value))).join(' -> ');
+export function formatValues({ before, after }: Values, charactersMax?: number): string {
+  const cut = (text: string) => (charactersMax === undefined ? text : formatTextPreview(text, charactersMax));
+  return [before, after].map((value) => (value === null ? '(none)' : cut(quoteValue(value)))).join(' -> ');
 }
 
-function renderLongChange(text: string, room: number, { before, after }: Values = { before: null, after: null }) {
-  const wrap = (words: string) => words.split(FIELD_GAP).flatMap((field) => wrapParagraph(field, room));
+function describeChange({ before, after, change, words = change }: Values, text: string): ChangeParts {
+  const values = before === null || after === null ? undefined : { before, after };
+  const verdict = before === after ? 'written again, unchanged' : 'changed';
+  if (words === undefined && values) return { remark: before === after ? verdict : undefined, values };
+  if (words === undefined) return { remark: formatValues({ before, after }, VALUE_CHARACTERS_MAX) };
+  // Another system describes a change only in words. They may hide the values, and then no diff must show them.
   const both = formatValues({ before, after });
-  if (before !== null && after !== null && text.includes(both)) {
-    const summary = text.replace(both, before === after ? 'written again, unchanged' : 'changed');
-    const diff = renderDiff(before, after, room);
-    return summary === 'changed' ? diff : [...wrap(summary), ...diff];
-  }
+  if (values && text.includes(both))
+    return { remark: text === both && before !== after ? undefined : text.replace(both, verdict), values };
   const value = quoteValue(after ?? before ?? '');
-  return wrap(text.replace(value, () => formatTextPreview(value, VALUE_CHARACTERS_MAX)));
+  return { remark: text.replace(value, () => formatTextPreview(value, VALUE_CHARACTERS_MAX)) };
+}
+
+function renderParts({ remark, values }: ChangeParts, room: number): readonly string[] {
+  const remarkLines = remark?.split(FIELD_GAP).flatMap((field) => wrapParagraph(field, room)) ?? [];
+  return [...remarkLines, ...(values ? renderDiff(values.before, values.after, room) : [])];
 }
 
 function renderDiff(before: string, after: string, room: number): readonly string[] {
