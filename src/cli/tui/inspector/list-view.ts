@@ -22,7 +22,6 @@ import { alignCommands, colourCommand } from './command-style.ts';
 import { highlightMatches } from './highlight.ts';
 import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
 import { renderMinimap } from './log-map.ts';
-import type { InspectorData } from './screen-content.ts';
 
 interface Column {
   readonly title: string;
@@ -137,10 +136,19 @@ export const PAST_COMMIT_TEXT = 'not known to be committed';
 /** Damage keeps its colour when it is selected. */
 const DAMAGE_BADGES = { fatal: 'alarm', note: 'warning' } as const;
 
+export interface ListData {
+  readonly log: RowLookup;
+  readonly rowContents: readonly RowContent[];
+  /** Set once the log has turned out to be one of Kubernetes. */
+  readonly origins?: EntryOrigins | undefined;
+  /** The outcomes of the listed entries that ask raft's own store for a change, by index. */
+  readonly outcomes?: ReadonlyMap<bigint, EntryOutcome> | undefined;
+}
+
 /** Renders the heading and the visible rows, with the minimap on their right. */
 export function renderEntryList(
   state: InspectorState,
-  { log, rowContents, origins, outcomes }: InspectorData,
+  { log, rowContents, origins, outcomes }: ListData,
 ): readonly Line[] {
   const { listRows: height, listColumns, isWide } = computeInspectorLayout(state);
   const visibleCount = Math.max(0, Math.min(height, log.rowCount - state.listTop));

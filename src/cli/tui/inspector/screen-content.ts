@@ -9,12 +9,11 @@ import {
   readRowContents,
 } from '../../../inspect/log/index/row-content.ts';
 import type { RowLookup } from '../../../inspect/log/index/row-index.ts';
-import type { EntryOrigins, EntryOutcome } from '../../../inspect/tools/history/key-history-loader.ts';
 import { EXCERPT_BYTES_MAX } from '../../../lib/limits.ts';
 import type { FollowedNode } from '../../log/followed-node.ts';
 import type { EntryEffect } from './history-loader.ts';
 import { computeInspectorLayout, type InspectorState } from './inspector-state.ts';
-import { findRow, isSameRow } from './list-view.ts';
+import { findRow, isSameRow, type ListData } from './list-view.ts';
 import type { KvState } from './state-loader.ts';
 
 /** The data read from the log for one inspector screen. */
@@ -51,16 +50,11 @@ export async function readScreenContent(
 }
 
 /** The data that the inspector draws, besides its own state. */
-export interface InspectorData extends ScreenContent {
-  readonly log: RowLookup;
+export interface InspectorData extends ScreenContent, ListData {
   /** The key-value state after the selected row; undefined if it is neither asked for nor previewed. */
   readonly kvState: KvState | undefined;
   /** What the selected entry did to the key that it writes; undefined if that is not shown or not loaded yet. */
   readonly entryEffect: EntryEffect | undefined;
-  /** Set once the log has turned out to be one of Kubernetes. */
-  readonly origins?: EntryOrigins | undefined;
-  /** The outcomes of the listed entries that ask raft's own store for a change, by index. */
-  readonly outcomes?: ReadonlyMap<bigint, EntryOutcome> | undefined;
   /** The name of the log, for the title. */
   readonly name: string;
   readonly node?: FollowedNode | undefined;
