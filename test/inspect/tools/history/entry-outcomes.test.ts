@@ -69,14 +69,17 @@ it('knows the outcomes for all keys, even if there are too many keys for their h
   expect([await find(4n), await find(3n), await find(2n)]).toEqual(['unchanged', 'changed', 'changed']);
 });
 
-it('keeps the keys of leases only near the selected entry', async () => {
+it.each(['selected', 'listed'])('keeps the keys of leases only near the %s entry', async (how) => {
   await using dir = await TempDir.make();
   const commands = Array.from({ length: 10_000 }, (_, i) => [
     { op: 'txn', conditions: [], changes: [put('a')], ttlMs: 1_000 },
     { op: 'expire', lease: 2 * i + 2 },
   ]).flat();
   const { loader, find } = await open(dir, commands, 10_000);
+  loader.requestOutcomes(3n);
+  if (how === 'listed') await find(15_001n);
   loader.query({ key: 'a', index: 15_001n });
+  expect(loader.findOutcome(15_001n).leaseKeys).toEqual(how === 'listed' ? ['a'] : undefined);
   await find(20_001n);
   expect([3n, 15_001n, 20_001n].map((index) => loader.findOutcome(index).leaseKeys)).toEqual([
     undefined,
