@@ -21,7 +21,9 @@ it('a backup survives its own death and that of nodes, and restores keys and a c
   await cluster.start('backup', dir).line(/Copying new entries/);
   await cluster.kill((await cluster.leader()).name === 'node1' ? 'node2' : 'node1');
   await cluster.do('kv txn --put c/limit=0 --delete c/mode --put c/test=1 --put other=1');
-  const last = await json(cluster.run('kv', 'put', 'c/alive', '1', '--ttl', '1h', '--json'));
+  await cluster.do('kv put c/timed 1 --ttl 1h');
+  using client = await cluster.connect();
+  const last = await client.register('c/alive', '1', { ttlMs: 3_600_000 });
   await eventually(
     'it has everything',
     async () => (await json(raft(['backup', 'list', dir, '--json']))).lastIndex >= last.index,
