@@ -328,7 +328,7 @@ describe('whether a server would start', () => {
     const steps = suggestServerReplacement('Vault', { dataDirectory: 'DIR', existingFileNames: ['raft'] });
     expect(steps.join('\n')).toContain('|| vault operator init -recovery-shares=1 -recovery-threshold=1');
     const unsealSteps = steps.filter((step) => step.includes('operator unseal'));
-    expect(unsealSteps).toEqual(Array(3).fill(expect.stringMatching(/skip with auto-unseal$/)));
+    expect(unsealSteps).toEqual(Array(3).fill(expect.stringMatching(/Skip with auto-unseal$/)));
   });
 
   it('depends on whether its cluster still knows it, if Vault has lost its log', async () => {

@@ -43,17 +43,17 @@ export const COMMANDS_BY_PROGRAM: Readonly<Record<Program, OperatorCommands>> = 
     removePeer: (id) => `vault operator raft remove-peer ${id}`,
     joinSteps: [
       `vault operator raft join ${requireVariable('LEADER_URL', 'the API address of the leader')}   # not needed with retry_join`,
-      'vault operator unseal   # with the keys of the cluster; skip with auto-unseal',
+      'vault operator unseal   # with the keys of the cluster. Skip with auto-unseal',
     ],
-    startFromStateSteps: ['# Start Vault.', 'vault operator unseal   # skip with auto-unseal'],
+    startFromStateSteps: ['# Start Vault.', 'vault operator unseal   # Skip with auto-unseal'],
     snapshotCommand: 'vault operator raft snapshot',
     restoreNewCluster: (backup) => [
       '# With auto-unseal, keep the seal of the backup in the configuration. Vault then rejects the first init, and accepts the second.',
       'vault operator init -key-shares=1 -key-threshold=1 || vault operator init -recovery-shares=1 -recovery-threshold=1',
-      'vault operator unseal   # with the key from init, which is needed only once; skip with auto-unseal',
+      'vault operator unseal   # with the key from init, which is needed only once. Skip with auto-unseal',
       'vault login',
       suggestRestore('Vault', `-force ${backup}`),
-      'vault operator unseal   # with the keys of the backup; skip with auto-unseal',
+      'vault operator unseal   # with the keys of the backup. Skip with auto-unseal',
     ],
   },
 };
