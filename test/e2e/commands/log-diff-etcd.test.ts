@@ -183,6 +183,7 @@ it('restores no former member that has another address', async () => {
 
   rmSync(join(cwd, 'data/member/wal'), { recursive: true });
   expect((await log('diff', '--alone', 'data')).stderr).toMatch(/--initial-cluster "\$\{CLUSTER:/);
+  expect((await log('diff', '--alone', 'data')).stderr).toMatch(/# CLUSTER=\S*new=/);
 });
 
 it('never restores unknown members under a token that an earlier restore may have used', async () => {

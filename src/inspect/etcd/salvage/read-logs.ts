@@ -100,7 +100,10 @@ export async function keepCommitted(log: WrittenLog, applied: Applied, onProgres
     createLogFiles(location),
     { location, committedThrough: reader.committedThrough },
   );
-  const current = listed.filter(({ isRemoved }) => !isRemoved).sort((a, b) => +isSelf(b) - +isSelf(a));
+  // The printed restore says to check a list of several members.
+  const current = (listed.length > 0 ? listed : [...members.values()])
+    .filter(({ isRemoved }) => !isRemoved)
+    .sort((a, b) => +isSelf(b) - +isSelf(a));
   const last = log.runs.at(-1)?.last ?? 0n;
   // An only member commits whatever it has written, although it records that later.
   const isAlone = current.length === 1 && knownThrough >= last;

@@ -35,6 +35,8 @@ export interface AdviceContext {
   /** This member. Undefined for one of several that has lost its log, because only the log records the ID. */
   readonly self: ForeignMember | undefined;
   readonly members: readonly ForeignMember[];
+  /** The database's list, if damage hides which of those are still members. `members` is then empty. */
+  readonly doubtfulMembers: readonly ForeignMember[];
   /** Quoted for a shell, like the directories below. */
   readonly dataDirectory: string;
   /** etcd's `--wal-dir`, or a variable for it if the log may be there. Undefined if the log is in `member/wal`. */
@@ -92,6 +94,8 @@ export async function collectAdviceContext(
     commitIndex: Number(log?.committedThrough ?? 0),
     self: id === undefined ? onlyMember : ([...listedMembers, ...databaseMembers].find(isSelf) ?? { id }),
     members,
+    doubtfulMembers:
+      listedMembers.length > 0 ? [] : discardIfStale(databaseMembers.filter(({ isRemoved }) => !isRemoved)),
     dataDirectory,
     walDirectory: walDirectory ?? (mayHaveWalDirectory ? WAL_DIRECTORY_VARIABLE : undefined),
     logArguments,

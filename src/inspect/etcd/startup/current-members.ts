@@ -24,7 +24,7 @@ export async function findCurrentMembers(
   const snapshot = (await readSnapshotList(files, stored.members)) ?? stored;
   const newer = snapshot.index > stored.index ? snapshot : stored;
   const members = new Map(newer.members.map((member) => [member.id, member]));
-  const unconfirmedIds = new Set(members.keys());
+  const unconfirmedIds = new Set(newer.members.flatMap(({ id, isRemoved }) => (isRemoved ? [] : id)));
   for (const { id } of snapshot.members) unconfirmedIds.delete(id);
   const start = unconfirmedIds.size > 0 ? snapshot.index : newer.index;
   const end = maxBigInt(newer.index, log?.committedThrough ?? 0n);

@@ -115,7 +115,11 @@ export function buildProcedures(context: AdviceContext): Procedures {
       ...moveAside,
       ...join,
     ]),
-    restore: [...restoreCluster(members), ...(members.length === 1 ? [] : [otherMembersNote])],
+    restore: [
+      ...listDoubtNotes(context),
+      ...restoreCluster(members),
+      ...(members.length === 1 ? [] : [otherMembersNote]),
+    ],
     restoresBackup,
     // Without a snapshot and a database, etcd applies its whole log again.
     rebuild: [
@@ -166,6 +170,13 @@ function formatFileMoves({ dataDirectory, walDirectory, oldDirectory, newDirecto
 function listVersionNotes(clusterVersion: string): readonly string[] {
   if (clusterVersion.startsWith('3.4.')) return [V2_KEYS_NOTE, ETCDUTL_NOTE];
   return mayPrecede36(clusterVersion) ? [V2_KEYS_NOTE, BUMP_REVISION_NOTE] : [];
+}
+
+function listDoubtNotes({ doubtfulMembers }: AdviceContext): readonly string[] {
+  const cluster = formatInitialCluster(doubtfulMembers);
+  if (cluster === '') return [];
+  const assignment = `# CLUSTER=${quoteShellArg(cluster)}`;
+  return ['# The database has this list, which may include former members. Set CLUSTER without those.', assignment];
 }
 
 function mayPrecede36(clusterVersion: string): boolean {

@@ -39,6 +39,7 @@ it.each([
   ['knows no members if a gap may hide a join', 'ab', 5n, 'a', '3 4! 5', ''],
   ['knows no members if damage at the end may hide a join', 'ab', 5n, 'a', '3 4 5 6!', ''],
   ['needs no intact log if the snapshot agrees', 'ab', 4n, 'ab', '3 4! 5', 'ab'],
+  ['needs no intact log for a member that is known to be removed', 'aB', 4n, 'a', '3 4! 5', 'a'],
   ['applies the committed changes that the database lacks', 'ab', 3n, 'ab', '3 4+c 5-b 6+d', 'ac'],
   ['does not apply a change that the database rejected', 'ab', 5n, 'a', '3+b 4+c 5', 'ab'],
   ['ignores an overwritten change', 'ab', 3n, 'ab', '3 4-b 4 5', 'ab'],
@@ -51,7 +52,7 @@ it.each([
   await dir.write('member/snap/0000000000000001-0000000000000002.snap', encodeSnapshot(snapshot));
   await dir.write('member/wal/0000000000000000-0000000000000000.wal', encodeLog(entries));
   const location = await locateAnyLog(join(dir.path, 'member/wal'));
-  const list = { index, members: [...stored].map((id) => ({ id })) };
+  const list = { index, members: [...stored].map((id) => ({ id, isRemoved: id !== id.toLowerCase() })) };
   const log = { location, committedThrough: BigInt(COMMIT_INDEX) };
 
   const members = await findCurrentMembers(list, createLogFiles(location), log);
