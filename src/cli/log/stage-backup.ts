@@ -66,9 +66,12 @@ export async function stageBackup(dir: string, use: LogUse, note: (output: Outpu
   };
 }
 
-function findWindow(backup: BackupListing, { replay, flags }: LogUse) {
-  if (replay === 'state') return findStateWindow(backup, flags.at);
-  return replay === 'on-demand' ? findRangeWindow(backup, flags) : findSelectionWindow(backup, flags);
+async function findWindow(backup: BackupListing, { replay, flags }: LogUse): Promise<BackupWindow> {
+  if (replay === 'state') return await findStateWindow(backup, flags.at);
+  if (replay === 'on-demand') return await findRangeWindow(backup, flags);
+  const window = await findSelectionWindow(backup, flags);
+  // If no entry is in the time range, a history still needs a state.
+  return replay === 'history' && window.last === 0 ? await findStateWindow(backup, undefined) : window;
 }
 
 function* describeCoverage({ dir, ranges, lastIndex }: BackupContents): Generator<string, void> {

@@ -31,6 +31,7 @@ import { formatLockChange } from '../../inspect/log/replay/lock-changes.ts';
 import { valueToText } from '../../inspect/model/key-state.ts';
 import {
   type BlameTarget,
+  hasKnownTime,
   isInRange,
   type KeyHistory,
   type KeyHistoryOptions,
@@ -57,6 +58,7 @@ interface PrintedRange {
   readonly isSuspect: boolean;
   /** How many writes of Kubernetes have no known user. */
   readonly unnamedCount: number;
+  readonly untimedCount: number;
   /** The index of the last printed change; 0n without one. */
   readonly lastIndex: bigint;
 }
@@ -130,6 +132,11 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
     if (ranges.some(({ isSuspect }) => isSuspect)) await this.warnIfDamaged(location, true);
     this.warnIfUncommitted(ranges.findLast(({ lastIndex }) => lastIndex > 0n)?.lastIndex ?? 0n, blame.commitIndex);
     this.#noteUnnamed(sum(ranges.map(({ unnamedCount }) => unnamedCount)), blame);
+    const untimedCount = sum(ranges.map((range) => range.untimedCount));
+    if (flags.since !== undefined && untimedCount > 0)
+      this.note(
+        `${pluralize(untimedCount, 'change has', 'changes have')} no known time, and may be from before --since. To select by index, use --from.`,
+      );
     this.noteMasked(blame.options.secrets);
     keyring?.throwIfEncrypted();
     if (ranges.some(({ hasChange }) => hasChange)) return;
@@ -144,7 +151,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
   #printRange(range: LogLocation, blame: Blame, beforeGap: KeyHistory | undefined): Promise<PrintedRange> {
     const { target, flags, options, audit, commitIndex } = blame;
     return withThroughputBar('Replaying', async (bar) => {
-      const printed = { hasChange: false, isSuspect: false, unnamedCount: 0, lastIndex: 0n };
+      const printed = { hasChange: false, isSuspect: false, unnamedCount: 0, untimedCount: 0, lastIndex: 0n };
       const history = await readKeyHistory(createLogSource(range), target, {
         ...options,
         progress: await createLogProgress(range, bar.update),
@@ -156,6 +163,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
       for await (const change of history.changes) {
         if (!isInRange(change, flags)) continue;
         bar.clear();
+        if (!hasKnownTime(change)) printed.untimedCount++;
         const write = isForeignChange(change) ? change.getKubernetesWrite?.() : undefined;
         const sender = write && isForeignChange(change) ? audit?.findUser(write, change) : undefined;
         if (write !== undefined && sender === undefined) printed.unnamedCount++;

@@ -144,7 +144,11 @@ it('has the history that the node has dropped, while the backup runs', async () 
 it('blames only a range, and unpacks nothing before the snapshot that precedes it', async () => {
   const { dir, files } = await createBackupWithGap();
   expect(listIndexes(await log('blame', 'n', dir, '--json', '--since', toSampleTime(11)))).toEqual([11, 12]);
-  expect(await log('blame', '--prefix', 'n', dir, '--since', toSampleTime(99))).toMatchObject({ code: 3, stdout: '' });
+  expect(await log('blame', '--prefix', 'n', dir, '--since', toSampleTime(99))).toMatchObject({
+    code: 3,
+    stdout: '',
+    stderr: expect.stringContaining('in that range'),
+  });
   writeFileSync(files[0], 'damaged');
   const result = await log('blame', 'n', dir, '--json', '--from', '11');
   expect([result.code, listIndexes(result)]).toEqual([0, [11, 12]]);

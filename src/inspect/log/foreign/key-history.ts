@@ -78,7 +78,8 @@ export class ForeignRecorder implements ChangeRecorder<ChangeAttempt, ForeignEff
       const previousAttempt = change && sink.findLatest(key);
       if (previousAttempt !== undefined) previousAttempt.revision ??= change?.revisionBefore || undefined;
       const valueBytes = (change?.before?.length ?? 0) + (change?.after?.length ?? 0);
-      sink.add({ key, index, item: attempt, valueBytes, isRefused: change === undefined });
+      const plainKey = attempt.namespace === undefined ? undefined : key.slice(attempt.namespace.length + 1);
+      sink.add({ key, plainKey, index, item: attempt, valueBytes, isRefused: change === undefined });
     }
   }
 

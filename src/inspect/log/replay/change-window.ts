@@ -14,6 +14,8 @@ const DROP_BATCH_SIZE = 4096;
 
 export interface RecordedChange<Item> {
   readonly key: string;
+  /** The key without its namespace, if Nomad has given it one. */
+  readonly plainKey?: string | undefined;
   readonly index: bigint;
   /** The caller's own representation of the change. */
   readonly item: Item;

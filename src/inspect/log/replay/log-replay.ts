@@ -174,7 +174,7 @@ export type ChangeSink<Item> = Pick<ChangeWindow<Item>, 'add' | 'findLatest'>;
 
 /** A line of `raft log blame`. Every uint64 is a decimal string. */
 export interface KeyChange {
-  /** The key or lock. Only with `--prefix`. */
+  /** The key or lock. Only with `--prefix`. A range of deleted keys is shown as its start and `…`. */
   readonly key?: string;
   readonly index: string;
   readonly term: string;

@@ -57,7 +57,7 @@ export async function readKeyHistory(
   let isFolder = false;
   const sink: ChangeSink<unknown> = {
     add(change) {
-      const isBelow = change.key.startsWith(prefix) && change.key !== key;
+      const isBelow = (change.key.startsWith(prefix) || change.plainKey?.startsWith(prefix)) && change.key !== key;
       if (key !== undefined && isBelow && !recorder.mayReviseEarlierChanges) isFolder = true;
       else if (key !== undefined || isBelow || change.coversKey?.(prefix)) pendingChanges.push(change);
       // Only a change that is still pending can be revised.
@@ -70,7 +70,8 @@ export async function readKeyHistory(
     pendingChanges.splice(0).map((change) => {
       const keyChange = recorder.toKeyChange(change.item, change.key);
       // A copy would compute the lazy fields of a foreign change.
-      return key === undefined ? Object.assign(keyChange, { key: change.key }) : keyChange;
+      const name = change.coversKey === undefined ? (change.plainKey ?? change.key) : `${change.key}…`;
+      return key === undefined ? Object.assign(keyChange, { key: name }) : keyChange;
     });
   if (recorder.mayReviseEarlierChanges)
     for await (const batch of replay.batches) for (const entry of batch) recorder.record(entry, sink);
@@ -96,11 +97,12 @@ export function toFolderPrefix(key: string): string {
   return key.endsWith('/') ? key : `${key}/`;
 }
 
+export function hasKnownTime({ time, timeIs }: KeyChange): boolean {
+  return time !== null && timeIs !== 'after';
+}
+
 /** A change whose time is unknown, or only a lower bound, may be in the range. */
-export function isInRange(
-  { index, time, timeIs }: KeyChange,
-  { from = 0n, since }: Pick<SelectionRequest, 'from' | 'since'>,
-): boolean {
-  const isEarlier = since !== undefined && time !== null && timeIs !== 'after' && Date.parse(time) < since.getTime();
-  return BigInt(index) >= from && !isEarlier;
+export function isInRange(change: KeyChange, { from = 0n, since }: Pick<SelectionRequest, 'from' | 'since'>): boolean {
+  const isEarlier = since !== undefined && hasKnownTime(change) && Date.parse(change.time ?? '') < since.getTime();
+  return BigInt(change.index) >= from && !isEarlier;
 }
