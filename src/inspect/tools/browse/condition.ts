@@ -7,7 +7,7 @@ const VARIABLE = `(?:${Object.keys(WHERE_CONTEXT.variables).join('|')})`;
 
 /** Any name counts before ` == `, so that a misspelled variable is reported and does not just match nothing. */
 const CONDITION_START = new RegExp(
-  String.raw`^[!( ]*(?:\w+ [=!]= |(?:\w+\()?${VARIABLE}\)? *(?:[=!]=|[<>]|[-+*/%] | in |\.\w+\())`,
+  String.raw`^[!( ]*(?:\w+ [=!]= |"[^"]*" *[=!]= *${VARIABLE}|${VARIABLE} = "|(?:\w+\()?${VARIABLE}\)? *(?:[=!]=|[<>]|[-+*/%] | in |\.\w+\())`,
 );
 
 /** Whether a filter is a condition as for `--where`, and not a regular expression. */
