@@ -319,7 +319,7 @@ describe('whether a server would start', () => {
         /already run.* && flock .* < DIR.vault.db && mkdir DIR.damaged && mv DIR.raft DIR.damaged.$/,
       ),
       '  # Start Vault.',
-      '  vault operator unseal   # skip with auto-unseal',
+      '  vault operator unseal   # Skip with auto-unseal',
     ]);
     expect(suggestServerReplacement('Vault', names)[1]).toContain('DIR/vault.db');
   });

@@ -76,6 +76,8 @@ describe('callers', () => {
 
   it.each([
     ['calller == "ann"', 'The condition is invalid at character 1: unknown variable: calller.'],
+    ['"ann" == callers', 'The condition is invalid at character 10: unknown variable: callers.'],
+    ['caller = "ann"', expect.stringContaining('The condition is invalid')],
     ['value.matches("^(a+)+$")', 'The regular expression takes too long. Use a simpler one.'],
   ])('&%s is refused', async (text, message) => {
     const { screen } = await open([['ann', put('a', `${'a'.repeat(60)}!`)]]);

@@ -52,7 +52,10 @@ it.each([
   await dir.write('member/snap/0000000000000001-0000000000000002.snap', encodeSnapshot(snapshot));
   await dir.write('member/wal/0000000000000000-0000000000000000.wal', encodeLog(entries));
   const location = await locateAnyLog(join(dir.path, 'member/wal'));
-  const list = { index, members: [...stored].map((id) => ({ id, isRemoved: id !== id.toLowerCase() })) };
+  const list = {
+    index,
+    members: [...stored].map((id) => ({ id, ...(id !== id.toLowerCase() && { isRemoved: true as const }) })),
+  };
   const log = { location, committedThrough: BigInt(COMMIT_INDEX) };
 
   const members = await findCurrentMembers(list, createLogFiles(location), log);
