@@ -195,11 +195,13 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
       this.noteText(describeChangeInGap(target, beforeGap, history));
   }
 
-  #noteUnnamed(count: number, { audit }: Blame): void {
+  #noteUnnamed(count: number, { audit, target }: Blame): void {
     if (count > 0 && audit !== undefined)
       this.note(`The audit log does not prove who made ${pluralize(count, 'change')}.`);
     else if (count > 0 && !this.jsonEnabled())
-      this.note('Kubernetes records users only in its audit log. To see who made each change, add --audit-log FILE.');
+      this.note(
+        `Kubernetes records users only in its audit log. To see who made each change, ${typeof target === 'string' ? 'add' : 'blame one key with'} --audit-log FILE.`,
+      );
   }
 
   /** Prints a value or held locks that date from before the replay began. Returns false if there are none. */
