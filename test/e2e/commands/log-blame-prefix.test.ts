@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../../src/index.ts';
+import { encodeFrames } from '../../../src/logfmt/frame.ts';
+import { entriesOf } from '../../inspect/entries.ts';
 import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { jsonLines, raft, startNode } from './runner.ts';
@@ -46,4 +48,19 @@ it("finds Nomad's variables without their namespace, and says if --since cannot 
 
   const { stderr } = await raft(['log', 'blame', '--prefix', 'app/', fixturePath('consul-kv'), '--since', '1h']);
   expect(stderr).toMatch(/changes have no known time, and may be from before --since/);
+});
+
+it('prints the changes before damage, and mentions an audit log only for Kubernetes', async () => {
+  const file = join(temporaryDirectory(), 'a.log');
+  const frames = encodeFrames(entriesOf([1, 2, 3].map((value) => [1, `put a ${value}`])));
+  writeFileSync(file, frames);
+  expect(await raft(['log', 'blame', 'a', file])).toMatchObject({ code: 0, stderr: '' });
+  writeFileSync(file, Buffer.from(Buffer.from(frames).toString('latin1').replace('put a 2', 'put a 7'), 'latin1'));
+  expect(await raft(['log', 'blame', 'a', file])).toMatchObject({
+    code: 65,
+    stdout: expect.stringContaining('(none) -> "1"'),
+  });
+
+  const wal = join(import.meta.dirname, '../../../examples/etcd/namespace-deleted.wal.gz');
+  expect((await raft(['log', 'blame', '--prefix', '/registry/namespaces/', wal])).stderr).toContain('audit log');
 });

@@ -8,7 +8,7 @@ import { Replay, replayLog } from '../../../../src/inspect/log/replay/replay.ts'
 import { UndoableState } from '../../../../src/inspect/log/replay/undoable-state.ts';
 import { type StateLookupResult, StateTimeline } from '../../../../src/inspect/tools/history/state-timeline.ts';
 import { encodeUtf8 } from '../../../../src/lib/bytes.ts';
-import { STATE_CHANGES_BYTES_MAX, STATE_ITEMS_SHOWN_MAX } from '../../../../src/lib/limits.ts';
+import { STATE_CHANGES_BYTES_MAX, STATE_CHANGES_KEPT_MAX, STATE_ITEMS_SHOWN_MAX } from '../../../../src/lib/limits.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
 import { scaled } from '../../../support/scale.ts';
@@ -240,4 +240,15 @@ describe('a state that goes back and forth', () => {
       count: 1,
     });
   });
+});
+
+it('skips to a distant entry, and then knows the states before it', async () => {
+  await using dir = await TempDir.make();
+  const count = STATE_CHANGES_KEPT_MAX + 100;
+  const commands = ['put first 1', ...Array.from({ length: count - 1 }, (_, i) => `put n ${i + 2}`)];
+  const timeline = new Asked(
+    await locateLog(await dir.write('a.log', encodeFrames(entriesOf(commands.map((text) => [1, text]))))),
+  );
+
+  for (const index of [count, 101, 100, 99, 2]) expect(await timeline.textAt(BigInt(index))).toBe(`first=1 n=${index}`);
 });
