@@ -45,7 +45,10 @@ const DATA: Scenarios = {
   'kv:cas': ({ check }) => check('kv cas color red green'),
   'kv:get': ({ check }) => check('kv get color', 'green'),
   'kv:txn': ({ check }) => check('kv txn --if color=green --put shape=round'),
-  'kv:increment': ({ check }) => check('kv increment count 5', '5'),
+  'kv:increment': async ({ check }) => {
+    await check('kv put count 2');
+    await check('kv increment count 5', '7');
+  },
   'kv:list': ({ check }) => check('kv list shape', 'round'),
   'kv:delete': ({ check }) => check('kv delete shape'),
   'kv:import': async ({ check, cwd }) => {
