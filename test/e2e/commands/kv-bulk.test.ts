@@ -21,7 +21,15 @@ it('checks a whole file first, and deletes ten pages of keys in one entry', asyn
   expect((await importKeys(keys, '--dry-run')).stdout).toBe('Without --dry-run, this imports 10001 keys.\n');
   expect((await kv('list')).stdout).toBe('');
   const imported = JSON.parse((await importKeys(keys, '--json')).stdout);
-  expect(imported).toEqual({ keys: 10_001, skipped: 0, duplicates: 0, dryRun: false, index: expect.any(Number) });
+  expect(imported).toEqual({
+    keys: 10_001,
+    skipped: 0,
+    leased: [],
+    expired: [],
+    duplicates: 0,
+    dryRun: false,
+    index: expect.any(Number),
+  });
   const { stdout, stderr } = await kv('delete', '--prefix', 'app/', '--json');
   const deleted = JSON.parse(stdout);
   expect(stderr).toContain(`raft log state --at ${imported.index} --prefix app/ `);
