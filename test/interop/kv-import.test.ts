@@ -27,7 +27,9 @@ it('imports what etcdctl prints, unless it is partial or binary', async (context
   for (const name of ['limit', 'keys-only', 'binary'])
     expect(await kv('import', join(etcd.cwd, name))).toMatchObject({ code: 2, stderr: expect.stringContaining(name) });
   expect((await kv('import', join(etcd.cwd, 'keys-only'), '--force')).code).toBe(0);
-  expect((await kv('import', join(etcd.cwd, 'all'))).stdout).toBe('Skipped 1 key with a lease.\nImported 2 keys.\n');
+  expect((await kv('import', join(etcd.cwd, 'all'))).stdout).toBe(
+    'Skipped 1 key with a lease: "leased".\nImported 2 keys.\n',
+  );
   expect((await kv('list')).stdout).toBe('café\tthé\nempty\t\n');
 });
 
