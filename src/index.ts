@@ -69,7 +69,7 @@ export {
 } from './node/start-node.ts';
 export type { StartNodeOptions } from './node/start-options.ts';
 export { type TestMachine, type TestMachineOptions, testMachine } from './node/test-machine/test-machine.ts';
-export { type Store, type TestStore, testStore } from './node/test-machine/test-store.ts';
+export { type TestStore, testStore } from './node/test-machine/test-store.ts';
 export type { CoreEvent, LogConflict, Role } from './raft/core/effects.ts';
 export {
   type LogIndex,
@@ -87,7 +87,7 @@ export type { MachineCodeStatus, MachineVersion } from './raft/model/machine-ver
 export type { SessionPlace } from './raft/model/session-command.ts';
 export type { SnapshotInfo } from './raft/model/snapshot.ts';
 export { DEFAULT_TIMING, type Timing } from './raft/model/timing.ts';
-export type { Condition, Increment, KeyLifetime, Transaction, Write } from './raft/model/transaction.ts';
+export type { Condition, Increment, KeyLifetime, Put, Transaction, Write } from './raft/model/transaction.ts';
 export type { Network } from './raft/ports.ts';
 export type { ServerOptions } from './raft/runtime/server-options.ts';
 export { Server } from './raft/server.ts';

@@ -122,6 +122,9 @@ export interface KeyValueCalls {
   list(prefix?: string, options?: ListOptions): Promise<Map<string, string>>;
 }
 
+/** The part of a client that uses the key-value store. Give code this type, to run it with either. */
+export interface Store extends KeyValueCalls, Coordination, Pick<RaftClient, 'watchBatches' | 'close'> {}
+
 /** A cluster client. It finds the leader, batches concurrent calls, and retries on another server if that is safe. */
 export interface RaftClient extends KeyValueCalls, Coordination {
   /**

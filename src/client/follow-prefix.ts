@@ -2,14 +2,12 @@ import { linkSignals } from '../lib/abort.ts';
 import { createUsageError, RaftError } from '../lib/errors.ts';
 import { checkCall } from '../lib/sys/known-options.ts';
 import { sleep } from '../lib/sys/sleep.ts';
-import type { RaftClient } from './client-types.ts';
+import type { RaftClient, Store } from './client-types.ts';
 import { isCausedByAbort, isTransientClusterError, OUTAGE_RETRY_MS } from './coordination/kv-connection.ts';
 import type { IndexedValues, KvClient } from './kv-client.ts';
 import { ADVICE } from './option-names.ts';
 import type { WatchEvent } from './protocol/schema.ts';
 import type { WatchNotice } from './watch.ts';
-
-type Follower = Pick<RaftClient, 'list' | 'watchBatches'>;
 
 /**
  * Keeps one `Map` of the keys with a prefix current. Calls `onUpdate` with it after the first listing, and after changes.
@@ -22,7 +20,7 @@ type Follower = Pick<RaftClient, 'list' | 'watchBatches'>;
  * Errors: that of `onUpdate`, `not-permitted`, and `configuration` if another cluster answers.
  */
 export async function followPrefix(
-  client: Pick<RaftClient, 'list' | 'watchBatches'>,
+  client: RaftClient | Store,
   prefix: string,
   onUpdate: (values: Map<string, string>) => unknown,
   options?: { readonly signal?: AbortSignal; onNotice?(notice: WatchNotice): void },
@@ -46,7 +44,7 @@ export function canWatchAgain(error: unknown): error is RaftError {
 
 /** Yields the same map after each update. The consumer's errors do not reach a generator, so they are never retried. */
 async function* trackPrefix(
-  client: Follower,
+  client: Store,
   prefix: string,
   signal: AbortSignal | undefined,
   notify?: (notice: WatchNotice) => void,
@@ -101,7 +99,7 @@ async function* trackPrefix(
 }
 
 /** A user's fake of the client has only `list`. */
-async function listAtIndex(client: Follower, prefix: string, signal: AbortSignal): Promise<IndexedValues> {
+async function listAtIndex(client: Store, prefix: string, signal: AbortSignal): Promise<IndexedValues> {
   const listing = await (client as Partial<KvClient>).listAtIndex?.(prefix, { signal });
   return listing ?? { values: await client.list(prefix, { signal }), index: undefined };
 }

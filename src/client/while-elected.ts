@@ -3,7 +3,7 @@ import { linkSignals } from '../lib/abort.ts';
 import { createUsageError, getErrorMessage, toRaftError } from '../lib/errors.ts';
 import { checkCall } from '../lib/sys/known-options.ts';
 import { sleep } from '../lib/sys/sleep.ts';
-import type { RaftClient } from './client-types.ts';
+import type { RaftClient, Store } from './client-types.ts';
 import { isCausedByAbort } from './coordination/kv-connection.ts';
 import type { ElectOptions, Lock } from './coordination/types.ts';
 import { ADVICE } from './option-names.ts';
@@ -18,7 +18,7 @@ const CAMPAIGN_PAUSE_MS = 1_000;
  * in the same way, and resolves. Errors: those of `elect`.
  */
 export async function whileElected(
-  client: Pick<RaftClient, 'elect'>,
+  client: RaftClient | Store,
   name: string,
   task: (signal: AbortSignal, lock: Lock) => unknown,
   options?: ElectOptions,

@@ -3,7 +3,7 @@ import { createUsageError, RaftError } from '../lib/errors.ts';
 import { LEASE_TTL_MS_MAX } from '../lib/limits.ts';
 import { readNumber } from '../lib/number-option.ts';
 import { checkCall } from '../lib/sys/known-options.ts';
-import type { RaftClient } from './client-types.ts';
+import type { RaftClient, Store } from './client-types.ts';
 import type { Lock, LockOptions } from './coordination/types.ts';
 import { claimRun } from './last-run.ts';
 import { ADVICE, OPTION_NAMES } from './option-names.ts';
@@ -22,19 +22,19 @@ export interface WithLockOptions extends LockOptions {
  * was closed, and those of `lock`.
  */
 export function withLock<Result>(
-  client: Pick<RaftClient, 'lock' | 'get' | 'transaction'>,
+  client: RaftClient | Store,
   names: string | readonly string[],
   work: (signal: AbortSignal, locks: readonly [Lock, ...Lock[]]) => Result,
   options?: LockOptions & { readonly atMostEveryMs?: undefined },
 ): Promise<Awaited<Result>>;
 export function withLock<Result>(
-  client: Pick<RaftClient, 'lock' | 'get' | 'transaction'>,
+  client: RaftClient | Store,
   name: string,
   work: (signal: AbortSignal, locks: readonly [Lock, ...Lock[]]) => Result,
   options: WithLockOptions,
 ): Promise<Awaited<Result> | undefined>;
 export async function withLock(
-  client: Pick<RaftClient, 'lock' | 'get' | 'transaction'>,
+  client: RaftClient | Store,
   names: string | readonly string[],
   work: (signal: AbortSignal, locks: readonly [Lock, ...Lock[]]) => unknown,
   options?: WithLockOptions,

@@ -34,6 +34,21 @@ describe('the type declarations of the package', () => {
     const packages = files.flatMap(({ fileName }) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(fileName)?.[1] ?? []);
     expect([...new Set(packages)].sort()).toEqual(['@types/node', 'typescript', 'undici-types']);
   });
+
+  it('let withLock resolve with undefined only if it may skip the work', () => {
+    const caller = join(DIST, 'caller.ts');
+    const text = `import { type RaftClient, withLock } from './index.js';
+      declare const client: RaftClient;
+      const plain: number = await withLock(client, 'a', () => 1);
+      const several: number = await withLock(client, ['a', 'b'], async () => 1, { waitMs: 1 });
+      const skippable: number = await withLock(client, 'a', () => 1, { atMostEveryMs: 1 });`;
+    const options = program.getCompilerOptions();
+    const host = ts.createCompilerHost(options);
+    host.readFile = (path) => (path === caller ? text : ts.sys.readFile(path));
+    const calling = ts.createProgram([caller], options, host);
+    const errors = calling.getSemanticDiagnostics(calling.getSourceFile(caller));
+    expect(errors.map(({ start = 0, length = 0 }) => text.slice(start, start + length))).toEqual(['skippable']);
+  });
 });
 
 function isOurs(file: ts.SourceFile): boolean {

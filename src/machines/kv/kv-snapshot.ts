@@ -6,7 +6,9 @@ import type { Change } from '../../raft/state-machine.ts';
 import type { LeaseTable, SavedLease } from './lease-table.ts';
 
 /** A key with its current value. The same object is the put event in the watch history, to save memory and GC time. */
-export type KvItem = Extract<Change, { readonly type: 'put' }> & { readonly deadline?: Deadline | undefined };
+export interface KvItem extends Extract<Change, { readonly type: 'put' }> {
+  readonly deadline?: Deadline | undefined;
+}
 
 export interface Deadline {
   /** Unix time in milliseconds. */

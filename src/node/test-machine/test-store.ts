@@ -1,6 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import type { KeyValueCalls, RaftClient } from '../../client/client-types.ts';
-import type { Coordination } from '../../client/coordination/types.ts';
+import type { Store } from '../../client/client-types.ts';
 import { KvClient } from '../../client/kv-client.ts';
 import { ADVICE, OPTION_NAMES } from '../../client/option-names.ts';
 import type { WatchEvent } from '../../client/protocol/schema.ts';
@@ -19,9 +18,6 @@ import { INDEX_ZERO, logIndex } from '../../raft/model/brands.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import { validateClientCommand } from '../../raft/runtime/validation.ts';
 import type { ChangeSelector } from '../../raft/state-machine.ts';
-
-/** The part of a client that uses the key-value store. Give code this type, to run it with either. */
-export interface Store extends KeyValueCalls, Coordination, Pick<RaftClient, 'watchBatches' | 'close'> {}
 
 export interface TestStore extends Store {
   /** The store's time in Unix milliseconds. It starts at `Date.now()`, and only `advance` changes it. */

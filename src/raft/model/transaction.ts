@@ -19,11 +19,17 @@ export type Condition =
   | { readonly lock: string; readonly token: number };
 
 export type Write =
-  | ({ readonly op: 'put'; readonly key: string; readonly value: string } & KeyLifetime)
+  | Put
   | { readonly op: 'delete'; readonly key: string }
   | Increment
   /** Deletes the keys with this prefix, except those under `raft/` unless the prefix is too. At most 10,000. */
   | { readonly op: 'deletePrefix'; readonly prefix: string };
+
+export interface Put extends KeyLifetime {
+  readonly op: 'put';
+  readonly key: string;
+  readonly value: string;
+}
 
 /** When a written key expires. Without any of these, it is permanent. */
 export interface KeyLifetime {
