@@ -11,7 +11,7 @@ import { LAST_RUN_PREFIX } from '../raft/model/lock.ts';
 import type { RaftClient } from './client-types.ts';
 import type { Lock } from './coordination/types.ts';
 
-type Store = Pick<RaftClient, 'get' | 'transaction'>;
+type LastRunStore = Pick<RaftClient, 'get' | 'transaction'>;
 
 export function formatLastRunKey(lockName: string): string {
   return `${LAST_RUN_PREFIX}${lockName}`;
@@ -25,7 +25,7 @@ const SLOW_RUN_MS_MAX = 7 * DAY_MS;
  * `waitedMs` earlier, returns its time instead. So a slow run does not make those that waited for it due.
  */
 export async function claimRun(
-  store: Store,
+  store: LastRunStore,
   lock: Lock,
   intervalMs: number,
   waitedMs: number,
@@ -48,7 +48,7 @@ export async function claimRun(
 }
 
 /** Deletes the record of a run whose command did not start, so that another host can try. */
-export async function unclaimRun(store: Store, lock: Lock): Promise<void> {
+export async function unclaimRun(store: LastRunStore, lock: Lock): Promise<void> {
   const key = formatLastRunKey(lock.name);
   const conditions = [{ lock: lock.name, token: lock.token }];
   await store.transaction({ conditions, changes: [{ op: 'delete', key }] });
