@@ -65,6 +65,9 @@ export async function readCluster(directory: string): Promise<Cluster | undefine
   const isOwn = (name: string) => name === START_LOCK_DIR || TEMPORARY_FILE_PATTERN.test(name);
   const unrelatedFile = names?.find((name) => !PLACEHOLDER_FILES.includes(name) && !isOwn(name));
   if (unrelatedFile === undefined) return undefined;
+  // Another command may have created the cluster between the two reads.
+  const created = await loadCluster(dir);
+  if (created !== undefined) return created.cluster;
   throw new RaftError(
     'configuration',
     `${dir} is not a cluster directory: it contains ${unrelatedFile}, but no ${CLUSTER_FILE}.`,

@@ -66,6 +66,16 @@ describe('a cluster directory', () => {
     await expect(createCluster(dir, PLAN)).rejects.toMatchObject({ code: 'already-running' });
   });
 
+  it('is either missing or whole to a command that reads it while another creates it', async () => {
+    for (let round = 0; round < 20; round++) {
+      const path = join(parent, String(round));
+      const waitForCluster = async (): Promise<unknown> => (await readCluster(path)) ?? waitForCluster();
+      const [made, ...found] = await Promise.all([createCluster(path, PLAN), waitForCluster(), waitForCluster()]);
+
+      expect(found).toEqual([made, made]);
+    }
+  });
+
   it('records which nodes have had data, even after it is lost', async () => {
     const made = await createCluster(dir, PLAN);
     const [first, ...others] = made.nodes;
