@@ -86,9 +86,9 @@ export abstract class KvClient extends Coordinator implements KeyValueCalls {
   async listAtIndex(prefix: string, options?: ListOptions): Promise<IndexedValues> {
     const limit = options?.limit === Number.POSITIVE_INFINITY ? undefined : readInteger('limit', options?.limit);
     const request = { ...options, ...requireStrings({ prefix }), limit };
-    const { items, index } = await this.track(readKvListing(this, request));
+    const { pages, index } = await this.track(readKvListing(this, request));
     const values = new Map<string, string>();
-    for (const { key, value } of items) values.set(key, value);
+    for await (const page of pages) for (const { key, value } of page) values.set(key, value);
     return { values, index };
   }
 }

@@ -1,7 +1,7 @@
 import { RaftError } from '../lib/errors.ts';
 import { LIST_ITEMS_MAX } from '../lib/limits.ts';
 import { sleep } from '../lib/sys/sleep.ts';
-import type { KvListItem, KvResponse } from '../machines/kv/protocol.ts';
+import type { KvListChange, KvListItem, KvResponse } from '../machines/kv/protocol.ts';
 import { getField } from '../net/http/json.ts';
 import type { ListOptions, QueryOptions, RaftClient } from './client-types.ts';
 import { createNotKvStoreError, parseKvResponse } from './kv-response.ts';
@@ -19,9 +19,15 @@ interface ListRequest extends QueryOptions, ListOptions {
 
 type Reader = Pick<RaftClient, 'query'>;
 
+export type KvPage = readonly KvListItem[];
+export type KvPages = Iterable<KvPage> | AsyncIterable<KvPage>;
+
+/** Reads `pages` to their end, and returns them for one more pass. */
+type PageKeeper = (pages: AsyncGenerator<KvPage, void>) => Promise<KvPages>;
+
 export interface KvListing {
-  /** In key order. */
-  readonly items: readonly KvListItem[];
+  /** In key order. They can be read once, and need no further request. */
+  readonly pages: KvPages;
   /** The store had exactly these items at this log index. Undefined if a node of 0.13.0 has answered. */
   readonly index: number | undefined;
 }
@@ -41,10 +47,17 @@ export async function* listKvItems(
   }
 }
 
-/** Reads the items whose keys start with `prefix`, as one state. Errors: `compacted`, and those of `query`. */
-export async function readKvListing(client: Reader, request: ListRequest): Promise<KvListing> {
+/**
+ * Reads the items whose keys start with `prefix`, as one state. Errors: `compacted`, and those of `query` and
+ * `keepPages`.
+ */
+export async function readKvListing(
+  client: Reader,
+  request: ListRequest,
+  keepPages: PageKeeper = keepPagesInMemory,
+): Promise<KvListing> {
   for (let attempt = 0; attempt < LIST_ATTEMPTS_MAX; attempt++) {
-    const listing = await tryReadListing(client, request);
+    const listing = await tryReadListing(client, request, keepPages);
     if (listing !== undefined) return listing;
   }
   throw new RaftError(
@@ -57,32 +70,72 @@ export async function readKvListing(client: Reader, request: ListRequest): Promi
 async function tryReadListing(
   client: Reader,
   { prefix, limit = Number.POSITIVE_INFINITY, ...options }: ListRequest,
+  keepPages: PageKeeper,
 ): Promise<KvListing | undefined> {
-  if (limit <= 0) return { items: [], index: undefined };
+  if (limit <= 0) return { pages: [], index: undefined };
   const first = await fetchPage(client, { prefix, limit }, options);
-  let { index, more } = first;
-  let after = first.items.at(-1)?.key;
-  if (!more || after === undefined || first.items.length >= limit) return { items: first.items, index };
-  const itemsByKey = new Map(first.items.map((item) => [item.key, item]));
-  let isSorted = true;
-  for (let isCatchingUp = false; more && (isCatchingUp || itemsByKey.size < limit); ) {
-    const query = { prefix, after, limit: Math.max(1, limit - itemsByKey.size) };
-    const page: KvResponse<'list'> = await fetchNextPage(client, query, index, options);
-    if (page.changed === null) return undefined;
-    for (const change of page.changed ?? []) {
-      isSorted &&= change.value === null || itemsByKey.has(change.key);
-      if (change.value === null) itemsByKey.delete(change.key);
-      else itemsByKey.set(change.key, change);
+  let { index } = first;
+  if (!first.more || first.items.length >= limit) return { pages: [first.items], index };
+  const corrections = new Map<string, KvListChange>();
+  let isWhole = true;
+
+  async function* readPages(): AsyncGenerator<KvPage, void> {
+    let after: string | undefined;
+    // A lower bound of the items so far: a deleted key may have been on no page.
+    let count = 0;
+    for (let page = first; ; page = await fetchNextPage(client, { prefix, after, limit }, index, options)) {
+      if (page.changed === null) {
+        isWhole = false;
+        return;
+      }
+      if (page !== first) index = page.changed && page.index;
+      for (const change of page.changed ?? []) {
+        corrections.set(change.key, change);
+        if (change.value === null) count--;
+      }
+      count += page.items.length;
+      after = page.items.at(-1)?.key ?? after;
+      yield page.items;
+      const isCatchingUp = page.items.length === 0;
+      if (!page.more || (!isCatchingUp && count >= limit)) return;
     }
-    for (const item of page.items) itemsByKey.set(item.key, item);
-    isCatchingUp = page.items.length === 0;
-    after = page.items.at(-1)?.key ?? after;
-    index = page.changed && page.index;
-    more = page.more;
   }
-  const items = [...itemsByKey.values()];
-  if (!isSorted) items.sort((a, b) => (a.key < b.key ? -1 : 1));
-  return { items: items.slice(0, limit), index };
+
+  const pages = await keepPages(readPages());
+  return isWhole ? { pages: correctPages(pages, corrections, limit), index } : undefined;
+}
+
+async function keepPagesInMemory(pages: AsyncIterable<KvPage>): Promise<KvPages> {
+  const kept: KvPage[] = [];
+  for await (const page of pages) kept.push(page);
+  return kept;
+}
+
+/** A node corrects only keys up to the last one that it has sent, so each correction belongs to a page. */
+async function* correctPages(
+  pages: KvPages,
+  corrections: ReadonlyMap<string, KvListChange>,
+  limit: number,
+): AsyncGenerator<KvPage, void> {
+  const pending = [...corrections.values()].sort((a, b) => compareKeys(b, a));
+  let remaining = limit;
+  for await (const page of pages) {
+    const lastKey = page.at(-1)?.key;
+    if (lastKey === undefined) continue;
+    const due = pending.splice(pending.findLastIndex(({ key }) => key > lastKey) + 1);
+    const items = (due.length === 0 ? page : applyChanges(page, due)).slice(0, remaining);
+    remaining -= items.length;
+    yield items;
+  }
+}
+
+function applyChanges(page: KvPage, changes: readonly KvListChange[]): KvPage {
+  const latest = new Map([...page, ...changes].map((item) => [item.key, item]));
+  return [...latest.values()].filter((item) => item.value !== null).sort(compareKeys);
+}
+
+function compareKeys(a: KvListChange, b: KvListChange): number {
+  return a.key < b.key ? -1 : 1;
 }
 
 interface PageQuery {

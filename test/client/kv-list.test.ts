@@ -26,6 +26,13 @@ function createStore(onQuery: (count: number) => void, limits?: Partial<HistoryL
   return { apply, query, listItems, getQueryCount: () => queryCount };
 }
 
+async function readItems(...args: Parameters<typeof readKvListing>) {
+  const { pages, index } = await readKvListing(...args);
+  const items = [];
+  for await (const page of pages) items.push(...page);
+  return { items, index };
+}
+
 it('a list is the state at its last page, whatever is written between the pages', async () => {
   const writes = fc.array(fc.array(fc.tuple(fc.nat(5_100), fc.boolean()), { maxLength: 40 }));
   const limits = fc.constantFrom(undefined, 1_001, 2_499);
@@ -37,7 +44,7 @@ it('a list is the state at its last page, whatever is written between the pages'
       },
       { pageChangesMax: 3 },
     );
-    expect((await readKvListing(store, { prefix: 'k/', limit })).items).toEqual(store.listItems().slice(0, limit));
+    expect((await readItems(store, { prefix: 'k/', limit })).items).toEqual(store.listItems().slice(0, limit));
   });
   await fc.assert(property, { numRuns: 15 });
 });
@@ -47,15 +54,22 @@ it('corrections that exceed a page arrive in several, before the limit is judged
     if (count !== 1) return;
     for (let i = 0; i < 9; i++) store.apply(`put ${formatKey(2 * i + 1)} ${'x'.repeat(400_000)}`);
   });
-  const { items, index } = await readKvListing(store, { prefix: '', limit: 1_002 });
+  const { items, index } = await readItems(store, { prefix: '', limit: 1_002 });
 
   expect([items, index, store.getQueryCount()]).toEqual([store.listItems().slice(0, 1_002), 2_509, 4]);
+});
+
+it('a list with a limit ends while its first keys are being deleted', async () => {
+  const store = createStore((count) => store.apply(`delete ${formatKey(2 * count)}`));
+  const { items } = await readItems(store, { prefix: '', limit: 1_001 });
+
+  expect([items, store.getQueryCount()]).toEqual([store.listItems().slice(0, 1_001), 2]);
 });
 
 it('one page takes one query', async () => {
   const store = createStore(() => {});
   for (const request of [{ prefix: 'k/00' }, { prefix: '', limit: 1_000 }])
-    expect((await readKvListing(store, request)).index).toBe(2_500);
+    expect((await readItems(store, request)).index).toBe(2_500);
   expect(store.getQueryCount()).toBe(2);
 });
 
@@ -69,7 +83,7 @@ it.each([
     },
     { changesMax: 4 },
   );
-  const listing = readKvListing(store, { prefix: '' });
+  const listing = readItems(store, { prefix: '' });
 
   expect(
     await listing.then(
@@ -85,16 +99,16 @@ it('a page from a node that is behind is read again', async () => {
   let count = 0;
   const query = (request: Uint8Array | string) => (count++ % 2 === 0 ? ahead : behind).query(request);
 
-  expect((await readKvListing({ query }, { prefix: '', consistency: 'stale' })).items).toEqual(ahead.listItems());
+  expect((await readItems({ query }, { prefix: '', consistency: 'stale' })).items).toEqual(ahead.listItems());
 });
 
 it('a value above the size of a page gets a page of its own', async () => {
   const store = createStore(() => {});
   store.apply(`put a ${'x'.repeat(LIST_BYTES_MAX)}`);
-  expect((await readKvListing(store, { prefix: '' })).items).toHaveLength(2_501);
+  expect((await readItems(store, { prefix: '' })).items).toHaveLength(2_501);
 });
 
 it('the answer of another machine is refused', async () => {
   const query = async () => encodeUtf8('{"ok":true}');
-  await expect(readKvListing({ query }, { prefix: '' })).rejects.toThrow('does not run the key-value store');
+  await expect(readItems({ query }, { prefix: '' })).rejects.toThrow('does not run the key-value store');
 });

@@ -5,6 +5,7 @@ import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { countFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { createLineBreakWarner } from '../../cli/kv/line-breaks.ts';
+import { spillKeys, spillPages } from '../../cli/kv/spill-pages.ts';
 import { readKvListing } from '../../client/kv-list.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
@@ -42,16 +43,17 @@ it is written to meanwhile.`;
     const consistency = flags.stale ? 'stale' : 'linearizable';
     const advice = `For one line per key, use ${flags.keys ? '' : '--keys or '}--json.`;
     const warnOfLineBreak = createLineBreakWarner(this.jsonEnabled(), advice);
-    const { items } = await withReader(flags, (client) =>
-      readKvListing(client, { prefix, limit: flags.limit, consistency }),
+    const { pages } = await withReader(flags, (client) =>
+      readKvListing(client, { prefix, limit: flags.limit, consistency }, flags.keys ? spillKeys : spillPages),
     );
-    for (const item of items) {
-      const { key, value, expiresAtMs, lease } = item;
-      const fields = [key, ...(flags.expiry ? [formatExpiry(item)] : []), ...(flags.keys ? [] : [value])];
-      const json = flags.keys ? { key, ...(flags.expiry && { expiresAtMs, lease }) } : item;
-      await this.writeResult(json, () => fields.map((text) => escapeLineIfTty(text)).join('\t'));
-      warnOfLineBreak(key, fields);
-    }
+    for await (const page of pages)
+      for (const item of page) {
+        const { key, value, expiresAtMs, lease } = item;
+        const fields = [key, ...(flags.expiry ? [formatExpiry(item)] : []), ...(flags.keys ? [] : [value])];
+        const json = flags.keys ? { key, ...(flags.expiry && { expiresAtMs, lease }) } : item;
+        await this.writeResult(json, () => fields.map((text) => escapeLineIfTty(text)).join('\t'));
+        warnOfLineBreak(key, fields);
+      }
   }
 }
 
