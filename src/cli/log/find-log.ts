@@ -8,7 +8,7 @@ import { createLogSource } from '../../inspect/log/create-source.ts';
 import { getDataDirectory, type LogLocation } from '../../inspect/log/locate.ts';
 import type { WriterStatus } from '../../inspect/log/read-log.ts';
 import { isClearlyNative, locateAnyLog } from '../../inspect/open/locate-any.ts';
-import { suggestReadingKeys } from '../../inspect/open/require-log.ts';
+import { suggestScratchRestore } from '../../inspect/open/require-log.ts';
 import { type UnpackedFile, unpackFile } from '../../inspect/open/unpack.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { findNode, LEADER_ALIAS } from '../../lib/find-node.ts';
@@ -138,7 +138,8 @@ async function locateLogOrExplain(path: string, clusterDir: string | undefined):
         suggestions: [
           suggest('backup verify', [path]),
           suggest('log inspect', [path], 'shows its entries'),
-          ...suggestReadingKeys(path),
+          suggest('log state', [path], 'shows its keys'),
+          ...suggestScratchRestore(path),
         ],
       });
     const isCluster = isClusterDirectory(path);

@@ -14,7 +14,7 @@ export async function throwIfNotALog(location: LogLocation): Promise<void> {
     await throwIfStateFile(location.path);
     if ((await verifyLoneSnapshot(location.segments[0].path).catch(() => undefined)) !== undefined)
       throw new RaftError('damaged', `${location.path} is a snapshot, not a log.`, {
-        suggestions: suggestReadingKeys(location.path),
+        suggestions: suggestScratchRestore(location.path),
       });
     throw new RaftError('damaged', `${location.path} is not a Raft log: ${item.problem.detail}.`, {
       suggestions: ['Use a log file, or the data directory of a node.'],
@@ -23,9 +23,9 @@ export async function throwIfNotALog(location: LogLocation): Promise<void> {
 }
 
 /** Every log tool can read a data directory that was restored from one of raft's own backups or snapshots. */
-export function suggestReadingKeys(path: string): readonly string[] {
+export function suggestScratchRestore(path: string): readonly string[] {
   return [
-    'To read its keys, restore it to a scratch directory. This starts no node:',
+    'Every log command can read it once it is restored to a scratch directory. This starts no node:',
     suggest('snapshot restore', [path, { peers: '1=http://127.0.0.1:7600', output: 'scratch' }]),
     suggest('log state', ['scratch/node-1']),
     'Add --at to the restore for an earlier state of a backup, and --machine to each command for your own machine.',

@@ -47,7 +47,7 @@ it("diff --keys says that it does not read raft's own backups, and what does", a
   const [backup, snapshot] = await Promise.all([diff('backup'), diff('saved')]);
   expect([backup.code, snapshot.code]).toEqual([66, 65]);
   expect(backup.stderr).toMatch(
-    /backup is a backup directory, which this command cannot read.*raft snapshot restore backup .*--at .*--machine /s,
+    /backup is a backup directory, which this command cannot read.*raft log state backup\s.*raft snapshot restore backup .*--at .*--machine /s,
   );
   expect(snapshot.stderr).toMatch(/saved is a snapshot, not a log.*raft snapshot restore saved /s);
 });
