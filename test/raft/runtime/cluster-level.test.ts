@@ -22,7 +22,8 @@ function startFollower(level: number) {
     name: 'node1',
     readIndex: async () => logIndex(1),
   });
-  const sendHello = (id: string) => clusterLevel.onHello({ id: nodeId(id), levelMax: 5, name: `node${id}` } as Hello);
+  const sendHello = (id: string, levelMax = 5) =>
+    clusterLevel.onHello({ id: nodeId(id), levelMax, name: `node${id}` } as Hello);
   for (let second = 0; second < 10; second++) clock.after(second * 1_000, () => sendHello('2'));
   const requireLevelAt = async (atMs: number) => {
     const outcome = clock
@@ -44,6 +45,13 @@ it("a new cluster's first command waits for a member that has not been heard yet
   clock.after(1_500, () => Object.assign(applier, { level: 5 }));
 
   expect(await requireLevelAt(100)).toBe('done');
+});
+
+it('a command is refused as soon as an older member is heard', async () => {
+  const { clock, sendHello, requireLevelAt } = startFollower(0);
+  clock.after(190, () => sendHello('3', 4));
+
+  expect(await requireLevelAt(100)).toBe('unsupported at 200 ms');
 });
 
 it.each([
