@@ -75,7 +75,7 @@ async function tryReadListing(
   if (limit <= 0) return { pages: [], index: undefined };
   const first = await fetchPage(client, { prefix, limit }, options);
   let { index } = first;
-  if (!first.more || first.items.length >= limit) return { pages: [first.items], index };
+  if (!first.more) return { pages: [first.items], index };
   const corrections = new Map<string, KvListChange>();
   let isWhole = true;
 
@@ -96,8 +96,7 @@ async function tryReadListing(
       count += page.items.length;
       after = page.items.at(-1)?.key ?? after;
       yield page.items;
-      const isCatchingUp = page.items.length === 0;
-      if (!page.more || (!isCatchingUp && count >= limit)) return;
+      if (!page.more || count >= limit) return;
     }
   }
 

@@ -59,11 +59,23 @@ it('corrections that exceed a page arrive in several, before the limit is judged
   expect([items, index, store.getQueryCount()]).toEqual([store.listItems().slice(0, 1_002), 2_509, 4]);
 });
 
-it('a list with a limit ends while its first keys are being deleted', async () => {
-  const store = createStore((count) => store.apply(`delete ${formatKey(2 * count)}`));
-  const { items } = await readItems(store, { prefix: '', limit: 1_001 });
+it('corrections stay in key order across a page that has only corrections', async () => {
+  const store = createStore((count) => {
+    if (count === 1) for (let i = 0; i < 9; i++) store.apply(`put ${formatKey(2 * i + 1)} ${'x'.repeat(400_000)}`);
+    if (count === 4) store.apply(`put ${formatKey(3_001)} 1`);
+  });
 
-  expect([items, store.getQueryCount()]).toEqual([store.listItems().slice(0, 1_001), 2]);
+  expect((await readItems(store, { prefix: '' })).items).toEqual(store.listItems());
+});
+
+it.each([
+  [1_001, 2],
+  [2_000, 3],
+])('%d keys take %d queries while the first ones are being deleted', async (limit, queryCount) => {
+  const store = createStore((count) => store.apply(`delete ${formatKey(2 * count)}`));
+  const { items } = await readItems(store, { prefix: '', limit });
+
+  expect([items, store.getQueryCount()]).toEqual([store.listItems().slice(0, limit), queryCount]);
 });
 
 it('one page takes one query', async () => {
