@@ -24,7 +24,8 @@ export class Bench extends BaseCommand {
   static override description =
     prose`Sends all requests to the leader. If it is on another host, pass its address with --server. After a failover,
 continues with the new leader, and reports the failed requests and the longest gap. The keys bench/0,
-bench/1 and so on stay in the store. With --rate, latency includes the wait for a free connection.`;
+bench/1 and so on stay in the store. With --rate, latency includes the wait for a free connection.
+After --duration, a short second run may measure the maximum for one connection.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
