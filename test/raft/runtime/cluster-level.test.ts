@@ -41,8 +41,8 @@ function startFollower(level: number) {
 
 it("a new cluster's first command waits for a member that has not been heard yet", async () => {
   const { clock, applier, sendHello, requireLevelAt } = startFollower(0);
-  clock.after(1_200, () => sendHello('3'));
-  clock.after(1_500, () => Object.assign(applier, { level: 5 }));
+  clock.after(700, () => sendHello('3'));
+  clock.after(900, () => Object.assign(applier, { level: 5 }));
 
   expect(await requireLevelAt(100)).toBe('done');
 });
@@ -55,7 +55,8 @@ it('a command is refused as soon as an older member is heard', async () => {
 });
 
 it.each([
-  [0, 100, 3_000],
+  [0, 100, 1_100],
+  [0, 2_500, 3_000],
   [0, 5_000, 5_000],
   [4, 100, 100],
 ])('with a member down at level %d, a command at %d ms is refused at %d ms', async (level, atMs, refusedAtMs) => {
