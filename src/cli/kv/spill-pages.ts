@@ -4,10 +4,10 @@ import { open } from 'node:fs/promises';
 import type { KvPage, KvPages } from '../../client/kv-list.ts';
 import { copyToTempFile } from '../../lib/sys/temp-copy.ts';
 
-/** A list up to about this size needs no temporary file. */
+/** A list that takes up to this much memory needs no temporary file. */
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
 
-/** What an item takes in memory besides its key and value. */
+/** What an item takes in memory besides its key and value, whose characters take up to two bytes. */
 const ITEM_BYTES = 100;
 
 /** Reads `pages` to their end, and returns them for one more pass. Errors: those of `copyToTempFile`. */
@@ -17,7 +17,7 @@ export async function spillPages(pages: AsyncGenerator<KvPage, void>, heldBytesM
     const next = await pages.next();
     if (next.done) return held;
     held.push(next.value);
-    for (const { key, value } of next.value) heldBytes += key.length + value.length + ITEM_BYTES;
+    for (const { key, value } of next.value) heldBytes += 2 * (key.length + value.length) + ITEM_BYTES;
   }
   const sizes: number[] = [];
 
