@@ -30,7 +30,7 @@ function startFollower(level: number) {
       .sleep(atMs)
       .then(() => clusterLevel.requireLevel(5, {}))
       .then(
-        () => 'done',
+        () => `done at ${clock.nowMs()} ms`,
         ({ code }) => `${code} at ${clock.nowMs()} ms`,
       );
     await clock.run(10_000);
@@ -44,7 +44,7 @@ it("a new cluster's first command waits for a member that has not been heard yet
   clock.after(700, () => sendHello('3'));
   clock.after(900, () => Object.assign(applier, { level: 5 }));
 
-  expect(await requireLevelAt(100)).toBe('done');
+  expect(await requireLevelAt(100)).toBe('done at 900 ms');
 });
 
 it('a command is refused as soon as an older member is heard', async () => {
