@@ -12,12 +12,10 @@ import { encodeKvRequest, type KvRequest } from '../../machines/kv/protocol.ts';
 import { hasLifetime } from '../../machines/kv/transact.ts';
 import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import { DEADLINE_LEVEL } from '../../raft/model/level.ts';
-import type { Condition, Write } from '../../raft/model/transaction.ts';
+import type { Condition, Put, Write } from '../../raft/model/transaction.ts';
 import { addSuggestions } from '../failure.ts';
 import { ProgressBar } from '../io/progress-bar.ts';
 import { requireNumberField, sendKvCommand } from './kv.ts';
-
-export type Put = Extract<Write, { op: 'put' }>;
 
 type KeyWrite = Extract<Write, { op: 'put' | 'delete' }>;
 type Changes = Iterable<KeyWrite> | AsyncIterable<KeyWrite>;

@@ -10,10 +10,10 @@ import { DEADLINE_OVERHEAD_BYTES, estimateItemBytes } from '../../machines/kv/it
 import { estimateAttachmentBytes } from '../../machines/kv/lease-table.ts';
 import { hasLifetime } from '../../machines/kv/transact.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
+import type { Put } from '../../raft/model/transaction.ts';
 import { createStateFullError } from '../../raft/runtime/validation.ts';
 import type { ServiceStats } from '../../raft/stats.ts';
 import { addSuggestions } from '../failure.ts';
-import type { Put } from './bulk-write.ts';
 import { queryKv } from './kv.ts';
 
 type Capacity = NonNullable<ServiceStats['state']>;

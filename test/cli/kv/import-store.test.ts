@@ -1,11 +1,12 @@
 import { expect, it } from 'vitest';
-import { BulkWrite, type Put } from '../../../src/cli/kv/bulk-write.ts';
+import { BulkWrite } from '../../../src/cli/kv/bulk-write.ts';
 import { fitIntoStore } from '../../../src/cli/kv/import-capacity.ts';
 import type { RaftClient } from '../../../src/client/client-types.ts';
 import { COMMAND_BYTES_MAX } from '../../../src/lib/limits.ts';
 import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
 import { LEVEL_MAX } from '../../../src/raft/model/level.ts';
+import type { Put } from '../../../src/raft/model/transaction.ts';
 
 const put = (key: string, length = 1): Put => ({ op: 'put', key, value: '€'.repeat(length) });
 
