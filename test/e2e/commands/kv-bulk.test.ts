@@ -10,7 +10,7 @@ async function startStore() {
     raft(patient(['kv', 'import', '-', '--server', node.url, ...flags]), {
       input: keys.map((key) => JSON.stringify({ key, value: 'v' })).join('\n'),
     });
-  return { importKeys, kv: (...args: readonly string[]) => node.run('kv', ...args) };
+  return { url: node.url, importKeys, kv: (...args: readonly string[]) => node.run('kv', ...args) };
 }
 
 it('checks a whole file first, and deletes ten pages of keys in one entry', async () => {
@@ -53,4 +53,21 @@ it('deletes a prefix, all keys or internal keys only if asked to', async () => {
   expect((await kv('delete', '--prefix', 'a/', '--dry-run')).stdout).toMatch(/^a\/1\n.* 1 key\.\n$/);
   expect((await kv('delete', '--prefix', '', '--yes')).stdout).toMatch(/^Skipped 1 .*\nDeleted 2 keys/);
   expect((await kv('delete', '--prefix', 'raft/')).stdout).toBe('Deleted 1 key.\n');
+});
+
+it('passes a list above 16 MB through $TMPDIR, and prints nothing without it', async () => {
+  const { url } = await startStore();
+  const items = Array.from({ length: 200 }, (_, at) => ({ key: `k${100 + at}`, value: 'v'.repeat(100_000) }));
+  const input = items.map((item) => JSON.stringify(item)).join('\n');
+  await raft(patient(['kv', 'import', '-', '--server', url]), { input });
+  const list = (directory: string, ...flags: readonly string[]) =>
+    raft(patient(['kv', 'list', '--server', url, ...flags]), { env: { TMPDIR: directory, TEMP: directory } });
+  const missing = join(temporaryDirectory(), 'missing');
+
+  const { stdout } = await list(temporaryDirectory());
+  // A failed comparison of the texts would print 20 MB.
+  expect(stdout === items.map(({ key, value }) => `${key}\t${value}\n`).join('')).toBe(true);
+  expect((await list(missing, '--keys')).stdout).toBe(items.map(({ key }) => `${key}\n`).join(''));
+  const refused = await list(missing);
+  expect([refused.code, refused.stdout.length]).toEqual([73, 0]);
 });
