@@ -122,7 +122,7 @@ export interface KeyValueCalls {
   list(prefix?: string, options?: ListOptions): Promise<Map<string, string>>;
 }
 
-/** The part of a client that uses the key-value store. Give code this type, to run it with either. */
+/** The part of a client that uses the key-value store. A client and `testStore()` both have this type. */
 export interface Store extends KeyValueCalls, Coordination, Pick<RaftClient, 'watchBatches' | 'close'> {}
 
 /** A cluster client. It finds the leader, batches concurrent calls, and retries on another server if that is safe. */

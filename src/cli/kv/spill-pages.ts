@@ -7,7 +7,7 @@ import { copyToTempFile } from '../../lib/sys/temp-copy.ts';
 /** A list that takes up to this much memory needs no temporary file. */
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
 
-/** What an item takes in memory besides its key and value, whose characters take up to two bytes. */
+/** What an item takes in memory besides its key and value. Each of their characters takes up to two bytes. */
 const ITEM_BYTES = 100;
 
 /** Reads `pages` to their end, and returns them for one more pass. Errors: those of `copyToTempFile`. */
