@@ -25,6 +25,12 @@ it.each<[string, Parameters<typeof start>[0]]>([
   expect(Buffer.from(start(transform).apply(logIndex(1), COMMAND)).toString()).toContain('done');
 });
 
+it('refuses every call to an asynchronous schema, whose verdict would come too late', () => {
+  const schemas = { add: { '~standard': { validate: () => Promise.reject(new Error('invalid')) } } };
+  const machine = toDefinedType({ name: 'm', state: () => ({}), schemas, commands: { add: () => 'done' } }).create();
+  expect(() => (machine as DefinedMachine).correctCommand(COMMAND)).toThrow('its schema is asynchronous');
+});
+
 it('accepts a copy of the input', () => {
   const machine = start((input) => Object.assign(Object.create(null), structuredClone(input), { note: undefined }));
   const input = { when: new Date(5), tags: new Map([['a', 1]]), bytes: Uint8Array.of(1), big: 2n ** 70n };

@@ -1,10 +1,11 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { decodeResponse } from '../../../src/machines/defined/protocol.ts';
 import { toDefinedType } from '../../../src/machines/machine-type.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
 import { LOCAL } from '../../../src/raft/service.ts';
+import { HashFile } from '../../../src/raft/storage/hash-file.ts';
 import { toMembershipRequest } from '../../../src/testing/sim/clients/operator.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import type { SimNode } from '../../../src/testing/sim/node.ts';
@@ -169,6 +170,16 @@ describe('a new field in state()', () => {
     await shop.stop();
     expect(await shop.crashAndFail({ statesVersion, fields: { credit: 0 } })).toContain('other top-level keys');
     expect(await shop.crash({ statesVersion })).toBe(10);
+  });
+
+  it('is looked for in keys that are recorded once, and not after each command', async () => {
+    const save = vi.spyOn(HashFile.prototype, 'saveStateKeys');
+    onTestFinished(() => save.mockRestore());
+    const shop = await startShop();
+    await shop.send('buy 1');
+    await shop.send('buy 1');
+    await shop.wait(5_000);
+    expect(save).toHaveBeenCalledOnce();
   });
 
   it("is named when a leader's snapshot lacks it", async () => {
