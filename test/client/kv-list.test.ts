@@ -78,6 +78,11 @@ it.each([
   expect([items, store.getQueryCount()]).toEqual([store.listItems().slice(0, limit), queryCount]);
 });
 
+it('a limit of 0 lists nothing, without a query', async () => {
+  const store = createStore(() => {});
+  expect([(await readItems(store, { prefix: '', limit: 0 })).items, store.getQueryCount()]).toEqual([[], 0]);
+});
+
 it('one page takes one query', async () => {
   const store = createStore(() => {});
   for (const request of [{ prefix: 'k/00' }, { prefix: '', limit: 1_000 }])
