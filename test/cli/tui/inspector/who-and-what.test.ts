@@ -47,6 +47,13 @@ describe('callers', () => {
     expect(listRows(screen)).toEqual(['ann           put "flags/a" = "1"']);
   });
 
+  it('leave the detail pane as soon as another entry is selected, before that one has been read', async () => {
+    const { screen } = await open(CALLS, 'g<down>');
+    expect(screen.frame).toContain(', by ann');
+    screen.state = { ...screen.state, cursor: screen.state.cursor + 1 };
+    expect(screen.frame).not.toContain(', by ');
+  });
+
   it('have no column in a log without them', async () => {
     expect((await open([[undefined, put('a')]])).screen.frame).not.toContain('caller');
   });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
 import { type LogLocation, locateLog } from '../../../../src/inspect/log/locate.ts';
 import type { KeyChange } from '../../../../src/inspect/log/replay/log-replay.ts';
-import { readKeyHistory } from '../../../../src/inspect/tools/history/blame.ts';
+import { isInRange, readKeyHistory } from '../../../../src/inspect/tools/history/blame.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { type Content, entriesOf, NOOP, TIME_MS } from '../../entries.ts';
 import { collect, TempDir } from '../../temp-dir.ts';
@@ -67,4 +67,13 @@ describe('the changes of a key', () => {
     const apart = [...(await changesOf(location, 'a')), ...(await changesOf(location, 'b'))];
     expect(apart.toSorted((one, other) => Number(one.index) - Number(other.index))).toEqual(all);
   });
+});
+
+it.each([
+  ['exact', false],
+  ['about', false],
+  ['after', true],
+])('a change with an earlier time that is "%s" may be in the range of --since: %s', (timeIs, expected) => {
+  const change = { index: '5', time: new Date(TIME_MS).toISOString(), timeIs } as KeyChange;
+  expect(isInRange(change, { since: new Date(TIME_MS + 1) })).toBe(expected);
 });

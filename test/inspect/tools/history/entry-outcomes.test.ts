@@ -69,6 +69,16 @@ it('knows the outcomes for all keys, even if there are too many keys for their h
   expect([await find(4n), await find(3n), await find(2n)]).toEqual(['unchanged', 'changed', 'changed']);
 });
 
+it.each(['expire', 'release'])('knows the keys that a lease loses by %s', async (op) => {
+  await using dir = await TempDir.make();
+  const { loader, find } = await open(dir, [
+    { op: 'txn', conditions: [], changes: [put('a')], ttlMs: 1_000 },
+    { op, lease: 2 },
+  ]);
+  await find(3n);
+  expect(loader.findOutcome(3n).leaseKeys).toEqual(['a']);
+});
+
 it.each(['selected', 'listed'])('keeps the keys of leases only near the %s entry', async (how) => {
   await using dir = await TempDir.make();
   const commands = Array.from({ length: 10_000 }, (_, i) => [
