@@ -56,7 +56,7 @@ interface EntryWrites {
 interface EffectLoaderOptions extends KeyHistoryLoaderOptions {
   /** The arguments with which another command reads the same files. */
   readonly logArguments: SuggestedArgs;
-  readonly live?: LiveLog | undefined;
+  readonly live?: Pick<LiveLog, 'requestSnapshot'> | undefined;
 }
 
 const NO_KEY_EFFECT: EntryEffect = {
@@ -91,7 +91,7 @@ export class EntryEffectLoader {
   readonly #log: TruncatableLog;
   readonly #historyLoader: KeyHistoryLoader;
   readonly #logArguments: SuggestedArgs;
-  readonly #live: LiveLog | undefined;
+  readonly #live: EffectLoaderOptions['live'];
   readonly #isEtcd: boolean;
   readonly #rootFinder = new RootFinder();
   /** A large object is too slow to format on each redraw. */

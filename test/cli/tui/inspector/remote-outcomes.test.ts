@@ -1,5 +1,4 @@
 import { expect, it, onTestFinished } from 'vitest';
-import type { LiveLog } from '../../../../src/cli/log/live-log.ts';
 import { EntryEffectLoader } from '../../../../src/cli/tui/inspector/history-loader.ts';
 import { reduceInspector } from '../../../../src/cli/tui/inspector/inspector-reducer.ts';
 import { createInspectorState } from '../../../../src/cli/tui/inspector/inspector-state.ts';
@@ -15,7 +14,7 @@ it('the rows of a remote log are not marked until its snapshot has arrived', asy
   const indexer = createLogSource(await locateLog(path)).createIndexer();
   await indexer.update();
   let obstacle: string | undefined = 'The snapshot is on its way.';
-  const live = { requestSnapshot: () => obstacle } as Partial<LiveLog> as LiveLog;
+  const live = { requestSnapshot: () => obstacle };
   const options = { areSecretsMasked: true, logArguments: [path], live, onUpdate: () => {} };
   const loader = new EntryEffectLoader(indexer, indexer.rows, options);
   onTestFinished(() => loader.close());
