@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
 import { locateLog } from '../../../../src/inspect/log/locate.ts';
@@ -24,7 +25,7 @@ async function open(dir: TempDir, commands: readonly object[], sideBytesMax?: nu
       expect(loader.findOutcome(index).type).not.toBe('unknown');
       return loader.findOutcome(index).type;
     }, 20_000);
-  return { loader, find, write };
+  return { loader, find, write, source };
 }
 
 it('does not know the entries before the snapshot from which a replay starts', () => {
@@ -67,6 +68,17 @@ it('knows the outcomes for all keys, even if there are too many keys for their h
   onTestFinished(() => add.mockRestore());
   const { find } = await open(dir, [put('a'), put('b'), NO_CHANGE]);
   expect([await find(4n), await find(3n), await find(2n)]).toEqual(['unchanged', 'changed', 'changed']);
+});
+
+it('starts no replay until an outcome is needed, because a remote log may still lack its snapshot', async () => {
+  await using dir = await TempDir.make();
+  const { loader, find, source } = await open(dir, [put('a')]);
+  const replay = vi.spyOn(source, 'replay');
+  loader.requestOutcomes(0n, 2n);
+  await setImmediate();
+  expect(replay).not.toHaveBeenCalled();
+  expect(await find(2n)).toBe('changed');
+  expect(replay).toHaveBeenCalledOnce();
 });
 
 it.each(['expire', 'release'])('knows the keys that a lease loses by %s', async (op) => {
