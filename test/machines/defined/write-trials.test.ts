@@ -53,6 +53,7 @@ it('limits the time for trials, and the size of the state', () => {
 
   const write = (state: unknown) => Object(state).push(1);
   expect(trials.catches('large', Array(10_001).fill(0), write)).toBe(false);
+  // Walking a large state at each call would be slow, so its size is checked again only after a minute.
   expect(trials.catches('large', [], write)).toBe(false);
   clock.ms += 60_000;
   expect(trials.catches('large', [], write)).toBe(true);

@@ -172,7 +172,7 @@ describe('a new field in state()', () => {
     expect(await shop.crash({ statesVersion })).toBe(10);
   });
 
-  it('is looked for in keys that are recorded once, and not after each command', async () => {
+  it('costs one write of the keys, however many commands follow', async () => {
     const save = vi.spyOn(HashFile.prototype, 'saveStateKeys');
     onTestFinished(() => save.mockRestore());
     const shop = await startShop();
