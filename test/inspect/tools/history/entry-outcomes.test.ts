@@ -16,7 +16,8 @@ const NO_CHANGE = { op: 'delete', key: 'missing' };
 async function open(dir: TempDir, commands: readonly object[], sideBytesMax?: number) {
   const write = (all: readonly object[]) => dir.write('a.log', encodeCalls(all.map((each) => [undefined, each])));
   const source = createLogSource(await locateLog(await write(commands)));
-  const options = { areSecretsMasked: true, tracksOutcomes: true, sideBytesMax, onUpdate: () => {} };
+  const onUpdate = vi.fn();
+  const options = { areSecretsMasked: true, tracksOutcomes: true, sideBytesMax, onUpdate };
   const loader = new KeyHistoryLoader(source, options);
   onTestFinished(() => loader.close());
   const find = (index: bigint) =>
@@ -25,7 +26,7 @@ async function open(dir: TempDir, commands: readonly object[], sideBytesMax?: nu
       expect(loader.findOutcome(index).type).not.toBe('unknown');
       return loader.findOutcome(index).type;
     }, 20_000);
-  return { loader, find, write, source };
+  return { loader, find, write, onUpdate };
 }
 
 it('does not know the entries before the snapshot from which a replay starts', () => {
@@ -70,15 +71,21 @@ it('knows the outcomes for all keys, even if there are too many keys for their h
   expect([await find(4n), await find(3n), await find(2n)]).toEqual(['unchanged', 'changed', 'changed']);
 });
 
-it('starts no replay until an outcome is needed, because a remote log may still lack its snapshot', async () => {
+it('reports no update for outcomes that are known, because each redraw requests them again', async () => {
   await using dir = await TempDir.make();
-  const { loader, find, source } = await open(dir, [put('a')]);
-  const replay = vi.spyOn(source, 'replay');
-  loader.requestOutcomes(0n, 2n);
+  const { loader, onUpdate } = await open(dir, [put('a')]);
+  await new Promise<void>((resolve) => {
+    onUpdate.mockImplementation(() => {
+      if (loader.findOutcome(2n).type !== 'unknown') resolve();
+    });
+    loader.requestOutcomes(2n);
+  });
   await setImmediate();
-  expect(replay).not.toHaveBeenCalled();
-  expect(await find(2n)).toBe('changed');
-  expect(replay).toHaveBeenCalledOnce();
+  onUpdate.mockClear();
+  const lastIndexAfterAppend = 3n;
+  loader.requestOutcomes(2n, lastIndexAfterAppend);
+  await setImmediate();
+  expect(onUpdate).not.toHaveBeenCalled();
 });
 
 it.each(['expire', 'release'])('knows the keys that a lease loses by %s', async (op) => {
