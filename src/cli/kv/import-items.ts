@@ -1,7 +1,7 @@
 // Finds the items in exports of raft, etcd and Consul, detects their format, and checks that none is missing.
 
 import { createUsageError, type RaftError } from '../../lib/errors.ts';
-import { isRecord, type JsonObject } from '../../lib/json.ts';
+import { isRecord, isShallowJson, type JsonObject } from '../../lib/json.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { getField } from '../../net/http/json.ts';
 
@@ -136,7 +136,7 @@ function createNotAnItemError(record: unknown, position: number): RaftError {
   const createError = (cause: string, ...suggestions: string[]) =>
     createImportError(`Item ${position} is not an exported key: ${cause}`, EXPORT_SUGGESTION, ...suggestions);
   if (!isRecord(record)) return createError('it is not a JSON object');
-  if (isRecord(record.error))
+  if (isRecord(record.error) && isShallowJson(record.error))
     return createError(`the export failed with ${JSON.stringify(record.error.message ?? record.error)}`);
   if ('Key' in record)
     return createError('its fields are capitalized', 'If it comes from Consul, add --format consul.');

@@ -84,14 +84,14 @@ it.each([
   expect(() => plan(`{"key":"a","value":"1"}\n${line}`)).toThrow(message);
 });
 
-it.each(['{"error":{"message":DEEP}}', '{"key":"a","value":"1","lease":DEEP}'])(
-  'refuses deep nesting in %s',
-  (item) => {
-    const deep = '['.repeat(100_000) + ']'.repeat(100_000);
+it.each([
+  ['{"error":{"message":DEEP}}', 'it has no string named "key"'],
+  ['{"key":"a","value":"1","lease":DEEP}', 'nested too deeply'],
+])('refuses deep nesting in %s', (item, message) => {
+  const deep = '['.repeat(100_000) + ']'.repeat(100_000);
 
-    expect(() => plan(item.replace('DEEP', deep))).toThrow('nested too deeply');
-  },
-);
+  expect(() => plan(item.replace('DEEP', deep))).toThrow(message);
+});
 
 it.each([
   ['raft', 'YQ==', 'Yg=='],
