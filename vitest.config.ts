@@ -50,7 +50,7 @@ export default defineConfig({
     alias: { './output.js': join(import.meta.dirname, 'scripts/ink-output.ts') },
     server: { deps: { inline: [/\/node_modules\/ink\//] } },
     // Each stage of `.ci/run` would transform the same sources again. There, `npm ci` empties this cache first.
-    experimental: { fsModuleCache: process.env.CI_RESULTS !== undefined },
+    fsModuleCache: process.env.CI_RESULTS !== undefined,
     disableConsoleIntercept: true,
     maxWorkers: '100%',
     env: {

@@ -128,7 +128,7 @@ function isComplete(snapshotPath: string): boolean {
 
 async function listRaft(url: string): Promise<number> {
   let count = 0;
-  for (let path: string | null = '/kv/?prefix=size/'; path !== null; ) {
+  for (let path: string | null = '/kv/?prefix=size/'; path !== null;) {
     const page: { items: unknown[]; next: string | null } = await waitFor(() => fetchJson(`${url}${path}`));
     count += page.items.length;
     path = page.next;
@@ -141,7 +141,7 @@ async function listEtcd(url: string, { valueBytes }: Size): Promise<number> {
   const etcd = openEtcd3(url, undefined);
   const limit = Math.floor(ETCD_PAGE_BYTES / (valueBytes + ETCD_ITEM_BYTES));
   let count = 0;
-  for (let key = Buffer.from('size/'), hasMore = true; hasMore; ) {
+  for (let key = Buffer.from('size/'), hasMore = true; hasMore;) {
     const { kvs, more } = await etcd.kv.range({ key, range_end: Buffer.from('size0'), limit });
     count += kvs.length;
     key = Buffer.from(`${kvs.at(-1)?.key}\0`);

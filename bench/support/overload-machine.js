@@ -10,7 +10,7 @@ export default defineMachine({
   commands: { add: (state) => ++state.count },
   queries: {
     count(state, busyMs) {
-      for (const endMs = performance.now() + busyMs; performance.now() < endMs; );
+      for (const endMs = performance.now() + busyMs; performance.now() < endMs;);
       return state.count;
     },
   },

@@ -68,8 +68,7 @@ function isNodeDown(report: ServerReport): boolean {
 }
 
 export type ChoiceReview =
-  | { readonly type: 'provisional' | 'confirmed' }
-  | { readonly type: 'contested'; readonly rival: ClusterAnswers };
+  { readonly type: 'provisional' | 'confirmed' } | { readonly type: 'contested'; readonly rival: ClusterAnswers };
 
 /** Reviews the provisional choice of cluster `id`. `reports` holds the last status from each address. */
 export function reviewChoice(id: string, servers: readonly string[], reports: readonly ServerReport[]): ChoiceReview {

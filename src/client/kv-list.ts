@@ -38,7 +38,7 @@ export async function* listKvItems(
   { prefix, limit = Number.POSITIVE_INFINITY, ...options }: ListRequest,
 ): AsyncGenerator<KvListItem, void> {
   let after: string | undefined;
-  for (let remaining = limit; remaining > 0; ) {
+  for (let remaining = limit; remaining > 0;) {
     const { items, more } = await fetchPage(client, { prefix, after, limit: remaining }, options);
     yield* items;
     remaining -= items.length;

@@ -98,7 +98,7 @@ export class StoredLogClient {
   }
 
   async *#readSnapshot(id: string, { index, bytes }: StoredLogView['snapshots'][number], options: FetchOptions) {
-    for (let offset = 0; offset < bytes; ) {
+    for (let offset = 0; offset < bytes;) {
       const path = `${PATHS.storedSnapshot}?member=${id}&index=${index}&offset=${offset}`;
       const { body } = await this.#fetch(id, path, options);
       if (body.length === 0) throw new RaftError('compacted', `Node ${id} has replaced its snapshot.`);

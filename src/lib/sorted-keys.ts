@@ -39,7 +39,7 @@ export class SortedKeys {
 
   /** Iterates in order over the keys from `startKey` on. The set must not change during the iteration. */
   *iterateFrom(startKey: string): Generator<string> {
-    for (let nextLowerBound: string | undefined = startKey; nextLowerBound !== undefined; ) {
+    for (let nextLowerBound: string | undefined = startKey; nextLowerBound !== undefined;) {
       const chunkIndex = this.#findChunkIndex(nextLowerBound);
       for (const key of this.#chunks[chunkIndex]?.keys.sort() ?? []) if (key >= startKey) yield key;
       nextLowerBound = this.#chunks[chunkIndex + 1]?.lowerBound;

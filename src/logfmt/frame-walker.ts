@@ -214,7 +214,7 @@ export class FrameWalker {
 /** Calls `onFrame` for each frame between two file offsets. The frames must be known to be valid. */
 function visitFrames(window: FileWindow, startOffset: number, endOffset: number, onFrame: FrameCallback): void {
   const { bytes, view, chunkOffset } = window;
-  for (let bufferOffset = startOffset - chunkOffset; bufferOffset < endOffset - chunkOffset; ) {
+  for (let bufferOffset = startOffset - chunkOffset; bufferOffset < endOffset - chunkOffset;) {
     const size = view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.size, true);
     const index =
       view.getUint32(bufferOffset + FRAME_FIELD_OFFSETS.index + 4, true) * UINT32_RANGE +

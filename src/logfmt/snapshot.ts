@@ -215,7 +215,7 @@ export function createStreamReader(stream: AsyncIterable<Uint8Array>): ReadFile 
     buffered = buffered.subarray(position - bufferStart);
     bufferStart = position;
     const pieces = [buffered];
-    for (let missing = length - buffered.length; missing > 0; ) {
+    for (let missing = length - buffered.length; missing > 0;) {
       const { done, value } = await chunks.next();
       if (done === true) break;
       pieces.push(value);

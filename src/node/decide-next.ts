@@ -27,8 +27,7 @@ export interface RunEnd {
 
 /** Why a node must wait for a leader before it can run. */
 export type RejoinCause =
-  | { readonly state: 'empty' | 'removed' | 'outdated' }
-  | { readonly state: 'damaged'; readonly error: RaftError };
+  { readonly state: 'empty' | 'removed' | 'outdated' } | { readonly state: 'damaged'; readonly error: RaftError };
 
 export type NextStep =
   | { readonly type: 'exit'; readonly error: RaftError | null }

@@ -42,8 +42,7 @@ export type Change =
 
 /** Selects the changes of one key, or of all keys with a prefix. */
 export type ChangeSelector =
-  | { readonly type: 'key'; readonly key: string }
-  | { readonly type: 'prefix'; readonly prefix: string };
+  { readonly type: 'key'; readonly key: string } | { readonly type: 'prefix'; readonly prefix: string };
 
 export interface ChangePage {
   /** In log order. The changes of one command have the same index, and are on the same page. */

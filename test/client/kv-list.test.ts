@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { readKvListing } from '../../src/client/kv-list.ts';
 import { encodeUtf8, toBytes } from '../../src/lib/bytes.ts';
@@ -36,7 +36,7 @@ async function readItems(...args: Parameters<typeof readKvListing>) {
 it('a list is the state at its last page, whatever is written between the pages', async () => {
   const writes = fc.array(fc.array(fc.tuple(fc.nat(5_100), fc.boolean()), { maxLength: 40 }));
   const limits = fc.constantFrom(undefined, 1_001, 2_499);
-  const property = fc.asyncProperty(writes, limits, async (rounds, limit) => {
+  const property = fc.property(writes, limits, async (rounds, limit) => {
     const store = createStore(
       (count) => {
         for (const [number, isPut] of rounds[count] ?? [])

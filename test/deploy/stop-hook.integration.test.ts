@@ -16,7 +16,7 @@ function startHook(script: string) {
   const hook = execa('sh', [HOOK, 'https://10.0.0.1:7600'], { cwd, env, reject: false, detached: true });
   onTestFinished(async () => {
     node.kill('SIGKILL');
-    if (hook.pid !== undefined && hook.exitCode === null) process.kill(-hook.pid, 'SIGKILL');
+    if (hook.pid !== undefined && hook.nodeChildProcess.exitCode === null) process.kill(-hook.pid, 'SIGKILL');
     await Promise.all([node, hook]);
   });
   return { cwd, node, hook };

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { encodeRawFrame } from '../../src/logfmt/frame.ts';
 

@@ -49,7 +49,11 @@ function startProgram(file: string, args: readonly string[], env = {}) {
     child.kill('SIGKILL');
     await child;
   });
-  return { stdin: child.stdin, stdout: child.stdout, expectRunning: () => expect(child.exitCode, errors).toBeNull() };
+  return {
+    stdin: child.stdin,
+    stdout: child.stdout,
+    expectRunning: () => expect(child.nodeChildProcess.exitCode, errors).toBeNull(),
+  };
 }
 
 /** Runs the guide's block, with only its addresses and paths replaced. */

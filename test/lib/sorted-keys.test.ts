@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SortedKeys } from '../../src/lib/sorted-keys.ts';
 import { scaled } from '../support/scale.ts';
@@ -28,13 +28,13 @@ describe('sorted keys', () => {
     expect([...keys.iterateFrom('z')]).toEqual([]);
   });
 
-  it('behave like a sorted list while they are added, removed and listed in any order', () => {
+  it('behave like a sorted list while they are added, removed and listed in any order', async () => {
     const action = fc.record({
       type: fc.constantFrom('add many', 'remove many', 'list'),
       start: fc.nat(MANY),
       count: fc.nat(1_500),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 12 }), (actions) => {
         const keys = new SortedKeys();
         const model = new Set<string>();

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../src/lib/limits.ts';
@@ -44,8 +44,8 @@ describe('the module', () => {
 });
 
 describe('frames that are checked together', () => {
-  it('are good in any log, wherever they stand, and left as they are', () => {
-    fc.assert(
+  it('are good in any log, wherever they stand, and left as they are', async () => {
+    await fc.assert(
       fc.property(arbitraryLog(), fc.nat({ max: 100 }), (entries, from) => {
         const frames = encodeFrames(entries);
         const bytes = concatBytes([new Uint8Array(from).fill(7), frames, new Uint8Array(9).fill(8)]);
@@ -72,9 +72,9 @@ describe('frames that are checked together', () => {
     );
   });
 
-  it('are not good where any one bit was turned over, in a short stretch or a long one', () => {
+  it('are not good where any one bit was turned over, in a short stretch or a long one', async () => {
     for (const frames of [encodeFrames(plainLog(30, 40)), encodeFrames(plainLog(1200, 100))]) {
-      fc.assert(
+      await fc.assert(
         fc.property(fc.nat({ max: 8 * frames.length - 1 }), (bit) => {
           const stretch = check(flipped(frames, bit));
           // A wrong SIZE, INDEX or TERM may end the stretch before it.
@@ -86,7 +86,7 @@ describe('frames that are checked together', () => {
     }
   });
 
-  it('are not good where two bits were, least of all at the distances by which they are folded', () => {
+  it('are not good where two bits were, least of all at the distances by which they are folded', async () => {
     const frames = encodeFrames(plainLog(1200, 100));
     // All in commands, so that headers stay as they are.
     const inCommand = (at: number) => at - (at % 124) + 24 + (at % 100);
@@ -97,7 +97,7 @@ describe('frames that are checked together', () => {
         expect(check(flipped(frames, 8 * first, 8 * (first + distance)))?.isValid).toBe(false);
       }
     }
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat({ max: 140_000 }), fc.nat({ max: 140_000 }), fc.nat({ max: 7 }), (a, b, bit) => {
         const [first, second] = [inCommand(a), inCommand(b)];
         fc.pre(first !== second);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { concatBytes } from '../../src/lib/bytes.ts';
 
 /** One damage of a file, at a place and of an extent that are drawn. */

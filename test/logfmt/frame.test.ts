@@ -1,5 +1,5 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { AssertionFailure } from '../../src/lib/assert.ts';
 import { concatBytes, encodeUtf8 } from '../../src/lib/bytes.ts';
@@ -37,8 +37,8 @@ describe('the checksum', () => {
     expect(crc32(encodeUtf8('123456789'))).toBe(0xcbf43926);
   });
 
-  it('is the same from both implementations, on any range', () => {
-    fc.assert(
+  it('is the same from both implementations, on any range', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 1200 }), fc.nat(1200), fc.nat(1200), (bytes, a, b) => {
         const start = Math.min(a, b, bytes.length);
         const end = Math.min(Math.max(a, b), bytes.length);
@@ -88,8 +88,8 @@ describe('frames of the original', () => {
 });
 
 describe('the frame codec', () => {
-  it('gives back any list of entries', () => {
-    fc.assert(
+  it('gives back any list of entries', async () => {
+    await fc.assert(
       fc.property(arbitraryLog(), (entries) => {
         const bytes = encodeFrames(entries);
         expect(bytes.length).toBe(entries.reduce((sum, entry) => sum + getFrameBytes(entry), 0));
@@ -98,9 +98,9 @@ describe('the frame codec', () => {
     );
   });
 
-  it('gives back any uint64', () => {
+  it('gives back any uint64', async () => {
     const uint64 = fc.bigInt({ min: 1n, max: UINT64_MAX });
-    fc.assert(
+    await fc.assert(
       fc.property(uint64, uint64, fc.uint8Array({ minLength: 1, maxLength: 30 }), (index, frameTerm, command) => {
         const decoded = decodeFrame(encodeRawFrame({ index, term: frameTerm, command }), 0, 77);
         expect(decoded).toMatchObject({

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { crc32 } from '../../src/logfmt/crc.ts';
 import type { Problem } from '../../src/logfmt/damage.ts';
 import {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { crc32 } from '../../src/logfmt/crc.ts';
@@ -45,14 +45,14 @@ function rewritten(bytes: Uint8Array, at: number, value: bigint): Uint8Array {
 }
 
 describe('the state file', () => {
-  it('gives back term and vote, whatever they are', () => {
+  it('gives back term and vote, whatever they are', async () => {
     const arbitraryState = fc.record({
       currentTerm: fc.maxSafeNat().map(term),
       votedFor: fc.option(fc.bigInt({ min: 1n, max: 2n ** 64n - 1n }).map((id) => nodeId(id.toString()))),
       abstainThrough: fc.maxSafeNat().map(logIndex),
       startCount: fc.maxSafeNat(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(arbitraryState, (value) => {
         expect(decodeHardState(encodeHardState(value))).toEqual({ type: 'value', value });
       }),
@@ -86,8 +86,8 @@ describe('the state file', () => {
     });
   });
 
-  it('never makes the decoder throw', () => {
-    fc.assert(
+  it('never makes the decoder throw', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         expect(decodeHardState(bytes).type).toBe('damaged');
         expect(decodeCommitHint(bytes).type).toBe('damaged');
@@ -178,8 +178,8 @@ describe('node.json', () => {
     }
   });
 
-  it('never makes the decoder throw, on JSON and on bytes', () => {
-    fc.assert(
+  it('never makes the decoder throw, on JSON and on bytes', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.json().map(encodeUtf8), fc.uint8Array({ maxLength: 200 })), (bytes) => {
         expect(decodeIdentity(bytes).type).toBe('damaged');
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { areBytesEqual, concatBytes } from '../../src/lib/bytes.ts';
 import { FRAME_COMMAND_BYTES_MAX } from '../../src/lib/limits.ts';
@@ -64,8 +64,8 @@ const firstIndex = 1n;
 const someMoments = fc.array(fc.nat(), { minLength: 1, maxLength: 30 });
 
 describe('any log', () => {
-  it('is read back whole, in chunks of any size', () => {
-    fc.assert(
+  it('is read back whole, in chunks of any size', async () => {
+    await fc.assert(
       fc.property(arbitraryLog(), fc.integer({ min: 1, max: 2000 }), (entries, chunkBytes) => {
         const { result, frames, problems } = recordScan(encodeFrames(entries), { chunkBytes, firstIndex });
         expect(problems).toEqual([]);
@@ -75,8 +75,8 @@ describe('any log', () => {
     );
   });
 
-  it('with one flipped bit has a problem at the frame that was hit', () => {
-    fc.assert(
+  it('with one flipped bit has a problem at the frame that was hit', async () => {
+    await fc.assert(
       fc.property(arbitraryLog(), fc.nat(), fc.nat({ max: 7 }), (entries, place, bit) => {
         const bytes = encodeFrames(entries);
         const at = place % bytes.length;
@@ -92,8 +92,8 @@ describe('any log', () => {
     );
   });
 
-  it('with bytes cut out has a problem, unless what is left are its first frames', () => {
-    fc.assert(
+  it('with bytes cut out has a problem, unless what is left are its first frames', async () => {
+    await fc.assert(
       fc.property(arbitraryLog(), fc.nat(), fc.nat(), (entries, a, b) => {
         const bytes = encodeFrames(entries);
         const start = Math.min(a % bytes.length, b % bytes.length);
@@ -117,8 +117,8 @@ describe('any log', () => {
     expect(recordScan(cut, { firstIndex }).result).toMatchObject({ entries: 2, problems: [] });
   });
 
-  it('with bytes put in has a problem', () => {
-    fc.assert(
+  it('with bytes put in has a problem', async () => {
+    await fc.assert(
       fc.property(arbitraryLog(), fc.nat(), fc.uint8Array({ minLength: 1, maxLength: 50 }), (entries, place, extra) => {
         const bytes = encodeFrames(entries);
         const at = place % (bytes.length + 1);
@@ -131,8 +131,8 @@ describe('any log', () => {
     );
   });
 
-  it('that was cut anywhere and filled with zeros is mended by its torn tail: what stays is a prefix', () => {
-    fc.assert(
+  it('that was cut anywhere and filled with zeros is mended by its torn tail: what stays is a prefix', async () => {
+    await fc.assert(
       fc.property(arbitraryLog(700), fc.nat(), fc.nat({ max: 3000 }), (entries, place, filled) => {
         const bytes = encodeFrames(entries);
         const length = place % (bytes.length + 1);
@@ -149,8 +149,8 @@ describe('any log', () => {
     );
   });
 
-  it('that is written while it is read shows no damage but an unfinished tail', () => {
-    fc.assert(
+  it('that is written while it is read shows no damage but an unfinished tail', async () => {
+    await fc.assert(
       fc.property(arbitraryLog(), someMoments, fc.integer({ min: 1, max: 3000 }), (entries, moments, chunkBytes) => {
         const whole = concatBytes([encodeFrames(entries), new Uint8Array(500)]);
         const visible = moments.map((moment) => moment % whole.length).sort((a, b) => a - b);
@@ -171,13 +171,13 @@ describe('any log', () => {
     );
   });
 
-  it('that lost any sectors of its last batch is mended too, and keeps what was synced before', () => {
+  it('that lost any sectors of its last batch is mended too, and keeps what was synced before', async () => {
     const scenario = fc.record({
       synced: fc.array(fc.uint8Array({ minLength: 1, maxLength: 300 }), { minLength: 1, maxLength: 10 }),
       batch: fc.array(fc.uint8Array({ minLength: 1, maxLength: 900 }), { minLength: 1, maxLength: 10 }),
       lost: fc.array(fc.nat({ max: 20 }), { maxLength: 8 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(scenario, ({ synced, batch, lost }) => {
         // A zero byte in a command would make a sector of zeros that was not lost.
         const commands = [...synced, ...batch].map((command) => command.map((byte) => byte | 1));
@@ -218,8 +218,8 @@ function isTinyLoss(actual: Uint8Array, written: Uint8Array, from: number): bool
 }
 
 describe('hostile bytes', () => {
-  it('are gone through without an exception, and every byte is accounted for once', () => {
-    fc.assert(
+  it('are gone through without an exception, and every byte is accounted for once', async () => {
+    await fc.assert(
       fc.property(
         fc.array(hostilePiece, { maxLength: 25 }),
         fc.integer({ min: 1, max: 600 }),
@@ -236,8 +236,8 @@ describe('hostile bytes', () => {
     );
   });
 
-  it('never make a request larger than a frame and a chunk, whatever SIZE says', () => {
-    fc.assert(
+  it('never make a request larger than a frame and a chunk, whatever SIZE says', async () => {
+    await fc.assert(
       fc.property(fc.nat({ max: 0xffff_ffff }), fc.integer({ min: 4096, max: 70_000 }), (size, chunkBytes) => {
         const bytes = new Uint8Array(FRAME_BYTES_MAX + 200_000).fill(0x5a);
         const view = new DataView(bytes.buffer);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concatBytes } from '../../src/lib/bytes.ts';
 import { crc32 } from '../../src/logfmt/crc.ts';
@@ -28,8 +28,8 @@ function describeFrame({ offset, index, term, command }: RawFrame): string {
 }
 
 describe('checksums that are compared together', () => {
-  it('give what each by itself gives, whatever is damaged, wherever chunks end', () => {
-    fc.assert(
+  it('give what each by itself gives, whatever is damaged, wherever chunks end', async () => {
+    await fc.assert(
       fc.property(
         arbitraryLog(),
         fc.array(arbitraryDamage, { maxLength: 4 }),
@@ -45,8 +45,8 @@ describe('checksums that are compared together', () => {
     );
   });
 
-  it('give the same in files of many stretches, with damage in some of them', () => {
-    fc.assert(
+  it('give the same in files of many stretches, with damage in some of them', async () => {
+    await fc.assert(
       fc.property(
         fc.array(arbitraryDamage, { minLength: 1, maxLength: 6 }),
         fc.integer({ min: 1, max: 700 }),
@@ -59,8 +59,8 @@ describe('checksums that are compared together', () => {
     );
   });
 
-  it('give the same where a frame has no command but a good checksum, wherever that stands', () => {
-    fc.assert(
+  it('give the same where a frame has no command but a good checksum, wherever that stands', async () => {
+    await fc.assert(
       fc.property(arbitraryLog(), fc.nat({ max: 39 }), (entries, place) => {
         const at = place % entries.length;
         const header = entries.slice(at, at + 1).map((entry) => headerOfSize(0, entry));

@@ -81,7 +81,7 @@ export class Writers {
   /** Everything that the cluster has, read page by page, each linearizable. */
   async #readAll(): Promise<Map<string, string>> {
     const found = new Map<string, string>();
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const query = {
         op: 'list',
         prefix: 'client-',

@@ -86,7 +86,7 @@ export class BulkWrite {
   async send(client: RaftClient, changes: Changes, total?: number, ttlMs?: number): Promise<void> {
     try {
       for await (const batch of splitIntoBatches(changes, this.#ifAbsent, ttlMs)) {
-        for (let rest = batch; rest.length > 0; ) rest = await this.#sendBatch(client, rest, ttlMs);
+        for (let rest = batch; rest.length > 0;) rest = await this.#sendBatch(client, rest, ttlMs);
         this.#lastKey = batch.at(-1)?.key;
         this.#bar.draw({ done: this.count + this.existingCount, total });
       }

@@ -43,7 +43,7 @@ export function* parseJsonDocuments(bytes: Uint8Array, name: string): Generator<
     ]);
   const text = decodeTextFile(bytes)?.trimEnd();
   if (text === undefined) throw createError(bytes);
-  for (let start = 0; start < text.length; ) {
+  for (let start = 0; start < text.length;) {
     const source = text.slice(start, findDocumentEnd(text, start));
     // Trimming also removes the byte-order mark of a file that was appended.
     const document = tryParseJson(source.trim());

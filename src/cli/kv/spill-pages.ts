@@ -13,7 +13,7 @@ const ITEM_BYTES = 100;
 /** Reads `pages` to their end, and returns them for one more pass. Errors: those of `copyToTempFile`. */
 export async function spillPages(pages: AsyncGenerator<KvPage, void>, heldBytesMax = HELD_BYTES_MAX): Promise<KvPages> {
   const held: KvPage[] = [];
-  for (let heldBytes = 0; heldBytes < heldBytesMax; ) {
+  for (let heldBytes = 0; heldBytes < heldBytesMax;) {
     const next = await pages.next();
     if (next.done) return held;
     held.push(next.value);

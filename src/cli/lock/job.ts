@@ -30,7 +30,7 @@ export class Job {
     if (graceMs > 0) for (const pid of this.scanPids()) sendSignal(pid, 'SIGTERM');
     while (performance.now() < killAtMs && this.scanPids().length > 0) await sleep(POLL_MS);
     // Repeat, because the processes may spawn others in the meantime.
-    for (const killed = new Set<number>(); ; ) {
+    for (const killed = new Set<number>(); ;) {
       const remaining = this.scanPids().filter((pid) => !killed.has(pid));
       if (remaining.length === 0) return;
       for (const pid of remaining) {

@@ -97,7 +97,7 @@ async function fetchAcknowledged(
   if (leader?.role !== 'leader') return `${name} has no contact with a leader, so recent writes may be missing.`;
   // A new leader's commit index may still be behind what its predecessor acknowledged, but its last index is not.
   const lastIndex = Math.min(leader.lastIndex, mirror.lastWantedIndex);
-  for (const deadlineMs = performance.now() + CATCH_UP_MS_MAX; mirror.commitIndex < lastIndex; ) {
+  for (const deadlineMs = performance.now() + CATCH_UP_MS_MAX; mirror.commitIndex < lastIndex;) {
     if (performance.now() > deadlineMs)
       return `${name} has committed up to index ${mirror.commitIndex} of ${leader.lastIndex}, so recent writes may be missing.`;
     await sleep(CATCH_UP_POLL_MS);

@@ -44,7 +44,7 @@ export class LockRequest {
     const { name, signal } = this.#options;
     const unlink = linkSignals(this.#cancellation, this.#connection.closed, signal);
     try {
-      for (this.#throwIfCancelled(); ; ) {
+      for (this.#throwIfCancelled(); ;) {
         const holder = await this.#joinOrWait().catch((error: unknown) => this.#pauseOrRethrow(error));
         this.#throwIfCancelled();
         const lease = this.#lease;

@@ -52,7 +52,7 @@ class RecordFormat<Field extends string> {
   /** Counts the records, or those with this value in their first field, without decoding them. */
   count(bytes: Uint8Array, firstField?: number): number {
     let count = 0;
-    for (let offset = 0; offset + this.headerBytes <= bytes.length; ) {
+    for (let offset = 0; offset + this.headerBytes <= bytes.length;) {
       if (firstField === undefined || getUint64(bytes, offset) === firstField) count++;
       offset += this.headerBytes + getUint32(bytes, offset + this.headerBytes - LENGTH_BYTES);
     }
@@ -62,7 +62,7 @@ class RecordFormat<Field extends string> {
   /** Returns undefined if the last record is incomplete. The bodies are views of `bytes`. */
   decode(bytes: Uint8Array): BatchRecord<Field>[] | undefined {
     const records: BatchRecord<Field>[] = [];
-    for (let offset = 0; offset < bytes.length; ) {
+    for (let offset = 0; offset < bytes.length;) {
       const bodyStart = offset + this.headerBytes;
       const bodyEnd = bodyStart + getUint32(bytes, bodyStart - LENGTH_BYTES);
       if (bodyEnd > bytes.length) return undefined;

@@ -61,7 +61,7 @@ export async function loadSnapshot(
 
 function* loadReplayFromSnapshot(needsFullValue: (key: string) => boolean): ReadSteps<ForeignReplay | undefined> {
   const loader = new SnapshotLoader(needsFullValue);
-  for (let position = 0; ; ) {
+  for (let position = 0; ;) {
     const chunk = yield { position, length: SCAN_CHUNK_BYTES };
     loader.feed(chunk);
     position += chunk.length;

@@ -92,7 +92,7 @@ async function* checkStart(chunks: AsyncGenerator<Buffer>, name: string, layer: 
 
 async function readSample(chunks: AsyncIterator<Buffer>): Promise<Buffer> {
   const sample: Buffer[] = [];
-  for (let length = 0; length < SAMPLE_BYTES; ) {
+  for (let length = 0; length < SAMPLE_BYTES;) {
     const chunk = await chunks.next();
     if (chunk.done === true) break;
     sample.push(chunk.value);

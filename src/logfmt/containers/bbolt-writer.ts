@@ -78,7 +78,7 @@ class TreeWriter {
       leafBytes += bytes;
     }
     let root = yield* this.#writeLeaf(leaf, areBuckets);
-    for (children.push(root); children.length > 1; ) {
+    for (children.push(root); children.length > 1;) {
       // The children are spread evenly, because bbolt panics on a branch with a single child.
       const share = children.length / Math.ceil(children.length / BRANCH_CHILDREN_MAX);
       const parents: Child[] = [];

@@ -30,7 +30,7 @@ export class TarReader {
   #paxRecords = '';
 
   *feed(chunk: Uint8Array): Generator<TarChunk, void> {
-    for (let rest = chunk; rest.length > 0 && !this.isDamaged; ) {
+    for (let rest = chunk; rest.length > 0 && !this.isDamaged;) {
       // The current section is a file's content, its padding, or else the next header.
       const sectionBytesLeft =
         this.#contentBytesLeft || this.#paddingBytesLeft || BLOCK_BYTES - this.#partialHeader.length;

@@ -78,7 +78,7 @@ export function decodeDefinedSnapshot(snapshot: Uint8Array): DefinedState {
 
 function decodeState(lines: Uint8Array): unknown {
   const builder = new StateBuilder();
-  for (let start = 0; start < lines.length; ) {
+  for (let start = 0; start < lines.length;) {
     const end = lines.indexOf(LINE_FEED, start) + 1 || lines.length;
     for (const token of parseLine(lines.subarray(start, end))) builder.add(token);
     start = end;

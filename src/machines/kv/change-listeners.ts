@@ -33,7 +33,7 @@ export class ChangeListeners {
   notify({ key, index }: Change): void {
     const exact = findFloor(this.#groups.key, key);
     if (exact?.text === key) notifyOnce(exact, index);
-    for (let group = findFloor(this.#groups.prefix, key); group !== undefined; ) {
+    for (let group = findFloor(this.#groups.prefix, key); group !== undefined;) {
       const length = measureCommonPrefix(group.text, key);
       if (length === group.text.length) notifyOnce(group, index);
       if (group.text === '') return;

@@ -8,8 +8,7 @@ import type { KvErrorResponse, KvProblem } from './protocol.ts';
 export type CommandFields = Readonly<Record<string, unknown>>;
 
 export type ParseResult<Command> =
-  | { readonly ok: true; readonly command: Command }
-  | { readonly ok: false; readonly problem: KvProblem };
+  { readonly ok: true; readonly command: Command } | { readonly ok: false; readonly problem: KvProblem };
 
 export function rejectCommand(message: string): ParseResult<never> {
   return { ok: false, problem: { code: 'bad-command', message } };

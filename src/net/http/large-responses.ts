@@ -51,7 +51,7 @@ export class LargeResponses {
 
   /** Writes a part of a stream. Resolves when `output` can take more, or has closed. */
   async writeChunk(output: Writable, bytes: Uint8Array): Promise<void> {
-    for (let offset = 0; offset < bytes.length && !output.destroyed; ) {
+    for (let offset = 0; offset < bytes.length && !output.destroyed;) {
       const sliceBytes = this.#waitingCount < FULL_SLICES_MAX ? SLICE_BYTES : SMALL_RESPONSE_BYTES_MAX;
       const slice = bytes.subarray(offset, offset + sliceBytes);
       offset += sliceBytes;

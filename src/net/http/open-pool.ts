@@ -9,6 +9,9 @@ import { lookUpHost } from './dns-lookup.ts';
 /** undici's default. */
 export const IDLE_TIMEOUT_MS = 4_000;
 
+/** A proxy may offer HTTP/2, but callers rely on each request having a connection that they can close. */
+const HTTP_1_ONLY = { allowH2: false };
+
 interface PoolOptions {
   readonly connectMs: number;
   readonly idleMs?: number;
@@ -25,7 +28,12 @@ export function openPool(
 ): Pool {
   const connect: buildConnector.connector = (options, callback) => {
     // Build a connector for each connection, so that it uses the current certificate.
-    const connector = buildConnector({ timeout: connectMs, lookup: lookUpHost, ...credentials?.client });
+    const connector = buildConnector({
+      ...HTTP_1_ONLY,
+      timeout: connectMs,
+      lookup: lookUpHost,
+      ...credentials?.client,
+    });
     // undici's types omit that a connector returns its socket.
     const socket = connector(options, (...result) => {
       connecting?.delete(socket);
@@ -34,6 +42,7 @@ export function openPool(
     connecting?.add(socket);
   };
   return new Pool(url, {
+    ...HTTP_1_ONLY,
     connections: connectionsMax,
     connect,
     keepAliveTimeout: idleMs,

@@ -60,8 +60,7 @@ export interface JoinState {
  * - `outdated`: the directory lacks votes or entries of the member that it stands for.
  */
 export type Obstacle =
-  | { readonly type: 'removed' | 'outdated' }
-  | { readonly type: 'replaced'; readonly member: MemberStatus };
+  { readonly type: 'removed' | 'outdated' } | { readonly type: 'replaced'; readonly member: MemberStatus };
 
 export type JoinStep = { readonly type: 'done' | 'request'; readonly suffrage: JoinSuffrage } | Wait | Obstacle;
 

@@ -183,8 +183,7 @@ function buildPreconditionFailed(key: string, index: number | undefined, explana
  * - `index`: the item must have been last written at `index`; if `index` is null, it only has to exist.
  */
 export type WritePrecondition =
-  | { readonly type: 'none' | 'absent' | 'never' }
-  | { readonly type: 'index'; readonly index: number | null };
+  { readonly type: 'none' | 'absent' | 'never' } | { readonly type: 'index'; readonly index: number | null };
 
 /** Returns a sentence if `If-Match` has an ETag that a compressing proxy has changed, such as `W/"5"` or `"5-gzip"`. */
 function explainChangedEtag({ 'if-match': match = '' }: IncomingHttpHeaders): string {

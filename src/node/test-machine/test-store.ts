@@ -108,7 +108,7 @@ class MemoryStore extends KvClient implements TestStore {
     stop.signal.addEventListener('abort', () => wake());
     try {
       onNotice?.({ type: 'watching', server: 'test', from: start });
-      for (let from = logIndex(start); !stop.signal.aborted; ) {
+      for (let from = logIndex(start); !stop.signal.aborted;) {
         if (from < history.oldestIndex && !history.isCompleteFor?.(from, selector))
           throw new RaftError('compacted', `Changes since index ${from} are no longer available.`);
         const { changes, next } = history.read(from, selector);

@@ -147,7 +147,7 @@ async function requireBackup(dir: string): Promise<BackupListing> {
  * `no-such-file` if the backup has no snapshot.
  */
 export async function withBackupListing<T>(dir: string, read: (backup: BackupListing) => Promise<T>): Promise<T> {
-  for (let backup = await requireBackup(dir); ; ) {
+  for (let backup = await requireBackup(dir); ;) {
     try {
       return await read(backup);
     } catch (error) {

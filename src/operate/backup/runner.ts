@@ -135,7 +135,7 @@ class BackupRunner {
   async #runFetchLoop(stopSignal: AbortSignal): Promise<void> {
     const { report, outageMsMax = Number.POSITIVE_INFINITY } = this.#options;
     // Fetch one last time after `stopSignal` is aborted.
-    for (let isFinalFetch = false; !isFinalFetch; ) {
+    for (let isFinalFetch = false; !isFinalFetch;) {
       isFinalFetch = stopSignal.aborted;
       const startedAtMs = performance.now();
       const result = await this.#enqueueFetch();
@@ -157,7 +157,7 @@ class BackupRunner {
 
   /** Saves all entries up to `index`. Throws if an outage lasts longer than `OUTAGE_GRACE_MS`. */
   async #catchUp(index: number): Promise<void> {
-    for (let failingSinceMs: number | undefined; ; ) {
+    for (let failingSinceMs: number | undefined; ;) {
       const result = await this.#enqueueFetch();
       if (result === 'current' && this.#writer.lastSavedIndex >= index) return;
       failingSinceMs = result === 'more' ? undefined : (failingSinceMs ?? performance.now());

@@ -60,7 +60,7 @@ async function replayTo<T>(
   getResult: (replay: BackupReplay) => T,
 ): Promise<T> {
   let firstDamageError: RaftError | undefined;
-  for (let remainingBackup = backup; ; ) {
+  for (let remainingBackup = backup; ;) {
     const baseSnapshot = remainingBackup.snapshots.findLast((snapshot) => snapshot.index <= index);
     const chain = baseSnapshot && buildRestoreChain(baseSnapshot, remainingBackup);
     if (chain === undefined || chain.last < index)
@@ -108,7 +108,7 @@ async function replayToNextHash(replay: BackupReplay, { entriesFiles }: RestoreC
  */
 export async function findBackupIndexAt(backup: BackupListing, timeMs: number, indexFlag = '--index'): Promise<number> {
   let firstDamageError: RaftError | undefined;
-  for (let remainingBackup = backup; ; ) {
+  for (let remainingBackup = backup; ;) {
     const search = new TimeSearch(timeMs);
     const failure = await feedTimestamps(search, listRestoreChains(remainingBackup), getLastBackupIndex(backup));
     if (failure === undefined) {

@@ -106,7 +106,7 @@ function spawnNode(
   });
   if (mode === 'detached') {
     subprocess.stdin?.destroy();
-    subprocess.unref();
+    subprocess.nodeChildProcess.unref();
   }
   const exited = subprocess.then((result) => ({
     code: result.exitCode,

@@ -233,7 +233,7 @@ function computeSafeIndexByWitness(survivor: Survivor, witness: Survivor): bigin
     survivor.lastTerm >= witness.lastTerm
   )
     return upperBound;
-  for (let index = minBigInt(upperBound, witness.lastIndex); ; ) {
+  for (let index = minBigInt(upperBound, witness.lastIndex); ;) {
     const survivorRun = findTermRun(survivor, index);
     const witnessRun = findTermRun(witness, index);
     if (survivorRun === undefined || witnessRun === undefined) return 0n;

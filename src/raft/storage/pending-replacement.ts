@@ -22,8 +22,7 @@ import { listNodeFiles } from './sync-files.ts';
 
 /** A recovery records what its command reports, because the survivors cannot be compared again. */
 export type ReplacementCause =
-  | { readonly type: 'rejoin' | 'restore' }
-  | { readonly type: 'recovery'; readonly safeThrough: string };
+  { readonly type: 'rejoin' | 'restore' } | { readonly type: 'recovery'; readonly safeThrough: string };
 
 /** Changes whenever a node runs on the data. A field is null if its file is missing or damaged. */
 interface Generation {

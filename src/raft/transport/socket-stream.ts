@@ -96,7 +96,9 @@ export function wrapSocket(socket: Socket, head: Uint8Array, certifiedId: string
     socket.once('end', () => socket.destroy());
     socket.once('close', () => events.onClose());
     // Pass on a plain `Uint8Array`, because `Buffer.slice` does not copy, whereas `Uint8Array.slice` does.
-    socket.on('data', ({ buffer, byteOffset, length }) => events.onData(new Uint8Array(buffer, byteOffset, length)));
+    socket.on('data', ({ buffer, byteOffset, length }: Buffer) =>
+      events.onData(new Uint8Array(buffer, byteOffset, length)),
+    );
     if (head.length > 0) socket.unshift(head);
     return {
       write: (bytes) => {

@@ -185,7 +185,7 @@ function findUsefulWrites(
 ): readonly Operation[] {
   const neededValues = new Set(requiredValues);
   // Repeat until no value is added: a useful `cas` makes its expected value needed too.
-  for (let previousSize = -1; previousSize < neededValues.size; ) {
+  for (let previousSize = -1; previousSize < neededValues.size;) {
     previousSize = neededValues.size;
     for (const operation of unanswered)
       if (neededValues.has(getWrittenValue(operation))) neededValues.add(getComparedValue(operation));

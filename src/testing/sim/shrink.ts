@@ -11,9 +11,9 @@ export async function shrinkFaults(
   let smallestReport = failedReport;
   let faultNumbers = options.faults ?? failedReport.plan.map(({ number }) => number);
   let runCount = 0;
-  for (let chunkSize = Math.ceil(faultNumbers.length / 2); chunkSize >= 1 && runCount < RUNS_MAX; ) {
+  for (let chunkSize = Math.ceil(faultNumbers.length / 2); chunkSize >= 1 && runCount < RUNS_MAX;) {
     let hasShrunk = false;
-    for (let start = 0; start < faultNumbers.length && runCount < RUNS_MAX; ) {
+    for (let start = 0; start < faultNumbers.length && runCount < RUNS_MAX;) {
       const remainingFaults = faultNumbers.filter((_, i) => i < start || i >= start + chunkSize);
       runCount++;
       const report = await simulate({ ...options, faults: remainingFaults });

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import Table from 'cli-table3';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { renderFailure } from '../../../src/cli/failure.ts';
 import { advice } from '../../../src/cli/io/advice.ts';
@@ -45,8 +45,8 @@ const userText = fc
   .map((pieces) => pieces.join(''));
 
 describe('prose', () => {
-  it('loses and reorders no word, whatever the text', () => {
-    fc.assert(
+  it('loses and reorders no word, whatever the text', async () => {
+    await fc.assert(
       fc.property(userText, userText, width, (first, second, columns) => {
         const words = (text: string) => text.split(/\s+/).filter(Boolean);
         const output = hanging(4, span(first, 'fatal'), second);
@@ -57,8 +57,8 @@ describe('prose', () => {
     );
   });
 
-  it('fills each line, and never exceeds the width', () => {
-    fc.assert(
+  it('fills each line, and never exceeds the width', async () => {
+    await fc.assert(
       fc.property(
         fc.array(plainWord, { minLength: 1, maxLength: 60 }),
         fc.integer({ min: 34, max: 160 }),
@@ -102,8 +102,8 @@ describe('prose', () => {
 });
 
 describe("a user's text", () => {
-  it('stays plain as data, in a cell, in an error and in a suggestion', () => {
-    fc.assert(
+  it('stays plain as data, in a cell, in an error and in a suggestion', async () => {
+    await fc.assert(
       fc.property(userText, width, (text, columns) => {
         expect(renderOutput(text, toTerminal(columns))).toBe(escapeMultilineText(text));
         expect(listStyled(table([{ title: 'key' }], [[text]]), columns)).toEqual(['key']);
@@ -119,8 +119,8 @@ describe("a user's text", () => {
     );
   });
 
-  it('stays one argument of a suggested command that pastes as one', () => {
-    fc.assert(
+  it('stays one argument of a suggested command that pastes as one', async () => {
+    await fc.assert(
       fc.property(userText, userText, width, (key, value, columns) => {
         const command = suggest('kv put', [key, value, { timeout: 5 }]);
         const pasted = show(advice(`  ${command}`), columns).replaceAll('\\\n', '');
@@ -264,10 +264,10 @@ describe('a table', () => {
     expect(batches.flat(2).length).toBeLessThan(2 * names.length + 50);
   });
 
-  it('shows every cell, in order, within any width that holds the widest', () => {
+  it('shows every cell, in order, within any width that holds the widest', async () => {
     const row = fc.array(plainWord, { minLength: 7, maxLength: 7 });
     const columns = [{ title: 'A' }, { title: 'B' }, ...alignRight('C', 'D', 'E'), { title: 'F' }, { title: 'G' }];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(row, { maxLength: 5 }), fc.integer({ min: 26, max: 120 }), (rows, available) => {
         const text = show(table(columns, rows), available);
         expect(text.split(/\s+/).filter(Boolean)).toEqual([...'ABCDEFG', ...rows.flat()]);

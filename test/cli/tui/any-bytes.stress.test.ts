@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { measureText } from '../../../src/cli/tui/screen/text-width.ts';
 import { anyBytes } from '../../inspect/any-bytes.ts';
@@ -103,7 +103,7 @@ describe('a file of any bytes at all', () => {
     await using dir = await TempDir.make();
     let round = 0;
     await fc.assert(
-      fc.asyncProperty(cases, async ({ bytes, size: first, keys, later, laterSize }) => {
+      fc.property(cases, async ({ bytes, size: first, keys, later, laterSize }) => {
         const name = `${round++}.log`;
         const screen = await Inspected.open(await dir.write(name, bytes), first);
         expectWhole(screen);

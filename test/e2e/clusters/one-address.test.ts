@@ -147,6 +147,8 @@ it('covers every command that takes --server', () => {
   expect(commands.filter(({ id, flags }) => 'server' in flags && !(id in listed)).map(({ id }) => id)).toEqual([]);
 });
 
+const IN_TURN = { concurrent: false };
+
 // The two suites fill each other's waits for timeouts. Each runs one command at a time, so as not to overload the host.
 describe.concurrent('a cluster with TLS whose advertised addresses are out of reach', () => {
   const getCluster = shareCluster(async (atEnd) => {
@@ -154,9 +156,10 @@ describe.concurrent('a cluster with TLS whose advertised addresses are out of re
     return await RealCluster.start(3, await CertificateAuthority.create(authorityDir), { ...STEADY_LEADER, atEnd });
   });
 
-  describe.sequential.each(['a follower', 'a balancer'] as const)('through %s', (route) => {
-    it.sequential.for(Object.entries({ DATA, LOGS, ADMINISTRATION, REPLACEMENT }))(
+  describe.each(['a follower', 'a balancer'] as const)('through %s', IN_TURN, (route) => {
+    it.for(Object.entries({ DATA, LOGS, ADMINISTRATION, REPLACEMENT }))(
       'runs the commands of %s',
+      IN_TURN,
       async ([, scenarios], { onTestFinished: atEnd }) => {
         const laptop = await openLaptop(atEnd, getCluster(), route);
         for (const run of Object.values(scenarios)) await run(laptop);
@@ -164,16 +167,17 @@ describe.concurrent('a cluster with TLS whose advertised addresses are out of re
     );
   });
 
-  it.sequential.for([
+  it.for([
     ['the leader', 'unresolvable'],
     ['a follower', 'black hole'],
-  ] as const)('is administered through %s (%s)', async ([route, obstacle], { onTestFinished: atEnd }) => {
+  ] as const)('is administered through %s (%s)', IN_TURN, async ([route, obstacle], { onTestFinished: atEnd }) => {
     const laptop = await openLaptop(atEnd, getCluster(), route, obstacle);
     for (const run of Object.values(ADMINISTRATION)) await run(laptop);
   });
 
-  it.sequential.for(['/raft/reserve', '/raft/upgrade'])(
+  it.for(['/raft/reserve', '/raft/upgrade'])(
     'forwards %s only on request, and for an admin',
+    IN_TURN,
     async (path, { onTestFinished: atEnd }) => {
       const { url, other, check } = await openLaptop(atEnd, getCluster(), 'a follower');
       const agents = new HttpAgents({}, new Credentials([join(authorityDir, 'ca.crt')]));
@@ -195,8 +199,9 @@ describe.concurrent('a cluster with TLS whose advertised addresses are out of re
     },
   );
 
-  it.sequential.for(['read', 'write'] as const)(
+  it.for(['read', 'write'] as const)(
     'lets the role %s look, but not administer',
+    IN_TURN,
     async (role, { onTestFinished: atEnd }) => {
       const { url, env, follower, other, check } = await openLaptop(atEnd, getCluster(), 'a follower');
       const file = await CertificateAuthority.open(authorityDir).issueFile(role, {
@@ -220,7 +225,7 @@ describe.concurrent('a cluster with TLS whose advertised addresses are out of re
 });
 
 describe.concurrent('a laptop with one address of a cluster without TLS', () => {
-  it.sequential('leaves alone another cluster at the advertised addresses', async ({ onTestFinished: atEnd }) => {
+  it('leaves alone another cluster at the advertised addresses', IN_TURN, async ({ onTestFinished: atEnd }) => {
     const [cluster, local] = await Promise.all([
       RealCluster.start(3, undefined, { ...STEADY_LEADER, atEnd }),
       RealCluster.start(1, undefined, { atEnd }),
@@ -238,7 +243,7 @@ describe.concurrent('a laptop with one address of a cluster without TLS', () => 
     expect(await local.statuses()).toMatchObject([{ lastIndex: before?.lastIndex }]);
   });
 
-  it.sequential('keeps its safety checks while a node is down', async ({ onTestFinished: atEnd }) => {
+  it('keeps its safety checks while a node is down', IN_TURN, async ({ onTestFinished: atEnd }) => {
     const cluster = await RealCluster.start(3, undefined, { ...STEADY_LEADER, atEnd });
     const { start, check, leader, follower, other } = await openLaptop(atEnd, cluster, 'a follower');
     const balanced = await openLaptop(atEnd, cluster, 'a balancer');

@@ -126,7 +126,7 @@ export async function itemsInLog(path: string, run = raft): Promise<readonly Ite
 /** All keys of a running cluster, with their values, indexes and leases. */
 export async function fetchItems(client: RaftClient): Promise<readonly Item[]> {
   const items: Item[] = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const page = JSON.parse(decodeUtf8(await client.query(JSON.stringify({ op: 'list', after: items.at(-1)?.key }))));
     items.push(...page.items);
     more = page.more;

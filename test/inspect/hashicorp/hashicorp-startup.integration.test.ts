@@ -202,7 +202,7 @@ describe('raft.db', () => {
     const reader = RAFT_BOLTDB.createReader({ onEntry: () => {}, onProblem: (problem) => problems.push(problem) });
     const steps = reader.read({ name: 'raft.db', fileBytes: stale.length, isLast: true });
     let file = stale;
-    for (let step = steps.next(); step.done !== true; ) {
+    for (let step = steps.next(); step.done !== true;) {
       const { position, length } = step.value;
       step = steps.next(file.subarray(position, position + length));
       if (position === FREE_LIST_OFFSET) file = later;

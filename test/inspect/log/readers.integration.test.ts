@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { createLogSource } from '../../../src/inspect/log/create-source.ts';
 import { locateLog } from '../../../src/inspect/log/locate.ts';
@@ -211,7 +211,7 @@ it('any one flipped bit is found by every reader, at its place', async () => {
   });
   const FIELDS = Object.entries({ crc: 4, term: 8, index: 8, size: 4 }).flatMap(([name, n]) => Array(n).fill(name));
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(command, { minLength: 1, maxLength: 4 }),
       place,
       async (commands, { frame, byte, bit, hasZeros }) => {

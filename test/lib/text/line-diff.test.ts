@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { computeLineDiff } from '../../../src/lib/text/line-diff.ts';
 
@@ -11,9 +11,9 @@ describe('the lines of two texts', () => {
     expect(shown).toEqual([' a', '-b', '+x', ' c', '+y', ' d']);
   });
 
-  it('lead back to both texts, with as many the same as in any other comparison', () => {
+  it('lead back to both texts, with as many the same as in any other comparison', async () => {
     const lines = fc.array(fc.constantFrom('a', 'b', 'c'), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(lines, lines, (before, after) => {
         const compared = computeLineDiff(before, after);
         const without = (is: string) => compared.filter((line) => line.kind !== is).map(({ text }) => text);

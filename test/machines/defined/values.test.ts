@@ -1,5 +1,5 @@
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { decodeDefinedSnapshot, encodeDefinedSnapshot } from '../../../src/machines/defined/defined-snapshot.ts';
@@ -19,8 +19,8 @@ const anyValue = fc.anything({
 });
 
 describe('inputs and results', () => {
-  it('come back equal', () => {
-    fc.assert(fc.property(anyValue, (value) => void expect(parseValue(formatValue(value))).toEqual(value)));
+  it('come back equal', async () => {
+    await fc.assert(fc.property(anyValue, (value) => void expect(parseValue(formatValue(value))).toEqual(value)));
   });
 
   it.each([
@@ -68,8 +68,8 @@ describe('inputs and results', () => {
 });
 
 describe('a state in a snapshot', () => {
-  it('comes back equal, and encodes to the same bytes again', () => {
-    fc.assert(
+  it('comes back equal, and encodes to the same bytes again', async () => {
+    await fc.assert(
       fc.property(anyValue, (state) => {
         expect(copyState(state)).toEqual(state);
         expect(encodeState(copyState(state))).toEqual(encodeState(state));

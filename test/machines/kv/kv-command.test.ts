@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { KEY_BYTES_MAX } from '../../../src/lib/limits.ts';
@@ -21,9 +21,9 @@ const word = fc.constantFrom('put', 'get', 'delete', 'k', 'key', 'ü', '\u2028',
 const space = fc.constantFrom(' ', ' ', ' ', '  ', '\t', '\r', '\n', '\r\n', '\n\r', '\r\r\n', '');
 
 describe('a typed command', () => {
-  it('is read by the grammar, whatever blanks and line breaks it has', () => {
+  it('is read by the grammar, whatever blanks and line breaks it has', async () => {
     let read = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(operation, fc.array(fc.tuple(word, space), { maxLength: 4 }), (op, parts) => {
         const text = op + parts.flat().join('');
         const parsed = parseKvCommand(encodeUtf8(text));
@@ -68,11 +68,11 @@ describe('a put in JSON', () => {
     }
   }
 
-  it('is read as JSON, also with a character too many, too few or escaped', () => {
+  it('is read as JSON, also with a character too many, too few or escaped', async () => {
     const piece = fc.constantFrom('a', 'key', '"', '\\', '\\"', '\\u0041', '\u007f', '\n', 'ü', '}', ',', ' ', '"}');
     const text = fc.array(piece, { maxLength: 3 }).map((pieces) => pieces.join(''));
     let read = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, fc.nat(50), fc.nat(1), piece, (key, value, at, cut, added) => {
         const whole = JSON.stringify({ op: 'put', key, value });
         const changed = whole.slice(0, at) + added + whole.slice(at + cut);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { HISTORY_CHANGES_MAX } from '../../../src/lib/limits.ts';
@@ -23,7 +23,7 @@ function machineAfter(commands: readonly (string | object)[], limits: Partial<Hi
 /** All changes from an index on, page by page. */
 function changesFrom(history: ChangeHistory, from: number, selector = EVERYTHING): readonly Change[] {
   const changes: Change[] = [];
-  for (let next: LogIndex | undefined = logIndex(from); next !== undefined; ) {
+  for (let next: LogIndex | undefined = logIndex(from); next !== undefined;) {
     const page = history.read(next, selector);
     changes.push(...page.changes);
     next = page.next;
@@ -88,7 +88,7 @@ describe('the history of the key-value machine', () => {
     expect(stateOf(copy)).toEqual(stateOf(machine));
   });
 
-  it('from any index equals what a replay of the log says, for any limits and pages', () => {
+  it('from any index equals what a replay of the log says, for any limits and pages', async () => {
     const key = fc.constantFrom('a', 'b', 'ab', '__proto__');
     const value = fc.string({ unit: 'binary', maxLength: 4 });
     const command = fc.oneof(
@@ -107,7 +107,7 @@ describe('the history of the key-value machine', () => {
       fc.record({ type: fc.constant('key' as const), key }),
       fc.record({ type: fc.constant('prefix' as const), prefix: fc.constantFrom('', 'a', '_', 'x') }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 60 }), limits, selector, (commands, bounds, wanted) => {
         const { changes } = machineAfter(commands, bounds);
         const replayed = replay(commands).filter((change) => isWanted(change, wanted));

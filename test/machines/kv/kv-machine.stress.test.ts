@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
@@ -249,7 +249,7 @@ describe('a snapshot of the key-value machine', () => {
     expect(ask('get a')).toMatchObject({ value: '3' });
   });
 
-  it('round-trips any store, which behaves like a plain map', () => {
+  it('round-trips any store, which behaves like a plain map', async () => {
     const key = fc.oneof(
       fc.constantFrom('a', 'b', 'ab', '__proto__'),
       fc.string({ minLength: 1, maxLength: 5, unit: 'binary' }),
@@ -258,7 +258,7 @@ describe('a snapshot of the key-value machine', () => {
       fc.record({ op: fc.constant('put'), key, value: fc.string({ unit: 'binary' }) }),
       fc.record({ op: fc.constant('delete'), key }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 60 }), (commands) => {
         const { machine, say, ask } = conversation();
         const model = new Map<string, string>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { KvHistory } from '../../../src/machines/kv/kv-history.ts';
@@ -176,7 +176,7 @@ describe('a lock', () => {
   });
 });
 
-it('a store that is restored before each command behaves like one that never is', () => {
+it('a store that is restored before each command behaves like one that never is', async () => {
   const lease = fc.integer({ min: 1, max: 12 });
   const changes = fc.subarray([put('a'), put('b'), { op: 'delete', key: 'a' }, put('c')]);
   const command = fc.oneof(
@@ -190,7 +190,7 @@ it('a store that is restored before each command behaves like one that never is'
       { requiredKeys: ['op', 'changes'] },
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { minLength: 30 }), (commands) => {
       const [steady, restored] = [new Store(), new Store()];
       for (const each of commands) {

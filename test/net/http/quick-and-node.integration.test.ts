@@ -100,7 +100,7 @@ it('answers and applies the same with and without the quick way, whatever arrive
   const place = { target: ID, leader: ID, members: [ID], term, lastIndex } as const;
   const situation: Situation = { ...place, hellos: new Map(), clusterId: 'none' };
   const dice = new Dice(SEED);
-  for (let sent = 0; sent < REQUESTS; ) {
+  for (let sent = 0; sent < REQUESTS;) {
     const conversation = makeConversation(dice, situation);
     sent += conversation.what.length;
     const effects = await Promise.all(

@@ -115,7 +115,7 @@ describe('an item of the store', () => {
     const ask = await startStore();
     for (const name of ['user/1', 'user/2', 'user/3', 'use', 'zoo']) await ask('PUT', `/kv/${name}`, name);
     const keys: string[] = [];
-    for (let path: string | null = '/kv?prefix=user/&limit=2'; path !== null; ) {
+    for (let path: string | null = '/kv?prefix=user/&limit=2'; path !== null;) {
       const { items, next }: { items: { key: string }[]; next: string | null } = JSON.parse(
         (await ask('GET', path))[2],
       );

@@ -31,7 +31,7 @@ export class Operator {
   /** Works until the cluster is healthy, or only a backup can help. Throws if the advice fails. */
   work(): void {
     const world = this.#world;
-    for (const seen = new Set<string>(); !this.#hasGivenUp; ) {
+    for (const seen = new Set<string>(); !this.#hasGivenUp;) {
       const overview = world.poll();
       this.#transcript.push(() => `$ raft status\n${renderClusterStatus(overview)}`);
       const { members, leader } = world.newest;

@@ -124,7 +124,7 @@ async function keysAfterRecovery({ survivors: [from] }: RecoveryPlan, directory:
   await eventually('it leads', () => (server.status().role === 'leader' ? true : undefined));
   await server.command(encodeUtf8('put after yes'));
   const keys = new Set<string>();
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const query = { op: 'list', prefix: '', limit: 1_000, ...(after === '' ? {} : { after }) };
     const page = JSON.parse(
       Buffer.from(await server.query(encodeUtf8(JSON.stringify(query)), 'linearizable')).toString(),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   type ComparedMembership,
@@ -35,7 +35,7 @@ function applyChange(all: Members, { type, id, role, url, previousUrl }: MemberC
   return { ...others, [id]: { ...old, role: type === 'promoted' ? 'voter' : 'learner' } };
 }
 
-it('applying the changes to the first membership gives the second', () => {
+it('applying the changes to the first membership gives the second', async () => {
   const check = (before: Members, after: Members) => {
     const changes = compareMemberships(toMembership(before), toMembership(after));
     const listVoters = (all: Members) =>
@@ -45,7 +45,7 @@ it('applying the changes to the first membership gives the second', () => {
     expect(changes.reduce(applyChange, before)).toEqual(after);
     expect(changes.some(changesVoters)).toBe(listVoters(before) !== listVoters(after));
   };
-  fc.assert(fc.property(members, members, check), { seed: SEED, numRuns: 500 });
+  await fc.assert(fc.property(members, members, check), { seed: SEED, numRuns: 500 });
 });
 
 it.each([

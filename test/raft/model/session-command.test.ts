@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concatBytes, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { COMMAND_BYTES_MAX, FRAME_COMMAND_BYTES_MAX } from '../../../src/lib/limits.ts';
@@ -24,7 +24,7 @@ function encodeTwice(entry: Uint8Array): Uint8Array {
 }
 
 describe('a command in a session', () => {
-  it('comes out of the bytes of its entry as it went in', () => {
+  it('comes out of the bytes of its entry as it went in', async () => {
     const place = fc
       .record({
         session: fc.uint8Array({ minLength: 16, maxLength: 16 }).map(decodeSessionId),
@@ -33,7 +33,7 @@ describe('a command in a session', () => {
         openedAt: fc.integer({ min: 0, max: 2 ** 52 }),
       })
       .map((all) => ({ ...all, acknowledgedBelow: Math.min(all.acknowledgedBelow, all.sequence) }));
-    fc.assert(
+    await fc.assert(
       fc.property(place, fc.nat(), fc.uint8Array({ minLength: 1 }), (where, timeMs, command) => {
         const payload = { kind: 'session', place: where, timeMs, command } as const;
         expect(decodePayload(encodePayload(payload))).toEqual(payload);
@@ -47,9 +47,9 @@ describe('a command in a session', () => {
     expect(decodePayload(encoded)).toMatchObject({ kind: 'session', command });
   });
 
-  it.each(['command', 'session'] as const)('of kind %s keeps the name of its client', (kind) => {
+  it.each(['command', 'session'] as const)('of kind %s keeps the name of its client', async (kind) => {
     const names = fc.string({ minLength: 1, maxLength: 30, unit: 'grapheme' });
-    fc.assert(
+    await fc.assert(
       fc.property(names, fc.uint8Array({ minLength: 1 }), (caller, command) => {
         const payload = {
           kind,

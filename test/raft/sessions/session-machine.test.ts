@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
@@ -202,8 +202,8 @@ const history = fc.array(step, { maxLength: 120 }).map((steps): readonly Require
 });
 
 describe('in any history of copies, new sessions and lack of room', () => {
-  it('every command is applied at most once, and all replicas say and keep the same', () => {
-    fc.assert(
+  it('every command is applied at most once, and all replicas say and keep the same', async () => {
+    await fc.assert(
       fc.property(history, fc.array(fc.nat(119)), (entries, restores) => {
         const steady = new Replica();
         let restored = new Replica();
@@ -219,8 +219,8 @@ describe('in any history of copies, new sessions and lack of room', () => {
     );
   });
 
-  it('a new client is refused only if as many other sessions as there is room for were used meanwhile', () => {
-    fc.assert(
+  it('a new client is refused only if as many other sessions as there is room for were used meanwhile', async () => {
+    await fc.assert(
       fc.property(history, (entries) => {
         const replica = new Replica();
         entries.forEach((entry, at) => {
@@ -234,8 +234,8 @@ describe('in any history of copies, new sessions and lack of room', () => {
     );
   });
 
-  it('an answer is that of the first copy, whatever a later one asks for', () => {
-    fc.assert(
+  it('an answer is that of the first copy, whatever a later one asks for', async () => {
+    await fc.assert(
       fc.property(history, (entries) => {
         const replica = new Replica();
         const first = new Map<string, string>();

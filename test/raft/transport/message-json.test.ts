@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { INDEX_MAX } from '../../../src/lib/limits.ts';
@@ -60,8 +60,8 @@ const aRequest: fc.Arbitrary<Request> = fc.oneof(
 );
 
 describe('a request on the wire', () => {
-  it('comes back as it was sent, with ids up to 2^64-1', () => {
-    fc.assert(
+  it('comes back as it was sent, with ids up to 2^64-1', async () => {
+    await fc.assert(
       fc.property(aRequest, (request) => {
         expect(decodeRequest(request.type, encodeRequest(request))).toEqual(request);
       }),
@@ -166,7 +166,7 @@ describe('entries that are refused', () => {
 });
 
 describe('a decoder', () => {
-  it('gives a value or undefined for any bytes, and never throws', () => {
+  it('gives a value or undefined for any bytes, and never throws', async () => {
     const near = aRequest.chain((request) => {
       const bytes = encodeRequest(request);
       return fc.tuple(fc.nat(bytes.length - 1), fc.nat(255)).map(([at, byte]) => {
@@ -174,7 +174,7 @@ describe('a decoder', () => {
         return new Uint8Array(bytes);
       });
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(near, fc.uint8Array()), (bytes) => {
         for (const type of TYPES) {
           decodeRequest(type, bytes);

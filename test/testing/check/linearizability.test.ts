@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createPrng, nextChance, nextInteger } from '../../../src/lib/prng.ts';
 import { type Action, History, type Operation, type Outcome } from '../../../src/testing/check/history.ts';
@@ -154,7 +154,7 @@ function hasValidOrder(remaining: readonly Operation[], value: string | null = n
   });
 }
 
-it('agrees with a search through all orders, on small histories', () => {
+it('agrees with a search through all orders, on small histories', async () => {
   const writtenValue = fc.constantFrom('a', 'b', 'c', 'unread', 'also unread');
   const comparedValue = fc.constantFrom(null, 'a', 'b', 'c');
   const writeOutcome = fc.constantFrom(done, unknown);
@@ -173,7 +173,7 @@ it('agrees with a search through all orders, on small histories', () => {
   const overlap = fc.constantFrom(0, 0, 1, 2, 5);
   const verdicts = { linearizable: 0, violated: 0, undecided: 0 };
   const numRuns = scaled(10_000, 500_000);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(request, overlap), { minLength: 2, maxLength: 8, size: 'max' }), (requests) => {
       const operations = requests.map(([[action, outcome], laterCalls], i): Operation => {
         const answeredAt = outcome.type === 'unknown' ? Number.POSITIVE_INFINITY : 2 * (i + laterCalls) + 1;

@@ -43,7 +43,7 @@ async function write(leader: SimNode, key: string, bytes: number): Promise<strin
 async function fillDisks(cluster: SimCluster, leader: SimNode, prng: Prng): Promise<readonly string[]> {
   const keys: string[] = [];
   let number = 0;
-  for (let refusals = 0; refusals < 5; ) {
+  for (let refusals = 0; refusals < 5;) {
     const batch = Array.from({ length: nextInteger(prng, 1, 16) }, () => `key-${number++}`);
     const bytes = nextInteger(prng, 1_000, 50_000);
     const outcomes = await outcomeOf(cluster, Promise.all(batch.map((key) => write(leader, key, bytes))));
@@ -103,7 +103,7 @@ it('a stop can be reserved while the disks are too full for writes of clients', 
   const { cluster, leader } = await startedCluster({ seed: 1, diskBytes: DISK_BYTES });
   await fillDisks(cluster, leader, createPrng('full disk 1'));
   for (const bytes of [1_000, 1])
-    for (let n = 0; (await outcomeOf(cluster, write(leader, `${bytes}-${n}`, bytes))) === 'written'; ) n++;
+    for (let n = 0; (await outcomeOf(cluster, write(leader, `${bytes}-${n}`, bytes))) === 'written';) n++;
   const reserved = serverOf(leader).reserveStop({ id: leader.id, ttlMs: 20_000, owner: 'ann' });
   expect(await outcomeOf(cluster, reserved)).toMatchObject({ index: expect.any(Number) });
 });

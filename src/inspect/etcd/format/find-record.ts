@@ -85,7 +85,7 @@ export function* isTornRecord(window: FileWindow, offset: number): ReadSteps<boo
   if (length === 0) return true;
   const end = offset + LENGTH_FIELD_BYTES + length;
   if (end > window.fileBytes) return true;
-  for (let from = offset + LENGTH_FIELD_BYTES; from < end; ) {
+  for (let from = offset + LENGTH_FIELD_BYTES; from < end;) {
     const to = Math.min(end, (Math.floor(from / SECTOR_BYTES) + 1) * SECTOR_BYTES);
     if (yield* window.isAllZeros(from, to)) return true;
     from = to;

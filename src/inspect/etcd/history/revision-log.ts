@@ -114,7 +114,7 @@ function measureRevisionKey(bytes: Uint8Array): number {
 /** A record has no length of its own. Its fields ascend, and the next record or the padding begins with a zero. */
 function measureRecord(bytes: Uint8Array): number {
   const reader = new FieldReader(bytes, measureRevisionKey(bytes));
-  for (let previousField = 0; ; ) {
+  for (let previousField = 0; ;) {
     const end = reader.offset;
     if (end >= bytes.length) return end + 1;
     const field = bytes[end] === 0 ? 0 : reader.readFieldNumber();

@@ -68,7 +68,7 @@ export function hashPut(key: BinaryKey, value: Uint8Array | undefined): number {
 export function compareRevisions(one: DatabaseSurvey, other: DatabaseSurvey): 'same' | 'different' | 'none-shared' {
   const [a, b] = [one.fingerprints, other.fingerprints];
   let hasShared = false;
-  for (let i = 0, j = 0; i < a.length && j < b.length; ) {
+  for (let i = 0, j = 0; i < a.length && j < b.length;) {
     const order = (a[i] ?? 0) - (b[j] ?? 0);
     if (order === 0 && a[i + 1] !== b[j + 1]) return 'different';
     hasShared ||= order === 0;

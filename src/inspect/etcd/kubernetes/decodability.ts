@@ -92,7 +92,7 @@ function isValidMessage(bytes: Uint8Array, start: number, end: number, type: str
 
 /** Kubernetes ignores the wire types of an entry's key and value, and lets them extend to the end of the parent. */
 function isValidEntry(bytes: Uint8Array, start: number, end: number, parentEnd: number, type: string): boolean {
-  for (let offset = start; offset < end; ) {
+  for (let offset = start; offset < end;) {
     const tag = new FieldReader(bytes, offset, parentEnd);
     const number = tag.readFieldNumber();
     if (number === MapEntry.key || number === MapEntry.value) {

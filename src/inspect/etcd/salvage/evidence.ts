@@ -91,7 +91,7 @@ export function judgeKeys(allEvidence: readonly Evidence[], revision: number): V
   const keys = new Map<BinaryKey, KeyVerdict>();
   const copies = mergeCopies(evidence);
   const keysWithUnreadableChange = new Set<BinaryKey>();
-  for (let end = findFirstPosition(copies, ({ position }) => getRevision(position) > revision); end > 0; ) {
+  for (let end = findFirstPosition(copies, ({ position }) => getRevision(position) > revision); end > 0;) {
     let start = end - 1;
     while (copies[start - 1]?.position === copies[start]?.position) start--;
     const group = copies.slice(start, end);

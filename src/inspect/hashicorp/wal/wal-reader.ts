@@ -66,7 +66,7 @@ export class RaftWalReader implements ForeignReader {
     const budget = { bytesLeft: 16 * file.fileBytes + 64 * SCAN_CHUNK_BYTES };
     // Where the file's trailing zeros begin. Computed only once: the scan is slow, and a busy server keeps writing.
     let dataEndOffset: number | undefined;
-    for (let offset = this.#resumePoint.offset; offset < window.fileBytes; ) {
+    for (let offset = this.#resumePoint.offset; offset < window.fileBytes;) {
       const batch = yield* readWalBatch(window, offset, budget);
       if (batch?.isIntact === true) {
         this.#acceptBatch(batch);

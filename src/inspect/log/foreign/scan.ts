@@ -68,7 +68,7 @@ export class ForeignScan {
 
   async *#readOnce(file: LogFile, fileInfo: ForeignFile): AsyncGenerator<void, void> {
     const steps = this.reader.read(fileInfo);
-    for (let step = steps.next(); step.done !== true; ) {
+    for (let step = steps.next(); step.done !== true;) {
       // Each chunk gets a new buffer, because the entries are views of it.
       const { buffer, byteOffset, length } = await file.read(step.value.position, step.value.length);
       // Pass a plain `Uint8Array`: slicing a `Buffer` is several times slower.

@@ -86,7 +86,7 @@ export class UndoableState {
   /** Undoes or redoes changes to reach the state after entry `index`. */
   moveTo(index: bigint): void {
     assert(index >= this.#oldestIndex, `The changes before ${this.#oldestIndex} are not kept`);
-    for (let next = this.#undoRecords[this.#appliedCount]; next !== undefined && next.index <= index; ) {
+    for (let next = this.#undoRecords[this.#appliedCount]; next !== undefined && next.index <= index;) {
       this.#setOrDelete(next.key, next.after);
       this.#appliedCount++;
       next = this.#undoRecords[this.#appliedCount];

@@ -156,7 +156,7 @@ async function* compareRest(
   const cursors = await Promise.all(columns.map((column, i) => column.openCursor(findLastRow(runs, i))));
   const entries = cursors.map((cursor) => cursor.entries);
   const getCells = (index: bigint) => columns.map((column, i) => column.getCell(cursors[i] as ColumnCursor, index));
-  for (let reportedAtMs = performance.now(); ; ) {
+  for (let reportedAtMs = performance.now(); ;) {
     const index = findLowestIndex(entries);
     if (isPastEnd && (index === undefined || isPastEnd(index))) return;
     const last = runs.at(-1);

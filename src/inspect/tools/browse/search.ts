@@ -65,7 +65,7 @@ export async function findNearestMatch(
   const above = { start: 0, end: isForward ? fromRow + 1 : fromRow };
   const below = { start: above.end, end: Infinity };
   for (const { start, end } of isForward ? [below, above] : [above, below]) {
-    for (let cursor = isForward ? start : end; !signal.aborted; ) {
+    for (let cursor = isForward ? start : end; !signal.aborted;) {
       const [top, bottom] = [isForward ? cursor : start, Math.min(log.rowCount, isForward ? end : cursor)];
       if (top >= bottom) break;
       const from = isForward ? top : bottom - countBatchRows(log, bottom, top);

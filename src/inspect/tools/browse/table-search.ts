@@ -26,7 +26,7 @@ export async function findTableMatch(
   const isForward = direction === 'forward';
   if (fromRow >= table.rows.rowCount) return undefined;
   const origin = table.rows.at(fromRow).index;
-  for (let reached = origin, hasWrapped = false; !signal.aborted; ) {
+  for (let reached = origin, hasWrapped = false; !signal.aborted;) {
     const { rows, columns } = table;
     const run = isForward
       ? rows.runs.find(({ from, length }) => from + BigInt(length - 1) > reached)

@@ -56,13 +56,10 @@ export interface EntryOutcome {
 }
 
 export type KeyHistoryResult =
-  | KeyChangeContext
-  | { readonly type: 'reading' }
-  | { readonly type: 'unavailable'; readonly reason: string };
+  KeyChangeContext | { readonly type: 'reading' } | { readonly type: 'unavailable'; readonly reason: string };
 
 type ChangedKeysResult =
-  | { readonly type: 'keys'; readonly keys: readonly string[] }
-  | Exclude<KeyHistoryResult, KeyChangeContext>;
+  { readonly type: 'keys'; readonly keys: readonly string[] } | Exclude<KeyHistoryResult, KeyChangeContext>;
 
 /** If the snapshot or database of a foreign log is larger than this, only the queried key is loaded from it. */
 const FULL_STATE_BYTES_MAX = 128 * 1024 * 1024;

@@ -1,7 +1,7 @@
 // An alias replaces Ink's `Output` with our own. Both must show the same screen.
 
 import xterm from '@xterm/headless';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createElement } from 'react';
 import { expect, it, vi } from 'vitest';
 import InkOutput from '../../../../node_modules/ink/build/output.js';
@@ -58,7 +58,7 @@ it('is the grid that the screens of the tests are drawn with', () => {
 
 it('draws styled lines over each other as Ink does', async () => {
   const writes = fc.array(fc.tuple(fc.nat(15), createLines('a', ' ', '─', '…', 'e\u0301')), { maxLength: 4 });
-  await fc.assert(fc.asyncProperty(writes, expectSameScreen), { numRuns: 50 });
+  await fc.assert(fc.property(writes, expectSameScreen), { numRuns: 50 });
 });
 
 it('places text after wide characters as Ink does', async () => {
@@ -67,7 +67,7 @@ it('places text after wide characters as Ink does', async () => {
       [50, line('│')],
       [2, text],
     ]);
-  await fc.assert(fc.asyncProperty(createLines('a', '日', '本'), check), { numRuns: 30 });
+  await fc.assert(fc.property(createLines('a', '日', '本'), check), { numRuns: 30 });
 });
 
 it('blanks a wide character that is half covered, so that the row keeps its width', () => {

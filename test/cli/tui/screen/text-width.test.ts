@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   measureText,
@@ -26,9 +26,9 @@ describe('the width of a text on a terminal', () => {
     expect(splitAtWidth('👩\u200D💻👩\u200D🚀', 3)).toEqual(['👩\u200D💻', '👩\u200D🚀']);
   });
 
-  it('is never exceeded by what is cut, and nothing of a text is lost where it is wrapped', () => {
+  it('is never exceeded by what is cut, and nothing of a text is lost where it is wrapped', async () => {
     const text = fc.string({ unit: fc.constantFrom('a', ' ', '語', '😀', 'e\u0301', '…'), maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(text, fc.integer({ min: 2, max: 20 }), (whole, columns) => {
         expect(measureText(truncateToWidth(whole, columns))).toBeLessThanOrEqual(columns);
         const pieces = splitAtWidth(whole, columns);

@@ -77,7 +77,7 @@ interface RecordPlace {
 /** All records of an intact file, also those that are not entries. */
 function recordsIn(bytes: Uint8Array): readonly RecordPlace[] {
   const records: RecordPlace[] = [];
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const head = decodeRecordHead(bytes, offset);
     if (head === undefined) return records;
     records.push({

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { listSearchableTexts } from '../../../../src/inspect/log/entry/entry-summary.ts';
 import { MemberHistory } from '../../../../src/inspect/log/entry/members.ts';
@@ -70,7 +70,7 @@ const content = fc.oneof(
 );
 
 it('a search for a word finds the same rows as one that decodes every entry', async () => {
-  const entries = entriesOf(fc.sample(content, { seed: 1, numRuns: 1_000 }).map((each) => [1, each]));
+  const entries = entriesOf((await fc.sample(content, { seed: 1, numRuns: 1_000 })).map((each) => [1, each]));
   await using dir = await TempDir.make();
   await dir.write(segmentName(1), encodeFrames(entries));
   const indexer = new LogIndexer(await locateLog(dir.path));
@@ -90,14 +90,14 @@ it('a search for a word finds the same rows as one that decodes every entry', as
     expect(missed, pattern).toEqual([]);
   }
   // A group means the same, but is not a plain word.
-  for (const pattern of ['seventh', ...fc.sample(fc.constantFrom(...patterns), { seed: 1, numRuns: 30 })])
+  for (const pattern of ['seventh', ...(await fc.sample(fc.constantFrom(...patterns), { seed: 1, numRuns: 30 }))])
     for (const isNegated of [false, true])
       expect(await find(pattern, isNegated), pattern).toEqual(await find(`(${pattern})`, isNegated));
 });
 
 it("the viewer's search, its filter and --grep select the same entries", async () => {
   const change = fc.record({ voters: fc.subarray(['6', '7'], { minLength: 1 }), learners: fc.subarray(['8', '9']) });
-  const contents: Content[] = fc.sample(fc.oneof(content, content, change), { seed: 1, numRuns: 200 });
+  const contents: Content[] = await fc.sample(fc.oneof(content, content, change), { seed: 1, numRuns: 200 });
   contents.push(`put long ${'x'.repeat(300_000)}needle`);
   await using dir = await TempDir.make();
   await dir.write(segmentName(1), encodeFrames(entriesOf(contents.map((each) => [1, each]))));
@@ -114,7 +114,7 @@ it("the viewer's search, its filter and --grep select the same entries", async (
     .tuple(fc.constantFrom('', '^', '(?i)'), word, fc.constantFrom('', '$'))
     .map((each) => each.join(''));
 
-  const property = fc.asyncProperty(patterns, async (pattern) => {
+  const property = fc.property(patterns, async (pattern) => {
     const selected = await select({ grep: pattern, members });
     const filtered = new FilteredLog(indexer.rows, pattern, 100);
     filtered.applyScan(await filtered.scan(Infinity));

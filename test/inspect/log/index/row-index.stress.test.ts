@@ -1,5 +1,5 @@
 import { appendFile, readdir, rename, truncate, writeFile } from 'node:fs/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readSelectedItems } from '../../../../src/inspect/log/entry/output-rows.ts';
 import { MatchCount, Selection } from '../../../../src/inspect/log/entry/selection.ts';
@@ -86,7 +86,7 @@ describe('the index of a log', () => {
     await using dir = await TempDir.make();
     const cases = fc.tuple(arbitraryLog(), arbitraryLog(), fc.array(arbitraryDamage, { maxLength: 3 }));
     await fc.assert(
-      fc.asyncProperty(cases, async ([first, second, damages]) => {
+      fc.property(cases, async ([first, second, damages]) => {
         await dir.write(segmentName(1), encodeFrames(first));
         await dir.write(segmentName(2), damages.reduce(damaged, encodeFrames(second)));
         await expectAsReadLog(await locateLog(dir.path));

@@ -1,6 +1,6 @@
 import { readFile, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createLogTable } from '../../../../src/cli/log/log-table.ts';
 import type { NamedLog } from '../../../../src/inspect/log/log-cursor.ts';
@@ -115,7 +115,7 @@ it('has the committed and conflicting entries of log diff, on 200 seeded sets of
   timeout: 600_000,
 }, async () => {
   const seen = new Set<string>();
-  for (const nodes of fc.sample(fc.array(anyNode, { minLength: 2, maxLength: 7 }), { seed: 1, numRuns: 200 })) {
+  for (const nodes of await fc.sample(fc.array(anyNode, { minLength: 2, maxLength: 7 }), { seed: 1, numRuns: 200 })) {
     await using dir = await TempDir.make();
     const paths = await writeNodes(dir, nodes);
     for (const each of await expectVerdictsOfDiff(await createLogTable(await locate(paths)), paths)) seen.add(each);
@@ -138,7 +138,7 @@ it('keeps the verdicts of log diff while the logs grow, replace entries and are 
     );
   const paths = await Promise.all(logs.map((_, i) => write(i, 0)));
   const table = await createLogTable(await locate(paths));
-  const steps = fc.sample(fc.tuple(fc.nat(2), fc.nat(2), fc.nat(5), fc.nat(8)), { seed: 1, numRuns: 100 });
+  const steps = await fc.sample(fc.tuple(fc.nat(2), fc.nat(2), fc.nat(5), fc.nat(8)), { seed: 1, numRuns: 100 });
   for (const [step, [node, other, action, lag]] of steps.entries()) {
     const own = logs[node] ?? [];
     if (action === 0 && own.length > (firstIndexes[node] ?? 1)) {

@@ -37,7 +37,7 @@ it('a throttled run leaves turns to other work after each time slice, but still 
   const turnsAtStep: number[] = [];
   const run = new BackgroundRun(async function* () {
     for (let i = 0; i < 3; i++) {
-      for (const slice = new TimeSlice(); !slice.isExpired; );
+      for (const slice = new TimeSlice(); !slice.isExpired;);
       yield;
     }
   });

@@ -1,7 +1,7 @@
 import { appendFile, truncate, unlink } from 'node:fs/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
 import { type LogLocation, locateLog } from '../../../../src/inspect/log/locate.ts';
 import { Replay, replayLog } from '../../../../src/inspect/log/replay/replay.ts';
@@ -82,7 +82,7 @@ describe('the state after any entry of a log', () => {
       fc.array(fc.nat({ max: 24 }), { minLength: 1, maxLength: 8 }),
     );
     await fc.assert(
-      fc.asyncProperty(cases, async ([contents, asked]) => {
+      fc.property(cases, async ([contents, asked]) => {
         // One command that the machine understands, so that it takes the log for its own.
         const entries = entriesOf([[1, 'put a 1'], ...contents.map((each) => [1, each] as const)]);
         const half = Math.ceil(entries.length / 2);

@@ -1,6 +1,6 @@
 import { chmod, chown, open, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { requireSameCluster } from '../../../../src/inspect/log/cluster-id.ts';
 import { type LogLocation, locateLog } from '../../../../src/inspect/log/locate.ts';
@@ -406,21 +406,17 @@ describe('any damage', () => {
     const other = await locateLog(await dir.write('other.log', encodeFrames(entries)));
     let round = 0;
     await fc.assert(
-      fc.asyncProperty(
-        fc.array(arbitraryDamage, { minLength: 1, maxLength: 3 }),
-        fc.boolean(),
-        async (hits, hasOther) => {
-          const path = await dir.write(`${round++}/x.log`, hits.reduce(damaged, encodeFrames(entries)));
-          const location = await locateLog(path);
-          const plan = await apply(location, hasOther ? other : undefined);
-          if (plan.verdict !== 'repairable') return;
-          expect(await isGood(location)).toBe(true);
-          const standing = await commandsOf(location);
-          const written = await commandsOf(other);
-          const start = Math.max(0, written.indexOf(standing[0] ?? ''));
-          expect(standing).toEqual(written.slice(start, start + standing.length));
-        },
-      ),
+      fc.property(fc.array(arbitraryDamage, { minLength: 1, maxLength: 3 }), fc.boolean(), async (hits, hasOther) => {
+        const path = await dir.write(`${round++}/x.log`, hits.reduce(damaged, encodeFrames(entries)));
+        const location = await locateLog(path);
+        const plan = await apply(location, hasOther ? other : undefined);
+        if (plan.verdict !== 'repairable') return;
+        expect(await isGood(location)).toBe(true);
+        const standing = await commandsOf(location);
+        const written = await commandsOf(other);
+        const start = Math.max(0, written.indexOf(standing[0] ?? ''));
+        expect(standing).toEqual(written.slice(start, start + standing.length));
+      }),
       { numRuns: scaled(30, 150) },
     );
   });

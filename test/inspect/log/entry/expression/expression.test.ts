@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EntryVariables, WHERE_CONTEXT } from '../../../../../src/inspect/log/entry/expression/entry-values.ts';
 import { Expression } from '../../../../../src/inspect/log/entry/expression/expression.ts';
@@ -124,7 +124,7 @@ describe('any text at all', () => {
       fc.string({ unit: 'binary', maxLength: 30 }),
     );
     await fc.assert(
-      fc.asyncProperty(text, async (condition) => {
+      fc.property(text, async (condition) => {
         await refusal(condition);
       }),
       { numRuns: scaled(500, 5_000) },
