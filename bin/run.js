@@ -7,10 +7,8 @@ import { fileURLToPath } from 'node:url';
 // Log rotation scripts send SIGUSR1. Without a listener, Node opens its debugger, which any local user can connect to.
 process.on('SIGUSR1', () => {});
 
-const [major, minor] = process.versions.node.split('.').map(Number);
-// Node 21.0 to 22.2 lack `getBuiltinModule`.
-if (process.getBuiltinModule === undefined || (major === 20 && minor < 19)) {
-  process.stderr.write(`raft needs Node 20.19 or newer, except 21.0 to 22.2. This is Node ${process.versions.node}.\n`);
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  process.stderr.write(`raft needs Node 26 or newer. This is Node ${process.versions.node}.\n`);
   process.exit(1);
 }
 const root = new URL('..', import.meta.url);
@@ -38,12 +36,12 @@ if (args.length === 2 && args[0] === 'autocomplete' && args[1] === 'line') {
 }
 
 /**
- * Lets Node 22.8 and newer reuse compiled code. Node runs whatever it finds in the cache, and its default directory is in
+ * Lets Node reuse compiled code. Node runs whatever it finds in the cache, and its default directory is in
  * /tmp, where another user could have created it. So the cache goes into a directory that only this user can write to.
  */
 function enableCompileCache() {
   const { HOME = '', XDG_CACHE_HOME, NODE_COMPILE_CACHE, NODE_DISABLE_COMPILE_CACHE } = process.env;
-  if (module.enableCompileCache === undefined || NODE_COMPILE_CACHE || NODE_DISABLE_COMPILE_CACHE) return;
+  if (NODE_COMPILE_CACHE || NODE_DISABLE_COMPILE_CACHE) return;
   let [directory, ...names] = XDG_CACHE_HOME ? [XDG_CACHE_HOME] : [HOME, '.cache'];
   try {
     // After `sudo`, this can be the home of another user.

@@ -3,7 +3,7 @@
 #   docker build --file deploy/Dockerfile --tag localhost/raft .
 
 # The launcher needs a C compiler and a static glibc, which the slim and Alpine images lack.
-FROM docker.io/library/node:24-bookworm AS build
+FROM docker.io/library/node:26-bookworm AS build
 WORKDIR /raft
 COPY package.json package-lock.json ./
 # The prepare script needs the source, which comes later so that this layer stays cached.

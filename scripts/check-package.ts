@@ -3,8 +3,8 @@
  * Node version and an npm of its time. Does the same from git: the last commit, not what has changed since. Then runs
  * test/interop/package.test.ts, which uses the package, with each version.
  *
- *   npm run test:package              # all versions, 15 minutes
- *   npm run test:package -- 20        # one of them
+ *   npm run test:package              # all versions
+ *   npm run test:package -- 26        # one of them
  */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ import { execa } from 'execa';
 
 const ROOT = join(import.meta.dirname, '..');
 const VITEST = join(ROOT, 'node_modules/vitest/vitest.mjs');
-const NPM_VERSIONS: Readonly<Record<string, string>> = { 20: '10', 22: '10', 24: '11', 26: '12' };
+const NPM_VERSIONS: Readonly<Record<string, string>> = { 26: '12' };
 const VERSIONS = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(NPM_VERSIONS);
 
 const directory = mkdtempSync(join(tmpdir(), 'raft-package-'));
@@ -62,7 +62,7 @@ try {
     cwd: directory,
     reject: false,
   });
-  if (!old.stderr.includes('needs Node 20.19 or newer')) throw new Error(`Node 18 prints: ${old.stderr}`);
+  if (!old.stderr.includes('needs Node 26 or newer')) throw new Error(`Node 18 prints: ${old.stderr}`);
 
   console.log(`The package works on Node ${VERSIONS.join(', ')}.`);
 } finally {

@@ -18,7 +18,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        node: [20, 22, 24, 26]
+        node: [26]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     steps:
@@ -40,7 +40,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # Tests create namespaces, and wait until killed processes are reaped.
       options: --privileged --init
     steps:
@@ -85,7 +85,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 360
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5

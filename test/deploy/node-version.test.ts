@@ -13,5 +13,5 @@ it.each(['full', 'long'])("runs the workflow's job %s on the Node of the image",
 it('runs npm test on the oldest supported major version of Node', () => {
   const oldest = Math.min(...jobs.test.strategy.matrix.node);
 
-  expect(JSON.parse(read('package.json')).engines.node).toContain(`^${oldest}.`);
+  expect(JSON.parse(read('package.json')).engines.node).toBe(`>=${oldest}`);
 });

@@ -26,12 +26,9 @@ it('values of any size keep their bytes, and are aligned', () => {
 it('transferring a value leaves the others intact', () => {
   const values = [Buffer.from('a'), Buffer.from('b'), Buffer.from('c')];
   const kept = decodeAll(values);
-  try {
-    structuredClone(kept[1], { transfer: [kept[1]?.buffer as ArrayBuffer] });
-  } catch (error) {
-    // Node 20 copies instead.
-    expect(error).toMatchObject({ name: 'DataCloneError' });
-  }
 
+  expect(() => structuredClone(kept[1], { transfer: [kept[1]?.buffer as ArrayBuffer] })).toThrow(
+    expect.objectContaining({ name: 'DataCloneError' }),
+  );
   expect(kept).toEqual(values);
 });

@@ -165,7 +165,7 @@ export class ChangingCluster {
       bundle: true,
       platform: 'node',
       format: 'esm',
-      target: 'node20',
+      target: 'node26',
       banner: { js: REQUIRE },
       logLevel: 'warning',
     });

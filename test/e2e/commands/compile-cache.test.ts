@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { raft } from './runner.ts';
 
-/** Returns the directory that raft passes to Node, or ''. A stub reports it, because Node 20 has no compile cache. */
+/** Returns the directory that raft passes to Node, or ''. A stub reports it. */
 async function findCacheDirectory(env: Readonly<Record<string, string>>, setup = ''): Promise<string> {
   const cwd = temporaryDirectory();
   writeFileSync(join(cwd, 'stub.cjs'), `require('node:module').enableCompileCache = console.error; ${setup}`);

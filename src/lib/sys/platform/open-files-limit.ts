@@ -13,7 +13,7 @@ export function readOpenFilesLimit(): number {
 
 /**
  * By default, a report blocks the event loop while it asks DNS about both ends of every open socket. `excludeNetwork`
- * prevents that, except in Node 21 to 22.11, so `/proc` comes first.
+ * prevents that, but reading `/proc` is still quicker.
  */
 export function createProcessReport(): ProcessReport {
   const report: NodeJS.ProcessReport & { excludeNetwork?: boolean | undefined } = process.report;
