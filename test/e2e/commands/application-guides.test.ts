@@ -1,12 +1,12 @@
 // Runs the console examples of the guides to the key-value store and the library, in the order of each page.
 
-import { symlinkSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { execa } from 'execa';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { exampleIn, ROOT, readDocument } from '../../docs/markdown.ts';
+import { exampleIn, readDocument } from '../../docs/markdown.ts';
 import { type ConsoleExample, expectShown, findConsoleExamples } from '../../docs/shown-output.ts';
 import { createWorkspace } from '../../docs/workspace.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
@@ -78,7 +78,6 @@ it('docs/guides/locks.md shows what its commands print', async () => {
 
 it('the queue of docs/guides/library.md runs and is upgraded as the guides show', async () => {
   const cwd = createWorkspace();
-  symlinkSync(join(ROOT, 'node_modules/tsx'), join(cwd, 'node_modules/tsx'));
   writeFileSync(join(cwd, 'package.json'), '{"type":"module"}');
   const save = (file: string, guide: string, name = file) =>
     writeFileSync(join(cwd, file), exampleIn(readGuide(guide), name));
@@ -86,7 +85,7 @@ it('the queue of docs/guides/library.md runs and is upgraded as the guides show'
   const PEERS = addresses.join();
   const startServer = (LISTEN: string) => {
     const env = { DATA: `data/${addresses.indexOf(LISTEN)}`, LISTEN, PEERS };
-    const server = execa(process.execPath, ['--import', 'tsx', 'server.ts'], { cwd, env, reject: false });
+    const server = execa(process.execPath, ['server.ts'], { cwd, env, reject: false });
     onTestFinished(async () => {
       server.kill('SIGKILL');
       await server;
