@@ -30,6 +30,6 @@ export default defineMachine({
     size: (state) => state.jobs.size,
     waiting: (state) => state.jobs.size - state.deadlines.size,
   },
-  timers: { retry: (state) => [...state.deadlines.values()].reduce((a, b) => Math.min(a, b), Infinity) },
+  timers: { retry: (state) => [...state.deadlines.values()].reduce((a, b) => (b < a ? b : a), Infinity) },
   samples: { add: (random) => `job ${random()}`, finish: (random) => Math.ceil(random() * 100) },
 });

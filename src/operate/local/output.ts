@@ -103,7 +103,6 @@ export function sortOutputByTime(lines: readonly OutputLine[]): readonly OutputL
     const previousKey = lastKeyByNode.get(line.node) ?? '';
     const [, time = previousKey] = TIMESTAMP_PATTERN.exec(line.line) ?? [];
     // Never let a node's sort key decrease: its clock may have been set back.
-    // biome-ignore lint/complexity/useMathMinMax: these are strings.
     const sortKey = time > previousKey ? time : previousKey;
     lastKeyByNode.set(line.node, sortKey);
     return { line, sortKey };
