@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -70,4 +70,28 @@ it('the nodes of a local cluster ignore the variables', async () => {
   expect(await raft(['cluster', 'up', '-n', '1', '--base-port', '0', '--detach', ...dir], { env })).toMatchObject({
     code: 0,
   });
+});
+
+it('a local cluster accepts changed code through the variable that its refusal names', async () => {
+  const cwd = temporaryDirectory();
+  const library = new URL('../../../dist/index.js', import.meta.url);
+  const saveMachine = (state: string) =>
+    writeFileSync(
+      join(cwd, 'machine.mjs'),
+      `import { defineMachine } from '${library}';
+      export default defineMachine({ name: 'counter', state: () => (${state}), commands: { add: (state) => ++state.count } });`,
+    );
+  const run = (line: string, env = {}) => raft(line.split(' '), { cwd, env });
+  onTestFinished(async () => void (await run('cluster down')));
+  saveMachine('{ count: 0 }');
+  await run('cluster up -n 1 --base-port 0 --detach --machine machine.mjs');
+  expect(await run('command add --timeout 60')).toMatchObject({ code: 0 });
+  await run('cluster down');
+
+  saveMachine('{ count: 0, added: 0 }');
+  const [, index] = /RAFT_NODE_ACCEPT_REPLAY=(\d+)/.exec((await run('cluster up --detach')).stderr) ?? [];
+  expect(index).toBeDefined();
+
+  expect(await run('cluster up --detach', { RAFT_NODE_ACCEPT_REPLAY: index })).toMatchObject({ code: 0 });
+  expect((await run('command add --timeout 60')).stdout.trim()).toBe('2');
 });
