@@ -120,6 +120,13 @@ it('runs a cluster with the installed raft command', async () => {
   await runRaft('log verify node1');
 });
 
+it('has no `using` declaration, which older bundlers cannot parse', () => {
+  const files = readdirSync(dist, { recursive: true, encoding: 'utf8' }).filter((file) => /\.c?js$/.test(file));
+
+  expect(files).toContain('index.cjs');
+  expect(files.filter((file) => /^ *(await )?using \w+ =/m.test(readFileSync(join(dist, file), 'utf8')))).toEqual([]);
+});
+
 it('lists the packages in its bundle, at their locked versions', () => {
   const { packages } = JSON.parse(readFileSync(join(import.meta.dirname, '../../package-lock.json'), 'utf8'));
   const files = readdirSync(dist, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.js'));
