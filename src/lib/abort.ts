@@ -1,5 +1,5 @@
-// Many calls may share a long-lived signal. A listener for each call would make Node warn above ten, and on Node 20
-// `AbortSignal.any` leaves a reference in its sources forever.
+// Many calls may share a long-lived signal. They share one listener, because Node searches all of a signal's listeners
+// whenever one is added.
 
 import { createUsageError } from './errors.ts';
 

@@ -22,7 +22,7 @@ export class HttpAgents {
     this.expectedCluster = expectedCluster;
     this.#httpAgent = new Agent(options);
     this.#httpsAgent = credentials?.agent(options);
-    // Node 24 pools the new socket of a request that is cancelled at once. Its connect would keep the process alive.
+    // Node pools the new socket of a request that is cancelled at once. Its connect would keep the process alive.
     for (const agent of [this.#httpAgent, this.#httpsAgent])
       agent?.prependListener('free', (socket: Socket) => socket.connecting && socket.destroy());
   }
