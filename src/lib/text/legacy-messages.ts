@@ -32,3 +32,8 @@ export function parseStopReason(output: readonly string[]): string | undefined {
   if (!output.at(-1)?.endsWith(' has stopped')) return undefined;
   return output.findLast((text) => text.includes(' stopping: '))?.split(' stopping: ')[1];
 }
+
+/** Parses why a node refused its own replay, from any of its runs in `output`. Undefined if it never did. */
+export function parseReplayRefusal(output: readonly string[]): string | undefined {
+  return output.map((line) => /^Error: (A replay of entries [^.]+\.)/.exec(line)?.[1]).find(Boolean);
+}

@@ -263,7 +263,7 @@ export class ChaosRun {
   ): Promise<ChaosReport> {
     const result = recoveryError ?? (await machine.check().catch(toRaftError));
     const verdict = result instanceof RaftError ? undefined : result;
-    const safetyProblem = verdict?.problem ?? this.#reportedDivergence;
+    const safetyProblem = verdict?.problem ?? (await machine.findReplayRefusal()) ?? this.#reportedDivergence;
     const detail = safetyProblem ?? runError?.message ?? (result instanceof RaftError ? result.message : undefined);
     return {
       faults: this.#faultCount,

@@ -6,11 +6,13 @@ import { requirePresent } from '../../lib/assert.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
+import { parseReplayRefusal } from '../../lib/text/legacy-messages.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
 import type { MachineType } from '../../machines/machine-type.ts';
 import { toMachine } from '../../machines/to-machine.ts';
 import { BackupSource } from '../../operate/backup/source.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
+import { readLastLines } from '../../operate/local/output.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 import type { Entry } from '../../raft/model/entry.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
@@ -95,6 +97,15 @@ export class MachineWorkload {
       if (result.report.stats.differences.length > 0) problem ??= `${name} reports that a peer has a different state.`;
     }
     return { ...verdict, problem };
+  }
+
+  /** Returns a sentence if a node has stopped because its replay differed. Only its output can still show that. */
+  async findReplayRefusal(): Promise<string | undefined> {
+    for (const { name, outputPath } of this.#cluster.nodes) {
+      const reason = parseReplayRefusal(await readLastLines(outputPath, Number.POSITIVE_INFINITY));
+      if (reason !== undefined) return `${name} refused to restart. ${reason} Look for clocks and random values.`;
+    }
+    return undefined;
   }
 
   /** Appends pages of the cluster's log to `#entries`: at least one, and more until they reach `throughIndex`. */

@@ -1,7 +1,9 @@
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { fetchNodeStatuses } from '../../../src/client/fetch-statuses.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
+import { requireCluster } from '../../../src/operate/local/cluster-file.ts';
 import { CLUSTER_FILE } from '../../../src/operate/local/names.ts';
 import { eventually } from '../../support/eventually.ts';
 import { TestCluster } from '../commands/cluster-runner.ts';
@@ -156,4 +158,25 @@ it('chaos passes a defined machine, and catches a version of it that is not dete
   expect((await raft(['kv', 'get', 'any', '--dir', failedDir, '--timeout', '1'])).code).toBe(69);
   rmSync(failedDir, { recursive: true });
   expect(refused.stderr).toContain('runs the machine "queue", not the key-value store');
+});
+
+it('chaos fails its safety check if only the replay of a restarted node differs', async () => {
+  await using own = await TestCluster.create();
+  const file = `${own.dir}.mjs`;
+  copyFileSync('test/fixtures/machines/queue.js', file);
+  await own.run('cluster', 'up', '-n', '3', '--base-port', '0', '--detach', '--machine', file);
+  const chaos = own.start('chaos', '--duration', '600');
+  const [, dir = ''] = /cluster: (.+)/.exec(await chaos.line(/temporary cluster/)) ?? [];
+  const scratch = await requireCluster(dir);
+  const urls = scratch.nodes.map(({ url }) => url);
+  await eventually('every node has results to compare a replay with', async () =>
+    (await fetchNodeStatuses(urls, scratch)).every((status) => (status?.lastApplied ?? 0) > 200),
+  );
+
+  // The running nodes still agree. Only the next one that chaos kills loads this code.
+  writeFileSync(file, readFileSync(file, 'utf8').replace('state.next++', '++state.next'));
+
+  const { code, stdout } = await chaos.ended;
+  rmSync(dir, { recursive: true });
+  expect([code, stdout]).toEqual([4, expect.stringMatching(/FAILED: node\d refused to restart\. A replay of entries/)]);
 });
