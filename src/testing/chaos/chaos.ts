@@ -9,6 +9,7 @@ import { createPrng, nextInteger } from '../../lib/prng.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { NO_MORE_FAULTS } from '../../operate/health/event-kind.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
+import { pollUntil } from '../../operate/local/poll-until.ts';
 import { toTargetCluster } from '../../operate/target-cluster.ts';
 import { systemClock } from '../../raft/clock.ts';
 import type { CommandCounts } from '../check/command-sampler.ts';
@@ -17,7 +18,7 @@ import { checkLinearizability, type LinearizabilityVerdict } from '../check/line
 import { type LockReport, LockWorkload } from '../check/lock-workload.ts';
 import { ChaosClient, readKeysWithPrefix } from './client.ts';
 import { applyMembershipPlan, type ChaosActions, chooseFault } from './faults.ts';
-import { fetchReportedDivergence, waitForUnanimousLeader } from './healthy-cluster.ts';
+import { fetchReportedDivergence, fetchUnanimousLeader } from './healthy-cluster.ts';
 import type { MachineWorkload } from './machine-workload.ts';
 
 export interface ChaosOptions {
@@ -218,7 +219,12 @@ export class ChaosRun {
       await repair().catch((error: unknown) => errors.push(toRaftError(error)));
     }
     if (errors.length > 0) return errors[0];
-    if (await waitForUnanimousLeader(cluster, RECOVERY_MS_MAX)) return undefined;
+    // A restarted node can respond, and then exit during its replay. Waiting would not bring it back.
+    const outcome = await pollUntil(
+      async () => (await actions.findUnexpectedExit()) ?? (await fetchUnanimousLeader(cluster)),
+      RECOVERY_MS_MAX,
+    );
+    if (outcome !== undefined) return outcome instanceof RaftError ? outcome : undefined;
     const seconds = RECOVERY_MS_MAX / 1_000;
     return new RaftError('no-leader', `${seconds} s after the last fault, the nodes still do not agree on a leader.`);
   }

@@ -3,6 +3,7 @@ import { fetchNodeStatuses } from '../../client/fetch-statuses.ts';
 import { NodeProbe } from '../../client/node-probe.ts';
 import { findUnanimousLeader } from '../../client/protocol/leadership.ts';
 import { getStableMembership } from '../../client/protocol/membership-plan.ts';
+import type { NodeStatus } from '../../client/protocol/schema.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
@@ -34,7 +35,7 @@ export async function requireHealthyCluster(cluster: Cluster): Promise<Cluster> 
     });
   const nodes = cluster.nodes.filter(({ id }) => leader.members.some((member) => member.id === id));
   const memberCluster = { ...cluster, nodes };
-  if (await waitForUnanimousLeader(memberCluster, TIMEOUT_MS)) return memberCluster;
+  if (await pollUntil(() => fetchUnanimousLeader(memberCluster), TIMEOUT_MS)) return memberCluster;
   throw new RaftError('configuration', 'Chaos needs a healthy cluster, and this one has a problem.', {
     suggestions: [
       suggest('status', [], 'shows it'),
@@ -44,11 +45,10 @@ export async function requireHealthyCluster(cluster: Cluster): Promise<Cluster> 
   });
 }
 
-/** Resolves with whether all nodes follow one leader within `timeoutMs`. */
-export async function waitForUnanimousLeader(cluster: Cluster, timeoutMs: number): Promise<boolean> {
+/** Returns the leader if all nodes follow it. */
+export async function fetchUnanimousLeader(cluster: Cluster): Promise<NodeStatus | undefined> {
   const urls = cluster.nodes.map(({ url }) => url);
-  const leader = await pollUntil(async () => findUnanimousLeader(await fetchNodeStatuses(urls, cluster)), timeoutMs);
-  return leader !== undefined;
+  return findUnanimousLeader(await fetchNodeStatuses(urls, cluster));
 }
 
 /** Returns a sentence if a node that responds reports a divergence. */
