@@ -90,6 +90,8 @@ export const HEADERS = {
   version: 'raft-version',
   /** The handshake header between nodes: the sender's identity and the state of its data (`Hello` as JSON). */
   hello: 'raft-hello',
+  /** A node's wall clock as Unix time in milliseconds, in its answer to a peer. */
+  wallClock: 'raft-wall-ms',
   /** Why a node rejects the sender's messages (`AdmissionProblem`). */
   refused: 'raft-refused',
 } as const;

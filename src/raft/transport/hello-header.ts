@@ -51,9 +51,7 @@ function isHello(value: { readonly [Key in keyof Hello]: unknown }): boolean {
     stringFields.every((text) => typeof text === 'string' && text.length <= HELLO_TEXT_LENGTH_MAX) &&
     (machine === null || (typeof machine === 'string' && machine.length <= HELLO_TEXT_LENGTH_MAX)) &&
     (url === null || (typeof url === 'string' && isPeerUrl(url) && URL.canParse(url))) &&
-    [format, startCount, value.term, levelMax, value.wallMs ?? 0].every((field) =>
-      isIntegerUpTo(field, Number.MAX_SAFE_INTEGER),
-    ) &&
+    [format, startCount, value.term, levelMax].every((field) => isIntegerUpTo(field, Number.MAX_SAFE_INTEGER)) &&
     [value.lastIndex, value.commitIndex, value.memberAt ?? 0].every((index) => isIntegerUpTo(index, INDEX_MAX)) &&
     (atStart === undefined || ['term', 'lastIndex'].every((key) => Number.isInteger(getField(atStart, key)))) &&
     (value.commands === undefined || Array.isArray(value.commands)) &&

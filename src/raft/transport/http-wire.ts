@@ -135,7 +135,9 @@ function parseReply(outcome: ExchangeResult, message: Request | null): WireReply
   }
   if (status !== 200) return { type: 'lost', hello };
   const response = message === null ? null : decodeResponse(message.type, body);
-  return response === undefined ? { type: 'lost', hello } : { type: 'answered', hello, response };
+  if (response === undefined) return { type: 'lost', hello };
+  const clockText = String(headers[HEADERS.wallClock]);
+  return { type: 'answered', hello, response, wallMs: /^\d{1,15}$/.test(clockText) ? Number(clockText) : undefined };
 }
 
 /** Creates the routes that peers call. */
@@ -224,7 +226,7 @@ function deliverAndRespond(
     }, timeoutMs).unref();
     receive(wireMessage, (reply) => {
       clearTimeout(timer);
-      resolve(addHelloHeader(reply.hello, reply.type === 'answered' ? toResponse(reply) : buildFailureResponse(reply)));
+      resolve(addPeerHeaders(reply, reply.type === 'answered' ? toResponse(reply) : buildFailureResponse(reply)));
     });
   });
 }
@@ -236,9 +238,10 @@ function buildFailureResponse(reply: Exclude<WireReply, { type: 'answered' }>): 
   return { ...response, headers: { [HEADERS.refused]: reply.problem } };
 }
 
-function addHelloHeader(hello: Hello | undefined, response: RouteResponse): RouteResponse {
-  if (hello === undefined) return response;
-  return { ...response, headers: { ...response.headers, [HEADERS.hello]: encodeHello(hello) } };
+function addPeerHeaders(reply: WireReply, response: RouteResponse): RouteResponse {
+  if (reply.hello === undefined) return response;
+  const clock = reply.type === 'answered' && reply.wallMs !== undefined && { [HEADERS.wallClock]: `${reply.wallMs}` };
+  return { ...response, headers: { ...response.headers, [HEADERS.hello]: encodeHello(reply.hello), ...clock } };
 }
 
 /**

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import type { AppendEntries, PreVote, Request, Response } from '../../../src/raft/core/messages.ts';
+import type { AppendEntries, PreVote, Request } from '../../../src/raft/core/messages.ts';
 import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
 import type { Hello, PeerMemory } from '../../../src/raft/ports.ts';
 import { LocalNetwork } from '../../../src/raft/transport/local-wire.ts';
 import { PeerTransport, type PeerTransportOptions } from '../../../src/raft/transport/peer-transport.ts';
-import { BUSY_REPLY, LOST_REPLY, type Wire } from '../../../src/raft/transport/wire.ts';
+import { BUSY_REPLY, LOST_REPLY, type Wire, type WireReply } from '../../../src/raft/transport/wire.ts';
 import { SimClock } from '../../../src/testing/sim/world/clock.ts';
 import { helloOf, memoryOf } from './hellos.ts';
 
-const GRANTED: Response = { type: 'preVoteResponse', term: term(1), voteGranted: true };
+const GRANTED = { type: 'preVoteResponse', term: term(1), voteGranted: true } as const;
 
 interface Process {
   readonly transport: PeerTransport;
@@ -62,7 +62,7 @@ class World {
     transport.start({
       request: (from, message, reply, isReachable) => {
         heard.push(`${message.type} of ${from}${isReachable ? '' : ', unreachable'}`);
-        reply(GRANTED);
+        reply(message.type === 'requestVote' ? { ...GRANTED, type: 'requestVoteResponse' } : GRANTED);
       },
       readIndex: async (from, readTerm) => {
         heard.push(`read of ${from} in term ${readTerm}`);
@@ -109,6 +109,21 @@ it('nodes that start together find each other complete, and listen to each other
   await world.pass(1);
   expect(one.heard).toEqual(['complete says 2', 'preVote of 2']);
   expect(two.heard).toEqual(['complete says 1', 'answer of 1']);
+});
+
+it('greetings and votes are answered with the wall clock, and with a hello that a stream need not send again', async () => {
+  const world = new World();
+  const [one] = [world.start(helloOf('1')), world.start(helloOf('2'))];
+  await world.pass(1);
+  const vote = { ...preVoteOf('2'), type: 'requestVote', term: term(2), isTransfer: false } as const;
+  const replies: WireReply[] = [];
+
+  for (const message of [null, vote, preVoteOf('2')])
+    one.transport.receive({ hello: helloOf('2'), message }, (reply) => replies.push(reply));
+
+  const wallMs = world.clock.wallMs();
+  expect(replies).toMatchObject([{ wallMs }, { wallMs }, { wallMs: undefined }]);
+  expect(new Set(replies.map(({ hello }) => hello)).size).toBe(1);
 });
 
 it('a node that was restarted is complete within a moment', async () => {

@@ -115,6 +115,13 @@ describe.each(WIRES)('$name', ({ createWire }) => {
     expect(two.received).toEqual([long]);
   });
 
+  it.each([0, 1_800_000_000_123])('an answer comes back with the wall clock %d', async (wallMs) => {
+    for (const [message, response] of [[null, null] as const, [VOTE, GRANTED] as const]) {
+      const reply = { type: 'answered', hello: helloOf(TWO), response, wallMs } as const;
+      expect(await send((await start({ reply })).url, message)).toEqual(reply);
+    }
+  });
+
   it('a refusal comes back with its reason', async () => {
     const refused = {
       type: 'refused',
