@@ -14,6 +14,8 @@ interface Process {
   readonly transport: PeerTransport;
   /** What it told the layer above, and people. */
   readonly heard: string[];
+  /** The peers whose wall clocks it has sampled. */
+  readonly sampled: Set<string>;
   stop(): void;
 }
 
@@ -39,6 +41,7 @@ class World {
     more: Partial<Pick<PeerTransportOptions, 'moved' | 'members' | 'dataDir' | 'isQuorum' | 'isRefused' | 'wire'>> = {},
   ): Process {
     const heard: string[] = [];
+    const sampled = new Set<string>();
     const members = ['1', '2', '3'].map((id) => ({ id: nodeId(id), url: `http://${id}`, incarnation: null }));
     const transport = new PeerTransport({
       ...hello,
@@ -71,6 +74,7 @@ class World {
       response: (from) => heard.push(`answer of ${from}`),
       lost: (to) => heard.push(`lost to ${to}`),
       progressed: () => {},
+      clockSampled: (peer) => void sampled.add(peer),
       compared: (by, finding) => heard.push(`${finding} says ${by}`),
       mismatch: (peer, reason, kind) => heard.push(`${kind} at ${peer}: ${reason}`),
     });
@@ -78,7 +82,7 @@ class World {
       void transport.stop();
       this.#network.disconnect(address);
     };
-    return { transport, heard, stop };
+    return { transport, heard, sampled, stop };
   }
 
   async pass(seconds: number): Promise<void> {
@@ -179,6 +183,15 @@ describe.each<readonly [string, Partial<Hello>, boolean]>([
 
     expect(await Promise.all(answers)).toEqual(isCounted ? [7, 7] : [undefined, undefined]);
     expect(one.heard.includes('read of 2 in term 3')).toBe(isCounted);
+  });
+
+  it(`${isCounted ? 'counts' : 'does not count'} for the clock of a majority`, async () => {
+    const world = new World();
+    const one = world.start(helloOf('1'), memoryOf(helloOf('2')));
+    world.start(helloOf('2', { startCount: 2, run: 'again', ...change }));
+    await world.pass(3);
+
+    expect(one.sampled.has('2')).toBe(isCounted);
   });
 });
 
