@@ -32,8 +32,12 @@ export interface CommandVerdict {
   readonly problem: string | undefined;
 }
 
+const WARM_UP_ENTRIES = 1_000;
+
 /** Replays the log on a new machine. Compares the result with the clients' responses and the nodes' snapshots. */
 export function checkCommands(type: MachineType, evidence: CommandEvidence): CommandVerdict {
+  // A variable outside the state starts equal in every process, so only a second machine in one process exposes it.
+  replayCommands(type, { ...evidence, entries: evidence.entries.slice(0, WARM_UP_ENTRIES), ends: new Map() });
   const { applied, differingNodes } = replayCommands(type, evidence);
   const lost: string[] = [];
   const sessions = new Set<string>();

@@ -62,3 +62,12 @@ it.each([
 ])('reports a machine with a random %s', (_, add, problem) => {
   expect(runNode([1], { ...queue, commands: { add } }).check().problem).toMatch(problem);
 });
+
+it('reports a machine that counts in a variable of its module', () => {
+  let count = 0;
+  const { check } = runNode([1], { ...queue, commands: { add: () => ++count } });
+  // The check runs in a process of its own.
+  count = 0;
+
+  expect(check().problem).toMatch(/got .*1}, but a replay got .*2}/);
+});
