@@ -56,8 +56,8 @@ export function renderChaosSummary(report: ChaosReport, render: Adviser = advice
         ]),
     describeLongestGap(longestGap),
   ];
-  // A liveness failure explains the gap better than a guess about the host.
-  const hasLongGap = longestGap.ms >= LONG_WRITE_GAP_MS && violation?.kind !== 'liveness';
+  // A failure, such as nodes that refuse to restart, explains the gap better than a guess about the host.
+  const hasLongGap = longestGap.ms >= LONG_WRITE_GAP_MS && violation === null;
   return [
     '',
     violation === null ? undefined : renderOperations(violation.operations),

@@ -17,7 +17,7 @@ import { toTargetCluster } from '../../operate/target-cluster.ts';
 import type { Entry } from '../../raft/model/entry.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { decodeSessionSnapshot } from '../../raft/sessions/session-snapshot.ts';
-import { type CommandVerdict, checkCommands, type SentCommand } from '../check/command-replay.ts';
+import { type CommandVerdict, checkCommands, DETERMINISM_HINT, type SentCommand } from '../check/command-replay.ts';
 import { CommandSampler, TRIAL_COMMAND_COUNT } from '../check/command-sampler.ts';
 import { type ChaosClientOptions, NOT_APPLIED_CODES, REQUEST_TIMEOUT_MS } from './client.ts';
 
@@ -103,7 +103,7 @@ export class MachineWorkload {
   async findReplayRefusal(): Promise<string | undefined> {
     for (const { name, outputPath } of this.#cluster.nodes) {
       const reason = parseReplayRefusal(await readLastLines(outputPath, Number.POSITIVE_INFINITY));
-      if (reason !== undefined) return `${name} refused to restart. ${reason} Look for clocks and random values.`;
+      if (reason !== undefined) return `${name} refused to restart. ${reason} ${DETERMINISM_HINT}`;
     }
     return undefined;
   }

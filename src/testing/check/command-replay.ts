@@ -32,6 +32,8 @@ export interface CommandVerdict {
   readonly problem: string | undefined;
 }
 
+export const DETERMINISM_HINT = "Look for clocks, random values and anything else outside a command's arguments.";
+
 const WARM_UP_ENTRIES = 1_000;
 
 /** Replays the log on a new machine. Compares the result with the clients' responses and the nodes' snapshots. */
@@ -52,7 +54,7 @@ export function checkCommands(type: MachineType, evidence: CommandEvidence): Com
       applied.delete(result.index);
       sessions.add(replayed.session);
       if (replayed.response !== result.response)
-        problem ??= `${command} at index ${result.index} got ${result.response}, but a replay got ${replayed.response}.`;
+        problem ??= `${command} at index ${result.index} got ${result.response}, but a replay got ${replayed.response}. ${DETERMINISM_HINT}`;
       if (result.index <= after) problem ??= `${command} has index ${result.index}, but was sent after entry ${after}.`;
     }
   }
@@ -66,7 +68,7 @@ export function checkCommands(type: MachineType, evidence: CommandEvidence): Com
   if (lost.length > 0) problem = 'Acknowledged commands are missing.';
   const isLinearizable = problem === undefined;
   if (differingNodes.length > 0)
-    problem ??= `The state of ${differingNodes.join(', ')} differs from a replay of the log.`;
+    problem ??= `The state of ${differingNodes.join(', ')} differs from a replay of the log. ${DETERMINISM_HINT}`;
   return { lost, isLinearizable, problem };
 }
 

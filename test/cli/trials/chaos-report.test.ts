@@ -34,8 +34,10 @@ it.each([
 
 it('warns only if writes were unavailable for long', () => {
   expect(render({}).join()).not.toContain('WARNING');
-  const violation = { kind: 'liveness', detail: 'node1 exited.', operations: [] } as const;
-  expect(render({ longestGap: { ms: 24_000, after: 'x' }, violation }).join()).not.toContain('WARNING');
+  for (const kind of ['liveness', 'safety'] as const) {
+    const violation = { kind, detail: 'node1 exited.', operations: [] };
+    expect(render({ longestGap: { ms: 24_000, after: 'x' }, violation }).join()).not.toContain('WARNING');
+  }
   expect(render({ longestGap: { ms: 24_000, after: 'x' } }).at(-3)).toMatch(
     /^WARNING: Writes were unavailable for 24\.0 s/,
   );
