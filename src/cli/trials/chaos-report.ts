@@ -65,7 +65,7 @@ export function renderChaosSummary(report: ChaosReport, render: Adviser = advice
     // `keptKeys` is the prefix of the test's keys, if they were left in the store.
     keptKeys === null ? undefined : render(`The test keys were kept: ${suggest('kv list', [keptKeys])}`),
     '',
-    hasLongGap ? styleLabel(render(formatLongGapWarning(longestGap.ms))) : undefined,
+    hasLongGap ? styleLabel(render(formatLongGapWarning(report))) : undefined,
     // A liveness failure may end in a command. A safety failure quotes data.
     styleLabel((violation?.kind === 'liveness' ? render : paragraph)(describeVerdict(report))),
   ];
@@ -84,8 +84,10 @@ function describeLongestGap({ ms, after }: ChaosReport['longestGap']): string {
   return `Longest time without an acknowledged write: ${(ms / 1_000).toFixed(1)} s, ${start}.`;
 }
 
-function formatLongGapWarning(gapMs: number): string {
-  return `WARNING: Writes were unavailable for ${(gapMs / 1_000).toFixed(1)} s, longer than a single fault should cause. Check whether the host is overloaded: ${suggest('status')}`;
+function formatLongGapWarning({ longestGap, commands }: ChaosReport): string {
+  // A defined machine is tested in a temporary cluster, which is gone when the user reads this.
+  const ending = commands === undefined ? `: ${suggest('status')}` : '.';
+  return `WARNING: Writes were unavailable for ${(longestGap.ms / 1_000).toFixed(1)} s, longer than a single fault should cause. Check whether the host is overloaded${ending}`;
 }
 
 function describeVerdict({ violation, faults, writes, linearizable }: ChaosReport): string {

@@ -42,3 +42,10 @@ it('warns only if writes were unavailable for long', () => {
     /^WARNING: Writes were unavailable for 24\.0 s/,
   );
 });
+
+it('suggests no command for a temporary cluster, which is gone', () => {
+  const longestGap = { ms: 24_000, after: 'x' };
+
+  expect(render({ longestGap }).join()).toContain('raft status');
+  expect(render({ longestGap, commands: {} })).toContainEqual(expect.stringMatching(/^WARNING: .* overloaded\.$/));
+});
