@@ -1,6 +1,6 @@
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { fetchNodeStatuses } from '../../../src/client/fetch-statuses.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { requireCluster } from '../../../src/operate/local/cluster-file.ts';
@@ -167,6 +167,11 @@ it('chaos fails its safety check if only the replay of a restarted node differs'
   await own.run('cluster', 'up', '-n', '3', '--base-port', '0', '--detach', '--machine', file);
   const chaos = own.start('chaos', '--duration', '600');
   const [, dir = ''] = /cluster: (.+)/.exec(await chaos.line(/temporary cluster/)) ?? [];
+  // Chaos cannot stop its nodes if a failing test kills it.
+  onTestFinished(async () => {
+    await raft(['cluster', 'down', '--dir', dir]);
+    rmSync(dir, { recursive: true, force: true });
+  });
   const scratch = await requireCluster(dir);
   const urls = scratch.nodes.map(({ url }) => url);
   await eventually('every node has results to compare a replay with', async () =>
@@ -177,6 +182,5 @@ it('chaos fails its safety check if only the replay of a restarted node differs'
   writeFileSync(file, readFileSync(file, 'utf8').replace('state.next++', '++state.next'));
 
   const { code, stdout } = await chaos.ended;
-  rmSync(dir, { recursive: true });
   expect([code, stdout]).toEqual([4, expect.stringMatching(/FAILED: node\d refused to restart\. A replay of entries/)]);
 });
