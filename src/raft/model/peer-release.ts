@@ -1,5 +1,5 @@
 /** The oldest release whose nodes can run beside this one. Clusters of older releases upgrade through it. */
-export const PEER_VERSION_MIN = '0.13.0';
+export const PEER_VERSION_MIN = '0.14.0';
 
 /** What a node tells its peers about its release. */
 export interface PeerRelease {
@@ -9,10 +9,9 @@ export interface PeerRelease {
   readonly levelMax?: number | undefined;
 }
 
-/** Whether a node is known to run a release before `PEER_VERSION_MIN`. */
-export function isReleaseTooOld({ version, levelMax = 0 }: PeerRelease): boolean {
-  // Without a version, assume the newest release of that level that sent none.
-  return rankVersion(version ?? (levelMax < 4 ? '0.6.0' : '0.13.0')) < rankVersion(PEER_VERSION_MIN);
+/** Whether a node runs a release before `PEER_VERSION_MIN`. */
+export function isReleaseTooOld({ version }: PeerRelease): boolean {
+  return version === undefined || rankVersion(version) < rankVersion(PEER_VERSION_MIN);
 }
 
 function rankVersion(version: string): number {

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { brotliCompressSync } from 'node:zlib';
 import { create } from 'tar';
+import { decodeUtf8 } from '../../../src/lib/bytes.ts';
 import { getLastBackupIndex, listBackup } from '../../../src/operate/backup/directory.ts';
 import { readRecording } from '../../../src/operate/recording/read-recording.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -19,6 +20,8 @@ import { fetchItems, RELEASES, successful } from './stored-data.ts';
 
 /** Each new leader grants a lease its full time again, so it outlasts any test. */
 const TTL_MS = 3_600_000;
+/** A key's own TTL does not start again, so its deadline must outlast the fixture. */
+const EXPIRES_AT_MS = Date.UTC(2100, 0, 1);
 
 /** Adds a backup, a snapshot file, their cluster and a recording to the fixtures, and returns their name. */
 export async function recordSavedFiles(release: string): Promise<string> {
@@ -41,7 +44,7 @@ export async function recordSavedFiles(release: string): Promise<string> {
   return name;
 }
 
-/** Writes keys, locks and leases both before a backup starts and while it runs, for its snapshot and for its entries. */
+/** Writes keys, deadlines, locks and leases before a backup starts and while it runs, for its snapshot and for its entries. */
 async function writeAndBackUp(cluster: TestCluster, dir: string): Promise<Omit<SavedState, 'frames'>> {
   using client = await cluster.connect();
   const send = (command: object) => client.command(JSON.stringify(command));
@@ -54,7 +57,15 @@ async function writeAndBackUp(cluster: TestCluster, dir: string): Promise<Omit<S
       { op: 'delete', key: `${prefix}/deleted` },
     ];
     await send({ op: 'txn', changes });
-    await send({ op: 'txn', changes: [{ op: 'put', key: `${prefix}/leased`, value: 'yes' }], ttlMs: TTL_MS });
+    const { lease } = JSON.parse(decodeUtf8((await send({ op: 'grant', ttlMs: TTL_MS })).response));
+    await client.put(`${prefix}/leased`, 'yes', { lease });
+    await client.put(`${prefix}/session`, 'first', { expiresAtMs: EXPIRES_AT_MS });
+    await client.put(`${prefix}/session`, 'second', { keepTtl: true });
+    await client.increment(`${prefix}/counter`);
+    await client.put(`${prefix}/cleared/key`, 'yes');
+    await client.deletePrefix(`${prefix}/cleared/`);
+    await client.put(`${prefix}/expired`, 'yes', { ttlMs: 1_000 });
+    await eventually('the key has expired', async () => (await client.getItem(`${prefix}/expired`)) === undefined);
     for (const owner of ['holder', 'waiter'])
       await send({ op: 'lock', lock: prefix, owner, ttlMs: TTL_MS, wait: true });
   }

@@ -29,6 +29,7 @@ export const RELEASE_LEVELS: Readonly<Record<string, number>> = {
   '0.11.0': 4,
   '0.12.0': 4,
   '0.13.0': 4,
+  '0.14.0': 5,
 };
 
 /** The data sets that must exist, so that a missing one fails its test. The first release had no snapshots. */
@@ -70,6 +71,7 @@ export interface Item {
   readonly value: string;
   readonly index: number;
   readonly lease?: number | undefined;
+  readonly expiresAtMs?: number | undefined;
 }
 
 interface LogRange {
@@ -123,7 +125,7 @@ export async function itemsInLog(path: string, run = raft): Promise<readonly Ite
   return shortened(items as Item[]);
 }
 
-/** All keys of a running cluster, with their values, indexes and leases. */
+/** All keys of a running cluster, with their values, indexes, leases and deadlines. */
 export async function fetchItems(client: RaftClient): Promise<readonly Item[]> {
   const items: Item[] = [];
   for (let more = true; more;) {
@@ -160,11 +162,12 @@ export async function answerTo(
 }
 
 function shortened(items: readonly Item[]): readonly Item[] {
-  return items.map(({ key, value, index, lease }) => ({
+  return items.map(({ key, value, index, lease, expiresAtMs }) => ({
     key,
     value: value.length > VALUE_LENGTH_MAX ? `sha256:${createHash('sha256').update(value).digest('hex')}` : value,
     index,
     lease,
+    expiresAtMs,
   }));
 }
 

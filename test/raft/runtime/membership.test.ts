@@ -24,13 +24,13 @@ function addNode(release: PeerRelease, level: number) {
 }
 
 it.each([
-  [{ levelMax: 3 }, 0],
-  [{ levelMax: 4, version: '0.12.0' }, 4],
+  [{ levelMax: 4 }, 0],
+  [{ levelMax: 4, version: '0.13.0' }, 4],
   [{ levelMax: 4, version: '0.14.0' }, 5],
 ])('refuses a node with %j at level %i', async (release, level) => {
   await expect(addNode(release, level)).rejects.toThrow('too old for this cluster. Nothing was changed.');
 });
 
-it.each([{ levelMax: 4 }, { levelMax: 4, version: '0.14.0' }])('adds a node with %j', async (release) => {
-  expect((await addNode(release, 4)).voters).toMatchObject([{ id: '2' }]);
+it('adds a node of the last release', async () => {
+  expect((await addNode({ levelMax: 5, version: '0.14.0' }, 5)).voters).toMatchObject([{ id: '2' }]);
 });

@@ -34,11 +34,10 @@ it('a program that does not know the level of the cluster is refused, and one th
 
 it.each([
   [undefined, undefined, 'foreign'],
-  [undefined, 3, 'foreign'],
-  [undefined, 4, 'admitted'],
+  [undefined, 4, 'foreign'],
   ['0.9.0', 4, 'foreign'],
-  ['0.12.9', 4, 'foreign'],
-  ['0.13.0', 4, 'admitted'],
+  ['0.13.9', 4, 'foreign'],
+  ['0.14.0', 5, 'admitted'],
   ['0.100.0-rc.1', 4, 'admitted'],
   ['1.0.0', 5, 'admitted'],
 ])('version %s with level %s is %s, as a request and as a response', (version, levelMax, expected) => {
