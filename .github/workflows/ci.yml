@@ -22,8 +22,8 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: ${{ matrix.node }}
       - run: npm ci
@@ -44,17 +44,17 @@ jobs:
       # Tests create namespaces, and wait until killed processes are reaped.
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # The upgrade tests build the last release.
           fetch-depth: 0
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       # The checkout belongs to the runner's user, but the container runs as root.
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - if: env.NEEDS_PROGRAMS == 'true'
-        uses: actions/cache@v4
+        uses: actions/cache@v6
         with:
           path: .programs
           key: programs-${{ hashFiles('.ci/install-programs') }}
@@ -66,7 +66,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: .ci/run containers
 
   # A new advisory can appear on any day, so the audit gates no commit.
@@ -75,7 +75,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       # The bundled packages are devDependencies.
       - run: npm audit --package-lock-only --include=dev
 
@@ -88,10 +88,10 @@ jobs:
       image: node:26-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
@@ -99,7 +99,7 @@ jobs:
       - run: .ci/install-programs
       - run: npm run test:long
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: etcd-copies
           path: /tmp/raft-etcd-copy-*
