@@ -40,6 +40,22 @@ it.each([
   expect(readCode(files).match(/^import .*"(node:)?http";$/gm)).toBeNull();
 });
 
+// Both rewrites of scripts/bundle-program.ts match the text of esbuild's output, which an update may change.
+it('a command imports no built-in module, which would load its lazy exports', () => {
+  const code = readCode(listLoaded(['cli/main', 'commands/kv/get']));
+
+  expect(code).toMatch(/^var \{.*\} = globalThis\.process\.getBuiltinModule\("node:fs"\);$/m);
+  expect(code.match(/^import [^;]*"node:.*/gm)).toBeNull();
+});
+
+it('each CommonJS module of a command is compiled at once, so that it enters the compile cache', () => {
+  const code = readCode(listLoaded(['cli/main', 'commands/kv/get']));
+  const openings = code.match(/(?<=\b__commonJS\()[^(]*\(\w*/g) ?? [];
+
+  expect(openings.length).toBeGreaterThan(50);
+  expect(openings.filter((opening) => !opening.endsWith(': (function'))).toEqual([]);
+});
+
 it('neither the library nor the completion of commands and nodes loads oclif', () => {
   const hasOclif = (files: readonly string[]) => readCode(files).includes('// node_modules/@oclif/core/');
   const completion = listLoaded(['cli/completion/print-choices']);
