@@ -20,3 +20,13 @@ it.each(['18.20.8', '21.7.3', '22.2.0', '25.9.0'])('tells Node %s which version 
 it.each(['26.0.0', '27.1.0'])('runs on Node %s', (version) => {
   expect(runAs(version)).toMatchObject({ status: 0, stderr: '' });
 });
+
+it.each(['index.js', 'index.cjs'])('the library in %s refuses a Node that lacks what it uses', (name) => {
+  const library = new URL(`../../../dist/${name}`, import.meta.url);
+  const program = `
+    delete Map.prototype.getOrInsert;
+    delete Map.prototype.getOrInsertComputed;
+    import('${library}').catch((error) => console.log(error.message));`;
+  const { stdout } = spawnSync(process.execPath, ['--eval', program], { encoding: 'utf8' });
+  expect(stdout).toBe(`raft needs Node 26 or newer. This is Node ${process.versions.node}.\n`);
+});
