@@ -91,7 +91,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
     from: selectionFlags.from,
     since: selectionFlags.since,
     'audit-log': Flags.string({
-      description: 'Look up users in this Kubernetes audit log, which may be gzipped. Can be repeated.',
+      description: 'Look up users in this Kubernetes audit log, also in gzip or zstd. Can be repeated.',
       helpValue: 'FILE',
       multiple: true,
       // Otherwise the key and the log would be read as audit logs.

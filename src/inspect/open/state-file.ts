@@ -24,6 +24,7 @@ import { SnapshotLoader } from '../hashicorp/snapshot-loader.ts';
 import { findSnapshotProblem, parseSnapshotIndex } from '../hashicorp/snapshots.ts';
 import { suggestBackupRestore } from '../hashicorp/startup/advice.ts';
 import { describeBlankFile, LOG_NAME_PATTERN } from '../log/blank-file.ts';
+import { findCompression, GZIP } from '../log/compression.ts';
 import { createServerFiles, runFileParser } from '../log/foreign/server-files.ts';
 import { readBytes } from '../log/log-file.ts';
 import type { StateFileCheck } from '../log/log-source.ts';
@@ -32,7 +33,7 @@ import type { SavedReplay } from '../model/foreign-replay.ts';
 import type { KeyState } from '../model/key-state.ts';
 import type { StateFormat } from '../model/log-format.ts';
 import { FOREIGN_FORMATS, STATE_FORMATS } from './formats.ts';
-import { DamagedArchiveError, gunzip, isGzip } from './unpack.ts';
+import { DamagedArchiveError, decompress } from './unpack.ts';
 
 /** The log of hashicorp/raft. It is a bbolt file like the databases, but is not a state file. */
 const HASHICORP_LOG_FILE = 'raft.db';
@@ -52,7 +53,7 @@ export async function checkStateFile(
   const snapshotDirectory = findSnapshotDirectory(path);
   if (snapshotDirectory !== undefined) return await checkSnapshotDirectory(snapshotDirectory);
   const head = await readHeaderOrEmpty(path);
-  if (isGzip(head)) return await checkBackup(path, quotedPath, onProgress);
+  if (findCompression(head) === GZIP) return await checkBackup(path, quotedPath, onProgress);
   const isWreck = await isEtcdWithoutBuckets(path);
   if (!isBoltFile(head) && !isWreck) return (await checkSnapshotFile(path)) ?? (await checkBlankFile(path));
   const bucketNames = await readBucketNames(path);
@@ -198,7 +199,7 @@ async function findStateLoader(path: string, needsValue: (key: string) => boolea
   if (format !== undefined)
     return () =>
       runFileParser(path, (fileBytes, reread) => format.readKeys(needsValue, reread, { fileBytes, name, onlyKey }));
-  return isGzip(await readHeaderOrEmpty(path)) ? () => readBackupKeys(path, needsValue) : undefined;
+  return findCompression(await readHeaderOrEmpty(path)) === GZIP ? () => readBackupKeys(path, needsValue) : undefined;
 }
 
 async function checkBlankFile(path: string): Promise<StateFileCheck | undefined> {
@@ -246,7 +247,7 @@ async function decompressIntoChecker(
   onBytesRead: (bytes: number) => void,
 ): Promise<string | undefined> {
   try {
-    for await (const chunk of gunzip(path, path, onBytesRead)) {
+    for await (const chunk of decompress(GZIP, path, path, onBytesRead)) {
       checker.feed(chunk);
       if (!checker.mayBeBackup) break;
     }

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { gzipSync } from 'node:zlib';
+import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { sleep } from '../../../src/lib/sys/sleep.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -113,33 +113,39 @@ it.each(['4s', '1h'])(
   },
 );
 
-it('a gzipped snapshot is read from a file and from a pipe, unless it is cut short', async () => {
-  const [path, packedPath] = [join(project, 'plain'), join(project, 'nightly.gz')];
-  await cluster.do(`snapshot save ${path}`);
-  const packed = gzipSync(readFileSync(path));
-  writeFileSync(packedPath, packed);
-  const inspect = (file: string, input?: Uint8Array) =>
-    raft(['snapshot', 'inspect', file, '--json'], input && { input });
+it.for([
+  ['gzip', gzipSync],
+  ['zstd', zstdCompressSync],
+] as const)(
+  'a snapshot in %s is read from a file and from a pipe, unless it is cut short',
+  async ([format, compress]) => {
+    const [path, packedPath] = [join(project, `plain-${format}`), join(project, `nightly.${format}`)];
+    await cluster.do(`snapshot save ${path}`);
+    const packed = compress(readFileSync(path));
+    writeFileSync(packedPath, packed);
+    const inspect = (file: string, input?: Uint8Array) =>
+      raft(['snapshot', 'inspect', file, '--json'], input && { input });
 
-  const [plain, file, piped, cut] = await Promise.all([
-    inspect(path),
-    inspect(packedPath),
-    inspect('-', packed),
-    inspect('-', packed.subarray(0, -20)),
-  ]);
+    const [plain, file, piped, cut] = await Promise.all([
+      inspect(path),
+      inspect(packedPath),
+      inspect('-', packed),
+      inspect('-', packed.subarray(0, -20)),
+    ]);
 
-  expect(plain.code).toBe(0);
-  const named = spawnSync('bash', [
-    '-c',
-    '"$0" "$1" snapshot inspect <(cat "$2") --json',
-    process.execPath,
-    RUN,
-    packedPath,
-  ]);
-  for (const { stdout } of [file, piped, named])
-    expect({ ...JSON.parse(String(stdout)), file: path }).toEqual(JSON.parse(plain.stdout));
-  expect(cut).toMatchObject({ code: 65, stdout: expect.stringContaining('truncated') });
-});
+    expect(plain.code).toBe(0);
+    const named = spawnSync('bash', [
+      '-c',
+      '"$0" "$1" snapshot inspect <(cat "$2") --json',
+      process.execPath,
+      RUN,
+      packedPath,
+    ]);
+    for (const { stdout } of [file, piped, named])
+      expect({ ...JSON.parse(String(stdout)), file: path }).toEqual(JSON.parse(plain.stdout));
+    expect(cut).toMatchObject({ code: 65, stdout: expect.stringContaining('truncated') });
+  },
+);
 
 it('a search that backtracks ends on a signal, and in the viewer on a key', async () => {
   await cluster.put({ note: 'one two three four five six seven eight nine ten eleven twelve thirteen fourteen!' });

@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { zstdCompressSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { AUDIT_LOG, readAuditText, unpackAuditedLog } from '../../support/audited-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -24,6 +25,12 @@ it('names users from a gzipped audit log, and whom they impersonated', async () 
   const { stdout } = await blame('/registry/cronjobs/shop0/report', '--audit-log', AUDIT_LOG);
   expect(stdout).toMatch(/ 345 .* carol, via cp1 /);
   expect(stdout).toMatch(/ 404 .* dave as frank \(dave-tool\), via cp1 /);
+});
+
+it('reads an audit log in zstd', async () => {
+  const path = writeTemporaryFile(zstdCompressSync(readAuditText()));
+  const { stdout } = await blame('/registry/cronjobs/shop0/report', '--audit-log', path);
+  expect(stdout).toMatch(/ 345 .* carol, via cp1 /);
 });
 
 it('reads several files, and counts the lines that are cut', async () => {

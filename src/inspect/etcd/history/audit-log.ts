@@ -1,19 +1,19 @@
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import { pipeline } from 'node:stream';
-import { constants, createGunzip } from 'node:zlib';
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../../lib/errors.ts';
 import { createReadError } from '../../../lib/fs-errors.ts';
 import { tryParseJson } from '../../../lib/json.ts';
 import { readLineBatches } from '../../../lib/text/lines.ts';
 import { convertToUtf8, decodeTextFile, NOT_TEXT } from '../../../lib/text/text-encoding.ts';
+import { findCompression } from '../../log/compression.ts';
 import { isAuditEvent, type KeyAudit } from '../kubernetes/key-audit.ts';
 
 /** The API server rotates its audit log at 100 MB by default, and writes no event that is larger than a file. */
 const LINE_BYTES_MAX = 128 * 2 ** 20;
 
-/** Streams a Kubernetes audit log, which may be gzipped, into `audit`. Returns the number of unreadable lines. */
+/** Streams a Kubernetes audit log, which may be compressed, into `audit`. Returns the number of unreadable lines. */
 export async function readAuditLog(path: string, audit: KeyAudit): Promise<number> {
   const createError = (problem = 'it has no audit events in JSON, one per line') =>
     createUsageError(`${path} is not a Kubernetes audit log: ${problem}.`, [
@@ -47,7 +47,8 @@ async function* readDecompressed(path: string): AsyncGenerator<Uint8Array> {
   await once(file, 'readable');
   const head: Buffer | null = file.read();
   if (head !== null) file.unshift(head);
-  if (head?.[0] !== 0x1f || head[1] !== 0x8b) return yield* file;
-  // Z_SYNC_FLUSH accepts a file that is cut off. The reader of the returned stream gets any error.
-  yield* pipeline(file, createGunzip({ finishFlush: constants.Z_SYNC_FLUSH, chunkSize: 2 ** 20 }), () => {});
+  const compression = head && findCompression(head);
+  if (!compression) return yield* file;
+  // The reader of the returned stream gets any error.
+  yield* pipeline(file, compression.createDecompressor(true), () => {});
 }
