@@ -78,7 +78,7 @@ async function* trackPrefix(
       isListed = true;
       if (lastNotice !== undefined) report(lastNotice);
       for (let taken = await changes.take(); !stop.signal.aborted; taken = await changes.take()) {
-        const newChanges = taken.filter(({ index }) => index > (listing.index ?? 0));
+        const newChanges = taken.filter(({ index }) => index > listing.index);
         for (const change of newChanges) {
           if (change.type === 'put') values.set(change.key, change.value);
           else values.delete(change.key);
@@ -98,10 +98,10 @@ async function* trackPrefix(
   }
 }
 
-/** A user's fake of the client has only `list`. */
+/** A user's fake of the client has only `list`. With the index 0, no change of the watch is skipped. */
 async function listAtIndex(client: Store, prefix: string, signal: AbortSignal): Promise<IndexedValues> {
   const listing = await (client as Partial<KvClient>).listAtIndex?.(prefix, { signal });
-  return listing ?? { values: await client.list(prefix, { signal }), index: undefined };
+  return listing ?? { values: await client.list(prefix, { signal }), index: 0 };
 }
 
 /** Reads a watch while its consumer is busy, and keeps the last change of each key. Entries are never split. */

@@ -21,7 +21,7 @@ import { requireStrings } from './wrong-types.ts';
 export interface IndexedValues {
   readonly values: Map<string, string>;
   /** See `KvListing.index`. */
-  readonly index: number | undefined;
+  readonly index: number;
 }
 
 /** Builds the calls for keys on top of `command` and `query`, for the HTTP client and `testStore`. */

@@ -125,6 +125,14 @@ it('a value above the size of a page gets a page of its own', async () => {
   expect((await readItems(store, { prefix: '' })).items).toHaveLength(2_501);
 });
 
+it('a page without an index is refused, with the release to upgrade through', async () => {
+  const query = async () => encodeUtf8('{"ok":true,"items":[],"more":false}');
+  await expect(readItems({ query }, { prefix: '' })).rejects.toMatchObject({
+    code: 'unsupported',
+    suggestions: [expect.stringContaining('0.14.0')],
+  });
+});
+
 it('the answer of another machine is refused', async () => {
   const query = async () => encodeUtf8('{"ok":true}');
   await expect(readItems({ query }, { prefix: '' })).rejects.toThrow('does not run the key-value store');
