@@ -6,10 +6,7 @@ import { type ClientCommand, type RaftService, READ_TYPED } from '../../raft/ser
 import type { CallerRequest } from './caller-options.ts';
 
 /** All that a route with `checksScope` may use of a node. */
-export type StoreService = Pick<
-  RaftService,
-  'command' | 'commands' | 'query' | typeof READ_TYPED | 'watch' | 'status' | 'readIndex'
->;
+export type StoreService = Pick<RaftService, 'command' | 'commands' | 'query' | typeof READ_TYPED | 'watch' | 'status'>;
 
 /** Returns the store as the sender of a request may use it. */
 export type GetStore = (request: CallerRequest) => StoreService;
@@ -25,7 +22,6 @@ export function createScopedStore(
 ): StoreService {
   return {
     status: () => store.status(),
-    readIndex: (options) => store.readIndex(options),
     async command(command, options) {
       await requireSupport();
       const place = separateSession(caller, options?.place);

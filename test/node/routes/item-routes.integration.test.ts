@@ -19,7 +19,6 @@ async function startStore() {
       return { index: logIndex(index), term: term(1), response };
     },
     query: async (query) => machine.query(query),
-    readIndex: async () => logIndex(index),
   });
   const node = await startNode({ identity: identity('1'), service });
   closing.push(() => node.stop());
@@ -108,7 +107,7 @@ describe('an item of the store', () => {
     ];
     expect(refused.map(errorIn)).toEqual(refused.map(() => [400, 'bad-request']));
     expect((await ask('PUT', '/kv/k', 'v'.repeat(COMMAND_BYTES_MAX + 1)))[0]).toBe(413);
-    expect(JSON.parse((await ask('GET', '/kv/'))[2])).toEqual({ items: [], next: null, index: 1 });
+    expect(JSON.parse((await ask('GET', '/kv/'))[2])).toEqual({ items: [], next: null, index: 0 });
   });
 
   it('is listed in pages', async () => {
