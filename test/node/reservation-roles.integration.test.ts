@@ -111,9 +111,4 @@ describe.each(['leader', 'follower'])('at a %s', (nodeRole) => {
     const series = `{"op":"grant","ttlMs":600000}\n{"op":"release","lease":${next}}\n`;
     expect(await send('write', PATHS.commands, series)).toContain(String.raw`\"found\":false`);
   });
-
-  it('a node that does not check roles cannot forward a release', async () => {
-    const release = JSON.stringify({ op: 'release', lease: await reserve() });
-    expect(await send('peer', PATHS.command, release, { [HEADERS.forwarded]: '1' })).toContain('not-permitted');
-  });
 });

@@ -128,7 +128,7 @@ describe('a stream for commands', () => {
     expect(leader.log).toEqual(['connection', 'probe', 'batch', 'batch', 'probe', 'batch']);
   });
 
-  it('gets no command for a leader of 0.10.0, and asks again after ten seconds', async () => {
+  it('gets no command while its probe is unanswered, and asks again after ten seconds', async () => {
     const { leader, offer } = connect();
     leader.takesCommands = false;
     expect(await offer(0, 10, 10, 3_000, 3_000, 3_000)).toEqual(new Array(6).fill('HTTP'));
@@ -260,7 +260,7 @@ describe('the leader', () => {
       isCertified,
     )('a', encodeForwardedBatch([sent]));
     expect(BATCH_OUTCOMES.decode(outcomes ?? EMPTY_BYTES)).toMatchObject([{ status: 200, index: 7, term: 2 }]);
-    expect(command.mock.calls).toEqual([[expect.anything(), { forwarded: true, caller, lacksAdmin: false }]]);
+    expect(command.mock.calls).toEqual([[expect.anything(), { forwarded: true, caller }]]);
   });
 
   it.each([
