@@ -22,11 +22,6 @@ export function toFormat1Message(message: string): string {
   return format1Start + message.slice(currentStart.length);
 }
 
-/** Whether an error message says that the key-value store does not know an operation, as below the operation's level. */
-export function isUnknownOperationMessage(message: string): boolean {
-  return message.includes('expected "put KEY VALUE"');
-}
-
 /** Parses why a node was asked to stop, from its last lines of output. Undefined if it did not shut down cleanly. */
 export function parseStopReason(output: readonly string[]): string | undefined {
   if (!output.at(-1)?.endsWith(' has stopped')) return undefined;
