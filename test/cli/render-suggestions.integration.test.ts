@@ -14,8 +14,10 @@ const CASES: readonly (readonly [suggestion: string, words: readonly string[]])[
     [`It's gone: ${suggest('kv get', [key])}`, ['kv', 'get', key, '--dir', DIR]] as const,
   ]),
   [suggest('kv get', ['--dir']), ['kv', 'get', '--dir', DIR, '--', '--dir']],
-  // Release 0.3.0 does not quote addresses.
-  ['Correct it: raft config add 2=http://[::1]:1   # why', ['config', 'add', '2=http://[::1]:1', '--dir', DIR]],
+  [
+    `Correct it: ${suggest('config add', ['2=http://[::1]:1'], 'why')}`,
+    ['config', 'add', '2=http://[::1]:1', '--dir', DIR],
+  ],
   ["etcdctl get 'a   # b'   # last step: allows writes again", ['get', 'a   # b']],
 ];
 

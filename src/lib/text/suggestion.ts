@@ -93,7 +93,7 @@ export function addReason(commandLine: string, reason: string | undefined): stri
   return reason === undefined ? commandLine : `${commandLine}${REASON_MARK}${reason}`;
 }
 
-/** Reads a suggestion of this release or an earlier one. Undefined for any other line, which needs no rendering. */
+/** Reads a suggestion. Undefined for any other line, which needs no rendering. */
 export function parseSuggestion(line: string): Suggestion | undefined {
   if (line.startsWith('#') || line.startsWith('Usage: ')) return undefined;
   const colons = [...line.matchAll(QUOTED_OR_COLON)].filter(([match]) => match === ': ');
