@@ -130,7 +130,7 @@ async function checkAndReserve(
   { reserveMs: ttlMs, canShareWith }: StopPermitOptions,
 ): Promise<StopPermit> {
   const observation = await observeCluster(targetCluster);
-  const hasLocks = (observation.leader?.stats.locks?.count ?? 0) > 0;
+  const hasLocks = (observation.leader?.stats.locks.count ?? 0) > 0;
   const reservations = hasLocks ? await fetchReservations(client) : new Map<string, LockHolder>();
   const blocker = findStopBlocker(observation, id, { reserved: [...reservations.keys()] });
   const listOtherNames = (ids: Iterable<string>) =>

@@ -2,10 +2,13 @@ import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { assert, expect, it } from 'vitest';
 import { NodeProbe } from '../../src/client/node-probe.ts';
 import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
+import { mergeNodeEvents } from '../../src/operate/health/cluster-events.ts';
+import { buildObservation } from '../../src/operate/health/observation.ts';
+import { findProblems, threeNodes } from '../operate/health/reports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 it('a node that takes connections and does not answer is silent, with TLS as well as without', async () => {
@@ -55,4 +58,27 @@ it('the code of a rejection is taken from another node, unless it is unknown', a
     probe.close();
     server.close();
   }
+});
+
+it('the report of a release with fewer statistics still shows that it is too old', async () => {
+  const [oldResult, ...others] = threeNodes({
+    1: { status: { version: '0.6.0' } },
+    2: { status: { version: '0.15.0' } },
+    3: { status: { version: '0.15.0' } },
+  });
+  assert(oldResult?.response.type === 'report');
+  const { report } = oldResult.response;
+  const added =
+    /^(electionTimeoutMs|applyBacklogMs|writes|contacts|watches|leases|locks|snapshotIndex|membersBeforeEvents|transfers|moves|removals|electionsWon)$/;
+  const body = JSON.stringify(report, (key, value) => (added.test(key) ? undefined : value));
+  await using server = createHttpServer((_, response) => response.end(body)).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  using probe = new NodeProbe(undefined);
+
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const response = await probe.fetchReport(url, { timeoutMs: 10_000 });
+  const observation = buildObservation([{ ...oldResult, response }, ...others], { knownNodes: [] }, 1_000);
+
+  expect(mergeNodeEvents(observation)).toEqual([]);
+  expect(findProblems(observation, { isLocal: false }).map(({ code }) => code)).toEqual(['release-too-old']);
 });

@@ -22,7 +22,7 @@ export class AuditLog {
   async record<T>(sender: Sender, describe: (format: MemberFormatter) => string, action: () => Promise<T>): Promise<T> {
     if (this.#logger === undefined) return await action();
     // The action may remove this node, which then has no status.
-    const format = createMemberFormatter([...(this.#service.stats().contacts ?? []), this.#service.status()]);
+    const format = createMemberFormatter([...this.#service.stats().contacts, this.#service.status()]);
     const request = `audit: ${describeSender(sender, format)} asked to ${describe(format)}`;
     try {
       const result = await action();

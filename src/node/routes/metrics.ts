@@ -11,7 +11,7 @@ type Sample = readonly [value: number | null, labels?: Labels];
 
 /** A metric's name ends with its unit, and a counter's name with `_total`. Counters reset when the process restarts. */
 export function renderPrometheusMetrics({ status, stats, certificate, traffic }: NodeReport): string {
-  const { totals, latencies, queues, differences, state, leases = 0, locks } = stats;
+  const { totals, latencies, queues, differences, state, leases, locks } = stats;
   // A removed node's last responses put it back into the statistics.
   const peers = stats.peers.filter(({ id }) => status.members.some((member) => member.id === id));
   // Label peers by address, which is how operators and Prometheus identify a node.
@@ -32,7 +32,7 @@ export function renderPrometheusMetrics({ status, stats, certificate, traffic }:
       [state?.bytesMax ?? null],
     ]),
     renderGauge('raft_leases', 'Number of leases in the key-value store.', [[leases]]),
-    renderGauge('raft_locks', 'Number of locks that are held.', [[locks?.count ?? 0]]),
+    renderGauge('raft_locks', 'Number of locks that are held.', [[locks.count]]),
     ...renderCallMetrics(stats, traffic),
     renderCounter('raft_applied_entries_total', 'Entries applied to the state machine.', totals.applied),
     renderCounter(
@@ -92,7 +92,7 @@ function renderLeadershipMetrics(status: NodeStatus, stats: ServiceStats): reado
     renderGauge('raft_has_leader', 'Whether this node knows of a leader.', [[status.leaderId === null ? 0 : 1]]),
     renderGauge('raft_term', 'The current term.', [[status.term]]),
     renderGauge('raft_election_timeout_seconds', 'Shortest time without a leader before this node campaigns.', [
-      [stats.electionTimeoutMs === undefined ? null : stats.electionTimeoutMs / 1000],
+      [stats.electionTimeoutMs / 1000],
     ]),
   ];
 }

@@ -151,7 +151,7 @@ function buildNodeOverview(node: ObservedNode, observation: Observation, { isLoc
 /** The leader's `lastContactMs` is not enough: there may be no leader, or it was elected after the node went down. */
 function findLastHeardAtMs(id: string | null, nodes: readonly ObservedNode[], nowMs: number): number | undefined {
   const agesMs = nodes.filter(isRunning).flatMap(({ report: { stats } }) => {
-    const contact = stats.contacts?.findLast((each) => each.id === id);
+    const contact = stats.contacts.findLast((each) => each.id === id);
     const peer = stats.peers.find((each) => each.id === id);
     return [contact && stats.atMs - contact.toMs, peer?.lastContactMs].filter((ageMs) => ageMs != null);
   });

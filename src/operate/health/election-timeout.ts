@@ -5,7 +5,7 @@ import { sum } from '../../lib/math.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { LATENCY_BOUNDS_MS } from '../../raft/stats.ts';
 import type { Suggestion } from './finding.ts';
-import { getElectionTimeoutMs, isRunning, type NodeWithReport, type Observation } from './observation.ts';
+import { isRunning, type NodeWithReport, type Observation } from './observation.ts';
 import { isMajority } from './voter-groups.ts';
 
 /** A sync that takes this many election timeouts is slower than the nodes are sure to tolerate. */
@@ -41,7 +41,7 @@ export function suggestElectionTimeout(timeoutMs: number | undefined): readonly 
 
 /** Returns how long a node's syncs or stalls take, if that is too long for its election timeout. */
 function findExcessiveDelayMs(node: NodeWithReport): number | undefined {
-  const timeoutMs = getElectionTimeoutMs(node);
+  const timeoutMs = node.report.stats.electionTimeoutMs;
   const { disk, loopDelay } = node.report.stats.latencies;
   // Only finished writes count: no timeout helps a hung disk. A very slow one may have finished none recently.
   const syncMs = disk.recent.p50Ms ?? disk.sumMs / Math.max(1, disk.count);

@@ -73,7 +73,7 @@ export function listPotentialLeaders(observation: Observation): readonly Potenti
 /** Whether a node would respond promptly in a failover. With a rejected certificate, it cannot get new connections. */
 function isReadyForFailover(node: ObservedNode): boolean {
   if (node.report === null) return !hasProbeFailure(node, 'forbidden');
-  const { writingForMs, electionTimeoutMs = 0 } = node.report.stats;
+  const { writingForMs, electionTimeoutMs } = node.report.stats;
   return !isStalling(node) && writingForMs < Math.max(STUCK_WRITE_MS, electionTimeoutMs);
 }
 

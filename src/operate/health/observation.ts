@@ -14,7 +14,6 @@ import type { KnownNode } from '../../lib/find-node.ts';
 import { findNode } from '../../lib/find-node.ts';
 import type { BlockedLink } from '../../lib/link-faults.ts';
 import { stripScheme } from '../../lib/node-url.ts';
-import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 import type { Removal } from '../../raft/stats.ts';
 import type { DirectoryState } from '../advice/situation.ts';
 import type { NodeOverview } from './overview.ts';
@@ -103,10 +102,6 @@ export interface ClockOffset {
 /** Whether the node's report is available, directly or relayed by a peer. */
 export function isRunning(node: ObservedNode): node is NodeWithReport {
   return node.report !== null;
-}
-
-export function getElectionTimeoutMs({ report }: NodeWithReport): number {
-  return report.stats.electionTimeoutMs ?? DEFAULT_TIMING.electionTimeoutMsMin;
 }
 
 /** Whether the probe of a node from this host failed in one of these ways. */

@@ -17,7 +17,7 @@ const LARGE_COMMAND_BYTES = 50_000;
 export interface SlowWrites {
   /** The median duration of a write, or the age of the write in progress if that is greater. */
   readonly tookMs: number;
-  /** The average sizes, if they explain the slowness. Always undefined for release 0.1.0, which reports none. */
+  /** The average sizes, if they explain the slowness. */
   readonly largeWriteSizes: { readonly writeBytes: number; readonly commandBytes: number } | undefined;
 }
 
@@ -35,7 +35,7 @@ export function detectSlowWrites({ stats }: NodeReport): SlowWrites | undefined 
     (p50Ms ?? 0) >= Math.max(SLOW_MEDIAN_WRITE_MS, cpuDelayThresholdMs);
   if (!isWriteStuck && !isMedianSlow) return undefined;
   const tookMs = Math.round(Math.max(p50Ms ?? 0, writingForMs));
-  if (writes === undefined || writes.count === 0) return { tookMs, largeWriteSizes: undefined };
+  if (writes.count === 0) return { tookMs, largeWriteSizes: undefined };
   const writeBytes = writes.bytes / writes.count;
   const commandBytes = writes.bytes / writes.entries;
   const isDueToSize = writeBytes >= HEALTHY_DISK_BYTES_PER_MS * tookMs && commandBytes >= LARGE_COMMAND_BYTES;

@@ -3,7 +3,7 @@
 import { MINUTE_MS } from '../../lib/time.ts';
 import type { PlannedStep } from '../advice/steps.ts';
 import { listPotentialLeaders } from './fault-tolerance.ts';
-import { getElectionTimeoutMs, isRunning, type NodeWithReport, type Observation } from './observation.ts';
+import { isRunning, type NodeWithReport, type Observation } from './observation.ts';
 import { isEventLoopDelayed } from './process-load.ts';
 import { findRoundTripMs, ROUND_TRIPS_PER_TIMEOUT_MIN } from './round-trips.ts';
 import { detectSlowWrites } from './slow-writes.ts';
@@ -25,7 +25,7 @@ export function suggestTransfer(
   const { members } = leader.report.status;
   const others = observation.nodes.filter(isRunning).filter((node) => node !== leader);
   const nearestMs = Math.min(...others.map((node) => findRoundTripMs(leader, node) ?? Infinity));
-  const farMs = Math.max(2 * nearestMs, getElectionTimeoutMs(leader) / ROUND_TRIPS_PER_TIMEOUT_MIN);
+  const farMs = Math.max(2 * nearestMs, leader.report.stats.electionTimeoutMs / ROUND_TRIPS_PER_TIMEOUT_MIN);
   const candidates = listPotentialLeaders(observation).flatMap(({ id, supporterIds }) => {
     const node = others.find((each) => each.id === id);
     if (node === undefined || isEventLoopDelayed(node.report) || detectSlowWrites(node.report)) return [];

@@ -2,7 +2,6 @@
 
 import type { NodeReport } from '../../client/protocol/schema.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
-import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 import type { LeaderGap, ServiceEvent, ServiceStats } from '../../raft/stats.ts';
 import type { ObservedNode } from './observation.ts';
 
@@ -15,7 +14,7 @@ export function findTransferTarget(
 ): NodeId | undefined {
   if (previous !== 'leader') return undefined;
   const leaderId = events.filter((each) => each.type === 'leader').find((each) => each.term === term)?.leaderId;
-  return transfers?.some((each) => each.term === term && each.target === leaderId) ? leaderId : undefined;
+  return transfers.some((each) => each.term === term && each.target === leaderId) ? leaderId : undefined;
 }
 
 /** Whether the leader of `term` took over in a planned transfer. */
@@ -39,7 +38,7 @@ function wasAskedToTakeOver(term: number, { events }: ServiceStats): boolean {
 
 /** Whether the old leader was asked to hand over to `winner`, or lost its vote, and `gap` ended before a timeout would. */
 export function isHandOver(term: number, gap: LeaderGap, winner: NodeReport, nodes: readonly ObservedNode[]): boolean {
-  const { events, electionTimeoutMs = DEFAULT_TIMING.electionTimeoutMsMin } = winner.stats;
+  const { events, electionTimeoutMs } = winner.stats;
   if (gap.lengthMs === null || gap.lengthMs >= electionTimeoutMs) return false;
   const transfers = nodes.flatMap(({ report }) => report?.stats.transfers ?? []);
   if (transfers.some((each) => each.term === term && each.target === winner.status.id)) return true;

@@ -57,7 +57,7 @@ export function isDeprivedOfEntries(
   // A node that is late with its report may have just been paused, which is no fault of the link.
   const isResponsive = stats.uptimeMs >= STARTUP_GRACE_MS && !isLate;
   if (!isResponsive || peer?.snapshotBytes !== null || status.lastIndex >= leader.status.lastIndex) return false;
-  const isIdle = stats.writes?.count === 0 && stats.writingForMs === 0 && peer.lastContactMs < CONTACT_GRACE_MS;
+  const isIdle = stats.writes.count === 0 && stats.writingForMs === 0 && peer.lastContactMs < CONTACT_GRACE_MS;
   return isReplicationStuck(status.id, leader) || (isIdle && (peer.lagMs ?? 0) >= STALLED_LAG_MS);
 }
 

@@ -2,7 +2,11 @@ import { expect, it } from 'vitest';
 import { compareSurfaces, currentSurface, readRecordedSurface } from './surface.ts';
 
 /** What this version removes on purpose. The changelog lists each. */
-const EXPECTED: readonly RegExp[] = [/^(createClient\(0\)|connect\(1\)|ClientOptions)\.session is missing$/];
+const EXPECTED: readonly RegExp[] = [
+  /^(createClient\(0\)|connect\(1\)|ClientOptions)\.session is missing$/,
+  /^ServiceStats\.(electionTimeoutMs|applyBacklogMs|writes|contacts|watches|leases|locks) is now required$/,
+  /^ServiceStats\.(snapshotIndex|membersBeforeEvents|transfers|moves|removals|electionsWon) is now required$/,
+];
 
 it('everything that programs could rely on in the last release is still there', async () => {
   const missing = compareSurfaces(readRecordedSurface(), await currentSurface());

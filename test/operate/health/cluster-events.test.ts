@@ -21,7 +21,7 @@ function listEvents(...events: readonly ServiceEvent[]): readonly string[] {
 /** Node 1 reports `events`, and node 2 a little later. Node 4 is known by name, but is no longer polled. */
 function listEventsAfter(stats: Partial<ServiceStats>, events: readonly ServiceEvent[]): readonly string[] {
   const later = events.map((event) => ({ ...event, atMs: event.atMs + 100 }));
-  const results = threeNodes({ 1: { stats: { events } }, 2: { stats: { ...stats, events: later } } });
+  const results = threeNodes({ 1: { stats: { ...stats, events } }, 2: { stats: { ...stats, events: later } } });
   const knownNodes = [{ id: '4', name: 'node4', url: 'http://127.0.0.1:4' }];
   return mergeNodeEvents(buildObservation(results, { knownNodes }, 1_000))
     .map(({ node, message }) => `${node}|${message}`)
@@ -108,7 +108,10 @@ it('drops a change that was rolled back, and shows the one that took its index',
     at(11, configuration(9, '1234', '', '123')),
   );
 
-  expect(events.filter((event) => event.startsWith('node4'))).toEqual(['node4|is becoming a voter']);
+  expect(events.filter((event) => event.startsWith('node4'))).toEqual([
+    'node4|was added as a learner',
+    'node4|is becoming a voter',
+  ]);
   expect(events).toContain('node1|rolled back a membership change');
 });
 

@@ -3,6 +3,7 @@ import { diagnose } from '../../../src/operate/health/diagnose.ts';
 import type { ProbeFailure, ProbeResult } from '../../../src/operate/health/observation.ts';
 import type { Problem } from '../../../src/operate/health/overview.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
+import { DEFAULT_TIMING } from '../../../src/raft/model/timing.ts';
 import type { Latency, RecentLatency, ServiceStats } from '../../../src/raft/stats.ts';
 import { member, statusOf } from '../../cli/statuses.ts';
 
@@ -29,6 +30,19 @@ export function statsWith(change: Partial<ServiceStats> = {}): ServiceStats {
     disk: { logBytes: 1024, freeBytes: 1e9, isAlmostFull: false },
     process: { cpu: 0.1, cpuMs: 1000, memoryBytes: 80_000_000 },
     events: [],
+    electionTimeoutMs: DEFAULT_TIMING.electionTimeoutMsMin,
+    applyBacklogMs: 0,
+    writes: { count: 1, entries: 1, bytes: 100 },
+    contacts: [],
+    watches: 0,
+    leases: 0,
+    locks: { count: 0, first: [] },
+    snapshotIndex: 0,
+    membersBeforeEvents: { voters: ['1', '2', '3'].map(nodeId), oldVoters: null, learners: [] },
+    transfers: [],
+    moves: [],
+    removals: [],
+    electionsWon: [],
     ...change,
   };
 }

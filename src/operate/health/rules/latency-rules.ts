@@ -6,7 +6,6 @@ import { quoteShellArg } from '../../../lib/text/quote.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
 import type { Finding } from '../finding.ts';
 import {
-  getElectionTimeoutMs,
   isRunning,
   listMemberNodes,
   type NodeWithReport,
@@ -152,9 +151,9 @@ export function findSlowLink({ leader, nodes }: Observation, diagnosed: Readonly
     .flatMap((from) => running.filter((to) => !diagnosed.has(to)).flatMap((to) => measureLink(from, to)))
     .filter(
       ({ from, sampleCount }) =>
-        sampleCount >= SAMPLES_MIN && sampleCount * getElectionTimeoutMs(from) >= LATENCY_WINDOW_MS,
+        sampleCount >= SAMPLES_MIN && sampleCount * from.report.stats.electionTimeoutMs >= LATENCY_WINDOW_MS,
     );
-  const timeoutMs = Math.min(...running.map(getElectionTimeoutMs));
+  const timeoutMs = Math.min(...running.map(({ report }) => report.stats.electionTimeoutMs));
   const slowest = links.toSorted((a, b) => b.roundTripMs - a.roundTripMs)[0];
   if (slowest === undefined || slowest.roundTripMs * ROUND_TRIPS_PER_TIMEOUT_MIN < timeoutMs) return undefined;
   return { ...slowest, timeoutMs };
