@@ -31,7 +31,10 @@ export const secretsFlags = {
     description: "Show passwords, tokens and private keys in other systems' logs.",
     exclusive: ['mask'],
   }),
-  mask: Flags.boolean({ description: 'Mask them. This is the default.' }),
+  mask: Flags.boolean({
+    description:
+      'Mask secrets, which is the default. With log state --format yaml, also write masked objects to a file or pipe.',
+  }),
 };
 
 export interface SecretsFlags {
