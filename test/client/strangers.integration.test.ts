@@ -66,7 +66,7 @@ async function openAddress(program: RequestListener) {
   return address;
 }
 
-/** The proxy strips the cluster header from responses, so its node also stands in for an older release. */
+/** The proxy strips the cluster header from responses. */
 function proxyTo(target: string): RequestListener {
   return (incoming, outgoing) => {
     const { url, method, headers } = incoming;

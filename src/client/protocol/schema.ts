@@ -19,8 +19,7 @@ export type Json<T> = T extends NodeId
 
 /**
  * The response to `GET /raft/status`: a node's view of itself. New fields may be added; existing ones keep their
- * meaning. A node that supports only feature level 0 omits `level` (the cluster's feature level) and `levelMax`
- * (the highest level that the node supports).
+ * meaning.
  */
 export interface NodeStatus extends Json<ServiceStatus>, MachineCodeStatus {
   readonly clusterId: string;
@@ -46,24 +45,23 @@ export const SUPERSEDED_REASON = 'it keeps its data and does not vote, because i
 export interface NodeReport {
   readonly status: NodeStatus;
   readonly stats: ServiceStats;
-  /** The validity period of the node's certificate. Missing without TLS, and in version 0.1.0. */
+  /** The validity period of the node's certificate. Missing without TLS. */
   readonly certificate?: Validity;
   /** Why the node has not finished joining, as a clause about it. */
   readonly waits?: string | undefined;
   /**
    * The node's address in the configuration if it has reached itself there, or else a different one that it advertises.
-   * Missing if there is neither, and in releases up to 0.6.0.
+   * Missing if there is neither.
    */
   readonly ownUrl?: string | undefined;
   /** Present if this process has moved damaged data to `oldDataDir`, to copy it again from the other nodes. */
   readonly healed?: { readonly atMs: number; readonly oldDataDir: string } | undefined;
   /** The paths of this node's old data that may have writes which the cluster lacks. Missing if there are none. */
   readonly keptCopies?: readonly string[] | undefined;
-  /** Present if `raft recover apply` made this node the first of its cluster. Missing in releases up to 0.8.0. */
+  /** Present if `raft recover apply` made this node the first of its cluster. */
   readonly recoveredFrom?: Predecessor | undefined;
-  /** Missing in releases up to 0.5.0. */
   readonly traffic?: ClientTraffic | undefined;
-  /** Present if the node has TLS, but also serves anonymous clients without it. Missing in releases up to 0.13.0. */
+  /** Present if the node has TLS, but also serves anonymous clients without it. */
   readonly acceptsPlain?: boolean | undefined;
   /** Present if the node has a deny list. Lists of the same names have the same digest. */
   readonly denyList?: { readonly count: number; readonly digest: string } | undefined;

@@ -34,10 +34,10 @@ const BATCH_CALLS_MAX = 32;
 /** Well below one socket read: a node's HTTP fast path serves a request only if it arrives in a single read. */
 const BATCH_BYTES_MAX = 32 * 1024;
 
-/** The statuses with which a proxy or an older node refuses the batch endpoint. */
+/** The statuses with which a proxy that allows only some paths refuses the batch endpoint. */
 const REFUSED_PATH_STATUSES: ReadonlySet<number> = new Set([403, 404, 405]);
 
-/** After a server refuses a batch, its calls go alone for this long. The server may have been upgraded by then. */
+/** After a server refuses a batch, its calls go alone for this long. Its proxy may allow batches by then. */
 const REFUSAL_PAUSE_MS = 60_000;
 
 export class CallBatcher {

@@ -21,9 +21,9 @@ const RAW_BODY_CONTENT_TYPE = /^(text\/plain|application\/octet-stream)/;
  * Returns `exchange`, or a failure if its response is not from a node of the cluster `clusterId` (of any cluster, if
  * that is undefined).
  *
- * The cluster header alone cannot decide. Starting nodes and most responses to a POST omit it, releases up to 0.3.0
- * also omit it for queries, and a proxy may strip it. So a response without it counts if it has a node's format. If the
- * format proves nothing, `send` asks the same address for its status.
+ * The cluster header alone cannot decide. Starting nodes and most responses to a POST omit it, and a proxy may strip
+ * it. So a response without it counts if it has a node's format. If the format proves nothing, `send` asks the same
+ * address for its status.
  */
 export function verifyResponse(
   clusterId: string | undefined,

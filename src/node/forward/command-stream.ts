@@ -16,7 +16,7 @@ const ANSWER_TIMES_KEPT = 15;
 /** A dead connection leaves no more batches than this in doubt, and leaves most of `FORWARD_CONNECTIONS_MAX` to HTTP. */
 const PENDING_BATCHES_MAX = 8;
 
-/** A leader that has not answered a probe gets the next one this much later. Releases up to 0.10.0 never answer. */
+/** A leader that has not answered a probe gets the next one this much later. A proxy may let no stream through. */
 const PROBE_PAUSE_MS = 10_000;
 
 interface CommandStreamOptions {

@@ -7,8 +7,8 @@ import type { CutLink } from './overview.ts';
 const LINK_TIMEOUT_MS = 3_000;
 
 /**
- * Whether `from` reports that it can connect to `to`. Undefined if unknown: nodes of releases up to 0.1.0 do not
- * report links, and a node that has just started, stopped or been paused has had no time to respond.
+ * Whether `from` reports that it can connect to `to`. Undefined if unknown: a node that has just started, stopped
+ * or been paused has had no time to respond.
  */
 export function canReach(from: ObservedNode, to: ObservedNode): boolean | undefined {
   return isLinkUp(from, to, 'reachedMs');
@@ -54,8 +54,8 @@ function isLinkUp(
 /** Whether a node has run long enough since its start or last pause to be heard by its peers. True if unknown. */
 export function hasRunLongEnough({ report }: ObservedNode): boolean {
   if (report === null) return true;
-  // `greetedForMs`, the time spent sending handshakes, restarts from 0 after a pause. Old releases report no links,
-  // and neither does a new member without a configuration.
+  // `greetedForMs`, the time spent sending handshakes, restarts from 0 after a pause. A new member without a
+  // configuration reports no links.
   const { links, uptimeMs } = report.stats;
   return Math.max(...(links?.length ? links.map(({ greetedForMs }) => greetedForMs) : [uptimeMs])) >= LINK_TIMEOUT_MS;
 }

@@ -11,7 +11,7 @@ export const ROUND_TRIPS_PER_TIMEOUT_MIN = 5;
 /** TCP on Linux waits at least this long before it times out and resends a packet. */
 export const RETRANSMISSION_MS = 200;
 
-/** Returns the median of about five seconds. Undefined if unknown, as between two nodes of releases up to 0.9.0. */
+/** Returns the median of about five seconds. Undefined if there are too few samples, as just after a start. */
 export function findRoundTripMs(a: NodeWithReport, b: NodeWithReport): number | undefined {
   if (a === b) return 0;
   const samples = listDirections(a, b).flatMap((each) => each.slice(-5));

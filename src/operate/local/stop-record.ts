@@ -9,7 +9,7 @@ import { readLastError, readLastLines, readRecentLines } from './output.ts';
 
 type NodeOutput = Pick<ClusterNode, 'name' | 'outputPath'>;
 
-/** Earlier releases recognize a clean shutdown by a last line that ends with `has stopped`. */
+/** `parseStopReason` recognizes a clean shutdown by a last line that ends with `has stopped`. */
 const ENDINGS = { stopped: 'has stopped', killed: 'was killed by SIGKILL' } as const;
 const RECORD_PATTERN = new RegExp(`^\\S+ info (raft [a-z ]+): \\S+ (${ENDINGS.stopped}|${ENDINGS.killed})$`);
 /** `raft top` shows the time as a local date and time, with a space between them. */

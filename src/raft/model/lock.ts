@@ -26,7 +26,7 @@ export interface LockHolder {
  * Both are times of log entries, as Unix time in milliseconds.
  */
 export interface LeaseTimes {
-  /** When the lease was granted. Undefined if the node restored the lease from a snapshot, or runs version 0.2.0. */
+  /** When the lease was granted. Undefined if the node restored the lease from a snapshot. */
   readonly beganMs?: number | undefined;
   /** When the lease acquired its lock. Undefined if it holds none. */
   readonly sinceMs?: number | undefined;
@@ -51,10 +51,7 @@ export const RESERVATION_PREFIX = 'raft/stop/';
 /** With a lock's name, the key in which `raft lock --at-most-every` records the last run. */
 export const LAST_RUN_PREFIX = 'raft/last-run/';
 
-/**
- * The start count recorded for an unresponsive node. The value must be higher than any real count, because a leader of
- * version 0.2.0 treats it as a real count, and releases a reservation once the node's start count exceeds it.
- */
+/** The start count recorded for an unresponsive node. No real count reaches it. Stored lock names contain it. */
 export const UNKNOWN_START_COUNT = 999_999_999;
 
 /** The node that a stop reservation is for, and how often it had started when it was reserved. */

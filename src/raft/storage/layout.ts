@@ -19,15 +19,15 @@ export const BOOTSTRAP_LEVEL_FILE = 'bootstrap-level';
 export const STARTUP_FILE = 'startup.json';
 /** Hashes of a defined machine's results, against which a replay is checked. */
 export const HASHES_FILE = 'hashes';
-/** The top-level keys of a defined machine's initial state, for the version in effect. Release 0.13.0 ignores it. */
+/** The top-level keys of a defined machine's initial state, for the version in effect. */
 export const STATE_KEYS_FILE = 'state-keys';
 /** Present in a new data directory until its join is finished. */
 export const JOINING_FILE = 'joining';
 /** The token with which an empty volume takes part in a bootstrap. An empty file means that it has been used. */
 export const TOKEN_FILE = 'bootstrap-token';
-/** The tokens of all initial members, if they are not the cluster id. Release 0.13.0 ignores it. */
+/** The tokens of all initial members, if they are not the cluster id. */
 export const ROSTER_FILE = 'bootstrap-roster';
-/** Names the cluster from which this node was recovered. Release 0.8.0 ignores it. */
+/** Names the cluster from which this node was recovered. */
 export const PREDECESSOR_FILE = 'recovered-from';
 export const LOCK_FILE = 'lock';
 /** Begins the name of a subdirectory with the data that a node had before it rejoined. */

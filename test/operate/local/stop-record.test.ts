@@ -21,7 +21,7 @@ it('names the command that killed a node, until the node runs again', async () =
   expect(await readStopCause(node)).toBeUndefined();
 });
 
-it('leaves a clean shutdown recognizable for earlier releases', async () => {
+it('leaves a clean shutdown recognizable', async () => {
   const node = createNode('12:00 info stopping: SIGTERM\n12:00 info node1 has stopped\n');
 
   await recordStop(node, 'stopped', 'raft cluster stop');

@@ -100,7 +100,7 @@ it('every read takes one round trip, and the leader runs only one round a second
 describe.each<readonly [string, (world: World) => unknown]>([
   ['is in a later term, which is not durable yet', ({ terms }) => terms.set('3', 2)],
   ['is in an earlier term', ({ terms }) => terms.set('3', 0)],
-  ['runs an earlier release', ({ terms }) => terms.set('3', undefined)],
+  ['does not report its term', ({ terms }) => terms.set('3', undefined)],
   ['never answers', ({ roundTripsMs }) => roundTripsMs.set('3', Number.POSITIVE_INFINITY)],
   ['is no longer the process that was named', (world) => world.startNode(helloOf('3', { run: 'new', startCount: 2 }))],
 ])('if the second follower %s', (_, change) => {

@@ -243,7 +243,7 @@ export function findNodesOutOfReach({ nodes }: Observation, diagnosed: ReadonlyS
 /** Reports node certificates that expire soon, as one problem, because one command renews them all, and each such CA. */
 export function findExpiringCertificates({ nodes, atMs }: Observation): readonly Finding[] {
   const expiring = nodes.filter(isRunning).flatMap((node) => {
-    // Nodes without TLS and nodes of earlier releases report no certificate.
+    // Nodes without TLS report no certificate.
     const { certificate, stats } = node.report;
     if (certificate === undefined || !isDueForRenewal(certificate, stats.atMs)) return [];
     return [{ node, leftMs: certificate.endsMs - stats.atMs, ...certificate }];

@@ -46,7 +46,7 @@ export function findOutdatedMajority({ leader, nodes, membershipSource }: Observ
   if (leader !== null || membershipSource === null || outdated.length === 0) return [];
   const otherNodes = nodes.filter((node) => !outdated.includes(node));
   if (isMajority(otherNodes, membershipSource.members)) return [];
-  // A witness is the peer that detected the data loss. Nodes of release 0.2.0 do not report it.
+  // A witness is the peer that detected the data loss. It is unknown if the file that names it is damaged.
   const witnesses = formatWitnessNames(outdated, nodes) || 'another node';
   if (membershipSource.members.length === 1) return [reportStoppedSoleVoter(outdated, witnesses)];
   const have = outdated.length === 1 ? 'has' : 'have';

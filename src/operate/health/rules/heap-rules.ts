@@ -3,7 +3,7 @@ import { suggest } from '../../../lib/text/suggestion.ts';
 import { type Finding, formatNodeNames } from '../finding.ts';
 import type { Observation } from '../observation.ts';
 
-/** Replicas fill up together, so this is one finding. Releases up to 0.5.0 do not report their heap. */
+/** Replicas fill up together, so this is one finding. */
 export function findFillingHeaps(observation: Observation): readonly Finding[] {
   const nodes = observation.nodes.filter(({ report }) => report?.stats.process?.heap?.isAlmostFull === true);
   if (nodes.length === 0) return [];
