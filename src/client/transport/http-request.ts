@@ -6,7 +6,7 @@ import { RESPONSE_BYTES_MAX, STATUS_TIMEOUT_MS } from '../../lib/limits.ts';
 import type { HttpAgents } from '../../net/http/agents.ts';
 import type { ExchangeRequest, ExchangeResult, FailureCause } from '../../net/http/exchange.ts';
 import { openRequest } from '../../net/http/open-request.ts';
-import { describeTlsError, getErrorCode } from '../../net/http/tls-problem.ts';
+import { describeConnectionError } from '../../net/http/tls-problem.ts';
 import { verifyResponse } from './verify-response.ts';
 
 type Agents = Pick<HttpAgents, 'findAgent' | 'expectedCluster'>;
@@ -98,12 +98,8 @@ function sendAndAwaitResponse(request: ClientRequest, options: HttpRequest): Pro
       // If there is no route to the host, `connect` fails before the `socket` event. The socket then looks like a
       // reused keep-alive connection, so `sent` was set by mistake.
       if (error.syscall === 'connect') sent = false;
-      const tlsProblem = sent ? undefined : describeTlsError(error);
-      fail(
-        tlsProblem === undefined ? 'connection' : 'certificate',
-        tlsProblem ?? describeSocketError(error),
-        toFailureCode(error),
-      );
+      const { cause, reason, code } = describeConnectionError(error, sent);
+      fail(cause, reason, isHttp2Response(error) ? HTTP2_ONLY_CODE : code);
     });
     request.once('response', (response) => readResponseBody(response, options.responseBytesMax, settle, fail));
     request.end(body);
@@ -142,22 +138,17 @@ function readResponseBody(
       body: concatBytes(chunks),
     });
   });
-  response.on('error', (error) => fail('connection', describeSocketError(error)));
+  response.on('error', (error) => fail('connection', describeConnectionError(error, true).reason));
 }
 
 /** The failure code for a server that responds with HTTP/2 instead of HTTP/1, as a gRPC-only server does. */
 export const HTTP2_ONLY_CODE = 'HPE_HTTP2';
 
-function toFailureCode(error: NodeJS.ErrnoException & { readonly rawPacket?: Uint8Array }): string | undefined {
+function isHttp2Response(error: NodeJS.ErrnoException & { readonly rawPacket?: Uint8Array }): boolean {
   // An HTTP/2 server first sends a SETTINGS frame: three bytes of length, then frame type 4. Node's HTTP/1 parser
   // rejects it with an `HPE_` code.
   const isSettingsFrame = error.rawPacket?.[0] === 0 && error.rawPacket[3] === 4;
-  return error.code?.startsWith('HPE_') && isSettingsFrame ? HTTP2_ONLY_CODE : getErrorCode(error);
-}
-
-/** Falls back to the code, because Node.js leaves the message empty if all addresses of a host refuse to connect. */
-function describeSocketError(error: NodeJS.ErrnoException): string {
-  return error.message === '' ? (error.code ?? 'the connection failed') : error.message;
+  return isSettingsFrame && error.code?.startsWith('HPE_') === true;
 }
 
 export interface PostRequest {

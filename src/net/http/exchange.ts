@@ -4,6 +4,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Dispatcher } from 'undici';
 import { onAbort } from '../../lib/abort.ts';
 import { concatBytes, EMPTY_BYTES } from '../../lib/bytes.ts';
+import { describeConnectionError } from './tls-problem.ts';
 
 export interface ExchangeRequest {
   readonly method: 'GET' | 'POST';
@@ -42,7 +43,7 @@ export type ExchangeResult =
 
 /**
  * Why an exchange failed:
- * - `certificate`: one side rejects the other's certificate.
+ * - `certificate`: the TLS handshake failed, as when one side rejects the other's certificate.
  * - `cluster`: a node of another cluster responded, without executing the request.
  * - `stranger`: a program other than a node responded, such as a proxy.
  * - `connection`: the connection could not be established, or it broke.
@@ -118,16 +119,16 @@ class ExchangeHandler implements Dispatcher.DispatchHandler {
   }
 
   onResponseError(_: Dispatcher.DispatchController, error: Error): void {
-    // The HTTP parser reports this if the server dies in the middle of a response.
-    const isCutOff = error.message.includes('Invalid EOF state');
-    this.#fail('connection', isCutOff ? 'the connection was lost' : error.message);
+    const { cause, reason, code } = describeConnectionError(error, this.#controller !== undefined);
+    // The server died in the middle of a response. undici 8 gives the errors of its HTTP parser no code.
+    this.#fail(cause, reason.includes('Invalid EOF state') ? 'the connection was lost' : reason, code);
   }
 
-  #fail(cause: FailureCause, reason: string): void {
+  #fail(cause: FailureCause, reason: string, code?: string): void {
     if (this.#failure !== undefined) return;
     this.#cleanUp();
     this.#failure = new Error(reason);
-    this.#resolve({ type: 'failed', sent: this.#controller !== undefined, cause, reason });
+    this.#resolve({ type: 'failed', sent: this.#controller !== undefined, cause, reason, code });
     this.#controller?.abort(this.#failure);
   }
 

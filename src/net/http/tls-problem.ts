@@ -12,7 +12,6 @@ const CAUSES_BY_ERROR_CODE: Readonly<Record<string, TlsFailureCause>> = {
   CERT_HAS_EXPIRED: 'server-expired',
   CERT_NOT_YET_VALID: 'server-not-yet-valid',
   DEPTH_ZERO_SELF_SIGNED_CERT: 'server-untrusted',
-  EPROTO: 'server-without-tls',
   ERR_SSL_WRONG_VERSION_NUMBER: 'server-without-tls',
   ERR_TLS_CERT_ALTNAME_INVALID: 'server-wrong-name',
   SELF_SIGNED_CERT_IN_CHAIN: 'server-untrusted',
@@ -30,20 +29,47 @@ const DESCRIPTIONS_BY_CAUSE: Readonly<Record<TlsFailureCause, string>> = {
   'server-wrong-name': 'its certificate is not a node certificate',
 };
 
-/** Classifies the `code` of a connection error. Returns undefined if the error is not about TLS. */
+/** The codes of OpenSSL's errors, and of its verdicts on a certificate. A weak key is `UNSPECIFIED`. */
+const OPENSSL_CODE = /^(ERR_O?SSL_|EPROTO$|UNSPECIFIED$|CERT_|UNABLE_TO_|ERROR_IN_|INVALID_(CA|PURPOSE)$|PATH_LENGTH_)/;
+
+/** Classifies a code from `getErrorCode`. Returns undefined if no `TlsFailureCause` applies. */
 export function classifyTlsError(code: string | undefined): TlsFailureCause | undefined {
   return CAUSES_BY_ERROR_CODE[code ?? ''];
 }
 
-/** Describes a TLS failure as a clause about the server. Returns undefined for any other error. */
+/** Describes a failed TLS handshake as a clause about the server. Returns undefined for any other error. */
 export function describeTlsError(error: TlsError): string | undefined {
   if (error.expiredAuthority !== undefined) return `the certificate of its CA ${error.expiredAuthority} has expired`;
-  const cause = classifyTlsError(error.code);
-  return cause && DESCRIPTIONS_BY_CAUSE[cause];
+  const code = getErrorCode(error);
+  const cause = classifyTlsError(code);
+  if (cause !== undefined) return DESCRIPTIONS_BY_CAUSE[cause];
+  if (!OPENSSL_CODE.test(code ?? '')) return undefined;
+  return `the TLS handshake was refused (${findOpenSslReason(error) ?? error.message})`;
 }
 
-export function getErrorCode({ code, expiredAuthority }: TlsError): string | undefined {
-  return expiredAuthority === undefined ? code : AUTHORITY_EXPIRED_CODE;
+export function getErrorCode(error: TlsError): string | undefined {
+  if (error.expiredAuthority !== undefined) return AUTHORITY_EXPIRED_CODE;
+  const reason = error.code === 'EPROTO' ? findOpenSslReason(error) : undefined;
+  return reason === undefined ? error.code : `ERR_SSL_${reason.toUpperCase().replaceAll(' ', '_')}`;
+}
+
+/** If a write is pending, as with `node:http`, Node reports every failed handshake as `EPROTO`, with only this text. */
+function findOpenSslReason({ message }: TlsError): string | undefined {
+  return /:SSL routines:[^:]*:([^:\n]+)/.exec(message)?.[1];
+}
+
+/** Whether the server refused the client's certificate. With TLS 1.3, that alert arrives after the request is sent. */
+export function isCertificateAlert(code: string | undefined): boolean {
+  return /^ERR_SSL_.*ALERT_.*(CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED)/.test(code ?? '');
+}
+
+/** Describes why a request failed on its connection. `sent` is whether the server may have received it. */
+export function describeConnectionError(error: TlsError, sent: boolean) {
+  const code = getErrorCode(error);
+  const tlsProblem = !sent || isCertificateAlert(code) ? describeTlsError(error) : undefined;
+  // Node leaves the message empty if all addresses of a host refuse to connect.
+  const reason = tlsProblem ?? (error.message || code || 'the connection failed');
+  return { cause: sent || tlsProblem === undefined ? 'connection' : 'certificate', reason, code } as const;
 }
 
 /** Whether `cause` means that the server uses TLS, but the client rejected its certificate. */

@@ -137,8 +137,11 @@ function estimateOffsetFromDate(exchange: ExchangeResult, sentAtMs: number): Mem
 
 function classifyRequestFailure(url: string, exchange: Extract<ExchangeResult, { type: 'failed' }>): ProbeFailure {
   const { cause, code = '', sent } = exchange;
-  if (/CERTIFICATE_REQUIRED|HANDSHAKE_FAILURE/.test(code))
+  if (code.endsWith('CERTIFICATE_REQUIRED'))
     return { type: 'forbidden', reason: 'it requires a client certificate (--cert, --key)' };
+  // TLS 1.2 has no alert of its own for a missing certificate.
+  if (code.endsWith('HANDSHAKE_FAILURE'))
+    return { type: 'forbidden', reason: `${exchange.reason}, so it may require a client certificate (--cert, --key)` };
   if (/BAD_CERTIFICATE|UNKNOWN_CA|CERTIFICATE_(UNKNOWN|EXPIRED|REVOKED)/.test(code))
     return { type: 'forbidden', reason: CERTIFICATE_REJECTED_REASON };
   if (code === HTTP2_ONLY_CODE) {
