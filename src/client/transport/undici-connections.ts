@@ -51,16 +51,11 @@ export class UndiciConnections {
       responseBytesMax,
       signal,
     });
-    if (exchange.type === 'answered') {
-      // undici returns a view of what it has read from the socket. Callers may use the whole buffer of a response.
-      const response = { ...exchange, body: new Uint8Array(exchange.body) };
-      const sent = { path, signal, getRemainingMs: () => deadlineMs - performance.now() };
-      return verifyResponse(this.#agents.expectedCluster?.id, sent, response, (probe) => this.#send(pool, probe));
-    }
-    if (exchange.sent || exchange.cause !== 'connection') return exchange;
-    // Nothing was sent. Retry with `node:http`, because only it reports the cause, such as an expired certificate.
-    const remainingMs = Math.max(1, deadlineMs - performance.now());
-    return await postToServer(this.#agents, server, { ...request, timeoutMs: remainingMs }, { signal });
+    if (exchange.type === 'failed') return exchange;
+    // undici returns a view of what it has read from the socket. Callers may use the whole buffer of a response.
+    const response = { ...exchange, body: new Uint8Array(exchange.body) };
+    const sent = { path, signal, getRemainingMs: () => deadlineMs - performance.now() };
+    return verifyResponse(this.#agents.expectedCluster?.id, sent, response, (probe) => this.#send(pool, probe));
   }
 
   destroy(): void {
@@ -78,8 +73,12 @@ export class UndiciConnections {
 
   /** A pending connect keeps the process alive. undici even starts a new one for a request that it has just aborted. */
   #dropUnwantedConnects(): void {
-    if (this.#requestCount > 0) return;
-    for (const socket of this.#connecting) socket.destroy(new Error('no request needs this connection'));
+    if (this.#requestCount > 0 || this.#connecting.size === 0) return;
+    // Wait for the caller's next request: undici would queue it on a destroyed socket, and fail it with this error.
+    process.nextTick(() => {
+      if (this.#requestCount > 0) return;
+      for (const socket of this.#connecting) socket.destroy(new Error('no request needs this connection'));
+    });
   }
 
   #findPool(server: string): Pool | undefined {
@@ -88,6 +87,8 @@ export class UndiciConnections {
     // Use `node:http` if the URL has a path (undici takes none), is invalid, or needs a certificate that is missing.
     if (!URL.canParse(server) || new URL(server).origin !== server || this.#agents.findAgent(server) === undefined)
       return undefined;
+    // undici's HTTP parser needs WebAssembly, which `node --jitless` disables.
+    if (!('WebAssembly' in globalThis)) return undefined;
     const connecting = {
       add: (socket: Socket) => {
         this.#connecting.add(socket);

@@ -1,8 +1,9 @@
-// undici's index also loads its fetch and WebSocket, and through them Node's own copy of undici: 5 MiB in all. Without
-// the index, a pool has `dispatch`, but not `request` or `stream`.
+// undici 8 has no public entry for a pool alone. Its index also loads fetch and WebSocket, which take 8 MiB and more
+// than double the load time. Without the index, a pool has `dispatch`, but not `request` or `stream`.
 import type { Socket } from 'node:net';
 import buildConnector from 'undici/lib/core/connect.js';
 import Pool from 'undici/lib/dispatcher/pool.js';
+import { nameExpiredAuthority } from '../tls/chain.ts';
 import type { ClientCredentials } from '../tls/credentials.ts';
 import { lookUpHost } from './dns-lookup.ts';
 
@@ -37,6 +38,7 @@ export function openPool(
     // undici's types omit that a connector returns its socket.
     const socket = connector(options, (...result) => {
       connecting?.delete(socket);
+      if (result[0] && credentials) nameExpiredAuthority(result[0], credentials.identity);
       callback(...result);
     }) as unknown as Socket;
     connecting?.add(socket);

@@ -10,6 +10,7 @@ import {
   getCertificateValidity,
   isDueForRenewal,
   OWN_AUTHORITY_PREFIX,
+  type TlsError,
   type Validity,
 } from './validity.ts';
 
@@ -73,6 +74,12 @@ export function describeDueRenewal(path: Certificates, files: string, nowMs: num
       : 'Renew it.',
     ...(last.ca ? [describeAuthorityDeadline(getCertificateValidity(last).endsMs, nowMs)] : []),
   ].join(' ');
+}
+
+/** Node's error does not say which certificate has expired. It is certainly the CA's only if no anchor is left. */
+export function nameExpiredAuthority(error: TlsError, { roots }: { readonly roots: Certificates }): void {
+  if (error.code === 'CERT_HAS_EXPIRED' && roots.every(({ validTo }) => Date.parse(validTo) < Date.now()))
+    error.expiredAuthority = [...new Set(roots.map(getAuthorityName))].join(' or ');
 }
 
 export function getAuthorityName(certificate: X509Certificate): string {

@@ -6,6 +6,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { sendHttpRequest } from '../../../src/client/transport/http-request.ts';
 import { classifyProbeFailure } from '../../../src/client/transport/response-outcome.ts';
+import { UndiciConnections } from '../../../src/client/transport/undici-connections.ts';
 import { HttpAgents } from '../../../src/net/http/agents.ts';
 import { type ExchangeResult, sendExchange } from '../../../src/net/http/exchange.ts';
 import { openPool } from '../../../src/net/http/open-pool.ts';
@@ -77,4 +78,16 @@ it('reports a refusal that arrives after the request, as with TLS 1.3', async ()
     type: 'forbidden',
     reason: 'the TLS handshake was refused (tlsv13 alert certificate required)',
   });
+});
+
+it("needs only one connection to learn why a library client's handshake fails", async () => {
+  let connectionCount = 0;
+  const server = createServer((socket) => socket.once('data', () => socket.end(ALERT)));
+  const url = await listen(server.on('connection', () => connectionCount++));
+  const credentials = await createCredentials();
+  const connections = new UndiciConnections(new HttpAgents({}, credentials), credentials);
+
+  const result = await connections.post(url, { ...REQUEST, body: Uint8Array.of() }, new AbortController().signal);
+
+  expect([result, connectionCount]).toMatchObject([{ cause: 'certificate', sent: false }, 1]);
 });
