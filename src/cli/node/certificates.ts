@@ -14,6 +14,7 @@ import {
 } from '../../net/tls/pem.ts';
 import { findPemMistake } from '../../net/tls/pem-mistake.ts';
 import { describeScope, parseCertificateSubject, type Role, type Scope } from '../../net/tls/roles.ts';
+import { describeWeakKey, WEAK_KEY_ADVICE } from '../../net/tls/weak-key.ts';
 import { DEFAULT_CLUSTER_DIR, TLS_DIR } from '../../operate/local/names.ts';
 import { markStrings, type Output } from '../io/output.ts';
 import { paragraph } from '../io/paragraph.ts';
@@ -43,6 +44,8 @@ export interface CertificateRow {
   readonly hosts: readonly string[];
   /** The expiry time, as ISO 8601 in UTC. */
   readonly validUntil: string;
+  /** Present if the key is too weak for TLS, such as `1024-bit RSA`. */
+  readonly weakKey?: string;
 }
 
 /** Reads the first certificate of each PEM file, without its CA chain. Errors: `no-such-file`, `configuration`. */
@@ -72,6 +75,7 @@ function requireCertificates(pem: PemFile): readonly X509Certificate[] {
 function toCertificateRow(file: string, certificate: X509Certificate): CertificateRow {
   const subject = parseSubject(certificate);
   const caller = parseCertificateSubject(subject);
+  const weakKey = describeWeakKey(certificate);
   return {
     file,
     name: String(subject.CN ?? ''),
@@ -79,6 +83,7 @@ function toCertificateRow(file: string, certificate: X509Certificate): Certifica
     ...(caller?.scope && { scope: caller.scope }),
     hosts: listCertificateHosts(certificate),
     validUntil: new Date(certificate.validTo).toISOString(),
+    ...(weakKey && { weakKey }),
   };
 }
 
@@ -102,5 +107,8 @@ export function renderCertificateTable(rows: readonly CertificateRow[]): Output 
   );
   // A scope can be too long for a column.
   const scopes = rows.flatMap(({ name, scope }) => (scope ? `${name} is limited to ${describeScope(scope)}.` : []));
-  return [certificates, markStrings(scopes, paragraph)];
+  const weakKeys = rows.flatMap(({ name, weakKey }) =>
+    weakKey ? `The ${weakKey} key of ${name || '(none)'} is too weak for TLS. ${WEAK_KEY_ADVICE}` : [],
+  );
+  return [certificates, markStrings([...scopes, ...weakKeys], paragraph)];
 }
