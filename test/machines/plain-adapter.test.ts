@@ -64,6 +64,7 @@ it.each([
   ['bytes that do not fit twice', () => LARGE, 2 ** 20, 'paused'],
   ['an iterator', () => [LARGE].values(), 2 ** 40, 'paused'],
 ])('copies a large snapshot of %s, or pauses for it, unless it is immutable', (_, snapshot, freeBytes, read) => {
+  using _noContainer = vi.spyOn(process, 'constrainedMemory').mockReturnValue(0);
   using _spy = vi.spyOn(process, 'availableMemory').mockReturnValue(freeBytes);
   const taken = createGuard({ snapshot }).guard.snapshot();
   const chunks = [...(taken?.chunks ?? [])];

@@ -26,6 +26,7 @@ it('a download starts before its snapshot is complete, and its pause ends with i
   const logger = { info() {}, warn: vi.fn() };
   await using node = await startNode({ machine, dataDir: temporaryDirectory(), listen: '127.0.0.1:0', logger });
   await node.client.command('x', PATIENT);
+  using _noContainer = vi.spyOn(process, 'constrainedMemory').mockReturnValue(0);
   using _spy = vi.spyOn(process, 'availableMemory').mockReturnValue(0);
   isEndless = true;
 
@@ -48,6 +49,7 @@ it("a client that does not read a defined machine's snapshot delays no command, 
   const dataDir = temporaryDirectory();
   await using node = await startNode({ machine, dataDir, listen: '127.0.0.1:0' });
   await node.commands.run(undefined, PATIENT);
+  using _noContainer = vi.spyOn(process, 'constrainedMemory').mockReturnValue(0);
   using _spy = vi.spyOn(process, 'availableMemory').mockReturnValue(0);
 
   const response = await fetch(`${node.url}/raft/snapshot`);
