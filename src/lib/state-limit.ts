@@ -7,7 +7,7 @@ const MIB = 2 ** 20;
 
 /**
  * Returns the maximum size of the state machine's state. `heapBytes` includes the young generation, which holds no
- * lasting data, and can be most of a small heap: 192 MiB on Node 24.
+ * lasting data, and can be most of a small heap: up to 96 MiB by default.
  */
 export function computeStateBytesMax(heapBytes: number, oldGenerationBytes: number): number {
   return Math.floor(Math.min(MACHINE_STATE_BYTES_MAX, heapBytes / HEAP_TO_STATE_RATIO, oldGenerationBytes / 2));
