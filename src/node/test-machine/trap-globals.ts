@@ -1,6 +1,5 @@
 import crypto from 'node:crypto';
-// Deno has no named export `syncBuiltinESMExports`, and would refuse to load the library.
-import nodeModule from 'node:module';
+import { syncBuiltinESMExports } from 'node:module';
 import { performance as nodePerformance } from 'node:perf_hooks';
 import { readCommandClock } from '../../machines/defined/command-clock.ts';
 
@@ -57,10 +56,10 @@ export function trapGlobals(report: (call: ForbiddenCall) => void, includesImpor
       undoSteps.unshift(replaceProperty(owner, key, trapped));
     }
   }
-  if (includesImports) nodeModule.syncBuiltinESMExports();
+  if (includesImports) syncBuiltinESMExports();
   return () => {
     for (const undo of undoSteps) undo();
-    if (includesImports) nodeModule.syncBuiltinESMExports();
+    if (includesImports) syncBuiltinESMExports();
   };
 }
 
