@@ -39,8 +39,8 @@ export function sendUnverified(agents: Agents, server: string, options: HttpRequ
       headers: { ...addContentLength(headers, body), ...agents.expectedCluster?.headers },
     });
   } catch (error) {
-    // The URL may be invalid, because it can come from another node's response.
-    return Promise.resolve({ type: 'failed', sent: false, cause: 'connection', reason: String(error) });
+    // The URL may be invalid, because it can come from another node's response. OpenSSL may refuse our own key.
+    return Promise.resolve({ type: 'failed', sent: false, ...describeConnectionError(error as Error, false) });
   }
   return sendAndAwaitResponse(request, options);
 }

@@ -10,6 +10,7 @@ import { sendHttpRequest } from '../../../src/client/transport/http-request.ts';
 import { HttpAgents } from '../../../src/net/http/agents.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
 import { readPem } from '../../../src/net/tls/pem.ts';
+import { MemberClient } from '../../../src/operate/etcd/member-client.ts';
 import { requireProgram } from '../../support/programs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
@@ -84,4 +85,17 @@ it("quotes OpenSSL's verdict on a server's weak key", async () => {
     cause: 'certificate',
     reason: 'the TLS handshake was refused (EE certificate key too weak)',
   });
+});
+
+it('does not blame the network for a weak client key for etcd', async () => {
+  issue('node', 'weak');
+  const pem = readFileSync(bundle());
+  const request = { method: 'GET', path: '/', bytesMax: 1 } as const;
+
+  // OpenSSL refuses the key before anything connects.
+  const result = await new MemberClient({ key: pem, cert: pem }).send('https://127.0.0.1:0', request, {
+    timeoutMs: 60_000,
+  });
+
+  expect(result).toMatchObject({ cause: 'certificate', reason: expect.stringContaining('ee key too small') });
 });
