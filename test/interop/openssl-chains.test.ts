@@ -289,6 +289,10 @@ describe('a command', () => {
       expect(stdout + stderr).toContain(reason);
       if (cas === 'prod-expired') expect(stdout + stderr).not.toContain('tls renew');
     }
+    const credentials = new Credentials([write(`prod-admin ${cas}`)], { warn: () => {} });
+    const client = createClient({ servers: [url], credentials });
+    onTestFinished(() => client.close());
+    await expect(client.command('put color blue', { timeoutMs: 60_000 })).rejects.toThrow(reason);
   });
 
   it('refuses a server whose name is not a string', async () => {
