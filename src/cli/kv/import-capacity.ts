@@ -27,7 +27,7 @@ export async function fetchCapacity(
   if (credentials?.identity.caller?.scope !== undefined) return undefined;
   // The read waits until there is a leader, and it has applied its log.
   await queryKv(client, { op: 'get', key: 'raft/' }, 'linearizable');
-  const probe = new NodeProbe(credentials);
+  using probe = new NodeProbe(credentials);
   const controller = new AbortController();
   const options = { timeoutMs: CLIENT_TIMEOUT_MS, signal: controller.signal };
   const fetchVia = async (server: string) => {
@@ -39,7 +39,6 @@ export async function fetchCapacity(
   // The first answer wins, so that a hung node costs no time.
   const capacity = await Promise.any(servers.map(fetchVia)).catch(() => undefined);
   controller.abort();
-  probe.close();
   return capacity;
 }
 

@@ -117,8 +117,7 @@ async function findMember(connection: LogConnection, text: string): Promise<Node
 
 async function fetchMemberStatus({ cluster, server, status }: LogConnection, id: string, signal?: AbortSignal) {
   if (id === status.id) return status;
-  const probe = new NodeProbe(cluster.credentials);
+  using probe = new NodeProbe(cluster.credentials);
   const result = await probe.fetchReportVia(server, id, { timeoutMs: FETCH_SILENCE_MS_MAX, signal });
-  probe.close();
   return result?.type === 'report' && result.report.status.id === id ? result.report.status : undefined;
 }

@@ -96,7 +96,7 @@ async function attemptChange(
     return { index: leader.configuration.index, isChanged: false, members, view };
   const expectIndex = expectedConfigIndex === undefined ? null : logIndex(expectedConfigIndex);
   const request = { ...members, expectIndex, isForced, isDryRun };
-  const client = createLightClient({ ...toClientOptions(view), timeoutMs }, targetCluster.choice);
+  using client = createLightClient({ ...toClientOptions(view), timeoutMs }, targetCluster.choice);
   const send = (change: MembershipRequest) => {
     const run = () => sendChange(client, change, timeoutMs);
     return change.isDryRun ? run() : withProgress(client, view, run);
@@ -109,8 +109,6 @@ async function attemptChange(
     const index = error.code === 'outcome-unknown' ? await findCompletedChangeIndex(targetCluster, members) : undefined;
     if (index === undefined) throw error;
     return { index, isChanged: true, members, view };
-  } finally {
-    client.close();
   }
 }
 

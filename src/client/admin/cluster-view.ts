@@ -152,7 +152,7 @@ export async function fetchContacts({
   credentials,
   link,
 }: ClusterView): Promise<readonly (readonly Contact[])[]> {
-  const probe = new NodeProbe(credentials);
+  using probe = new NodeProbe(credentials);
   const options = { timeoutMs: link.stretch(CONTACTS_TIMEOUT_MS) };
   const results = await Promise.all(
     answers.map(
@@ -160,7 +160,6 @@ export async function fetchContacts({
         status && (isRelayed ? probe.fetchReportVia(url, status.id, options) : probe.fetchReport(url, options)),
     ),
   );
-  probe.close();
   return results.map((result) => (result?.type === 'report' && result.report.stats.contacts) || []);
 }
 

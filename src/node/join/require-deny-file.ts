@@ -14,20 +14,16 @@ export async function requireDenyFileToJoin(
   servers: readonly string[],
 ): Promise<void> {
   if (tls === undefined || (tls.denyList?.summary.count ?? 0) > 0) return;
-  const probe = new NodeProbe(tls.credentials);
-  try {
-    for (const url of leaderUrl === null ? servers : [leaderUrl, ...servers]) {
-      const result = await probe.fetchReport(url, { timeoutMs: CLIENT_TIMEOUT_MS });
-      if (result.type !== 'report') continue;
-      const { denyList } = result.report;
-      if (denyList === undefined || (denyList.count === 0 && tls.denyList !== undefined)) return;
-      throw new RaftError(
-        'configuration',
-        `The cluster has a deny list, so this node needs --deny-file (the option denyFile), with a copy of the file at ${url}.`,
-      );
-    }
-  } finally {
-    probe.close();
+  using probe = new NodeProbe(tls.credentials);
+  for (const url of leaderUrl === null ? servers : [leaderUrl, ...servers]) {
+    const result = await probe.fetchReport(url, { timeoutMs: CLIENT_TIMEOUT_MS });
+    if (result.type !== 'report') continue;
+    const { denyList } = result.report;
+    if (denyList === undefined || (denyList.count === 0 && tls.denyList !== undefined)) return;
+    throw new RaftError(
+      'configuration',
+      `The cluster has a deny list, so this node needs --deny-file (the option denyFile), with a copy of the file at ${url}.`,
+    );
   }
   throw new RaftError('unreachable', 'No member answered whether the cluster has a deny list.');
 }

@@ -86,10 +86,9 @@ async function fetchRecovery(
   oldClusterId: string,
   { credentials }: ClusterEndpoints,
 ) {
-  const probe = new NodeProbe(credentials);
+  using probe = new NodeProbe(credentials);
   const urls = members.flatMap(({ url }) => url ?? []);
   const results = await Promise.all(urls.map((url) => probe.fetchReport(url, { timeoutMs: PEER_TIMEOUT_MS })));
-  probe.close();
   return results
     .map((result) => (result.type === 'report' ? result.report.recoveredFrom : undefined))
     .find((record) => record?.clusterId === oldClusterId && record.successorId === clusterId);

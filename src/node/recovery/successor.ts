@@ -94,7 +94,7 @@ async function fetchReports(
   self: LocalIdentity,
   credentials: Credentials | undefined,
 ): Promise<readonly MemberReport[]> {
-  const probe = new NodeProbe(credentials);
+  using probe = new NodeProbe(credentials);
   const controller = new AbortController();
   const fetchReport = async (url: string) => {
     const result = await probe.fetchReport(url, { timeoutMs: PEER_TIMEOUT_MS, signal: controller.signal });
@@ -102,5 +102,5 @@ async function fetchReports(
     if (followsLeader(result.report, self)) controller.abort();
     return [{ url, report: result.report }];
   };
-  return (await Promise.all(urls.map(fetchReport)).finally(() => probe.close())).flat();
+  return (await Promise.all(urls.map(fetchReport))).flat();
 }

@@ -64,9 +64,8 @@ async function waitForMembership(
     const { leader } = await fetchClusterView(toTargetCluster(cluster), /* waitMs */ 0);
     const memberRole = leader?.members.find(({ id }) => id === child.node.id)?.part;
     if (memberRole !== joins || leader?.configuration.phase !== 'stable') return false;
-    const probe = new NodeProbe(child.credentials);
+    using probe = new NodeProbe(child.credentials);
     const result = await probe.fetchReport(child.node.url, { timeoutMs: CLIENT_TIMEOUT_MS });
-    probe.close();
     return result.type === 'report' && result.report.waits === undefined;
   };
   const view = await fetchClusterView(toTargetCluster(cluster), /* waitMs */ 0);

@@ -291,19 +291,17 @@ export class ChaosRun {
   /** Reads back all keys and records the reads in the history. Returns the missing keys with an acknowledged write. */
   async #findLostWrites(acknowledgedWrites: readonly Operation[]): Promise<readonly string[]> {
     const keys = [...new Set(this.history.operations.map(({ key }) => key))];
-    const client = this.#connect();
+    using client = this.#connect();
     const recordOutcomes = keys.map((key) => this.history.recordCall(FINAL_CHECK_CLIENT, key, { type: 'get' }));
     const finalValues = await readKeysWithPrefix(client, this.#prefix);
-    client.close();
     for (const [i, key] of keys.entries()) recordOutcomes[i]?.({ type: 'read', value: finalValues.get(key) ?? null });
     return [...new Set(acknowledgedWrites.map(({ key }) => key))].filter((key) => !finalValues.has(key));
   }
 
   async #deleteKeys(): Promise<void> {
-    const client = this.#connect();
+    using client = this.#connect();
     const keys = [...(await readKeysWithPrefix(client, this.#prefix)).keys()];
     for await (const _ of client.commands(keys.map((key) => JSON.stringify({ op: 'delete', key }))));
-    client.close();
   }
 
   #connect(timeoutMs = RECOVERY_MS_MAX) {

@@ -53,9 +53,8 @@ export async function fetchUnanimousLeader(cluster: Cluster): Promise<NodeStatus
 
 /** Returns a sentence if a node that responds reports a divergence. */
 export async function fetchReportedDivergence({ nodes, credentials }: Cluster): Promise<string | undefined> {
-  const probe = new NodeProbe(credentials);
+  using probe = new NodeProbe(credentials);
   const results = await Promise.all(nodes.map(({ url }) => probe.fetchReport(url, { timeoutMs: TIMEOUT_MS })));
-  probe.close();
   const reports = results.flatMap((result) => (result.type === 'report' ? result.report : []));
   const [detail] = reports.flatMap(({ status, stats }) => describeReportedDivergence(status.name, stats) ?? []);
   return detail && `${detail}.`;
