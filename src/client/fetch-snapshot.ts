@@ -27,7 +27,7 @@ export async function* fetchClusterSnapshot(
   timeoutMs: number,
 ): AsyncGenerator<Uint8Array, void> {
   const cluster = choice ?? new ClusterChoice({ servers, clusterId });
-  const agents = new HttpAgents({ keepAlive: true }, credentials, cluster);
+  using agents = new HttpAgents({ keepAlive: true }, credentials, cluster);
   const deadline = new Deadline(timeoutMs, undefined);
   const router = new Router({
     servers,
@@ -38,20 +38,16 @@ export async function* fetchClusterSnapshot(
     fetchReport: (...request) => fetchServerReport(agents, ...request),
     closeIdleConnections: () => agents.closeIdleConnections(),
   });
-  try {
-    yield* await retryUntilDone<AsyncIterable<Uint8Array>>('read', deadline, async () => {
-      const server = await router.surveyForWriteServer(deadline);
-      if (server === undefined) return undefined;
-      // Allow at most half of the timeout: if this node hangs, there must be time left for another one.
-      const result = await requestSnapshot(agents, server, Math.min(timeoutMs / 2, deadline.getRemainingMs()));
-      if (!(result instanceof RaftError)) return { type: 'done', value: result };
-      return isFromOutsider(result) && cluster.id !== undefined
-        ? { type: 'again', error: result }
-        : classifyReadError(result);
-    });
-  } finally {
-    agents.destroy();
-  }
+  yield* await retryUntilDone<AsyncIterable<Uint8Array>>('read', deadline, async () => {
+    const server = await router.surveyForWriteServer(deadline);
+    if (server === undefined) return undefined;
+    // Allow at most half of the timeout: if this node hangs, there must be time left for another one.
+    const result = await requestSnapshot(agents, server, Math.min(timeoutMs / 2, deadline.getRemainingMs()));
+    if (!(result instanceof RaftError)) return { type: 'done', value: result };
+    return isFromOutsider(result) && cluster.id !== undefined
+      ? { type: 'again', error: result }
+      : classifyReadError(result);
+  });
 }
 
 /** Like `fetchClusterSnapshot`, but tries only `servers`, each once and in order. */
@@ -60,20 +56,16 @@ export async function* fetchSnapshotFromServers(
   { credentials, clusterId }: ClusterAccess,
   timeoutMs: number,
 ): AsyncGenerator<Uint8Array, void> {
-  const agents = new HttpAgents({}, credentials, new ExpectedCluster(clusterId));
+  using agents = new HttpAgents({}, credentials, new ExpectedCluster(clusterId));
   let lastError = new RaftError('unreachable', 'No node answered.', {
     suggestions: [suggest('status', [], 'shows the cause')],
   });
-  try {
-    for (const server of servers) {
-      const result = await requestSnapshot(agents, server, timeoutMs);
-      if (!(result instanceof RaftError)) return yield* result;
-      if (result.code !== 'unreachable') lastError = result;
-    }
-    throw lastError;
-  } finally {
-    agents.destroy();
+  for (const server of servers) {
+    const result = await requestSnapshot(agents, server, timeoutMs);
+    if (!(result instanceof RaftError)) return yield* result;
+    if (result.code !== 'unreachable') lastError = result;
   }
+  throw lastError;
 }
 
 async function requestSnapshot(

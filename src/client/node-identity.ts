@@ -25,7 +25,7 @@ export async function fetchNodeIdentity(
   timeoutMs: number = PEER_TIMEOUT_MS,
   signal?: AbortSignal,
 ): Promise<RemoteNodeIdentity> {
-  const agents = new HttpAgents({}, credentials);
+  using agents = new HttpAgents({}, credentials);
   const exchange = await sendHttpRequest(agents, url, {
     method: 'GET',
     path: PATHS.id,
@@ -34,7 +34,6 @@ export async function fetchNodeIdentity(
     signal,
     responseBytesMax: PEER_RESPONSE_BYTES_MAX,
   });
-  agents.destroy();
   if (exchange.type === 'failed') {
     if (exchange.cause === 'too-long') throw createNotRaftNodeError(url);
     if (exchange.cause === 'certificate') throw createTlsConnectError(url, exchange);

@@ -33,7 +33,7 @@ export async function fetchMemberState(
   id: string,
   signal: AbortSignal,
 ): Promise<NodeState> {
-  const agents = new HttpAgents({}, credentials);
+  using agents = new HttpAgents({}, credentials);
   const done = new AbortController();
   const unlink = linkSignals(done, signal);
   const ask = async (server: string) => {
@@ -50,7 +50,6 @@ export async function fetchMemberState(
   const state = await Promise.any(servers.map(ask)).catch(() => 'not answering' as const);
   unlink();
   done.abort();
-  agents.destroy();
   return state;
 }
 

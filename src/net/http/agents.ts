@@ -47,6 +47,10 @@ export class HttpAgents {
     this.#httpAgent.destroy();
     this.#httpsAgent?.destroy();
   }
+
+  [Symbol.dispose](): void {
+    this.destroy();
+  }
 }
 
 /** Pins a client to one cluster: the given one, or else the one that the client chooses later. */

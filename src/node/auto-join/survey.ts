@@ -17,14 +17,13 @@ export async function fetchAnswers(
   credentials: Credentials | undefined,
   memberUrls: readonly string[] = [],
 ): Promise<readonly Answer[]> {
-  const agents = new HttpAgents({}, credentials);
+  using agents = new HttpAgents({}, credentials);
   const otherUrls = memberUrls.filter((url) => !seeds.services.includes(url));
   const urls = new Set([...seeds.peers.map(({ url = '' }) => url), ...otherUrls]);
   const answers = await Promise.all([
     ...[...urls].map((url) => fetchAnswer(agents, url)),
     ...seeds.services.map((url) => fetchServiceAnswers(agents, url)),
   ]);
-  agents.destroy();
   return answers.flat();
 }
 

@@ -52,7 +52,7 @@ export class LeaderTracker {
     credentials: Credentials | undefined,
     signal: AbortSignal,
   ): Promise<void> {
-    const agents = new HttpAgents({ keepAlive: true }, credentials);
+    using agents = new HttpAgents({ keepAlive: true }, credentials);
     const pendingUrls = new Set<string>();
     const poll = async (url: string) => {
       pendingUrls.add(url);
@@ -69,7 +69,6 @@ export class LeaderTracker {
       for (const each of connections) if (each.url !== this.url && !this.#isServing(each.url)) each.close();
       await sleep(isSearching ? SEARCH_POLL_MS : POLL_MS, signal);
     }
-    agents.destroy();
   }
 
   observe(url: string, status: NodeStatus): void {
