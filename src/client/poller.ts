@@ -63,12 +63,11 @@ export class Poller<T> {
   }
 
   async #sendIfStale({ key, initial, send }: PollRequest<T>, freshSinceMs: number): Promise<void> {
-    const target = this.#targets.get(key) ?? {
+    const target = this.#targets.getOrInsert(key, {
       lastResponse: initial,
       respondedAtMs: Number.NEGATIVE_INFINITY,
       pendingRequest: undefined,
-    };
-    this.#targets.set(key, target);
+    });
     if (target.respondedAtMs >= freshSinceMs) return;
     target.pendingRequest ??= send()
       .then((response) => {

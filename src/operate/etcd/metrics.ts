@@ -33,9 +33,7 @@ export function parsePrometheusText(text: string): Metrics | undefined {
       labels: Object.fromEntries([...labels.matchAll(LABEL_PATTERN)].map(([, key, text]) => [key, text])),
       value: value === '+Inf' ? Number.POSITIVE_INFINITY : Number(value),
     };
-    const samples = metrics.get(name);
-    if (samples === undefined) metrics.set(name, [sample]);
-    else samples.push(sample);
+    metrics.getOrInsert(name, []).push(sample);
   }
   return metrics.has('etcd_server_has_leader') ? metrics : undefined;
 }

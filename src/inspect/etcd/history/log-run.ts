@@ -117,9 +117,7 @@ export class LogRun {
   #addWrites(writes: PossibleWrites): void {
     this.writes.push(writes);
     for (const hash of new Set(writes.putHashes)) {
-      const others = this.#writesByHash.get(hash);
-      if (others === undefined) this.#writesByHash.set(hash, [writes]);
-      else others.push(writes);
+      this.#writesByHash.getOrInsert(hash, []).push(writes);
       this.firstPutIndex ??= writes.index;
     }
   }

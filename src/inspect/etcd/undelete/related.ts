@@ -27,9 +27,7 @@ export function listRelated(history: DeletionHistory, seeds: readonly Deletion[]
   };
   const effects = new Map<unknown, Deletion[]>();
   for (const deletion of objects.keys())
-    for (const cause of listCauses(deletion))
-      if (effects.has(cause)) effects.get(cause)?.push(deletion);
-      else effects.set(cause, [deletion]);
+    for (const cause of listCauses(deletion)) effects.getOrInsert(cause, []).push(deletion);
   const related = new Set(seeds);
   // A loop over a set also visits the items that it adds.
   for (const deletion of related)

@@ -133,9 +133,7 @@ function selectByName(deletions: readonly Deletion[], names: readonly string[]):
   const selected = new Set(deletions.filter((each) => matches(each) || matches(each.container)));
   const dependents = new Map<unknown, Deletion[]>();
   for (const deletion of deletions)
-    for (const { uid } of findOwners(readObject(deletion.value).object))
-      if (dependents.has(uid)) dependents.get(uid)?.push(deletion);
-      else dependents.set(uid, [deletion]);
+    for (const { uid } of findOwners(readObject(deletion.value).object)) dependents.getOrInsert(uid, []).push(deletion);
   // A loop over a set also visits the items that it adds.
   for (const { value, start } of selected)
     for (const dependent of dependents.get(value && decodeObjectMetadata(value)?.uid) ?? [])
