@@ -35,9 +35,7 @@ export async function fetchLog(agents: HttpAgents, { server, from, idleTimeoutMs
 }
 
 async function readLogPage(response: StreamResponse, from: number): Promise<FetchedLog> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of response.readChunks()) chunks.push(chunk);
-  const frames = concatBytes(chunks);
+  const frames = concatBytes(await Array.fromAsync(response.readChunks()));
   const { entries, stopReason } = decodeEntries(frames);
   if (stopReason !== 'complete' || entries.some(({ index }, offset) => index !== from + offset))
     throw new Error('the received entries are damaged');
