@@ -32,8 +32,8 @@ export class OutdatedMark {
 
   async save(reporterId: NodeId): Promise<void> {
     const { id, incarnation } = this.#self;
-    // Version 0.2.0 stores the mark in the `peers` file, as a record with the node's own id. Write that record too, in
-    // case of a downgrade. Only its `incarnation` (the data directory's id) matters.
+    // Store the mark in the `peers` file too, so that it survives if either file is damaged or lost. There it is a
+    // record with the node's own id. Only its `incarnation` (the data directory's id) matters.
     const selfRecord = { incarnation, startCount: 0, run: '', term: TERM_ZERO, commitIndex: INDEX_ZERO };
     this.#peerMemory.remember(id, selfRecord);
     this.#peerMemory.save();
