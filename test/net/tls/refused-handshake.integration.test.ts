@@ -60,6 +60,15 @@ describe.each<[string, (url: string, credentials: Credentials) => Promise<string
     );
   });
 
+  it('names the host in its handshake, for a proxy that routes by name', async () => {
+    const hello = Promise.withResolvers<Buffer>();
+    const url = await listen(
+      createServer((socket) => socket.once('data', hello.resolve).once('data', () => socket.end(ALERT))),
+    );
+    await findProblem(url.replace('127.0.0.1', 'localhost'), await createCredentials());
+    expect((await hello.promise).includes('localhost')).toBe(true);
+  });
+
   it('advises http:// for a server that answers in plain text', async () => {
     const url = await listen(createHttpServer());
     expect(await findProblem(url, await createCredentials())).toBe('it does not use TLS: use http://');
