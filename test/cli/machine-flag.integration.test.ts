@@ -13,6 +13,7 @@ it.each([
   ['a type import', 'module', 'm.ts', "import { Job } from './job.ts';", /^If Job is a type, use `import type`/],
   ['an import in CommonJS', 'commonjs', 'm.ts', "import './job.ts';", /^Set "type": "module" in .*package\.json\.$/],
   ['an export in CommonJS', 'commonjs', 'm.js', 'export default 1;', /^Set "type": "module"/],
+  ['an import without its real name', 'module', 'm.ts', "import './job.js';", /^Node needs a file's real name/],
   ['an enum', 'module', 'm.ts', 'enum A { a }', /erasableSyntaxOnly/],
   ['JSX', 'module', 'm.tsx', '', /^Instead, give the compiled/],
   ['a syntax error', 'commonjs', 'm.ts', 'export default {;', /shows the line/],
