@@ -56,7 +56,7 @@ const NO_CERTIFICATE_FAILURE: ExchangeResult = {
   type: 'failed',
   sent: false,
   cause: 'certificate',
-  reason: 'an https address needs a certificate (--tls FILE or RAFT_TLS; in a program, the option credentials)',
+  reason: 'an https address needs a certificate (--tls FILE or RAFT_TLS; in a program, the option tls)',
 };
 
 function sendAndAwaitResponse(request: ClientRequest, options: HttpRequest): Promise<ExchangeResult> {
