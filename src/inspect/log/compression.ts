@@ -16,6 +16,13 @@ export interface Compression {
   createDecompressor(mayBeCut?: boolean): Transform;
 }
 
+/** The file may be intact, but this process cannot decompress it. */
+export class DecompressorError extends RaftError {
+  constructor(message: string, suggestion: string) {
+    super('unsupported', message, { suggestions: [suggestion] });
+  }
+}
+
 export const MAGIC_BYTES = 4;
 
 export const GZIP: Compression = {
@@ -46,9 +53,10 @@ function requireCompleteZstd(): void {
   } catch {
     return;
   }
-  throw new RaftError('unsupported', `Node ${process.versions.node} cannot tell whether a zstd file is complete.`, {
-    suggestions: ['Upgrade to Node 26.10 or newer, or unpack the file first with zstd -d.'],
-  });
+  throw new DecompressorError(
+    `Node ${process.versions.node} cannot tell whether a zstd file is complete.`,
+    'Upgrade to Node 26.10 or newer, or unpack the file first with zstd -d.',
+  );
 }
 
 export function findCompression(head: Uint8Array): Compression | undefined {

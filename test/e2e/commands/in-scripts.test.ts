@@ -113,6 +113,13 @@ it.each(['4s', '1h'])(
   },
 );
 
+it('a snapshot that zstd --long has packed is not called damaged', async () => {
+  const { code, stderr } = await raft(['snapshot', 'inspect', '-'], {
+    input: Buffer.from('28b52ffd04a8010000', 'hex'),
+  });
+  expect([code, stderr]).toEqual([78, expect.stringContaining('zstd -d --long=31')]);
+});
+
 it.for([
   ['gzip', gzipSync],
   ['zstd', zstdCompressSync],
