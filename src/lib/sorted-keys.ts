@@ -1,5 +1,5 @@
-/** `add` splits a chunk that has more keys than this, so that no search or sort takes long. */
-const CHUNK_KEYS_MAX = 512;
+/** `add` splits a chunk that has more keys than this, so that no sort takes long, and no search of `remove`. */
+const CHUNK_KEYS_MAX = 128;
 
 /** Number of keys sampled to estimate the median at which a chunk is split. */
 const MEDIAN_SAMPLE_SIZE = 15;
