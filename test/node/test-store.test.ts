@@ -23,6 +23,12 @@ it('expires keys when its time reaches them, in the order of their deadlines', a
   expect(() => store.advance(-1)).toThrow('0 or more');
 });
 
+it('shows no key that was written with a past deadline', async () => {
+  const store = openStore();
+  await store.put('token', '7', { expiresAtMs: store.now });
+  expect([await store.get('token'), await store.increment('token')]).toEqual([undefined, 1]);
+});
+
 it('limits a rate, and starts again with the next window', async () => {
   const store = openStore();
   const hit = () => store.increment('rate/ann', 1, { max: 2, ttlMs: 60_000 });

@@ -18,6 +18,7 @@ const SHORT_KEY_LENGTH_MAX = KEY_BYTES_MAX / 3;
 export function createGetQuery(key: string): TypedQuery<IndexedValue | undefined> {
   const encode = () => encodeKvRequest({ op: 'get', key });
   return {
+    key,
     encode,
     decode: decodeGetResponse,
     countBytes: (item) => item?.value.length ?? 0,
