@@ -5,6 +5,9 @@ import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 import type { Server } from '../../raft/server.ts';
 import type { FakeDisk } from './world/disk.ts';
 
+/** The wall clocks of a random run at its start: 2026-01-01. */
+export const WALL_START_MS = 1_767_225_600_000;
+
 /** A command that one node applied. */
 export interface AppliedCommand {
   readonly node: NodeId;
@@ -51,6 +54,8 @@ export class SimNode {
   isInitialMember: boolean;
   /** Identifies the node's process. Increases at each start and crash. Events of earlier processes are dropped. */
   generation = 0;
+  /** How often its state machine has loaded a snapshot. */
+  restoreCount = 0;
   /** If true, new disk operations never complete. */
   isDiskHung = false;
   /** Overrides `SimClusterOptions.diskMsMax` for this node. */

@@ -24,6 +24,7 @@ import {
 } from './checks/liveness.ts';
 import { SafetyChecks } from './checks/safety.ts';
 import { SimCoordinator } from './clients/coordinator.ts';
+import { createDeadlineRequests } from './clients/deadline-requests.ts';
 import { EdgeCaseClient } from './clients/edge-case-client.ts';
 import { SimOperator } from './clients/operator.ts';
 import { SimWatcher } from './clients/watcher.ts';
@@ -37,7 +38,7 @@ import { ALL_FAULTS, type FaultKind } from './faults/fault-kinds.ts';
 import { type PlannedFault, planFaults } from './faults/fault-plan.ts';
 import { createReleaseChooser, createReleaseMachine, NEXT_RELEASE, OLD_RELEASE } from './faults/releases.ts';
 import { type Finale, runFinale } from './finale.ts';
-import { getNodeStatus, type SimNode } from './node.ts';
+import { getNodeStatus, type SimNode, WALL_START_MS } from './node.ts';
 import { generateRunConfig, type SimRunConfig } from './run-config.ts';
 import {
   captureState,
@@ -110,8 +111,9 @@ const MINORITY_FAULT_KINDS: readonly FaultKind[] = ['kill', 'pause', 'isolate', 
 const DISASTER_PROBABILITY = 0.25;
 const SURVIVOR_PROBABILITY = 0.6;
 
-/** 2026-01-01. */
-const WALL_START_MS = 1_767_225_600_000;
+/** The client that uses deadlines has this number or the next, and so a session in half of the runs. */
+const DEADLINE_CLIENT_NUMBER = 20;
+const DEADLINE_CLIENT_PAUSE_MS_MAX = 300;
 
 /** How often nodes are checked and the operator acts, in simulated time. Short enough to observe every leader. */
 export const SIM_POLL_INTERVAL_MS = 100;
@@ -135,6 +137,7 @@ class Simulation implements LivenessContext {
   readonly #checks: SafetyChecks;
   readonly #history = new History();
   readonly #clients: readonly SimClient[];
+  readonly #deadlineClients: readonly SimClient[];
   readonly #lockWorkload: LockWorkload;
   /** The version of the user's machine that the old release runs, if this seed upgrades it. */
   readonly #oldMachine: UserMachineModule | undefined;
@@ -159,7 +162,7 @@ class Simulation implements LivenessContext {
     this.#machine = machine;
     this.#oldMachine = oldMachine;
     this.#config = config;
-    this.#checks = new SafetyChecks(this.#failSafety, /* isKvStore */ machine === undefined);
+    this.#checks = new SafetyChecks(() => this.cluster, this.#failSafety, /* isKvStore */ machine === undefined);
     const cluster: SimCluster = new SimCluster({
       ...config.cluster,
       // A user's state machine is checked by comparing nodes, so use several members and frequent snapshots.
@@ -181,7 +184,7 @@ class Simulation implements LivenessContext {
           this.#hash.update(applied.command);
           machine?.sampler?.countResponse(applied.command, applied.response);
         }
-        this.#checks.onApplied(applied, cluster);
+        this.#checks.onApplied(applied);
       },
     });
     this.cluster = cluster;
@@ -220,6 +223,7 @@ class Simulation implements LivenessContext {
       { length: load.clientCount },
       (_, i) => new SimClient(i, { ...clientOptions, prng: this.#derivePrng(`client ${i}`) }),
     );
+    this.#deadlineClients = machine === undefined ? [this.#createDeadlineClient()] : [];
     const prng = this.#derivePrng('locks');
     this.#lockWorkload = new LockWorkload({
       clientCount: machine === undefined ? load.lockClientCount : 0,
@@ -243,7 +247,11 @@ class Simulation implements LivenessContext {
     const watcherOptions = { cluster: this.cluster, prng: this.#derivePrng('watch'), fail: this.#failSafety };
     const watchers = storeModel === undefined ? [] : [new SimWatcher({ ...watcherOptions, model: storeModel })];
     const haveClientsFinished = this.#trackCompletion(
-      Promise.all([...this.#clients, ...watchers, this.#lockWorkload].map((client) => client.run(stopClients.signal))),
+      Promise.all(
+        [...this.#clients, ...this.#deadlineClients, ...watchers, this.#lockWorkload].map((client) =>
+          client.run(stopClients.signal),
+        ),
+      ),
     );
     await this.#runUntil(durationMs, () => false);
     this.#maybeCaptureDisaster();
@@ -282,6 +290,17 @@ class Simulation implements LivenessContext {
       transcript: this.#transcript,
       hash: this.#hash.digest('hex').slice(0, 16),
     };
+  }
+
+  #createDeadlineClient(): SimClient {
+    return new SimClient(DEADLINE_CLIENT_NUMBER + (this.#options.seed % 2), {
+      ...createDeadlineRequests(this.cluster.clock, this.#checks.requests),
+      cluster: this.cluster,
+      load: { ...this.#config.load, pauseMsMax: DEADLINE_CLIENT_PAUSE_MS_MAX },
+      history: this.#history,
+      checks: this.#checks,
+      prng: this.#derivePrng('deadlines'),
+    });
   }
 
   #createMachine(release: number, node: SimNode): StateMachine {

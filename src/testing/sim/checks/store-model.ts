@@ -1,16 +1,16 @@
 import { assertNever } from '../../../lib/assert.ts';
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 import type { KvCommand, TxnCommand } from '../../../machines/kv/protocol.ts';
-import type { Condition, Write } from '../../../raft/model/transaction.ts';
+import type { Condition, KeyLifetime, Write } from '../../../raft/model/transaction.ts';
 import { getSimCommandLevel } from '../faults/releases.ts';
-import type { AppliedCommand } from '../node.ts';
+import { type AppliedCommand, WALL_START_MS } from '../node.ts';
+import type { DeadlineCheck, ModelDeadline } from './deadline-check.ts';
 import type { ReportViolation } from './term-check.ts';
 
 interface ModelItem {
   readonly value: string;
   readonly lease?: number | undefined;
-  /** The entry that gave the key a TTL, and the simulated time before which the key must not expire. */
-  readonly deadline?: { readonly index: number; readonly earliestMs: number } | undefined;
+  readonly deadline?: ModelDeadline | undefined;
 }
 
 /** What the model knows about the time of a command. */
@@ -18,8 +18,6 @@ export interface ModelTimes {
   readonly nowMs: number;
   /** When a client first sent the command. */
   readonly sentAtMs: number | undefined;
-  /** False once a majority of the voters may have had wrong clocks, which may expire keys early. */
-  readonly areClocksTrusted: boolean;
 }
 
 export interface ModelChange {
@@ -33,7 +31,10 @@ export class StoreModel {
   /** All changes to keys, in log order. Watches must report exactly these. */
   readonly changes: ModelChange[] = [];
   readonly #fail: ReportViolation;
+  readonly #deadlineCheck: DeadlineCheck;
   readonly #items = new Map<string, ModelItem>();
+  /** The deadline of each version of a key, by its index and key. A read may return one that is gone by now. */
+  readonly #deadlines = new Map<string, ModelDeadline>();
   /** The earliest time at which each lease may expire, by lease id. */
   readonly #leaseValidUntilMs = new Map<number, number>();
   readonly #leaseTtlsMs = new Map<number, number>();
@@ -43,7 +44,8 @@ export class StoreModel {
   readonly #grantedLeases = new Set<number>();
   #fencingToken = 0;
 
-  constructor(fail: ReportViolation) {
+  constructor(fail: ReportViolation, deadlineCheck: DeadlineCheck) {
+    this.#deadlineCheck = deadlineCheck;
     this.#fail = fail;
   }
 
@@ -66,11 +68,19 @@ export class StoreModel {
       this.#fail('store', `at index ${index}, ${decodeUtf8(bytes)} gets the wrong response ${decodeUtf8(response)}`);
   }
 
-  /** Records what the answer to a query promises: a renewed lease lasts for its TTL from `sentAtMs`. */
+  /** Checks the keys in the answer to a query, and records what it promises: a renewed lease lasts for its TTL from `sentAtMs`. */
   recordAnswer(query: Uint8Array, response: Uint8Array, sentAtMs: number): void {
-    const { op, leases } = JSON.parse(decodeUtf8(query));
+    const { op, key: queriedKey, leases } = JSON.parse(decodeUtf8(query));
+    const {
+      ended,
+      index: itemIndex,
+      items = [{ key: queriedKey, index: itemIndex }],
+    } = JSON.parse(decodeUtf8(response));
+    for (const { key, index } of items) {
+      const deadline = this.#deadlines.get(`${index} ${key}`);
+      if (deadline) this.#deadlineCheck.checkSeen(key, deadline, sentAtMs);
+    }
     if (op !== 'renew') return;
-    const { ended } = JSON.parse(decodeUtf8(response));
     for (const lease of leases) {
       if (ended?.includes(lease) !== false) continue;
       this.#leaseValidUntilMs.set(lease, sentAtMs + (this.#leaseTtlsMs.get(lease) ?? 0));
@@ -107,7 +117,7 @@ export class StoreModel {
       case 'deletePrefix':
         return this.#applyTransaction(index, { ...command, op: 'txn', conditions: [], changes: [command] }, times);
       case 'expireKeys':
-        for (const key of command.keys) this.#expireKey(index, key, command.through, times);
+        for (const key of command.keys) this.#expireKey(index, key, command.through);
         return true;
       case 'lock':
         if (this.#lockQueue.push(index) === 1) this.#fencingToken = index;
@@ -130,18 +140,23 @@ export class StoreModel {
     }
   }
 
-  #applyTransaction(index: number, command: TxnCommand, { sentAtMs = 0 }: ModelTimes): boolean {
+  #applyTransaction(index: number, command: TxnCommand, times: ModelTimes): boolean {
     const { conditions = [], changes, ttlMs, startMs } = command;
     const getSum = ({ key, by = 1 }: Extract<Write, { op: 'increment' }>) =>
       Number(this.#items.get(key)?.value ?? 0) + by;
+    this.#checkSeenKeys(command, times);
     if (!conditions.every((condition) => this.#isConditionMet(condition))) return false;
     if (changes.some((change) => change.op === 'increment' && getSum(change) > (change.max ?? Infinity))) return false;
     // Without `startMs`, the keys of a TTL belong to a new lease whose id is `index`.
     const lifetime =
-      startMs === undefined ? { lease: ttlMs && index } : { deadline: { index, earliestMs: sentAtMs + Number(ttlMs) } };
+      startMs === undefined ? { lease: ttlMs && index } : { deadline: toDeadline(index, { ttlMs }, times) };
     for (const change of changes) {
-      if (change.op === 'put') this.#setOrDelete(index, change.key, change.value, lifetime);
-      else if (change.op === 'delete') this.#setOrDelete(index, change.key, null);
+      if (change.op === 'put') {
+        const ownLifetime =
+          change.expiresAtMs === undefined ? lifetime : { deadline: toDeadline(index, change, times) };
+        const keptItem = change.keepTtl ? this.#items.get(change.key) : undefined;
+        this.#setOrDelete(index, change.key, change.value, keptItem ?? ownLifetime);
+      } else if (change.op === 'delete') this.#setOrDelete(index, change.key, null);
       else if (change.op === 'increment')
         this.#setOrDelete(index, change.key, String(getSum(change)), this.#items.get(change.key) ?? lifetime);
       else
@@ -151,17 +166,25 @@ export class StoreModel {
     return true;
   }
 
-  #expireKey(index: number, key: string, through: number, { nowMs, areClocksTrusted }: ModelTimes): void {
+  /** A condition, a counter and a kept deadline depend on the key that is there. */
+  #checkSeenKeys({ conditions = [], changes }: TxnCommand, { sentAtMs = 0 }: ModelTimes): void {
+    const readers = changes.filter((change) => change.op === 'increment' || (change.op === 'put' && change.keepTtl));
+    for (const key of [...conditions, ...readers].flatMap((each) => ('key' in each ? each.key : []))) {
+      const deadline = this.#items.get(key)?.deadline;
+      if (deadline) this.#deadlineCheck.checkSeen(key, deadline, sentAtMs);
+    }
+  }
+
+  #expireKey(index: number, key: string, through: number): void {
     const deadline = this.#items.get(key)?.deadline;
     if (deadline === undefined || deadline.index > through) return;
-    // Wall clocks count whole milliseconds.
-    if (areClocksTrusted && nowMs + 1 < deadline.earliestMs)
-      this.#fail('store', `at index ${index}, ${key} expires early`);
+    this.#deadlineCheck.checkExpired(key, deadline);
     this.#setOrDelete(index, key, null);
   }
 
   #isConditionMet(condition: Condition): boolean {
     if ('lock' in condition) return this.#lockQueue.length > 0 && condition.token === this.#fencingToken;
+    if ('exists' in condition) return this.#items.has(condition.key) === condition.exists;
     return this.#items.get(condition.key)?.value === ('value' in condition ? condition.value : undefined);
   }
 
@@ -180,9 +203,20 @@ export class StoreModel {
   #setOrDelete(index: number, key: string, value: string | null, lifetime?: Omit<ModelItem, 'value'>): boolean {
     if (value !== null) this.#items.set(key, { ...lifetime, value });
     else if (!this.#items.delete(key)) return false;
+    if (lifetime?.deadline) this.#deadlines.set(`${index} ${key}`, lifetime.deadline);
     this.changes.push({ index, key, value });
     return true;
   }
+}
+
+/** A TTL starts after its command was sent, and before that is applied. No key is due before it exists. */
+function toDeadline(
+  index: number,
+  { ttlMs, expiresAtMs }: KeyLifetime,
+  { nowMs, sentAtMs = 0 }: ModelTimes,
+): ModelDeadline {
+  const earliestMs = expiresAtMs === undefined ? sentAtMs + Number(ttlMs) : expiresAtMs - WALL_START_MS;
+  return { index, ttlMs, sentAtMs, earliestMs, latestMs: Math.max(earliestMs, nowMs + (ttlMs ?? 0)) };
 }
 
 /** Parses a client's command, which is JSON or the text `put KEY VALUE`. `set` is the simulator's synonym of `put`. */

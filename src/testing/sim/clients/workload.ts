@@ -19,11 +19,11 @@ export interface SimClientOptions {
   readonly cluster: SimCluster;
   readonly load: ClientLoad;
   readonly history: History;
-  readonly checks: Pick<SafetyChecks, 'requests' | 'beginRead'>;
+  readonly checks: Pick<SafetyChecks, 'requests' | 'beginRead' | 'storeModel'>;
   readonly prng: Prng;
-  /** Generates commands for a user's state machine. Undefined for the key-value store. */
+  /** Generates the commands, as for a user's state machine. Without it, the client sends a mix for the key-value store. */
   readonly command?: ((prng: Prng) => Uint8Array) | undefined;
-  /** Generates queries for a user's state machine, if it defines any. */
+  /** Generates the query that follows each command, if there is one. */
   readonly query?: ((prng: Prng) => Uint8Array | undefined) | undefined;
 }
 
@@ -140,10 +140,13 @@ export class SimClient {
     return this.responseCount % 2 === 1;
   }
 
-  #query(query: Uint8Array): Promise<Uint8Array> {
-    return this.#request(async (server) =>
+  async #query(query: Uint8Array): Promise<Uint8Array> {
+    const sentAtMs = this.#options.cluster.clock.nowMs();
+    const response = await this.#request(async (server) =>
       this.#isLocalTurn ? server[LOCAL].query(query, {}) : server.query(query, 'linearizable'),
     );
+    this.#options.checks.storeModel?.recordAnswer(query, response, sentAtMs);
+    return response;
   }
 
   async #write(key: string, action: Exclude<Action, { type: 'get' }>, batch?: SimBatch): Promise<void> {
