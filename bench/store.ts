@@ -10,9 +10,9 @@ const SLOWDOWN_MAX = 1.5;
 const WARM_UP_ROUNDS = 2;
 
 async function loadStore(checkout: string): Promise<() => Store> {
-  const load = (path: string) => import(pathToFileURL(resolve(checkout, 'src/raft', path)).href);
-  const { KvMachine } = await load('kv/kv-machine.ts');
-  const { SessionMachine } = await load('machine/session-machine.ts');
+  const load = (path: string) => import(pathToFileURL(resolve(checkout, 'src', path)).href);
+  const { KvMachine } = await load('machines/kv/kv-machine.ts');
+  const { SessionMachine } = await load('raft/sessions/session-machine.ts');
   return () => {
     const kv = new KvMachine();
     return { kv, machine: new SessionMachine(kv), index: 0 };
