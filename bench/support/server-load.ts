@@ -37,7 +37,7 @@ export async function timeNewConnections(cluster: Cluster, count: number): Promi
   return elapsedMs;
 }
 
-async function runWrk(url: string, { kind, inFlight, seconds }: Load): Promise<Throughput> {
+export async function runWrk(url: string, { kind, inFlight, seconds }: Load): Promise<Throughput> {
   const target = kind === 'write' ? [`${url}/raft/command`, '--', VALUE, String(KEYS)] : [`${url}/kv/${KEY}`];
   // By default, wrk omits responses that take over 2 s from its percentiles.
   const flags = ['-t1', `-c${inFlight}`, `-d${seconds}s`, '--timeout=30s', '-s', SCRIPT];
