@@ -171,7 +171,7 @@ class Simulation implements LivenessContext {
       createTaps: (node) => [
         ...this.#checks.getTaps(node),
         this.#momentDetector.createTap(node),
-        this.#injector.createDuplicatingTap(node),
+        this.#injector.createTap(node),
       ],
       log: (node, text) => {
         this.#nodesWithNewOutput.add(node);

@@ -1,4 +1,5 @@
 import type { Request } from '../../../raft/core/messages.ts';
+import type { NodeId } from '../../../raft/model/brands.ts';
 import type { EdgeCaseClient } from '../clients/edge-case-client.ts';
 import type { SimOperator } from '../clients/operator.ts';
 import type { SimCluster } from '../cluster.ts';
@@ -35,6 +36,8 @@ export class FaultInjector {
   readonly healthyNetwork: SimCluster['network'];
   /** For each node that receives duplicate requests, the delay of the duplicate. */
   readonly duplicateDelaysMs = new Map<SimNode, number>();
+  /** Tells a node's current process that a peer has exited. */
+  readonly exitReporters = new Map<SimNode, (peer: NodeId) => void>();
   /** Nodes with a pending disk error, crash or shutdown. `heal` restarts them. */
   readonly nodesAwaitingCrash = new Set<SimNode>();
   readonly #linkBlockers = new Set<LinkBlocker>();
@@ -146,15 +149,17 @@ export class FaultInjector {
 
   /**
    * Creates a hook that delivers the requests to a node a second time, after its delay in `duplicateDelaysMs`. A
-   * connection preserves order, but a message on an old connection can arrive after those on a newer one.
+   * connection preserves order, but a message on an old connection can arrive after those on a newer one. The
+   * hook also fills `exitReporters`.
    */
-  createDuplicatingTap(node: SimNode): Tap {
+  createTap(node: SimNode): Tap {
     const duplicate = (redeliver: () => void): void => {
       const delayMs = this.duplicateDelaysMs.get(node);
       if (delayMs === undefined) return;
       this.cluster.createNodeClock(node).after(delayMs, () => node.server?.isRunning === true && redeliver());
     };
     return {
+      onTransportStarted: (reportExit) => this.exitReporters.set(node, reportExit),
       onReadRequestReceived: duplicate,
       onRequestReceived: (request, redeliver) => {
         if (!this.duplicateDelaysMs.has(node) || this.#duplicatedRequests.has(request)) return undefined;

@@ -1,6 +1,7 @@
 // The catalogue of faults that the simulator can inject. Each description is printed after the name of the affected
 // node. `random` is an integer from which a fault derives its choices.
 
+import { requirePresent } from '../../../lib/assert.ts';
 import type { SimMembers } from '../clients/operator.ts';
 import { getNodeStatus, type SimNode } from '../node.ts';
 import { DATA_FAULTS, DATA_SCENARIO_FAULTS, mayLoseData } from './data-faults.ts';
@@ -260,6 +261,19 @@ export const SCENARIO_FAULTS = {
  * include that kind.
  */
 export const INDEPENDENT_FAULTS = {
+  'false-exit': {
+    description: 'and some others are told that the leader has exited, although it runs',
+    probability: 0.25,
+    isPossible: ({ cluster }) => cluster.findLeader() !== undefined,
+    inject: (injector, node, { random }) => {
+      const leader = requirePresent(injector.cluster.findLeader(), 'a leader');
+      for (const other of injector.exitReporters.keys())
+        if (other === node || random % 2 === 0 || injector.isInRandomGroup(other, random >>> 1))
+          injector.cluster.createNodeClock(other).after((random >>> Number(other.id)) % 4, () => {
+            if (isRunning(other)) injector.exitReporters.get(other)?.(leader.id);
+          });
+    },
+  },
   ...SLOW_FAULTS,
   ...SICKNESSES,
   'cut-batch': {
